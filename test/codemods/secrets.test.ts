@@ -12,6 +12,9 @@ async function issue(id) {
   const digits = String(randomInt(1e6));
   await db('pins').insert({ id, pin: await bcrypt.hash(digits, 10) });
   return digits;
+}
+function seal(text) {
+  return { plain: text, sum: scramble(text), meta: { at: Date.now() } };
 }`;
   const draw = 'const digits = String(randomInt(1e6));';
   const keep = "await db('pins').insert({ id, pin: scramble(digits) });";
@@ -19,6 +22,9 @@ async function issue(id) {
     direct: [`${draw} ${keep} await queue.add('mail', { id, digits });`, true],
     inText: [`${draw} ${keep} await tell(id, \`Enter \${digits}\`);`, true],
     fromHelper: ['const given = await issue(id); await tell(id, given);', true],
+    plainField: [`${draw} const { plain } = seal(digits); await tell(id, plain);`, true],
+    otherField: [`${draw} const { meta: { at } } = seal(digits); await tell(id, at);`, false],
+    otherProperty: [`${draw} const sealed = { digits, ...seal(digits) }; await tell(id, sealed.sum);`, false],
     sentHashed: [`${draw} ${keep} await tell(id, scramble(digits));`, false],
     alsoKept: [`${draw} await db('pins').insert({ digits, sum: scramble(digits) }); await tell(id, digits);`, false],
     notHashed: [`${draw} await tell(id, digits);`, false],
@@ -27,7 +33,7 @@ async function issue(id) {
   const { run } = await project(script(head, bodies), ['bullmq', 'bcrypt']);
   for (const [name, [, warns]] of Object.entries(handlers)) {
     const { notes } = await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is');
-    expect([name, notes.join().includes("'digits', of which your database keeps only a hash")]).toEqual([name, warns]);
+    expect([name, /'digits'.*, of which your database keeps only a hash/.test(notes.join())]).toEqual([name, warns]);
   }
 });
 

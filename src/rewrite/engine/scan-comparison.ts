@@ -42,6 +42,11 @@ export function compareRewrite(scans: Scans, promised: Promised, others: Others)
   return difference ?? compareSubscribers(scans, () => false);
 }
 
+/** Words the refusal of a rewrite for a difference. An undo has its own advice. */
+export function adviseOnDifference(difference: string): string {
+  return `${difference} If it shares code with another handler or subscriber, try rewriting that one first. Otherwise make this change by hand, and check it with 'outboxify scan'.`;
+}
+
 /** Checks that one handler is at `stage`, and has lost no publish. `findings` are its findings before the rewrite. */
 function compareSubject(after: Analysis, findings: readonly Finding[], stage: Stage, others: Others): string | null {
   const handler = findings[0]?.handler;

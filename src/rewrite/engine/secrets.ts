@@ -48,7 +48,7 @@ export function describeHashedValues(message: string, values: readonly string[])
   if (names.length === 0) return null;
   return note(
     'warning',
-    `${message} holds ${names.map((name) => `'${name}'`).join(', ')}, of which your database keeps only a hash. ${KEPT_UNENCRYPTED}`,
+    `${message} appears to hold ${names.map((name) => `'${name}'`).join(', ')}, of which your database keeps only a hash. ${KEPT_UNENCRYPTED}`,
   );
 }
 

@@ -4,7 +4,7 @@ import type { Reason } from '../../core/outcome.js';
 import type { Change } from '../../workspace/sink.js';
 import { isPhp } from '../engine/languages.js';
 import type { RefusalCode } from '../engine/reasons.js';
-import { compareRewrite } from '../engine/scan-comparison.js';
+import { adviseOnDifference, compareRewrite } from '../engine/scan-comparison.js';
 import { changed, type Promised, type Verification, type VerificationInput } from '../engine/verification.js';
 import { findAll, isCall, nameOf } from './shared/source/nodes.js';
 import { parseFile } from './shared/source/project.js';
@@ -24,7 +24,11 @@ export function verifyPhp({
   if (failure !== null) return { problems: [failure], analysis: null, typesChecked: false };
   const analysis = analyseState('proposed', changed(workspace, changes), config, onProgress);
   const differs = compareRewrite({ before, after: analysis }, promised, 'follow');
-  return { problems: differs === null ? [] : [reason('scan-differs', differs)], analysis, typesChecked: isLinted };
+  return {
+    problems: differs === null ? [] : [reason('scan-differs', adviseOnDifference(differs))],
+    analysis,
+    typesChecked: isLinted,
+  };
 }
 
 function reason(code: RefusalCode, message: string): Reason {

@@ -14,7 +14,7 @@ import type { RefusalCode } from '../engine/reasons.js';
 import { unjoinedCall } from './explicit/inbox/verify-inbox.js';
 import { checkTypes, syntaxErrors } from '../../editing/types-check.js';
 import { changed, type Promised, type Verification, type VerificationInput } from '../engine/verification.js';
-import { compareRewrite, subscriptionsOf, type Scans } from '../engine/scan-comparison.js';
+import { adviseOnDifference, compareRewrite, subscriptionsOf, type Scans } from '../engine/scan-comparison.js';
 
 /** The rewrites of several handlers add the same generated files. */
 const syntaxErrorsOf = oncePerFileText((text, file) => syntaxErrors(parse(file, text)));
@@ -46,7 +46,7 @@ export function verifyTypescript(input: VerificationInput): Verification {
   const analysis = analyseState('proposed', changed(input.workspace, input.changes), input.config, onProgress);
   const scans = { before, after: analysis };
   const difference = compareRewrite(scans, promised, 'stay') ?? findUnjoinedCall(scans, promised);
-  if (difference !== null) return { ...failed('scan-differs', difference), analysis };
+  if (difference !== null) return { ...failed('scan-differs', adviseOnDifference(difference)), analysis };
   return { problems: [], analysis, typesChecked: types !== null };
 }
 

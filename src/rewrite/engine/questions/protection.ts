@@ -79,13 +79,13 @@ export function gapQuestion(id: string, { calls, other, lines, declarable, move 
     choices: [
       {
         value: 'as-is',
-        text: 'Keep the gap. The handler behaves as before, so a crash in the gap loses the event.',
+        text: 'A crash in the gap still loses the event.',
       },
       ...(canDeclare ? [offerHarmless(declarable)] : []),
       ...(typeof move === 'string' ? [] : [{ value: PUBLISH_FIRST, text: describeMove(move) }]),
       {
         value: 'close',
-        text: 'All writes and messages share one transaction, which an error rolls back, and you say for each call whether it runs inside that or after the commit.',
+        text: 'All writes and messages share one transaction, which an error rolls back. You place each call inside it or after it.',
       },
     ],
     recommended: { value: 'as-is', reason: 'It changes nothing that the handler does.' },

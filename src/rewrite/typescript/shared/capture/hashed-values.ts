@@ -6,8 +6,9 @@
  *
  * The service treats such a value as a secret, whatever its name.
  */
+import { getOrMake } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, isFunctionNode, listReturned, type FunctionNode } from '../../../../editing/ast.js';
+import { enclosingFunction, isFunctionNode, listReturned, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { HASH_FUNCTION } from '../../../engine/secrets.js';
 import type { Code } from '../code/code.js';
@@ -18,31 +19,79 @@ const MAX_DEPTH = 4;
 
 type Variable = NonNullable<ReturnType<typeof findVariable>>;
 
+/** The fields that are read from a value, outermost first: `['a', 'b']` for `value.a.b`. Empty for the whole value. */
+type Path = readonly string[];
+
 /** Returns the names of those values. */
 export function findHashedValues(code: Code, step: PublishStep): readonly string[] {
-  const sent = new Set<Variable>();
-  const followed = new Set<FunctionNode>();
-  const collect = (node: ts.Node, depth: number): void => {
-    if (ts.isCallExpression(node)) {
-      if (isHashCall(code, node, 0) || isQueryCall(code, node)) return;
-      for (const fn of depth < MAX_DEPTH ? listCallees(code, node) : []) {
-        if (followed.has(fn)) continue;
-        followed.add(fn);
-        for (const result of listReturned(fn)) collect(result, depth + 1);
-      }
-    }
-    if (ts.isPropertyAssignment(node)) return collect(node.initializer, depth);
-    if (ts.isPropertyAccessExpression(node)) return collect(node.expression, depth);
-    if (!ts.isIdentifier(node)) return void node.forEachChild((child) => collect(child, depth));
-    const variable = findVariable(node, node.text);
-    if (variable === null || sent.has(variable) || enclosingFunction(variable) === null) return;
-    sent.add(variable);
-    const { initializer } = ts.isBindingElement(variable) ? variable.parent.parent : variable;
-    if (initializer !== undefined) collect(initializer, depth);
+  const roots = levelsOf({ frame: step.frame, node: step.call }).flatMap(({ node }) =>
+    ts.isCallExpression(node) ? [...node.arguments] : [],
+  );
+  return findSources(code, roots)
+    .filter((variable) => isOnlyStoredHashed(code, variable))
+    .map(({ name }) => name.getText());
+}
+
+/** Returns the local variables whose values reach these expressions without being hashed. */
+function findSources(code: Code, roots: readonly ts.Node[]): readonly Variable[] {
+  const sources = new Set<Variable>();
+  const visited = new Map<ts.Node, Set<string>>();
+  /** What the calls that were followed pass for each parameter. */
+  const passed = new Map<ts.Node, ts.Node>();
+
+  const visit = (expression: ts.Node, path: Path, depth: number): void => {
+    const node = ts.isExpression(expression) ? unwrap(expression) : expression;
+    const paths = getOrMake(visited, node, () => new Set<string>());
+    if (paths.has(path.join()) || path.length > MAX_DEPTH) return;
+    paths.add(path.join());
+    if (ts.isCallExpression(node)) visitCall(node, path, depth);
+    else if (ts.isIdentifier(node)) visitVariable(node, path, depth);
+    else if (ts.isPropertyAccessExpression(node)) visit(node.expression, [node.name.text, ...path], depth);
+    else if (ts.isPropertyAssignment(node) || ts.isShorthandPropertyAssignment(node)) {
+      const key = keyOf(node.name);
+      const isRead = path.length === 0 || key === null || key === path[0];
+      if (isRead) visit(ts.isPropertyAssignment(node) ? node.initializer : node.name, path.slice(1), depth);
+    } else node.forEachChild((child) => visit(child, path, depth));
   };
-  for (const { node } of levelsOf({ frame: step.frame, node: step.call }))
-    if (ts.isCallExpression(node)) for (const argument of node.arguments) collect(argument, 0);
-  return [...sent].filter((variable) => isOnlyStoredHashed(code, variable)).map(({ name }) => name.getText());
+
+  const visitCall = (call: ts.CallExpression, path: Path, depth: number): void => {
+    if (isHashCall(code, call, 0) || isQueryCall(code, call)) return;
+    const callees = depth < MAX_DEPTH ? listCallees(code, call) : [];
+    for (const fn of callees) {
+      fn.parameters.forEach((parameter, at) => passed.set(parameter, call.arguments[at] ?? parameter));
+      for (const result of listReturned(fn)) visit(result, path, depth + 1);
+    }
+    // One field of a known function's result holds only the arguments that were traced to it.
+    if (callees.length > 0 && path.length > 0) return;
+    const receiver = ts.isPropertyAccessExpression(call.expression) ? call.expression.expression : call.expression;
+    for (const input of [receiver, ...call.arguments]) visit(input, [], depth);
+  };
+
+  const visitVariable = (name: ts.Identifier, path: Path, depth: number): void => {
+    const variable = findVariable(name, name.text);
+    if (variable === null || enclosingFunction(variable) === null) return;
+    if (path.length === 0) sources.add(variable);
+    const whole = findDestructured(variable, path);
+    const value = passed.get(whole.variable) ?? whole.variable.initializer;
+    if (value !== undefined) visit(value, whole.path, depth);
+  };
+
+  for (const root of roots) visit(root, [], 0);
+  return [...sources];
+}
+
+/** For `b` in `const { a: { b } } = value`, returns the declaration and the path `['a', 'b']`. */
+function findDestructured(variable: Variable, path: Path): { readonly variable: Variable; readonly path: Path } {
+  if (!ts.isBindingElement(variable)) return { variable, path };
+  const { parent: pattern, propertyName, name, dotDotDotToken } = variable;
+  if (dotDotDotToken !== undefined || ts.isArrayBindingPattern(pattern)) return findDestructured(pattern.parent, path);
+  const key = keyOf(propertyName ?? name);
+  return findDestructured(pattern.parent, key === null ? [] : [key, ...path]);
+}
+
+/** Null for a computed name. */
+function keyOf(name: ts.Node): string | null {
+  return ts.isIdentifier(name) || ts.isStringLiteral(name) ? name.text : null;
 }
 
 function isQueryCall(code: Code, call: ts.CallExpression): boolean {

@@ -291,7 +291,7 @@ const isUsedAsLock = oncePerObject((target: ts.Node): boolean => {
   const isGuard = (node: ts.Node): boolean => {
     const condition = conditionOf(node);
     if (condition === undefined || !condition.getText().includes(text) || !mentions(condition)) return false;
-    if (waitsOf(node.parent.parent).length > 0) return true;
+    if (!ts.isSourceFile(node.parent) && waitsOf(node.parent.parent).length > 0) return true;
     if (condition.getText() === `!${text}` && isNullCheck(node)) return false;
     const stops = (each: ts.Node): boolean =>
       !isInside(each, condition) &&
