@@ -3,12 +3,13 @@ import type { Asker } from './question.js';
 
 /** Asks on the terminal. Ctrl-C throws the library's ExitPromptError. */
 export const terminalAsker: Asker = {
-  async choose({ message, choices }) {
+  async choose({ message, choices, preselected }) {
     const { answer } = await inquirer.prompt<{ answer: string }>([
       {
         type: 'select',
         name: 'answer',
         message,
+        default: preselected,
         pageSize: 12,
         loop: false,
         choices: choices.map(({ value, label, about }) => ({

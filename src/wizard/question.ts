@@ -6,6 +6,8 @@ import type { Database } from '../workspace/data-source.js';
 export interface Question {
   readonly message: string;
   readonly choices: readonly Choice[];
+  /** The value of the choice that is marked at the start. Missing: the first. */
+  readonly preselected?: string | undefined;
 }
 
 export interface Choice {

@@ -28,7 +28,13 @@ export async function proposeRewrite(session: Session, view: ProjectView, { step
     }
     proposal = await view.prepare(step, target, answers);
   }
-  if (proposal.reasons.length > 0) return showRefusal(session, proposal);
+  if (proposal.reasons.length > 0) {
+    const wasOffered = view.steps.some(({ targets }) => targets.includes(target));
+    const mayBeDueToAnswer =
+      Object.keys(answers).length > 0 && proposal.reasons.every(({ code }) => code !== 'scan-differs');
+    if (wasOffered && !mayBeDueToAnswer) session.refused.push({ step, target });
+    return showRefusal(session, proposal);
+  }
   print(`\n${colourDiff(proposal.patch, style)}`);
   if (proposal.newFiles.length > 0) print(`New files: ${proposal.newFiles.map(printable).join(', ')}\n`);
   for (const note of proposal.notes) print(`${printable(note)}\n`);

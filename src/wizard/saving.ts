@@ -20,9 +20,10 @@ interface SavingQuestion<Other> {
 
 /** Asks how to keep a change. Null: the person does not want it now. */
 export async function chooseSaving<Other extends string = never>(
-  { asker, git }: Session,
+  session: Session,
   { message, offered, others = [], isDoubtful = false }: SavingQuestion<Other>,
 ): Promise<Saving | Other | null> {
+  const { asker, git, lastSaving } = session;
   const branch = (await git?.branch()) ?? null;
   // Without a branch there is nowhere to return to.
   const possible = offered.filter(
@@ -30,7 +31,15 @@ export async function chooseSaving<Other extends string = never>(
   );
   const choices = [...possible.map((value) => ({ value, ...CHOICES[value](branch ?? 'HEAD') })), ...others];
   const skip = { value: 'skip', label: 'Not now' };
-  const answer = await asker.choose({ message, choices: isDoubtful ? [skip, ...choices] : [...choices, skip] });
+  // A hasty Enter pushes only if the person chose that before.
+  const usual = possible.find((each) => each === lastSaving) ?? possible.find((each) => each !== 'pr');
+  const answer = await asker.choose({
+    message,
+    choices: [...choices, skip],
+    preselected: isDoubtful ? skip.value : usual,
+  });
+  const saving = possible.find((each) => each === answer);
+  if (saving !== undefined && possible.length > 1) session.lastSaving = saving;
   return choices.find(({ value }) => value === answer)?.value ?? null;
 }
 

@@ -25,6 +25,10 @@ export interface Session {
   readonly git: Repository | null;
   /** What was done so far, one line each. */
   readonly done: string[];
+  /** The rewrites that were offered as ready, and then refused. */
+  readonly refused: Rewrite[];
+  /** How the person last chose to save a change. */
+  lastSaving?: Saving;
 }
 
 export interface Repository {

@@ -4,6 +4,7 @@ import type { NextStep, Target } from '../plan/next.js';
 import { count } from '../report/figures.js';
 import { printable } from '../report/text.js';
 import { chooseAmong, commandLine, type Choice } from './question.js';
+import { withRefusals } from './refused.js';
 import { proposeRewrite } from './rewrite.js';
 import { chooseSaving, runAndSave, runShown } from './saving.js';
 import { listSome, showChanges, showNext, showOpening, showPosition } from './screens.js';
@@ -21,7 +22,7 @@ export async function runSession(session: Session): Promise<void> {
   if (view.facts.handlers.length + view.facts.subscribers.length === 0)
     return showNext(session, { ...view, steps: [] });
   if (!(await confirmWorkTree(session))) return;
-  /** What was offered once moves to the end of the menu, so that a skip or a failure does not block the rest. */
+  /** What was offered once is no longer preselected, so that a skip or a failure does not block the rest. */
   const tried = new Set<string>();
   try {
     for (;;) {
@@ -31,6 +32,7 @@ export async function runSession(session: Session): Promise<void> {
       const answer = await session.asker.choose({
         message: 'What next?',
         choices: [...actions, ...alwaysOffered(session, view), FINISH],
+        preselected: actions.find(({ value }) => !tried.has(value))?.value,
       });
       if (answer === FINISH.value) break;
       const changes = session.done.length;
@@ -38,6 +40,7 @@ export async function runSession(session: Session): Promise<void> {
       tried.add(answer);
       // Reading a large project takes a while.
       if (session.done.length > changes) view = await session.read();
+      view = withRefusals(view, session.refused);
     }
   } catch (error) {
     if (error instanceof RejectedCommit) session.done.push('One change is written, and its commit was rejected');
@@ -66,10 +69,10 @@ async function confirmWorkTree({ git, print, style, asker }: Session): Promise<b
   return (await asker.choose({ message: 'Continue with uncommitted changes?', choices })) === 'continue';
 }
 
-/** Returns what can be done, the recommended action first. */
+/** Returns what can be done, in the order of the migration. */
 function actionsOf(session: Session, view: ProjectView, tried: ReadonlySet<string>): readonly Action[] {
   const setUpStep = view.steps.find(isSetUp);
-  const all: readonly Action[] = [
+  return [
     ...(setUpStep === undefined
       ? []
       : [
@@ -86,7 +89,6 @@ function actionsOf(session: Session, view: ProjectView, tried: ReadonlySet<strin
     // Before the set-up, the first reason for every refusal is the missing table.
     ...(setUpStep === undefined || tried.has('set-up') ? refusalActions(session, view) : []),
   ];
-  return [...all.filter(({ value }) => !tried.has(value)), ...all.filter(({ value }) => tried.has(value))];
 }
 
 function stepActions(

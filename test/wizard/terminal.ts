@@ -16,7 +16,7 @@ export interface Terminal {
   /** Waits until the text is shown after what was waited for before. */
   until(text: string): Promise<void>;
   type(keys: string): void;
-  /** Waits for a menu, moves down to the first choice that starts with the label, and takes it. */
+  /** Waits for a menu, moves to the first choice that starts with the label, and takes it. */
   choose(question: string, label: string): Promise<void>;
   /** Exit code. */
   readonly done: Promise<number | null>;
@@ -54,9 +54,11 @@ export function onTerminal(args: readonly string[], cwd: string, env: Readonly<R
     type: (text) => void child.stdin.write(text),
     async choose(question, label) {
       await terminal.until(`? ${question}`);
+      const top = position;
       await terminal.until('❯ ');
+      const isAbove = shown.slice(top, position).includes(`\n  ${label}`);
       while (!shown.startsWith(label, position)) {
-        terminal.type(keys.down);
+        terminal.type(isAbove ? keys.up : keys.down);
         await terminal.until('❯ ');
       }
       terminal.type(keys.enter);

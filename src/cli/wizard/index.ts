@@ -53,6 +53,7 @@ export async function runWizard(options: WizardOptions): Promise<ExitCode> {
     flags,
     git: await openRepository(context),
     done: [],
+    refused: [],
   };
   try {
     await withEmbedding({ shouldRetry: (error, branch) => askToRetry(session, error, branch) }, () =>

@@ -1,0 +1,48 @@
+import { afterEach, expect, test, vi } from 'vitest';
+import { createStyle } from '../../src/report/text.js';
+import { chooseSaving } from '../../src/wizard/saving.js';
+import * as screens from '../../src/wizard/screens.js';
+import { runSession } from '../../src/wizard/wizard.js';
+
+afterEach(() => vi.restoreAllMocks());
+
+function sessionAnswering(...answers: string[]) {
+  const choose = vi.fn((_question) => answers.shift());
+  const git = { branch: () => 'main', uncommittedFiles: () => [] };
+  return { asker: { choose }, git, print: vi.fn(), style: createStyle(false), done: [], refused: [] };
+}
+
+test('the last way of saving is preselected, and at first no push', async () => {
+  const session = sessionAnswering('commit', 'skip', 'pr', 'skip');
+  for (let round = 0; round < 4; round++)
+    await chooseSaving(session as never, { message: '', offered: ['pr', 'branch', 'commit', 'write'] });
+  expect(session.asker.choose.mock.calls.map(([{ preselected }]) => preselected)).toEqual([
+    'branch',
+    'commit',
+    'commit',
+    'pr',
+  ]);
+});
+
+test('a skipped rewrite keeps its place, and a refused one is no longer offered', async () => {
+  for (const screen of ['showOpening', 'showPosition', 'showNext'] as const)
+    vi.spyOn(screens, screen).mockReturnValue();
+  const step = (id: string, name: string) => ({ id, targets: [{ name, label: name, args: [name] }] });
+  const view = {
+    facts: { handlers: [{}], subscribers: [{}] },
+    steps: [step('dual-publish', 'lend'), step('inbox', 'mail')],
+    refused: [],
+    describe: () => '',
+    prepare: (id: string) => {
+      const reasons = id === 'inbox' ? [{ code: 'scan-differs', message: '' }] : [];
+      return { reasons, questions: [], patch: '', newFiles: [], notes: [], snippet: null };
+    },
+  };
+  const session = sessionAnswering('dual-publish lend', 'skip', 'inbox mail', 'finish');
+  await runSession({ ...session, read: () => view } as never);
+  const [first, , afterSkip, afterRefusal] = session.asker.choose.mock.calls.map(([question]) => question);
+  const valuesOf = ({ choices }) => choices.map(({ value }) => value);
+  expect(valuesOf(afterSkip)).toEqual(valuesOf(first));
+  expect(afterSkip.preselected).toBe('inbox mail');
+  expect(valuesOf(afterRefusal)).toEqual(['dual-publish lend', 'refused', 'scan', 'plan', 'finish']);
+});
