@@ -95,6 +95,17 @@ export function figuresSentence({
   return sentence.charAt(0).toUpperCase() + sentence.slice(1);
 }
 
+/** Relates the figures to the findings that are listed. Null if each handler has one finding. */
+export function totalsSentence(result: ScanResult): string | null {
+  const { findings } = result;
+  const handlers = countHandlers(findings, () => true);
+  if (handlers === findings.length) return null;
+  const { lost, phantom, inProcess, guessed, gaps, dual } = countFigures(result);
+  const overlaps = lost + phantom + inProcess + guessed + gaps + dual > handlers;
+  const totals = `In all: ${count(findings.length, 'finding')} in ${count(handlers, 'handler')}.`;
+  return overlaps ? `${totals} A handler counts once for each kind that it has.` : totals;
+}
+
 /** `1,204 files, 0.9 s.` */
 export function statsSentence({ stats }: ScanResult): string {
   return `${count(stats.files, 'file')}, ${(stats.milliseconds / 1000).toFixed(1)} s.`;

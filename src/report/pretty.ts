@@ -1,15 +1,16 @@
 import { busLabel, isForOutbox, type Finding, type Handler, type Write } from '../core/finding.js';
+import { groupBy } from '../core/group.js';
 import { describeMessage } from '../core/jobs.js';
 import { shellWord } from '../core/invocation.js';
 import { listNotRead, notReadSentence } from '../core/not-read.js';
 import type { Place, Span } from '../core/place.js';
 import type { ScanResult } from '../core/report.js';
 import { handlerSubject } from '../core/subject.js';
-import { byFile, count, countFigures, figuresSentence, statsSentence } from './figures.js';
+import { byFile, count, countFigures, figuresSentence, statsSentence, totalsSentence } from './figures.js';
 import { codeLine } from './excerpt.js';
 import { outboxSentence } from './outboxes.js';
 import { remarksOf } from './remarks.js';
-import { cut, link, pad, printable, type TextStyle } from './text.js';
+import { cut, link, pad, printable, widthOf, wrap, type TextStyle } from './text.js';
 import { ONE_OFF_TITLE, splitOneOffs } from '../core/one-off.js';
 
 export interface PrettyOptions {
@@ -68,12 +69,37 @@ function fileBlock(file: string, findings: readonly Finding[], layout: Layout): 
   const [first] = findings;
   const title = layout.style.underline(printable(file));
   const linked = layout.urlOf && first ? link(title, layout.urlOf({ file, line: first.handler.line })) : title;
-  return [
-    linked,
-    behindOneCall(findings)
-      .map((group) => findingBlock(group, layout))
-      .join('\n\n'),
-  ].join('\n');
+  const handlers = groupBy(findings, ({ handler }) => `${handler.span.start} ${handler.name}`);
+  return `${linked}\n${[...handlers.values()].map((own) => handlerBlock(own, layout)).join('\n\n')}`;
+}
+
+/** Names a handler once, above all of its findings, and its command once, below them. */
+function handlerBlock(findings: readonly Finding[], layout: Layout): string {
+  const groups = behindOneCall(findings);
+  const commands = groups.map(([finding]) => rewriteCommand(finding, layout));
+  const lines = groups.flatMap((group, at) => {
+    const [finding] = group;
+    const command = commands[at] ?? null;
+    return [
+      ...headLines(at === 0 ? printable(finding.handler.name) : '', finding, layout),
+      ...bodyLines(group, layout),
+      ...nextLines(finding, commands.lastIndexOf(command) === at ? command : null, layout),
+    ];
+  });
+  return lines.join('\n');
+}
+
+/** Returns the column at which the remarks beside the code begin. */
+function remarkColumn({ codeWidth, lineWidth }: Layout): number {
+  return codeWidth + lineWidth + 8;
+}
+
+/** Puts a text after `start`. What does not fit the terminal continues below it, aligned as far as there is room. */
+function beside(start: string, text: string, { width = Infinity }: Layout): readonly string[] {
+  const column = widthOf(start);
+  const indented = (line: string): string => pad('', Math.min(column, width - widthOf(line))) + line;
+  const [first = '', ...rest] = wrap(text, width - column);
+  return [start + first, ...rest.map(indented)];
 }
 
 type Group = readonly [Finding, ...Finding[]];
@@ -99,23 +125,17 @@ function behindOneCall(findings: readonly Finding[]): readonly Group[] {
   return [...groups.values()];
 }
 
-function findingBlock([finding, ...others]: Group, layout: Layout): string {
+function bodyLines([finding, ...others]: Group, layout: Layout): readonly string[] {
   const { style, codeWidth } = layout;
-  const body = toRows(finding, layout.read).map(({ place, code, role, text }) => {
+  const body = toRows(finding, layout.read).flatMap(({ place, code, role, text }) => {
     const remark = role === 'crash' ? style.red(`✗  ${text}`) : role === 'kept' ? style.green(`✓  ${text}`) : text;
-    return `   ${style.dim(lineNumber(place, layout))} ${style.dim('│')} ${pad(cut(code, codeWidth), codeWidth)}  ${remark}`;
+    const start = `   ${style.dim(lineNumber(place, layout))} ${style.dim('│')} ${pad(cut(code, codeWidth), codeWidth)}  `;
+    return beside(start, remark, layout);
   });
-  const more =
-    others.length === 0
-      ? []
-      : [
-          style.dim(
-            `    and ${count(others.length, 'more publish', 'more publishes')} behind the same call, by ${[...new Set(others.map(({ publish }) => printable(busLabel(publish))))].join(', ')}`,
-          ),
-        ];
-  return [headLine(finding, layout), ...body, ...more, ...(layout.hasCodemod ? [nextLine(finding, layout)] : [])].join(
-    '\n',
-  );
+  if (others.length === 0) return body;
+  const buses = [...new Set(others.map(({ publish }) => printable(busLabel(publish))))].join(', ');
+  const more = `and ${count(others.length, 'more publish', 'more publishes')} behind the same call, by ${buses}`;
+  return [...body, ...beside('    ', style.dim(more), layout)];
 }
 
 function lineNumber(place: Place | null, { lineWidth, urlOf }: Layout): string {
@@ -123,11 +143,13 @@ function lineNumber(place: Place | null, { lineWidth, urlOf }: Layout): string {
   return pad('', lineWidth - digits.length) + (place && urlOf ? link(digits, urlOf(place)) : digits);
 }
 
-function headLine(
-  { handler, kind, severity, confidence, publish, stage, protection }: Finding,
-  { style, codeWidth, lineWidth }: Layout,
-): string {
-  const column = codeWidth + lineWidth + 8;
+function headLines(
+  name: string,
+  { kind, severity, confidence, publish, stage, protection }: Finding,
+  layout: Layout,
+): readonly string[] {
+  const { style, width = Infinity } = layout;
+  const column = remarkColumn(layout);
   const color = severity === 'error' ? style.red : style.yellow;
   const label = stage === 'legacy' ? color(kind) : style.green(stage);
   const facts = [
@@ -136,16 +158,29 @@ function headLine(
     printable(publish.destination ?? 'destination unknown'),
     ...(confidence === 'high' ? [] : [`${confidence} confidence`]),
   ];
-  const name = printable(handler.name);
-  return `  ${style.bold(name)}${' '.repeat(Math.max(2, column - 2 - [...name].length))}${label} · ${facts.join(' · ')}`;
+  const text = [label, ...facts].join(' · ');
+  const start = `  ${style.bold(name)}${' '.repeat(Math.max(2, column - 2 - widthOf(name)))}`;
+  const needsOwnLine = widthOf(start) > column && widthOf(start + text) > width;
+  return needsOwnLine ? [start.trimEnd(), ...beside(pad('', column), text, layout)] : beside(start, text, layout);
 }
 
-function nextLine(finding: Finding, { style, handlers, hasCodemod }: Layout): string {
+function rewriteCommand(finding: Finding, { handlers, hasCodemod }: Layout): string | null {
   const { id, handler, stage } = finding;
-  if (!isForOutbox(finding) || stage === 'outbox-only' || hasCodemod?.(finding) !== true)
-    return style.dim(`    explain ${id}`);
+  if (!isForOutbox(finding) || stage === 'outbox-only' || hasCodemod?.(finding) !== true) return null;
   const next = stage === 'legacy' ? 'dual-publish' : 'outbox-only';
-  return style.dim(`    explain ${id} · rewrite ${shellWord(handlerSubject(handler, id, handlers))} --to ${next}`);
+  return `rewrite ${shellWord(handlerSubject(handler, id, handlers))} --to ${next}`;
+}
+
+/** A command is never broken, so that it can be copied. */
+function nextLines(
+  { id }: Finding,
+  command: string | null,
+  { style, hasCodemod, width = Infinity }: Layout,
+): readonly string[] {
+  if (hasCodemod === undefined) return [];
+  const commands = [`explain ${id}`, ...(command === null ? [] : [command])];
+  const joined = `    ${commands.join(' · ')}`;
+  return widthOf(joined) <= width ? [style.dim(joined)] : commands.map((each) => style.dim(`    ${each}`));
 }
 
 /** Lost: writes, crash, publish. Phantom: publish, crash, commit. */
@@ -253,9 +288,11 @@ function callChain(effect: PlacedEffect): string {
   return ` (${printable(functions.length === 0 ? where : `${functions.join(' → ')}, ${where}`)})`;
 }
 
-function summary(result: ScanResult, { style, next }: PrettyOptions): string {
+function summary(result: ScanResult, { style, next, width = Infinity }: PrettyOptions): string {
   const figures = countFigures(result);
   const lines = [`${style.bold(figuresSentence(figures))} ${statsSentence(result)}`];
+  const totals = totalsSentence(result);
+  if (totals !== null) lines.push(totals);
   if (result.unresolved.length > 0) {
     lines.push(
       style.yellow(
@@ -276,5 +313,5 @@ function summary(result: ScanResult, { style, next }: PrettyOptions): string {
   if (next != null) lines.push(printable(next));
   const notRead = notReadSentence(listNotRead(result));
   if (notRead !== null) lines.push(style.yellow(printable(notRead)));
-  return lines.join('\n');
+  return lines.flatMap((line) => (line === next ? line : wrap(line, width))).join('\n');
 }

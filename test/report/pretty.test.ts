@@ -190,3 +190,22 @@ test('a handler that stores its event is not shown as losing it', () => {
   expect(text).toContain('rewrite OrderService.place --to outbox-only');
   expect(text).not.toContain('✗');
 });
+
+test('a narrow terminal gets every word, and no line that is too wide', () => {
+  const render = (width: number) => renderPretty(sampleResult, { style, read: () => null, width });
+  expect(
+    render(70)
+      .split('\n')
+      .filter((line) => line.length > 70),
+  ).toEqual([]);
+  expect(render(70).split(/\s+/)).toEqual(render(500).split(/\s+/));
+});
+
+test('a handler with several findings has one heading and one command, and the totals say so', () => {
+  const [first] = sampleResult.findings;
+  const findings = [first, { ...first, id: 'second', kind: 'phantom-event' as const }];
+  const text = renderPretty({ ...sampleResult, findings }, { style, read, hasCodemod });
+  expect(text.split(first.handler.name)).toHaveLength(3);
+  expect(text.match(/explain /g)).toHaveLength(2);
+  expect(text).toContain('2 findings in 1 handler. A handler counts once for each kind');
+});
