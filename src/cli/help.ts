@@ -198,7 +198,7 @@ const advancedFlags: Readonly<Record<string, string>> = {
   update: 'join move-runtime',
   status: 'connect',
   check: 'probe scratch',
-  ops: 'unnoted force batch',
+  ops: 'to-recovery unnoted force batch',
 };
 
 /** Sorts the flags of a command into the sections of its help. */

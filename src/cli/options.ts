@@ -254,6 +254,8 @@ export interface OpsOptions extends DatabaseOptions, GitOptions {
   readonly action: OpsAction;
   /** Ids of messages, for `show` and `retry`. */
   readonly ids: readonly string[];
+  /** For `retry`: recovery sends the messages, also those that wait for a relay. */
+  readonly toRecovery?: boolean;
   /** Every failed message, for `retry`. */
   readonly all?: boolean;
   /** Message type to keep to. */

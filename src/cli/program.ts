@@ -347,6 +347,7 @@ function addOperating(program: Command, commands: Commands, run: Run): void {
     dataFormats,
   )
     .option('--all', 'retry: every failed message')
+    .option('--to-recovery', 'retry: have recovery send them, and also pending messages that wait for a relay')
     .option('--type <message-type>', 'only messages of this type')
     .option(
       '--before <instant>',

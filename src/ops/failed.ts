@@ -1,6 +1,6 @@
 import type { Binding } from '../check/schema/connection.js';
 import { changeRows, type BatchOptions } from './batches.js';
-import { isUnconfirmed, sendNotes } from './figures.js';
+import { isUnconfirmed, sendNotePrefix, sendNotes } from './figures.js';
 import { readMessageName, selectDelivery, type MessageName } from './message-name.js';
 import { fromUuid, placeholders, queryOne, toIso, toUuid, type OperatedTable } from './table.js';
 
@@ -51,6 +51,8 @@ export interface RetrySelection {
   /** Null: not by id. */
   readonly ids: readonly string[] | null;
   readonly type: string | null;
+  /** Hands the messages to recovery, together with the pending ones that only a relay would send. */
+  readonly toRecovery?: boolean;
 }
 
 /** How many failed messages the selection has, and which of its ids are none of them. */
@@ -82,17 +84,22 @@ export async function retryFailed(
   options: BatchOptions,
 ): Promise<number> {
   // Recovery finds its rows by the start of this note, and sends them whatever their age.
-  const note = `CASE WHEN ${isUnconfirmed} THEN '${sendNotes.retried}' ELSE '${sendNotes.retriedForRelay}' END`;
+  const note =
+    selection.toRecovery === true
+      ? `'${sendNotes.retried}'`
+      : `CASE WHEN ${isUnconfirmed} THEN '${sendNotes.retried}' ELSE '${sendNotes.retriedForRelay}' END`;
   const statement = `UPDATE ${table.name} SET status = 'pending', attempts = 0, last_error = ${note}, available_at = ${table.words.now}`;
   return changeRows(table, { statement, ...retryable(table, selection) }, options);
 }
 
 function retryable(
   table: OperatedTable,
-  { ids, type }: RetrySelection,
+  { ids, type, toRecovery = false }: RetrySelection,
 ): { readonly where: string; readonly bindings: readonly Binding[] } {
+  const waitsForRelay = `status = 'pending' AND (last_error IS NULL OR last_error NOT LIKE '${sendNotePrefix}%')`;
+  const status = toRecovery ? `(status = 'failed' OR (${waitsForRelay}))` : "status = 'failed'";
   return {
-    where: `status = 'failed'${ids === null ? '' : ` AND id IN (${placeholders(ids)})`}${type === null ? '' : ' AND message_type = ?'}`,
+    where: `${status}${ids === null ? '' : ` AND id IN (${placeholders(ids)})`}${type === null ? '' : ' AND message_type = ?'}`,
     bindings: [...(ids ?? []).map((id) => fromUuid(table, id)), ...(type === null ? [] : [type])],
   };
 }

@@ -75,6 +75,9 @@ export const sendNotes = {
   toRepeat: 'legacy publish: sent; to be repeated',
 } as const;
 
+/** Every note about a direct publish begins with this. */
+export const sendNotePrefix = 'legacy publish:';
+
 /** Tests for the note in SQL. A failed attempt of recovery adds its error to it. */
 export const isUnconfirmed = `last_error LIKE '${sendNotes.notConfirmed}%'`;
 

@@ -164,6 +164,15 @@ module.exports = { place, Order };
       const note = 'legacy publish: not confirmed';
       await database.collection('outbox').updateOne({ _id: failed }, { $set: { last_error: `${note}; refused` } });
       expect(await run(`ops retry ${failed} ${old} --write`, 1)).toMatchObject({ rows: 1, unknownIds: [old] });
+      const forRelay = {
+        ...(await database.collection('outbox').findOne({ _id: failed })),
+        _id: randomUUID(),
+        last_error: null,
+      };
+      await database.collection('outbox').insertOne(forRelay);
+      expect(await run(`ops retry ${forRelay._id} ${failed} --to-recovery --write`, 1)).toMatchObject({ rows: 1 });
+      const handed = { _id: forRelay._id, last_error: `${note}; retried` };
+      expect(await database.collection('outbox').deleteOne(handed)).toMatchObject({ deletedCount: 1 });
       for (const write of ['', ' --write']) {
         expect((await run(`ops purge --days 10${write}`)).rows).toBe(1);
         expect((await run(`ops purge --table inbox --message-days 7 --retry-days 7 --days 200${write}`)).rows).toBe(1);

@@ -148,6 +148,13 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
     expect(await ops({ action: 'retry', type: 'order.nothing', write: true })).toMatchObject({ rows: 0 });
     expect(await ops({ action: 'retry', all: true, batch: 1, write: true })).toMatchObject({ rows: 1 });
     expect(await statuses(database)).toEqual({ pending: 3 });
+
+    await database.rows(`UPDATE outbox SET last_error = 'legacy publish: sent' WHERE id = ${database.id(first)}`);
+    for (const status of ['failed', 'sent'] as const) await store(database, { status, age: hour });
+    const handOver = { action: 'retry', type: 'order.placed', toRecovery: true, batch: 1, write: true } as const;
+    expect(await ops(handOver)).toMatchObject({ rows: 2 });
+    const handed = "status = 'pending' AND last_error = 'legacy publish: not confirmed; retried'";
+    expect(await database.rows(`SELECT id FROM outbox WHERE ${handed}`)).toHaveLength(2);
   });
 
   it('show has the whole message, its errors, and who received it', async () => {

@@ -20,15 +20,16 @@ export async function runRetry(run: OpsRun): Promise<ExitCode> {
   if (options.format === 'json') {
     out.print(JSON.stringify({ action: 'retry', outcome: outcomeOf(run), rows, unknownIds }, null, 2));
   } else {
-    out.print(
-      options.write === true
-        ? `${rows} failed messages are pending again.`
-        : `${rows} failed messages would become pending.`,
-    );
+    out.print(describeRetry(rows, options));
     for (const id of unknownIds) out.print(`  '${id}' is no failed message`);
     noteOutcome(run, 'change');
   }
   return unknownIds.length > 0 ? exitCode.findings : exitCode.ok;
+}
+
+function describeRetry(rows: number, { write = false, toRecovery = false }: OpsRun['options']): string {
+  if (toRecovery) return `${rows} messages ${write ? 'were' : 'would be'} handed to recovery.`;
+  return `${rows} failed messages ${write ? 'are pending again' : 'would become pending'}.`;
 }
 
 /** Refuses what can't be the id of a message. */
@@ -40,7 +41,7 @@ export function assertUuid(id: string): void {
   });
 }
 
-function selectionOf({ ids, type, all }: OpsRun['options']): RetrySelection {
+function selectionOf({ ids, type, all, toRecovery = false }: OpsRun['options']): RetrySelection {
   if (ids.length === 0 && type === undefined && all !== true) {
     throw new UsageError('Nothing is named that is to be retried.', {
       code: 'nothing-selected',
@@ -53,5 +54,5 @@ function selectionOf({ ids, type, all }: OpsRun['options']): RetrySelection {
       code: 'contradiction',
       hint: 'Give one of the two.',
     });
-  return { ids: ids.length === 0 ? null : ids, type: type ?? null };
+  return { ids: ids.length === 0 ? null : ids, type: type ?? null, toRecovery };
 }

@@ -2,7 +2,7 @@ import type { TablesConfig } from '../../core/config.js';
 import { ToolError } from '../../core/errors.js';
 import { chooseInstant, instantIn, markOf, sortBacklog, type Backlog } from '../cut-over.js';
 import type { FailedMessage, RetrySelection } from '../failed.js';
-import { closedByService, cutOverMark, droppedMark, handedOverMark, sendNotes } from '../figures.js';
+import { closedByService, cutOverMark, droppedMark, handedOverMark, sendNotePrefix, sendNotes } from '../figures.js';
 import { nameSample, readMessageName } from '../message-name.js';
 import type { InboxOperations, Operations, OutboxOperations } from '../operations.js';
 import { idsAtOnce, settleTime, type Sighting, type StoredEvent } from '../parity.js';
@@ -131,8 +131,9 @@ function toFailed(document: OutboxDocument): FailedMessage {
 }
 
 function failures(outbox: Collection): Pick<OutboxOperations, 'listFailed' | 'countRetryable' | 'retryFailed'> {
-  const failed = ({ ids, type }: RetrySelection): object => ({
-    status: 'failed',
+  const waitsForRelay = { status: 'pending', last_error: { $not: new RegExp(`^${sendNotePrefix}`) } };
+  const failed = ({ ids, type, toRecovery = false }: RetrySelection): object => ({
+    ...(toRecovery ? { $or: [{ status: 'failed' }, waitsForRelay] } : { status: 'failed' }),
     ...(ids === null ? {} : { _id: { $in: ids.map((id) => id.toLowerCase()) } }),
     ...ofTypes(type === null ? undefined : [type]),
   });
@@ -159,7 +160,10 @@ function failures(outbox: Collection): Pick<OutboxOperations, 'listFailed' | 'co
         setting(outbox, {
           status: 'pending',
           attempts: 0,
-          last_error: { $cond: [isUnconfirmed, sendNotes.retried, sendNotes.retriedForRelay] },
+          last_error:
+            selection.toRecovery === true
+              ? sendNotes.retried
+              : { $cond: [isUnconfirmed, sendNotes.retried, sendNotes.retriedForRelay] },
           available_at: '$$NOW',
         }),
         options,
