@@ -1,10 +1,7 @@
-import { afterEach, expect, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { createStyle } from '../../src/report/text.js';
 import { chooseSaving } from '../../src/wizard/saving.js';
-import * as screens from '../../src/wizard/screens.js';
 import { runSession } from '../../src/wizard/wizard.js';
-
-afterEach(() => vi.restoreAllMocks());
 
 function sessionAnswering(...answers: string[]) {
   const choose = vi.fn((_question) => answers.shift());
@@ -25,11 +22,12 @@ test('the last way of saving is preselected, and at first no push', async () => 
 });
 
 test('a skipped rewrite keeps its place, and a refused one is no longer offered', async () => {
-  for (const screen of ['showOpening', 'showPosition', 'showNext'] as const)
-    vi.spyOn(screens, screen).mockReturnValue();
   const step = (id: string, name: string) => ({ id, targets: [{ name, label: name, args: [name] }] });
   const view = {
-    facts: { handlers: [{}], subscribers: [{}] },
+    facts: { handlers: [], subscribers: [{}], services: [], mails: [], subscriberArgs: [] },
+    figures: { guessed: 0, inProcess: 0, isComplete: true },
+    inFlight: [],
+    ciWarnings: [],
     steps: [step('dual-publish', 'lend'), step('inbox', 'mail')],
     refused: [],
     describe: () => '',
@@ -39,7 +37,7 @@ test('a skipped rewrite keeps its place, and a refused one is no longer offered'
     },
   };
   const session = sessionAnswering('dual-publish lend', 'skip', 'inbox mail', 'finish');
-  await runSession({ ...session, read: () => view } as never);
+  await runSession({ ...session, flags: [], read: () => view } as never);
   const [first, , afterSkip, afterRefusal] = session.asker.choose.mock.calls.map(([question]) => question);
   const valuesOf = ({ choices }) => choices.map(({ value }) => value);
   expect(valuesOf(afterSkip)).toEqual(valuesOf(first));
