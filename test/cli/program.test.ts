@@ -242,6 +242,7 @@ describe('a command line and the options it becomes', () => {
     ['ops show a --format json', 'ops', { ...usual, action: 'show', ids: ['a'], format: 'json' }],
     ['ops retry a b --write', 'ops', { ...usual, action: 'retry', ids: ['a', 'b'], write: true }],
     ['ops retry --all', 'ops', { ...usual, action: 'retry', ids: [], all: true }],
+    ['ops retry a --to-recovery', 'ops', { ...usual, action: 'retry', ids: ['a'], toRecovery: true }],
     [
       'ops parity --inbox-db mysql://a sqlite:b --days 3',
       'ops',
