@@ -61,7 +61,8 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
 
       it('takes a postponed message back from doctrine:// if its handler fails', async () => {
         const result = await run(`
-        $work = fn (int $id) => $this->outbox->scope()->transactional(fn () => [$insert($id), $this->send(new Reminder($id), new DispatchAfterCurrentBusStamp())]);
+        $db->executeStatement('CREATE TEMPORARY TABLE numbered (id SERIAL)');
+        $work = fn (int $id) => $this->outbox->scope()->transactional(fn () => [$insert($id), $db->insert('numbered', ['id' => 900 + $id]), $this->send(new Reminder($id), new DispatchAfterCurrentBusStamp())]);
         $this->send(new Call(fn () => $work(1)));
         $this->attempt(fn () => $this->send(new Call(fn () => [$work(2), throw new DomainException()])));
         $queued = $other->executeStatement('DELETE FROM messenger_messages WHERE delivered_at IS NULL');

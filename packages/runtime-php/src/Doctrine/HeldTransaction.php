@@ -100,11 +100,13 @@ final class HeldTransaction
     public function join(\Closure $insert): mixed
     {
         $this->rememberInsertId();
-        [$before, $this->isJoining] = [$this->isJoining, true];
+        // A `doctrine://` transport asks for the id of its own insert.
+        $before = [$this->isJoining, $this->insertId];
+        $this->isJoining = true;
         try {
             return $insert();
         } finally {
-            $this->isJoining = $before;
+            [$this->isJoining, $this->insertId] = $before;
         }
     }
 
@@ -226,6 +228,9 @@ final class HeldTransaction
             return $run();
         }
         $isOwnWrite = StatementKind::WRITE === $kind && !$this->isJoining;
+        if (StatementKind::WRITE === $kind && $this->isJoining) {
+            $run = fn(): mixed => $this->runAndRememberId($run);
+        }
         if ($this->isInTransaction) {
             $this->isEmpty = $this->isEmpty && StatementKind::READ === $kind;
             if ($isOwnWrite) {
@@ -424,6 +429,15 @@ final class HeldTransaction
         } catch (\Throwable) {
             $this->lose($cause);
         }
+    }
+
+    private function runAndRememberId(\Closure $insert): mixed
+    {
+        $result = $insert();
+        $this->insertId = null;
+        $this->rememberInsertId();
+
+        return $result;
     }
 
     private function rememberInsertId(): void

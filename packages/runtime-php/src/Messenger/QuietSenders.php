@@ -108,7 +108,7 @@ final class QuietSenders
         $id = $envelope->last(TransportMessageIdStamp::class)?->getId();
         try {
             $queued = null === $id ? null : $transport->find($id);
-            if (null !== $queued) {
+            if (null !== $queued && $queued->getMessage()::class === $envelope->getMessage()::class) {
                 $transport->reject($queued);
             }
         } catch (\Throwable $error) {

@@ -253,10 +253,15 @@ final class QuietScopes
             if (null !== $held?->lastWrite->reason && null !== $publish->scope->storeApart) {
                 $insert = static fn(): ?string => ($publish->scope->storeApart)($message, $held->lastWrite, $insert);
             }
+            $level = $this->transactions->level();
             try {
                 $id = null === $held ? $insert() : (null === $held->loss ? $held->join($insert) : throw $held->loss);
                 $publish->rowIds += null === $id ? [] : [$key => $id];
             } catch (\Throwable $error) {
+                // DBAL has closed the connection, so the work would go on without its transaction.
+                if (null !== $held && $this->transactions->level() < $level) {
+                    $held->loss ??= $error;
+                }
                 // The work has caught an error of its transaction, and the message may tell of that.
                 $isDoomed =
                     $error instanceof DriverException && HeldTransaction::TRANSACTION_ABORTED === $error->getSQLState();

@@ -17,11 +17,13 @@ import { ownMiddleware } from '../shared/trace/middleware.js';
 import { outsideEffectOf } from '../shared/trace/outside-effects.js';
 import { isLockingRead } from '../shared/trace/row-changes.js';
 import {
+  feedsPublish,
   isSameUnit,
   isWrite,
   loopsAround,
   mayPrecede,
   picking,
+  publishesAmong,
   rootOf,
   type Level,
   type TraceStep,
@@ -85,7 +87,9 @@ function endsTransaction({ file, node }: TraceStep): boolean {
 
 /** Whether the flush with which `wrapInTransaction` ends has an unflushed change to write. */
 function flushesChange(steps: readonly TraceStep[], end: TraceStep): boolean {
-  const last = steps.findLast(({ kind, index }) => index < end.index && (kind === 'change' || kind === 'flush'));
+  const isChange = (step: TraceStep): boolean =>
+    step.kind === 'change' && !publishesAmong(steps).some((publish) => feedsPublish(step, publish));
+  const last = steps.findLast((step) => step.index < end.index && (step.kind === 'flush' || isChange(step)));
   return nameOf(end.file, end.node) === 'wrapInTransaction' && last?.kind === 'change';
 }
 
