@@ -4,6 +4,7 @@
 // `--shrink` is how many differences of each batch are shrunk.
 // `--close` asks for one transaction instead of a quiet scope. `--surroundings` generates the shapes of test/oracle/surroundings.ts.
 // Quiet scopes also get the hazards of test/oracle/hazards.ts. In the default campaign, every tenth seed has concurrent requests.
+// On Sequelize, every fourth seed of that campaign has the hooks of test/oracle/hooks.ts.
 // `--plain` leaves out the shapes of test/oracle/shapes.ts, and gives each question its first choice.
 // `--defaults` generates the shapes of test/oracle/defaults.ts instead. 60 seeds run each of them in each of its rounds.
 import { fork } from 'node:child_process';
@@ -32,6 +33,7 @@ async function work() {
   const { withDefaults } = await load('defaults.ts');
   const { withSurroundings } = await load('surroundings.ts');
   const { withHazards } = await load('hazards.ts');
+  const { withHooks } = await load('hooks.ts');
   const { triggerNames } = await load('triggers.ts');
   process.on('message', async ({ plain, defaults, surroundings, closesGaps, first, count, subscribers, concurrent, ...batch }) => {
     const generate = concurrent ? contendedFrom : subscribers ? subscribersFrom : programsFrom;
@@ -43,8 +45,9 @@ async function work() {
     const mixesConcurrent = !defaults && !surroundings && batch.poolTimeout === undefined && contendedOrms.includes(batch.orm);
     // Some databases have no deferred constraint at all.
     const triggers = triggerNames.filter((name) => name !== 'deferred-constraint' || batch.hasDeferredConstraint);
-    const addHazards = (program) => {
+    const addHazards = (program, at) => {
       if (concurrent) return withContendedHazard(program, batch.orm);
+      if (batch.orm === 'sequelize' && !defaults && !surroundings && program.seed % 4 === 1) return withHooks(programs[at]);
       if (!mixesConcurrent || program.seed % 10 !== 0) return withHazards(program, triggers);
       return withContendedHazard(withShapes(contendedFrom(program.seed, 1, batch.orm, true)[0]), batch.orm);
     };

@@ -46,7 +46,7 @@ describe('what is no outside call', () => {
       typedList: ['for await (const each of ids) console.log(each);', 'all-writes'],
       rows: ['for await (const each of await loans.find()) console.log(each);', 'all-writes'],
       stream: ['for await (const each of given.body) console.log(each);', 'gap'],
-      keptConnect: ['await connecting;', 'all-writes'],
+      keptConnect: ['await connecting;', 'gap'],
       loggingListener: ["events.emit('seen', id);", 'all-writes'],
       callingListener: ["events.emit('told', id);", 'gap'],
       publishingListener: ["events.emit('lent', id);", 'all-writes'],
@@ -270,6 +270,75 @@ async function refresh() {
   const handlers = { once: `await open();\n  ${send}`, always: `await refresh();\n  ${send}` };
   const { findings } = await (await project(script(helpers, handlers), packages)).run('scan');
   expect(findings.map(({ rewrite }) => rewrite.protection)).toEqual(['all-writes', 'gap']);
+});
+
+it('states a gap for a connect that stays between the write and its publish', async () => {
+  const getter = `const amqp = require('amqplib');
+let opened;
+async function getChannel() { opened ??= await (await amqp.connect('')).createChannel(); return opened; }`;
+  const connect = 'const channel = await getChannel();';
+  const send = "channel.sendToQueue('lent', Buffer.from(id));";
+  const handlers = {
+    moves: `${connect}\n${send}`,
+    stays: `${connect}\n${send}\n${send}`,
+    precedesWrite: `${connect}\nawait db('log').insert({ id });\n${send}\n${send}`,
+    inline: `(await getChannel()).sendToQueue('lent', Buffer.from(id));`,
+  };
+  expect(await protectionsOf(script(getter, handlers), ['amqplib'])).toEqual({
+    moves: 'all-writes',
+    stays: 'gap',
+    precedesWrite: 'last-write',
+    inline: 'gap',
+  });
+});
+
+it('names the hook that writes last, or that makes a gap', async () => {
+  const handlers = {
+    writing: ['await Loan.create({});'],
+    calling: ['await Loan.update({}, { where: { id } });'],
+    reading: ['await Entry.create({});\nawait Loan.findAll();'],
+  };
+  const source = `${queues}
+import { Sequelize } from 'sequelize';
+export const db = new Sequelize('postgres://');
+const Loan = db.define('Loan', {});
+const Entry = db.define('Entry', {});
+Loan.afterCreate(async () => { await Entry.create({}); });
+Loan.afterBulkUpdate(async () => { await fetch('/tell'); });
+Loan.addHook('afterFind', async () => { await fetch('/sign'); });
+${toFunctions(handlers)}`;
+  const { run } = await project({ 'package.json': manifest('sequelize', 'sequelize-cli'), 'src/loans.ts': source }, []);
+  const textOf = async (name) => JSON.stringify(await run('rewrite', name, '--to', 'dual-publish'));
+  expect(await textOf('writing')).toMatch(
+    /before it: 'Entry.create\S+ \S+ in the hook 'Loan.afterCreate'.* a crash can leave 'Loan.create/,
+  );
+  expect(await textOf('calling')).toContain("may run the hook 'Loan.afterBulkUpdate' (src/loans.ts:10)");
+  expect(await textOf('reading')).toContain("may run the hook 'Loan.afterFind' (src/loans.ts:11)");
+});
+
+it("follows a helper's event into a listener that only publishes, and a wrapper's transaction into a related query", async () => {
+  const related = (trx) => `const loan = await Loan.query().findById(id);
+await together(undefined, async (trx) => { await loan.$relatedQuery('book'${trx}).patch({}); });`;
+  const handlers = {
+    enqueuing: ['await remove(id);', 'all-writes'],
+    calling: ['await archive(id);', 'gap'],
+    givenTransaction: [related(', trx'), 'all-writes'],
+    bypassing: [related(''), 'gap'],
+  };
+  const source = `${queues}
+import { EventEmitter } from 'events';
+import knex from 'knex';
+import { Model } from 'objection';
+export const db = knex({ client: 'pg' });
+class Loan extends Model {}
+const events = new EventEmitter();
+events.on('removed', async (id) => { await mail.add('removed', { id }); });
+events.on('archived', async (id) => { await fetch('/'); await mail.add('archived', { id }); });
+async function remove(id) { await db('loans').del(); events.emit('removed', id); }
+async function archive(id) { await db('loans').del(); events.emit('archived', id); }
+function together(outer, work) { if (outer && 'commit' in outer) return work(outer); return db.transaction(work); }
+${toFunctions(handlers)}`;
+  expect(await protectionsOf({ 'src/loans.ts': source }, ['objection'])).toMatchObject(expected(handlers));
 });
 
 it('explains the options of a scope in its patch, once, and takes the comments back with it', async () => {

@@ -1,11 +1,13 @@
 import { createHash } from 'node:crypto';
 import type { DefaultShape } from './defaults.js';
+import type { HookShape } from './hooks.js';
 import type { TriggerName } from './triggers.js';
 
 export type WritePath = 'direct' | 'helper' | 'port' | 'base-class';
 export type PublishPath = 'direct' | 'forwarding' | 'enriching' | 'connecting' | 'swallowing';
 /** See shapes.ts and hazards.ts. */
 export type WriteShape =
+  | HookShape
   | 'builder'
   | 'generator'
   | 'registry'

@@ -4,6 +4,7 @@ import { service } from '../services/service.js';
 import { ruleOf, runBatch } from './campaign.js';
 import { contended, hazardContentions } from './contention.js';
 import type { Program, Statement, WriteShape } from './grammar.js';
+import { hookShapes } from './hooks.js';
 import { triggerNames } from './triggers.js';
 
 const postgres = await service('postgres');
@@ -53,6 +54,19 @@ describe.skipIf(!postgres.available)('the oracle of hazards', { timeout: 600_000
       'gap',
       'last-write',
     ]);
+  });
+
+  it('counts the hooks of the written model, and not those of others', async () => {
+    const programs = toPrograms(...hookShapes.map((shape) => ({ body: [write('s1', shape), publish] })));
+    const { failures, refusals, covered } = await runBatch({
+      ...batch,
+      orm: 'sequelize',
+      isJavaScript: true,
+      programs,
+    });
+    expect({ failures, refusals }).toEqual({ failures: [], refusals: [] });
+    const protections = covered.filter((each) => /^(?:all-writes|last-write|gap)$/.test(each));
+    expect(protections).toEqual(['last-write', 'gap', 'gap', 'gap', 'all-writes']);
   });
 
   const twoWrites = [{ kind: 'loop', body: [write('s1')] }, publish] as const;

@@ -250,7 +250,7 @@ function isNested({ steps }: PlanState, opener: QueryStep): boolean {
 
 /**
  * True if a client's connect seems to do its work only on first use, as in `if (!this.channel) await connect()`. That
- * is no barrier: nobody observes it, and it rarely waits. If it does, the runtime commits.
+ * is no barrier: nobody observes it, and it rarely waits. If it does, the runtime commits: see early-connects.ts.
  */
 function connectsOnce({ code, steps }: PlanState, step: ExternalStep, send: Send): boolean {
   const isCondition = (node: ts.Node): boolean =>

@@ -153,7 +153,7 @@ function traceNewRegion(
   const [traced, verdict] = [new Verdict(answers), new Verdict(answers)];
   const tracers: Tracer[] = [];
   const steps = traceRegion(() => {
-    const tracer = new Tracer(code, findings, traced);
+    const tracer = new Tracer(code, findings, traced).withBridgesOfHelpers();
     tracers.push(tracer);
     return tracer;
   }, region);

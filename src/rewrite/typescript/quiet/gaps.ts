@@ -14,6 +14,7 @@ import { findChain, isInvocation } from '../shared/code/chains.js';
 import { describe, isQuery, levelsOf, type Level } from '../shared/code/steps.js';
 import { listDeclarableCalls } from '../shared/rules/harmless-calls.js';
 import type { Draft } from './draft.js';
+import { describeObservableReadHook } from './hook-effects.js';
 import { mayTimeOut } from './outside.js';
 
 export interface Gap {
@@ -22,6 +23,8 @@ export interface Gap {
   readonly cause: string | null;
   /** Empty if the answer `harmless` cannot cover it. */
   readonly declarable: readonly DeclarableCall[];
+  /** See `isWaitingConnect`. */
+  readonly isConnect: boolean;
   /** The draft in which it was found. */
   readonly draft: Draft;
 }
@@ -30,12 +33,26 @@ export function explainGaps(draft: Draft, gaps: readonly Level[]): readonly Gap[
   return gaps.map((gap) => ({
     node: gap.node,
     cause: explainCause(draft, gap),
-    declarable: listDeclarableCalls(draft.state.code, draft.state.steps, gap),
+    declarable: isWaitingConnect(draft, gap) ? [] : listDeclarableCalls(draft.state.code, draft.state.steps, gap),
+    isConnect: isWaitingConnect(draft, gap),
     draft,
   }));
 }
 
-function explainCause({ sends, state: { code, steps } }: Draft, gap: Level): string | null {
+/** True for a gap of early-connects.ts. No answer can make it harmless, and no publish can move before it. */
+export function isWaitingConnect({ state, commits }: Draft, gap: Level): boolean {
+  const step = state.steps.find((each) => each === gap);
+  return step?.kind === 'external' && step.role === 'broker' && !commits.barriers.includes(step);
+}
+
+function explainCause(draft: Draft, gap: Level): string | null {
+  const { sends, state } = draft;
+  const { code, steps } = state;
+  const call = steps.filter((step) => step.kind === 'external').find((step) => step === gap);
+  if (isWaitingConnect(draft, gap))
+    return `The write commits whenever ${describe(gap.node)} has to wait for a connection. To close the gap, move that before the write.`;
+  const hook = call?.read === undefined ? null : describeObservableReadHook(state, call.read);
+  if (hook !== null) return `The write has to commit before ${describe(gap.node)}. That read may run ${hook}.`;
   if (steps.some((step) => step === gap && isQuery(step) && step.action === 'transaction'))
     return `The write has to commit before ${describe(gap.node)}, which begins a transaction of its own.`;
   if (isInvocation(gap.node) && findChain(code, gap.node) !== null && mayTimeOut(code, gap))

@@ -8,8 +8,9 @@ import type { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { isCallOnLocalValue } from '../shared/calls/outside-effects.js';
-import type { Code } from '../shared/code/code.js';
+import { oncePerView, type Code } from '../shared/code/code.js';
 import {
+  describe,
   isQuery,
   sharesLoop,
   type QueryStep,
@@ -20,45 +21,81 @@ import {
 } from '../shared/code/steps.js';
 import { isUnresolved } from '../shared/queries/inferred-queries.js';
 import { findCacheChangesIn } from '../shared/rules/cache-changes.js';
-import { narrowHooks } from '../shared/rules/hook-owners.js';
-import { hookNames, findHooks, findCommitHooks, stepsOf, isCommitHook } from '../shared/rules/hooks.js';
+import { mayWrite } from '../shared/rules/hook-owners.js';
+import { hookNames, findCommitHooks, stepsOf, isCommitHook } from '../shared/rules/hooks.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
+import { describeHook, listNestedHooks, listReadHooks, listWriteHooks } from './triggered-hooks.js';
+
+/** A call or a write in a hook. */
+export interface HookEffect {
+  readonly hook: FunctionNode;
+  readonly node: ts.Node;
+}
 
 /**
- * Returns the externally visible effects of the writes' hooks that the legacy code ran after a commit. A hook before the
- * first write runs outside any transaction, and TypeORM's `save` holds its own around its hooks.
+ * Describes the first observable effect of the writes' hooks that the legacy code ran after a commit, or returns null. A
+ * hook before the first write runs outside any transaction, and TypeORM's `save` holds its own around its hooks.
  */
-export function findEffectsOfHooks(state: PlanState, writes: readonly QueryStep[]): readonly ts.Node[] {
+export function describeObservableHook(state: PlanState, writes: readonly QueryStep[]): string | null {
   const { code, steps } = state;
   const [first] = writes;
-  if (first === undefined) return [];
+  if (first === undefined) return null;
+  const associations = steps.filter(isQuery).filter((step) => step.action === 'read' && mayWrite(step));
+  const direct = [...writes, ...associations].flatMap((write) => listWriteHooks(state, write));
+  const nested = listNestedHooks(state, first, direct);
   const isSingleWrite = writes.length === 1 && !sharesLoop(first, first);
-  const isAfterHook = (hook: FunctionNode): boolean => hookNames(hook).some((name) => /^\$?after|^post/i.test(name));
   const followsCommit = (hook: FunctionNode): boolean =>
-    !isSingleWrite || (!hasOrmTransaction(first) && isAfterHook(hook));
-  const hooks = narrowHooks(state, findHooks(state, first.orm), hookNames).filter(followsCommit);
+    !isSingleWrite || (!hasOrmTransaction(first) && (isAfterHook(hook) || !direct.includes(hook)));
+  const effect = describeFirstEffect(code, [...direct, ...nested].filter(followsCommit));
+  if (effect !== null) return effect;
   const opensTransaction = steps.some((step) => isQuery(step) && step.action === 'transaction');
-  const commitHooks = findCommitHooks(code, null).filter(
+  const commitHook = findCommitHooks(code, null).find(
     ({ text }) => opensTransaction || text === 'afterTransactionCommit',
   );
-  return [...hooks.flatMap((hook) => findEffectsOfHook(code, hook)), ...commitHooks];
+  return commitHook === undefined ? null : `a hook, and others can observe ${describe(commitHook)}`;
+}
+
+/** The same for a read, as with an `@AfterLoad()` that has a URL signed. The scope commits before such a read. */
+export function describeObservableReadHook(state: PlanState, read: QueryStep): string | null {
+  const direct = listReadHooks(state.code, read);
+  return describeFirstEffect(state.code, [...direct, ...listNestedHooks(state, read, direct)]);
+}
+
+function describeFirstEffect(code: Code, hooks: readonly FunctionNode[]): string | null {
+  for (const hook of hooks) {
+    const [effect] = findEffectsOfHook(code, hook);
+    if (effect !== undefined) return `${describeHook(code, hook)}, and others can observe ${describe(effect)}`;
+  }
+  return null;
+}
+
+export function isAfterHook(hook: FunctionNode): boolean {
+  return hookNames(hook).some((name) => /^\$?after|^post/i.test(name));
 }
 
 /** Returns what a hook does that others can observe. */
-export function findEffectsOfHook(code: Code, hook: FunctionNode): readonly ts.Node[] {
+const findEffectsOfHook = oncePerView((code, hook: FunctionNode): readonly ts.Node[] => {
   const effects = stepsOf(code, hook)
     .filter((step) => isPublish(step) || (step.kind === 'external' && !isCallOnLocalValue(code, step)))
     .filter((step) => !runsOnlySql(code, step))
     .filter((step) => !levelsOf(step).some(({ node }) => isCommitHook(node)));
   return [...effects.map(({ node }) => node), ...findCacheChangesIn(code, hook)];
-}
+});
 
-/** True if one of these writes may run a hook that makes a further write, which then commits apart from it. */
-export function hasWritingHook(state: PlanState, writes: readonly QueryStep[]): boolean {
-  const write = writes.find((each) => !hasOrmTransaction(each));
-  if (write === undefined) return false;
-  const hooks = narrowHooks(state, findHooks(state, write.orm), hookNames);
-  return hooks.some((hook) => stepsOf(state.code, hook).some((step) => isWrite(step) || runsOnlySql(state.code, step)));
+/** Returns the writes in the hooks that a query may run. Outside a transaction, each commits apart from that query. */
+export function listHookWrites(
+  state: PlanState,
+  query: QueryStep,
+  isWanted: (hook: FunctionNode) => boolean = () => true,
+): readonly HookEffect[] {
+  const { code } = state;
+  if (hasOrmTransaction(query)) return [];
+  const direct = (mayWrite(query) ? listWriteHooks(state, query) : listReadHooks(code, query)).filter(isWanted);
+  return [...new Set([...direct, ...listNestedHooks(state, query, direct)])].flatMap((hook) =>
+    stepsOf(code, hook)
+      .filter((step) => isWrite(step) || runsOnlySql(code, step))
+      .map((step) => ({ hook, node: (levelsOf(step).at(-1) ?? step).node })),
+  );
 }
 
 /** The names under which ORMs hand a hook their connection or model. */

@@ -1,17 +1,31 @@
 /** Names the writes that commit together with an event, for the note of the protection `last-write`. */
 import { listAlternatives } from '../../engine/questions/protection.js';
 import { describe, isInFrame, levelsOf } from '../shared/code/steps.js';
-import type { MessageCoverage } from './protection.js';
+import { listLaterHookWrites, type MessageCoverage } from './protection.js';
 import type { Part } from './regions.js';
+import { describeHook } from './triggered-hooks.js';
 
-/** Names each write by the handler's own call that leads to it, which is the one that the patch shows. */
+/**
+ * Names each write by the handler's own call that leads to it, which is the one that the patch shows. Where a hook
+ * writes after it, names the hook's write instead, and says that the handler's is not protected.
+ */
 export function describeLastWrites(parts: readonly Part[]): string {
-  const writes = parts.flatMap(({ draft: { coverage }, protections }) =>
-    coverage.messages.flatMap(({ send, lastWrites }) =>
-      protections.get(send.step) === 'last-write' ? lastWrites : [],
-    ),
-  );
-  return listAlternatives(writes.map((write) => describe((levelsOf(write).at(-1) ?? write).node)));
+  const lastWrites: string[] = [];
+  const overtaken: string[] = [];
+  for (const { draft, protections } of parts) {
+    const { state, coverage } = draft;
+    const pairs = coverage.messages
+      .filter(({ send }) => protections.get(send.step) === 'last-write')
+      .flatMap((message) => message.lastWrites.map((write) => ({ write, publish: message.send.step })));
+    for (const { write, publish } of pairs) {
+      const inHooks = listLaterHookWrites(state, write, publish).toReversed();
+      lastWrites.push(...inHooks.map(({ hook, node }) => `${describe(node)} in ${describeHook(state.code, hook)}`));
+      if (inHooks.length > 0) overtaken.push(describe(write.node));
+      else lastWrites.push(describe((levelsOf(write).at(-1) ?? write).node));
+    }
+  }
+  if (overtaken.length === 0) return listAlternatives(lastWrites);
+  return `${listAlternatives(lastWrites)}. Whenever a hook writes, a crash can leave ${listAlternatives(overtaken)} without its event`;
 }
 
 /**

@@ -18,7 +18,7 @@ import { withPoolLibrary } from '../shared/rules/service-rules.js';
 import { framesOf, indexOf } from '../shared/trace/step-index.js';
 import { calleeFunctions } from '../shared/values/origins.js';
 import type { Commits } from './commits.js';
-import { findEffectsOfHooks } from './hook-effects.js';
+import { describeObservableHook } from './hook-effects.js';
 import { mayPrecede } from './order.js';
 
 /** Returns the first obstacle as a sentence, or null. `traced` has what the tracer could not follow, and `moved` what cannot move into a callback. */
@@ -46,8 +46,8 @@ export function findObstacle(
   if (unawaited !== undefined) return `Nothing waits for ${describe(unawaited.node)}.`;
   const race = findRace(state);
   if (race !== undefined) return `A query that ${describe(race)} stops waiting for would still hold up the message.`;
-  const [hook] = findEffectsOfHooks(withPoolLibrary(state), writes);
-  if (hook !== undefined) return `The write may run a hook, and others can observe ${describe(hook)}.`;
+  const hook = describeObservableHook(withPoolLibrary(state), writes);
+  if (hook !== null) return `The write may run ${hook}.`;
   // An outside call that needs a commit before it, where none fits.
   const [barrier] = stuck;
   if (barrier === undefined) return null;

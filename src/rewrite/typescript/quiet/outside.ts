@@ -22,6 +22,7 @@ import {
   type ExternalStep,
   type TraceFrame,
   type Level,
+  type QueryStep,
   type TraceStep,
 } from '../shared/code/steps.js';
 import { useOf } from '../shared/code/uses.js';
@@ -35,7 +36,7 @@ import { commonFrameOf } from '../shared/trace/branches.js';
 import { framesOf, indexOf } from '../shared/trace/step-index.js';
 import { calleeFunctions, keyOf } from '../shared/values/origins.js';
 import { isFirstUse } from './first-use.js';
-import { runsOutsideHook } from './read-hooks.js';
+import { describeObservableReadHook } from './hook-effects.js';
 
 /**
  * Returns the steps with those added that a trace does not list: the release of a lock, a change to a cache in memory, and a
@@ -54,15 +55,15 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
     ...cacheChanges.filter((level) => !getsClient(steps, toOutsideCall(level))),
     ...frames.filter(isNonQuietScope).map((frame) => ({ frame, node: frame.fn.body ?? frame.fn })),
   ];
-  const needsCommit = (step: TraceStep): boolean => {
-    if (!isQuery(step) || step.action !== 'read' || writes.length === 0) return false;
+  const needsCommit = (step: QueryStep): boolean => {
+    if (step.action !== 'read' || writes.length === 0) return false;
     const usesOtherOrm = writes.every(({ orm }) => orm !== step.orm);
-    const mustFollowCommit = mayTimeOut(code, step) || runsOutsideHook(code, step);
+    const mustFollowCommit = mayTimeOut(code, step) || describeObservableReadHook(state, step) !== null;
     return usesOtherOrm || (mustFollowCommit && !isUndoneWith(state, step, step));
   };
   const isSetUp = (step: ExternalStep): boolean => makesClientOnce(code, steps, step) || isFirstUse(code, steps, step);
   const all = steps.map((step): TraceStep => {
-    if (needsCommit(step)) return toOutsideCall(step);
+    if (isQuery(step) && needsCommit(step)) return Object.assign(toOutsideCall(step), { read: step });
     if (step.kind === 'external' && (getsClient(steps, step) || isSetUp(step))) return { ...step, role: 'broker' };
     return step;
   });

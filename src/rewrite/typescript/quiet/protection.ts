@@ -22,7 +22,8 @@ import { isUndoneWith } from '../shared/rules/own-transactions.js';
 import { indexOf } from '../shared/trace/step-index.js';
 import type { Commits } from './commits.js';
 import { findCommitBetween } from './deferral.js';
-import { hasWritingHook } from './hook-effects.js';
+import { listWaitingConnects } from './early-connects.js';
+import { isAfterHook, listHookWrites, type HookEffect } from './hook-effects.js';
 import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { mayOvertake } from './races.js';
 import type { Send } from './sends.js';
@@ -141,8 +142,11 @@ function findGaps(
     .filter((each) => findCommitBetween(state, sends, each, send) !== null)
     .map((each) => levelsOf(each.step).at(-1) ?? each.step);
   const barrierGaps = barriers.filter((barrier) => leadsTo(steps, barrier, step) && !isFollowedByWrite(barrier));
+  const connects = listWaitingConnects(state, sends, writes).filter(
+    (connect) => precedes(steps, connect, step) && !isFollowedByWrite(connect),
+  );
   const overtaking = barriers.filter((barrier) => mayOvertake(state, barrier, send));
-  return [...new Set([...barrierGaps, ...overtaking, ...earlierSends])];
+  return [...new Set([...barrierGaps, ...connects, ...overtaking, ...earlierSends])];
 }
 
 /** True if the writes that a message announces are one statement, or one transaction of the code's own. */
@@ -160,10 +164,25 @@ function followsOneWrite(state: ScopeState, sends: readonly Send[], { step }: Se
     loopsAround(write).some((loop) => !isInLoop(step, loop) && commitsEachRound(write, loop));
   const writesSeveral = ({ orm, node }: QueryStep): boolean => SEVERAL_WRITES[orm.id]?.test(node.getText()) === true;
   if (writes.some(repeats) || autocommitted.some(writesSeveral)) return false;
-  if (hasWritingHook(state, autocommitted)) return false;
+  if (autocommitted.some((write) => listHookWrites(state, write).length > 0)) return false;
+  if (writes.some((write) => listLaterHookWrites(state, write, step).length > 0)) return false;
   const followsAnother = (write: TraceStep): boolean =>
     writes.some((other) => precedes(steps, other, write) && !isUndoneWith(state, other, write));
   return !writes.some(followsAnother);
+}
+
+/** Returns the writes that hooks make between a write and its publish: the write's own hooks, and those of later reads. */
+export function listLaterHookWrites(state: ScopeState, write: QueryStep, publish: TraceStep): readonly HookEffect[] {
+  const { steps } = state;
+  const ofWrite = isUndoneWith(state, write, write) ? [] : listHookWrites(state, write, isAfterHook);
+  const ofReads = indexOf(steps)
+    .queries.after(write)
+    .flatMap((read) => {
+      const found = read.action === 'read' ? listHookWrites(state, read) : [];
+      const isBetween = found.length > 0 && precedes(steps, write, read) && precedes(steps, read, publish);
+      return isBetween && !isUndoneWith(state, write, read) ? found : [];
+    });
+  return [...ofWrite, ...ofReads];
 }
 
 /** A transaction is begun by a call, or by the decorator of a function around the write. */

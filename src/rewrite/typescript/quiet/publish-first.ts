@@ -30,7 +30,7 @@ import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
 import { findExits } from '../shared/values/exits.js';
 import { findSharedValue } from './dependence.js';
 import type { Draft } from './draft.js';
-import type { Gap } from './gaps.js';
+import { isWaitingConnect, type Gap } from './gaps.js';
 import type { MessageCoverage } from './protection.js';
 
 interface Move {
@@ -74,7 +74,7 @@ function toPlaced(statement: ts.Statement): PlacedStatement {
 
 function findMove(handler: FunctionNode, draft: Draft, { send, gaps }: MessageCoverage): Move | string {
   const { externals, positionOf } = indexOf(draft.state.steps);
-  const calls = externals.all.filter((step) => gaps.includes(step));
+  const calls = externals.all.filter((step) => gaps.includes(step) && !isWaitingConnect(draft, step));
   const [first] = calls;
   // An earlier send is in the way only because it cannot wait across one of those calls.
   const isSend = (gap: Level): boolean => draft.sends.some(({ step }) => isUnder(step, gap) && step !== send.step);

@@ -62,7 +62,10 @@ export function planQuietly(
   const causeByObstacle = obstacle === null ? null : `The write has to commit by itself. ${obstacle}`;
   const cause = gaps.find((each) => each.cause !== null)?.cause ?? causeByObstacle;
   let question: Decision | null = null;
-  if (protection === 'gap' && parts.length > 0 && gapId !== null) {
+  // The scope still protects each run that finds its client connected, so that gap is stated without a question.
+  const onlyConnects = obstacle === null && gaps.length > 0 && gaps.every(({ isConnect }) => isConnect);
+  const needsAnswer = gapId !== null && (!onlyConnects || verdict.answerTo(gapId) !== undefined);
+  if (protection === 'gap' && parts.length > 0 && needsAnswer) {
     const answer = verdict.answerTo(gapId);
     // A call before which no commit fits is an obstacle that goes with the gap. Any other one stays.
     const stuck = weakestParts.flatMap((part) => part.stuck ?? []);

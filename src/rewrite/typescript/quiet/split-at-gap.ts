@@ -15,6 +15,7 @@ import type { Code } from '../shared/code/code.js';
 import { type TraceStep, levelsOf, isPublish } from '../shared/code/steps.js';
 import { checkMovable } from '../shared/edits/wrap.js';
 import { draftScope, type Draft } from './draft.js';
+import { isWaitingConnect } from './gaps.js';
 import { precedes, runsWith } from './order.js';
 import type { MessageCoverage } from './protection.js';
 import {
@@ -57,10 +58,13 @@ export function splitAtGap(code: Code, fn: FunctionNode, part: Part): readonly P
   return parts;
 }
 
-function hasGapInEveryRun({ state: { steps }, commits }: Draft, { send, gaps }: MessageCoverage): boolean {
+function hasGapInEveryRun(draft: Draft, { send, gaps }: MessageCoverage): boolean {
+  const { steps } = draft.state;
   const isFollowedByWrite = (gap: TraceStep): boolean =>
-    commits.writes.some((write) => precedes(steps, gap, write) && precedes(steps, write, send.step));
-  return gaps.some((gap) => runsWith(gap, send.step) && !steps.some((step) => step === gap && isFollowedByWrite(step)));
+    draft.commits.writes.some((write) => precedes(steps, gap, write) && precedes(steps, write, send.step));
+  return gaps
+    .filter((gap) => !isWaitingConnect(draft, gap))
+    .some((gap) => runsWith(gap, send.step) && !steps.some((step) => step === gap && isFollowedByWrite(step)));
 }
 
 function publishesInTransaction({ findings, draft }: Part): boolean {

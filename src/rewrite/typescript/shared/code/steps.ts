@@ -115,6 +115,8 @@ export interface ExternalStep extends Level {
   readonly role: 'broker' | 'queue' | 'answer' | 'loader' | 'background' | 'timer' | 'other';
   /** For a call of the project's own function: the external calls that it makes. */
   readonly parts?: readonly ts.Expression[];
+  /** For a read that counts as an outside call: that read. */
+  readonly read?: QueryStep;
 }
 
 /** A `throw` or an `await`, recorded for its position among the other steps. */

@@ -7,15 +7,17 @@
  * Once a scope delays the commit, the eviction comes before it, and another request could cache the old row again. A
  * filler is a function that loads rows into such a cache.
  */
+import { getOrMake } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
-import { isAssignment, type FunctionNode, enclosingFunction, findIn } from '../../../../editing/ast.js';
+import { isAssignment, type FunctionNode, enclosingFunction, findIn, isFunctionNode } from '../../../../editing/ast.js';
 import { outlineOf, assignmentsOf } from '../../../../editing/outline.js';
-import { findVariable } from '../../../../editing/scope.js';
+import { assignedNames, findVariable } from '../../../../editing/scope.js';
 import { clearedObjectOf, findFillers, looksLikeCache, filledObjectOf } from '../calls/memory-caches.js';
 import { findChain } from '../code/chains.js';
 import type { Code } from '../code/code.js';
 import { isInSources } from '../code/sources.js';
 import { isWrite, levelsOf } from '../code/steps.js';
+import { parameterOf } from '../values/function-values.js';
 import { calleeFunctions } from '../values/origins.js';
 import type { PlanState } from './plan-state.js';
 import type { StateChange } from './state-sites.js';
@@ -84,19 +86,42 @@ function createSearch(code: Code, skipped: readonly ts.Node[]): Search {
   const isChange = (node: ts.Node): boolean =>
     (clearedObjectOf(node) ?? filledObjectOf(node)) !== null &&
     !(ts.isCallExpression(node) && findChain(code, node) !== null);
+  // A function that is given a callback is searched once for each call, since what it runs depends on that call.
+  const wrappersByCall = new Map<ts.Node, Set<ts.Node>>();
+  const isFirstVisit = (call: ts.Node, fn: ts.Node): boolean => {
+    const passesCallback = ts.isCallExpression(call) && call.arguments.some(isFunctionNode);
+    const visited = passesCallback ? getOrMake(wrappersByCall, call, () => new Set<ts.Node>()) : seen;
+    if (visited.has(fn)) return false;
+    visited.add(fn);
+    return true;
+  };
   const search: Search['search'] = (root, from, calls) => {
     for (const node of actionsBelow(root)) {
       if (node.pos >= from && !seen.has(node)) {
         if (code.generatedName(node) === 'afterCommit') continue;
         const functions = calleeFunctions(code, node);
         if (functions.length === 0 && isChange(node)) found.set(node, calls);
-        for (const fn of functions.filter((each) => !seen.has(each) && seen.add(each).has(each)))
-          search(fn, 0, [...calls, node]);
+        const callees = runsInlineCallback(code, node, calls.at(-1)) ? [] : functions;
+        for (const fn of callees.filter((each) => isFirstVisit(node, each))) search(fn, 0, [...calls, node]);
       }
       search(node, from, calls);
     }
   };
   return { found, search };
+}
+
+/**
+ * True for `work()` in a wrapper that `caller` gives an inline callback. The search reads that callback where it is
+ * written. The analysis also lists those of all other callers, which do not run here.
+ */
+function runsInlineCallback(code: Code, call: ts.Node, caller: ts.Node | undefined): boolean {
+  if (!ts.isCallExpression(call) || caller === undefined || !ts.isCallExpression(caller)) return false;
+  const parameter = parameterOf(call.expression);
+  if (parameter === null || caller.arguments.some(ts.isSpreadElement)) return false;
+  const wrapper = parameter.parent;
+  if (!calleeFunctions(code, caller).some((fn) => fn === wrapper)) return false;
+  const argument = caller.arguments[wrapper.parameters.indexOf(parameter)];
+  return argument !== undefined && isFunctionNode(argument) && !assignedNames(wrapper).has(parameter.name.getText());
 }
 
 /** Returns assignments that may memoize a write's result in a field or module variable, such as `this.id ??= await insert()`. */

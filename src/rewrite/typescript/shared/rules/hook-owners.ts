@@ -10,7 +10,7 @@ import { decoratorNames, type FunctionNode } from '../../../../editing/ast.js';
 import { findChain, isInvocation } from '../code/chains.js';
 import type { Code } from '../code/code.js';
 import { isInSources, sourcesWith } from '../code/sources.js';
-import { isQuery, isWrite, rangeOf } from '../code/steps.js';
+import { isQuery, isWrite, rangeOf, type QueryStep } from '../code/steps.js';
 import type { PlanState } from './plan-state.js';
 
 /** Single-model write methods, each with the hooks that it cannot trigger. Sequelize's `destroy` is left out: it may cascade. Objection's `delete` may be an update. */
@@ -52,11 +52,8 @@ export function narrowHooks(
     writes.some(({ operation, target }) => {
       if (orm === 'typeorm') return !isOfOtherEntity(code, hook, target);
       if (orm === 'mongoose') return !isOfOtherSchema(code, hook, target);
-      const [, otherHooks] = PLAIN_WRITES.find(([method]) => method.test(operation)) ?? [];
-      if (otherHooks === undefined) return true;
-      const events = namesOf(hook).filter((name) => /^\$?(?:before|after)/i.test(name));
-      const isOfOtherOperation = events.length > 0 && events.every((name) => otherHooks.test(name));
-      return !isOfOtherOperation && !isOfOtherClass(code, hook, target);
+      if (!PLAIN_WRITES.some(([method]) => method.test(operation))) return true;
+      return !isOfOtherOperation(operation, namesOf(hook)) && !isOfOtherClass(code, hook, target);
     }),
   );
   // A hook that writes may trigger any other hook.
@@ -64,6 +61,18 @@ export function narrowHooks(
     code.context.analysis.callsIn(rangeOf(hook)).some(({ effects }) => effects.write),
   );
   return writesMore ? hooks : triggered;
+}
+
+/** True for a write, and for what may be an association method that writes. */
+export function mayWrite({ action, node, orm }: QueryStep): boolean {
+  return action === 'write' || (action === 'read' && orm.id === 'sequelize' && ASSOCIATION_WRITE.test(node.getText()));
+}
+
+/** True if a write method cannot trigger a hook with these names, as `create` cannot `afterUpdate`. */
+export function isOfOtherOperation(operation: string, names: readonly string[]): boolean {
+  const [, otherHooks] = PLAIN_WRITES.find(([method]) => method.test(operation)) ?? [];
+  const events = names.filter((name) => /^\$?(?:before|after)/i.test(name));
+  return otherHooks !== undefined && events.length > 0 && events.every((name) => otherHooks.test(name));
 }
 
 /** Knex itself runs no hook of Objection. */
@@ -87,7 +96,7 @@ function isOfOtherEntity(code: Code, { parent }: FunctionNode, target: string | 
 }
 
 /** Mongoose: true for `otherSchema.post(…)`, if that schema only makes a model of another name. */
-function isOfOtherSchema(code: Code, { parent }: FunctionNode, target: string | null): boolean {
+export function isOfOtherSchema(code: Code, { parent }: FunctionNode, target: string | null): boolean {
   if (!ts.isCallExpression(parent)) return false;
   const schema = /^(\w+)\.(?:pre|post)\b/.exec(parent.getText())?.[1];
   if (schema === undefined || target === null) return false;

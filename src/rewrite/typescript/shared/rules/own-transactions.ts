@@ -220,7 +220,7 @@ export function checkCovered(state: PlanState): void {
       levelsOf(step).some(({ node }) => isWithin((write.path[0] ?? write).span, rangeOf(node)));
     if (transaction === null) {
       // On another path, a query that is handed the transaction may well use it.
-      const hasOtherPath = !matching.every(isInTransactionCallback);
+      const hasOtherPath = !matching.every(isInTransactionCallback) || hasSkippedPath(write, matching);
       const bypass = matching
         .filter((step) => (isOnReportedPath(step) && !hasOtherPath) || !passesHandle(step))
         .find((step) => bypassesTransaction(state, step));
@@ -245,6 +245,17 @@ export function checkCovered(state: PlanState): void {
       advice: 'Await it in a statement of its own.',
     });
   checkPassedHandle(state);
+}
+
+/**
+ * True if the scan has seen a write both with and without a transaction because it follows both branches of a wrapper,
+ * as in `outer ? work(outer) : db.transaction(work)`, while the trace shows that only the second one runs.
+ */
+function hasSkippedPath(write: Write, [step, ...others]: readonly QueryStep[]): boolean {
+  if (step === undefined || others.length > 0 || transactionsOf(write).every((each) => each === null)) return false;
+  return levelsOf(step).some(
+    ({ frame: { kind, site, fn } }) => kind === 'transaction' && site !== null && !isInside(fn, site),
+  );
 }
 
 /** True for a query that runs while a transaction is open, and does not use it: `db.transaction(() => pool.query(…))`. */

@@ -8,13 +8,13 @@
  * To capture the bridge's publish, the emit has to run in the transaction, and with it all other listeners of that
  * event.
  */
-import type { Finding, ResolvedCall } from '../../../../core/finding.js';
+import { isForOutbox, type Finding, type ResolvedCall } from '../../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../../core/place.js';
 import type { ts } from '../../../../core/typescript.js';
 import type { FunctionNode } from '../../../../editing/ast.js';
-import type { Verdict } from '../../../engine/verdict.js';
+import { Verdict } from '../../../engine/verdict.js';
 import type { Code } from '../code/code.js';
-import { describe } from '../code/steps.js';
+import { describe, isPublish, type TraceFrame, type TraceStep } from '../code/steps.js';
 
 /**
  * Returns the listeners that an emit call runs, or null if none is a bridge. Refuses the rewrite if some listeners
@@ -57,4 +57,26 @@ export function findBridgeListeners(
   return bridgedEvents
     .flatMap(({ listeners }) => listeners)
     .flatMap((listener) => code.functionAt(listener.span) ?? []);
+}
+
+/**
+ * Returns the listeners of an emit in a helper, if they do nothing but publish. Otherwise null. The scan reports those
+ * publishes for the helper, so they are not among the findings of its caller.
+ */
+export function findBridgesOfHelper(
+  code: Code,
+  emit: ResolvedCall & { readonly node: ts.Node },
+  trace: (root: TraceFrame, verdict: Verdict) => readonly TraceStep[],
+): readonly FunctionNode[] | null {
+  const verdict = new Verdict({});
+  const findings = code.context.analysis.result.findings
+    .filter(isForOutbox)
+    .filter(({ publish }) => publish.path.some(({ span }) => isSameSpan(span, emit.span)));
+  const bridges = findBridgeListeners(code, findings, emit, verdict);
+  if (bridges === null || bridges.length !== emit.deliveries?.flatMap(({ listeners }) => listeners).length) return null;
+  const onlyPublishes = (fn: FunctionNode): boolean =>
+    trace({ parent: null, site: null, kind: 'root', fn, statements: [fn.body ?? fn] }, verdict).every(
+      (step) => isPublish(step) || step.kind === 'await',
+    );
+  return bridges.every(onlyPublishes) && verdict.firstCause() === undefined ? bridges : null;
 }

@@ -56,7 +56,7 @@ import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from '../valu
 import { calleeFunctions } from '../values/origins.js';
 import { actionsBelow, actionsIn, onlyLogs, readCall, readDecorators, readForeignCall } from './actions.js';
 import { isBackgroundWork, isIndependentOfEvents, leadsTo } from './background.js';
-import { findBridgeListeners } from './bridges.js';
+import { findBridgeListeners, findBridgesOfHelper } from './bridges.js';
 import { awaitedCallback, callbackKind, continuesPromise, fillsLocalList } from './callbacks.js';
 import { collapseSteps } from './collapse.js';
 import { findMissedEffect } from './missed-effects.js';
@@ -84,6 +84,7 @@ export class Tracer {
   private awaited: readonly ts.Node[] = [];
   /** The nodes that were skipped because their branch cannot run. */
   private skipped: Level[] = [];
+  private entersBridgesOfHelpers = false;
   private maySkip = true;
   /** False once a write of a finding has turned out to lie only in skipped branches. */
   private maySkipWrites = true;
@@ -105,6 +106,12 @@ export class Tracer {
   /** Makes the trace follow these calls, which would otherwise be background work. */
   waitingFor(calls: readonly ts.Node[]): this {
     this.awaited = calls;
+    return this;
+  }
+
+  /** Makes the trace follow a helper's event into listeners that only publish. It would otherwise be an outside call. */
+  withBridgesOfHelpers(): this {
+    this.entersBridgesOfHelpers = true;
     return this;
   }
 
@@ -504,7 +511,12 @@ export class Tracer {
         node,
         frame,
       );
-    const listeners = findBridgeListeners(this.code, this.findings, { ...call, node }, this.verdict);
+    const emit = { ...call, node };
+    let listeners = findBridgeListeners(this.code, this.findings, emit, this.verdict);
+    if (this.entersBridgesOfHelpers)
+      listeners ??= findBridgesOfHelper(this.code, emit, (root, verdict) =>
+        new Tracer(this.code, [], verdict).trace(root),
+      );
     if (listeners === null && this.isUnobserved(call)) return;
     if (listeners === null) return void this.steps.push({ kind: 'external', role: 'other', node, frame });
     const kind = listenerKind(this.code, node);

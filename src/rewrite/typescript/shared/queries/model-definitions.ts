@@ -1,0 +1,82 @@
+/**
+ * Finds the model that a query or a hook belongs to. A model is identified by its definition, which is a class or a call
+ * of Sequelize's `define`, so the names of variables and imports do not matter. Null always means "not known".
+ */
+import { ts } from '../../../../core/typescript.js';
+import { decoratorNames, unwrap, type FunctionNode } from '../../../../editing/ast.js';
+import { oncePerView, type Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { injectionsOf } from '../values/constants.js';
+import { endsOf } from '../values/origins.js';
+
+export type Model = ts.ClassLikeDeclaration | ts.CallExpression;
+
+const MAX_DEPTH = 6;
+
+/** Returns the model that a value is, or whose repository it is. */
+export function findModel(code: Code, value: ts.Node, depth = 0): Model | null {
+  const [end, ...others] = ts.isClassLike(value) ? [value] : endsOf(code, value);
+  if (end === undefined || others.length > 0 || depth > MAX_DEPTH) return null;
+  if (ts.isClassLike(end)) return isModelClass(code, end) ? end : null;
+  if (!ts.isExpression(end)) return null;
+  if (ts.isCallExpression(end) && methodOf(end) === 'define') return end;
+  const calls = ts.isCallExpression(end) ? [end] : injectionsOf(end);
+  const given = calls.find((call) => /^(?:getRepository|InjectRepository|InjectModel)$/.test(methodOf(call)));
+  const [model] = given?.arguments ?? [];
+  return model === undefined ? null : findModel(code, model, depth + 1);
+}
+
+/** False also for a model with a mixin or a package's base class, which may bring any hook. */
+function isModelClass(code: Code, node: ts.ClassLikeDeclaration): boolean {
+  const base = baseOf(withBaseClasses(code, node).at(-1) ?? node);
+  if (base === undefined) return decoratorNames(node).includes('Entity');
+  return /^(?:\w+\.)?(?:Model|BaseEntity)$/.test(base.getText());
+}
+
+function baseOf(model: Model): ts.Expression | undefined {
+  if (!ts.isClassLike(model)) return undefined;
+  return model.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0]?.expression;
+}
+
+/** Returns a model, followed by the project's classes that it extends. */
+export const withBaseClasses = oncePerView((code, model: Model): readonly Model[] => {
+  const classes = new Set([model]);
+  for (const each of classes) {
+    const base = baseOf(each);
+    if (base !== undefined) for (const end of endsOf(code, base).filter(ts.isClassLike)) classes.add(end);
+  }
+  return [...classes];
+});
+
+/** Returns the model of a hook that is its method, or that is written in its options or in `Order.afterCreate(…)`. */
+export const findModelOfHook = oncePerView((code, hook: FunctionNode): Model | null => {
+  if (ts.isClassLike(hook.parent)) {
+    // Any other method is registered by reference, perhaps on another model.
+    const names = [hook.name?.getText() ?? '', ...decoratorNames(hook)];
+    if (!names.some((name) => /^\$?(?:before|after|on)/i.test(name))) return null;
+    return findModel(code, findListenedEntity(hook.parent) ?? hook.parent);
+  }
+  const isOption = (node: ts.Node): boolean => ts.isObjectLiteralExpression(node) || ts.isPropertyAssignment(node);
+  const call = ts.findAncestor(hook.parent, (node) => !isOption(node));
+  if (call === undefined || !ts.isCallExpression(call)) return null;
+  return methodOf(call) === 'define' ? call : findModelOfReceiver(code, call);
+});
+
+/** Returns `Order` for `Order.hasMany(…)`. */
+export function findModelOfReceiver(code: Code, call: ts.CallExpression): Model | null {
+  const callee = unwrap(call.expression);
+  return ts.isPropertyAccessExpression(callee) ? findModel(code, callee.expression) : null;
+}
+
+/** Returns what `listenTo` of a TypeORM subscriber returns. */
+function findListenedEntity({ members }: ts.ClassLikeDeclaration): ts.Expression | undefined {
+  const method = members.filter(ts.isMethodDeclaration).find(({ name }) => name.getText() === 'listenTo');
+  const [first] = method?.body?.statements ?? [];
+  return first !== undefined && ts.isReturnStatement(first) ? first.expression : undefined;
+}
+
+/** Returns '' for a model without a name in the source. */
+export function nameOfModel(model: Model): string {
+  const name = ts.isClassLike(model) ? model.name : model.arguments.find(ts.isStringLiteralLike);
+  return name?.text ?? '';
+}

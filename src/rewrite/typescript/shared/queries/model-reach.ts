@@ -1,0 +1,131 @@
+/**
+ * Decides whether a query concerns a model: as its own, or through a relation that it loads or writes.
+ *
+ *     Boat.findAll({ include: [Berth] });   // Boat: 'own'. Berth: 'possible'. Photo: 'none'.
+ */
+import { ts } from '../../../../core/typescript.js';
+import { walk } from '../../../../editing/ast.js';
+import { oncePerView, type Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { findInSources, isInSources } from '../code/sources.js';
+import type { QueryStep } from '../code/steps.js';
+import { keyOf, propertiesOf } from '../values/origins.js';
+import { findModel, findModelOfReceiver, nameOfModel, withBaseClasses, type Model } from './model-definitions.js';
+
+/** `unknown`: the source does not show the query's model. */
+export type Reach = 'own' | 'possible' | 'none' | 'unknown';
+
+type Query = Pick<QueryStep, 'node' | 'root' | 'action'>;
+
+/** Words by which a query loads or writes related models. */
+export const USES_RELATIONS = /relat|join|Graph|include|populate|with|eager/i;
+/** Settings by which it does so without saying it. */
+const IMPLICIT_LOADS = /\beager: true|\b[dD]efaultScope\b/;
+const IMPLICIT_WRITES = /\bcascade\s*:|\bhooks: true/;
+const RELATION = /\b(?:belongsTo(?:Many)?|has(?:One|Many)|(?:One|Many)To(?:One|Many)|modelClass)\b/i;
+const MAX_INCLUDE_DEPTH = 6;
+
+export function findReach(code: Code, query: Query, model: Model): Reach {
+  const own = findModel(code, findRepositoryCall(query.node) ?? query.root);
+  if (own === null) return 'unknown';
+  if (withBaseClasses(code, own).includes(model)) return 'own';
+  const isReached = (each: Model | null): boolean => each === null || sharesRows(code, each, model);
+  if (isReached(own)) return 'possible';
+  const { node, action } = query;
+  const hasImplicit = isInSources(code, action === 'read' ? IMPLICIT_LOADS : IMPLICIT_WRITES);
+  const included = listIncludedBy(code, node);
+  const named = listNamedModels(code, node);
+  if ([...named, ...(included ?? [])].some(isReached)) return 'possible';
+  const usesRelations = included === null && (USES_RELATIONS.test(node.getText()) || hasUnseenOptions(node));
+  if (!hasImplicit && !usesRelations) return 'none';
+  // A join can name a table to which no relation is declared.
+  if (usesRelations && node.getText().toLowerCase().includes(nameOfModel(model).toLowerCase())) return 'possible';
+  return listRelated(code, [own, ...named]).some(isReached) ? 'possible' : 'none';
+}
+
+/** Returns `db.getRepository(Boat)` if a chain of calls has it. The root of such a query is only `db`. */
+function findRepositoryCall(node: ts.Node): ts.Node | null {
+  if (!ts.isCallExpression(node)) return null;
+  if (methodOf(node) === 'getRepository') return node;
+  return ts.isPropertyAccessExpression(node.expression) ? findRepositoryCall(node.expression.expression) : null;
+}
+
+/** True if two models are the same, or one extends the other. */
+function sharesRows(code: Code, one: Model, other: Model): boolean {
+  return withBaseClasses(code, one).includes(other) || withBaseClasses(code, other).includes(one);
+}
+
+const listNamedModels = oncePerView((code, query: ts.Node): readonly Model[] => {
+  const names: ts.Node[] = [];
+  walk(query, (node) => void (ts.isIdentifier(node) && names.push(node)));
+  return names.flatMap((name) => findModel(code, name) ?? []);
+});
+
+/** Returns the arguments of a query that can name relations. */
+function optionsOf(query: ts.Node): readonly ts.Expression[] {
+  if (!ts.isCallExpression(query)) return [];
+  const method = methodOf(query);
+  if (/^(?:findByPk|create|bulkCreate)$/.test(method)) return query.arguments.slice(1);
+  return /^find(?:All|One|OneOrFail|AndCount|AndCountAll)?$/.test(method) ? query.arguments : [];
+}
+
+function hasUnseenOptions(query: ts.Node): boolean {
+  return optionsOf(query).some((each) => !isWrittenOut(each));
+}
+
+function isWrittenOut(options: ts.Node): options is ts.ObjectLiteralExpression {
+  return ts.isObjectLiteralExpression(options) && !options.properties.some(ts.isSpreadAssignment);
+}
+
+/** Returns the models of Sequelize's `include`, or null unless the query has one that lists them all. */
+function listIncludedBy(code: Code, query: ts.Node): readonly Model[] | null {
+  const [options] = optionsOf(query);
+  if (options === undefined || !isWrittenOut(options)) return null;
+  const models = propertiesOf(code, options, 'include').flatMap((each) => listIncluded(code, each, 0));
+  return models.length > 0 && models.every((each) => each !== null) ? models : null;
+}
+
+/** A list in a variable stays unknown, since code may add to it. */
+function listIncluded(code: Code, value: ts.Node, depth: number): readonly (Model | null)[] {
+  if (depth > MAX_INCLUDE_DEPTH) return [null];
+  if (ts.isArrayLiteralExpression(value)) return value.elements.flatMap((each) => listIncluded(code, each, depth));
+  if (!isWrittenOut(value)) return [findModel(code, value)];
+  const [model] = propertiesOf(code, value, 'model');
+  if (model === undefined) return [null];
+  return [model, ...propertiesOf(code, value, 'include')].flatMap((each) => listIncluded(code, each, depth + 1));
+}
+
+/** A declared relation. An end that is null may be any model. */
+interface Relation {
+  readonly from: Model | null;
+  readonly to: Model | null;
+}
+
+/** Returns the models that any number of relations lead to. */
+function listRelated(code: Code, starts: readonly Model[]): readonly (Model | null)[] {
+  const reached = new Set(starts);
+  for (const model of reached)
+    for (const { from, to } of listRelations(code, null)) {
+      if (from !== null && !sharesRows(code, from, model)) continue;
+      if (to === null) return [null];
+      reached.add(to);
+    }
+  return [...reached];
+}
+
+const listRelations = oncePerView((code, _: null): readonly Relation[] =>
+  findInSources(code, RELATION, declaresRelation).flatMap((node): readonly Relation[] => {
+    const isStatement = ts.isCallExpression(node) && !ts.isDecorator(node.parent);
+    const holder = ts.findAncestor(node, ts.isClassLike) ?? node;
+    const from = isStatement ? findModelOfReceiver(code, node) : findModel(code, holder);
+    const [target = node] = ts.isCallExpression(node) ? node.arguments : [node.initializer];
+    const to = findModel(code, ts.isArrowFunction(target) ? target.body : target);
+    // The other models that it names include that of a join table.
+    return [to, ...listNamedModels(code, node)].map((each) => ({ from, to: each }));
+  }),
+);
+
+function declaresRelation(node: ts.Node): node is ts.CallExpression | ts.PropertyAssignment {
+  if (ts.isPropertyAssignment(node)) return keyOf(node) === 'modelClass';
+  return ts.isCallExpression(node) && RELATION.test(methodOf(node));
+}
