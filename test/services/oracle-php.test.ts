@@ -130,7 +130,7 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
       twoStatements,
       { ...twoMessages, bus: 'flushingBus' } as const,
       ...WITH_HAZARDS.map(generate).map(withHazards),
-      ...repetitions(23_010, 23_047).map(generate).map(withBuses).map(withHazards),
+      ...repetitions(23_010).map(generate).map(withBuses).map(withHazards),
     ];
     const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', hasOutages: true, programs });
     expect(failures).toEqual([]);
