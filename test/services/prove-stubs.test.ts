@@ -129,10 +129,14 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove, on te
     database = await createDatabase('postgresql', postgres.url);
     await outboxify(['init'], { cwd });
     await outboxify(['migration', 'outbox', '--tool', 'sql', '--write'], { cwd });
-    for (const name of [...Object.keys(sends).map((each) => `Depot.${each}`), 'purge'])
-      expect(await outboxify(['rewrite', name, '--to=dual-publish', '--write'], { cwd })).toMatchObject({
-        code: 0,
+    for (const name of [...Object.keys(sends).map((each) => `Depot.${each}`), 'purge']) {
+      // Its write to a file only tells this test that it has run.
+      const answers = name === 'purge' ? ['--answer', 'gap=harmless'] : [];
+      const { code, stdout, stderr } = await outboxify(['rewrite', name, '--to=dual-publish', '--write', ...answers], {
+        cwd,
       });
+      expect(code, stdout + stderr).toBe(0);
+    }
     symlinkSync(path.resolve('node_modules'), path.join(cwd, 'node_modules'), 'junction');
     const contents = ['depot', 'notifier', 'jobs', 'mailer'].map((name) => `export * from './src/${name}';`).join('');
     const options = { bundle: true, platform: 'node', packages: 'external', sourcemap: true };
