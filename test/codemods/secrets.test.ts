@@ -23,6 +23,7 @@ function seal(text) {
     inText: [`${draw} ${keep} await tell(id, \`Enter \${digits}\`);`, true],
     fromHelper: ['const given = await issue(id); await tell(id, given);', true],
     plainField: [`${draw} const { plain } = seal(digits); await tell(id, plain);`, true],
+    secondCall: [`${draw} await tell(seal(id).plain, seal(digits).plain);`, true],
     otherField: [`${draw} const { meta: { at } } = seal(digits); await tell(id, at);`, false],
     otherProperty: [`${draw} const sealed = { digits, ...seal(digits) }; await tell(id, sealed.sum);`, false],
     sentHashed: [`${draw} ${keep} await tell(id, scramble(digits));`, false],

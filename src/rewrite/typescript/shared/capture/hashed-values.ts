@@ -36,8 +36,8 @@ export function findHashedValues(code: Code, step: PublishStep): readonly string
 function findSources(code: Code, roots: readonly ts.Node[]): readonly Variable[] {
   const sources = new Set<Variable>();
   const visited = new Map<ts.Node, Set<string>>();
-  /** What the calls that were followed pass for each parameter. */
-  const passed = new Map<ts.Node, ts.Node>();
+  /** What is read from each variable. A function is visited once, and its parameters' reads apply to every call. */
+  const reads = new Map<ts.Node, readonly Path[]>();
 
   const visit = (expression: ts.Node, path: Path, depth: number): void => {
     const node = ts.isExpression(expression) ? unwrap(expression) : expression;
@@ -58,8 +58,11 @@ function findSources(code: Code, roots: readonly ts.Node[]): readonly Variable[]
     if (isHashCall(code, call, 0) || isQueryCall(code, call)) return;
     const callees = depth < MAX_DEPTH ? listCallees(code, call) : [];
     for (const fn of callees) {
-      fn.parameters.forEach((parameter, at) => passed.set(parameter, call.arguments[at] ?? parameter));
       for (const result of listReturned(fn)) visit(result, path, depth + 1);
+      fn.parameters.forEach((parameter, at) => {
+        const passed = call.arguments.slice(at, parameter.dotDotDotToken === undefined ? at + 1 : undefined);
+        for (const read of reads.get(parameter) ?? []) for (const argument of passed) visit(argument, read, depth);
+      });
     }
     // One field of a known function's result holds only the arguments that were traced to it.
     if (callees.length > 0 && path.length > 0) return;
@@ -72,7 +75,8 @@ function findSources(code: Code, roots: readonly ts.Node[]): readonly Variable[]
     if (variable === null || enclosingFunction(variable) === null) return;
     if (path.length === 0) sources.add(variable);
     const whole = findDestructured(variable, path);
-    const value = passed.get(whole.variable) ?? whole.variable.initializer;
+    reads.set(whole.variable, [...(reads.get(whole.variable) ?? []), whole.path]);
+    const value = whole.variable.initializer;
     if (value !== undefined) visit(value, whole.path, depth);
   };
 
