@@ -1,13 +1,19 @@
 /**
- * The guesses by which a rewrite takes a call for harmless, each with what it assumes. They apply only to a call that
- * runs neither the project's code nor a known client's. `disabledHeuristics` in outboxify.json turns them off.
+ * Where a rewrite goes by names, because neither the project's code nor a known package shows the fact. Each guess says
+ * what it assumes. `disabledHeuristics` in outboxify.json turns it off.
  */
 export const guesses = {
   'logger-call': "A call such as 'logger.info(…)' only logs.",
-  'metric-call': "A call such as 'metrics.increment(…)', 'orderCounter.add(…)' or 'captureException(…)' only measures.",
+  'metric-call':
+    "A call such as 'metrics.increment(…)', 'orderCounter.add(…)' or 'reportError(error)' only measures or reports.",
   'computing-call':
-    "A method such as 'validate', 'format' or 'push', or one of a class such as 'Slugger', only computes in the process.",
-  'set-up-call': "A call such as 'on(…)' or 'createClient(…)' that nothing awaits only configures a client.",
+    "A getter, a method such as 'validate' or 'push', one of a class such as 'Slugger', or one of a local object that nothing awaits only computes in the process.",
+  'set-up-call':
+    "A call such as 'on(…)' or 'createClient(…)' that nothing awaits only configures a client, and a flag such as 'isConnected' is that client's state.",
+  'unshared-state':
+    'No other request depends on state in memory that is neither named nor used like a lock, a cache or a checkpoint.',
+  'database-name':
+    "A name such as 'trx', 'manager' or 'paginate' stands for your own database, and a query concerns only the models that it names.",
 } as const;
 
 export type GuessId = keyof typeof guesses;

@@ -36,8 +36,10 @@ it('prints each guess that a protection rests on, and has a gap if that guess is
     'metric-call': 'await metrics.increment(id);',
     'computing-call': 'await flag.validate(id);',
     'set-up-call': "thing.configure('a');",
+    'unshared-state': 'latest.set(id, 1);',
+    'database-name': "await thing.page(db('loans'));",
   };
-  const head = `${queue}\nconst { logger, metrics, thing } = require('@acme/kit');\nconst log = require('pino')();`;
+  const head = `${queue}\nconst { logger, metrics, thing } = require('@acme/kit');\nconst log = require('pino')();\nconst latest = new Map();`;
   const handlers = Object.fromEntries(guessIds.map((id, at) => [`lend${at}`, `${calls[id]} ${add}`]));
   const known = `console.log(id); log.info(id); ${add} logger.info(id);`;
   const library = await project(script(head, { ...handlers, known }), ['bullmq', 'pino', '@acme/kit']);
@@ -55,9 +57,49 @@ it('prints each guess that a protection rests on, and has a gap if that guess is
   }
 });
 
+it('states the same protection under any name, or prints the guess that differs', async () => {
+  // In each shape, % is replaced by a neutral name and by one that a pattern knows.
+  const shapes = [
+    ['cache', 'const % = new Map();', `%.set(id, 1); ${add}`],
+    ['lockedIds', 'const % = new Set();', `%.delete(id); ${add}`],
+    ['releaseLock', 'function %(id) { console.log(id); }', `%(id); ${add}`],
+    ['releaseLock', 'let turn; function %(id) { turn = id; }', `%(id); ${add}`],
+    ['mutex', '', `const { % } = flag; %.leave(); ${add}`],
+    ['res', '', `const { % } = flag; const sent = %.send(id); ${add} return sent;`],
+    ['assert', "const % = require('axios').create();", `await %.post('/a'); ${add}`],
+    ['performance', "const % = require('@acme/kit');", `await %.post('/a'); ${add}`],
+    ['logger', "const % = require('@acme/kit');", `try { ${add} } catch (e) { %.info(id); } ${add}`],
+    ['logger', "const % = { info: (id) => db('loans').del() };", `try { ${add} } catch (e) { await %.info(id); } ${add}`],
+  ];
+  const toFile = (head, body, name, handler) => [
+    `src/${handler}.js`,
+    script(`${queue}\n${head}`, { [handler]: body })['src/loans.js'].replaceAll('%', name),
+  ];
+  const files = shapes.flatMap(([name, head, body], at) => [
+    toFile(head, body, name, `named${at}`),
+    toFile(head, body, 'clinic', `neutral${at}`),
+  ]);
+  const library = await project({ ...script('', {}), ...Object.fromEntries(files) }, ['bullmq', 'axios', '@acme/kit']);
+  const { findings } = await library.run('scan');
+  const isProtected = (name) =>
+    findings.every(({ handler, rewrite }) => handler.name !== name || /write/.test(rewrite.protection));
+
+  const unexplained = [];
+  for (const [at, shape] of shapes.entries()) {
+    const better = [`named${at}`, `neutral${at}`].filter(isProtected);
+    if (better.length !== 1) continue;
+    const output = await library.run('rewrite', better[0], '--to', 'dual-publish');
+    if (listGuesses(output).length === 0) unexplained.push(shape.join(' '));
+  }
+
+  expect(new Set(findings.map(({ handler }) => handler.name)).size).toBe(files.length);
+  expect(unexplained).toEqual([]);
+});
+
 it.each([
   ['$this->logger->info(1);', 'all-writes', ['logger-call']],
   ['$this->slugger->make(1);', 'all-writes', ['computing-call']],
+  ['$this->catalog->getPrice(1);', 'all-writes', ['computing-call']],
   ['$this->psr->info(1);', 'all-writes', []],
   ['$this->catalog->info(1);', 'gap', []],
 ])('does the same in PHP for %s', async (call, protection, ids) => {

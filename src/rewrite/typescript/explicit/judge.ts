@@ -12,7 +12,7 @@ import type { CodemodContext } from '../../engine/codemod.js';
 import type { RefusalCode } from '../../engine/reasons.js';
 import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
-import { isLogging } from '../shared/calls/external-calls.js';
+import { isLogging } from '../shared/calls/observing-calls.js';
 import { Code } from '../shared/code/code.js';
 import {
   describe,

@@ -15,7 +15,7 @@ import {
 } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
-import { isLogging } from '../shared/calls/external-calls.js';
+import { isLogging } from '../shared/calls/observing-calls.js';
 import { methodOf } from '../shared/code/method-name.js';
 import { describe } from '../shared/code/steps.js';
 import { checkMovable } from '../shared/edits/wrap.js';

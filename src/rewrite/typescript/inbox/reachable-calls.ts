@@ -5,7 +5,8 @@
 import { ts } from '../../../core/typescript.js';
 import { callsIn, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
-import { isInProcess, isLogging } from '../shared/calls/external-calls.js';
+import { isInProcess } from '../shared/calls/external-calls.js';
+import { isLogging } from '../shared/calls/observing-calls.js';
 import { oncePerView, type Code } from '../shared/code/code.js';
 import { methodOf } from '../shared/code/method-name.js';
 import { useOf } from '../shared/code/uses.js';

@@ -84,7 +84,7 @@ function canFollowCommit(state: PlanState, work: ExternalStep): boolean {
     !levelsOf(work).some(({ frame }) => frame.kind === 'transaction') &&
     !stepsOfWork.some(isPublish) &&
     stepsOfWork.filter(isQuery).every(isIndependent) &&
-    isDeferrable(work) &&
+    isDeferrable(state.code, work) &&
     !isReliedOn(work) &&
     !isInFailurePath(work) &&
     !seesOtherValues(state, work)

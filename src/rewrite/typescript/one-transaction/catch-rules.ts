@@ -12,7 +12,7 @@ import { ts } from '../../../core/typescript.js';
 import { findIn, isInside, isInTry } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { outcomeQuestion, skippedCatchQuestion } from '../../engine/questions/errors.js';
-import { isLogging } from '../shared/calls/external-calls.js';
+import { isLogging } from '../shared/calls/observing-calls.js';
 import { methodOf } from '../shared/code/method-name.js';
 import { ancestorsOf, describe, isPublish, levelsOf, type Level, type PublishStep } from '../shared/code/steps.js';
 import { useOf } from '../shared/code/uses.js';

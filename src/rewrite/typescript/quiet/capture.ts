@@ -18,6 +18,7 @@ import { checkResult } from '../shared/capture/result-rules.js';
 import { planEvents, planRoutes } from '../shared/capture/routes.js';
 import { checkCallback } from '../shared/capture/send-callbacks.js';
 import { separateModes } from '../shared/capture/send-modes.js';
+import type { Code } from '../shared/code/code.js';
 import { describe, fileOf, isUnder, type ExternalStep, type TraceStep } from '../shared/code/steps.js';
 import type { ScopeEvent, ScopeState } from '../shared/edits/scope-edits.js';
 import { askAboutCompensation } from '../shared/rules/compensating-catches.js';
@@ -46,7 +47,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   const { draft, findings } = part;
   const { edits, verdict, region } = state;
   const { commits, isInOuterTransaction, notice } = draft;
-  const sendsFirst = mustSendFirst(draft);
+  const sendsFirst = mustSendFirst(state.code, draft);
   const sends = sendsFirst ? draft.sends.map(sentAtOnce) : draft.sends;
   if (notice !== null) {
     edits.defer(notice.node, 'awaited');
@@ -153,8 +154,8 @@ function checkSend(state: ScopeState, send: Send): void {
 
 /** The send of a synchronous client follows the commit, so a `catch` inside the scope does not get its error. */
 function checkCatch(state: ScopeState, { step, flow, flushAfter }: Send): void {
-  const skipped = catchesAround(step).find((handler) => !passesOn(handler));
-  if (skipped === undefined || isLogOnly(skipped) || flushAfter !== null) return;
+  const skipped = catchesAround(step).find((handler) => !passesOn(state.code, handler));
+  if (skipped === undefined || isLogOnly(state.code, skipped) || flushAfter !== null) return;
   if (flow.isUnawaited && !flow.detached.every((work) => isUnder(skipped, work))) return;
   const text = `The 'catch' around ${describe(step.call)} no longer runs when the send fails`;
   state.verdict.decide({ id: handlerQuestionId(state, 'send'), ...skippedCatchQuestion(text, describe(skipped.node)) });
@@ -164,9 +165,9 @@ function checkCatch(state: ScopeState, { step, flow, flushAfter }: Send): void {
  * True if the scope needs `sendFirst`: a stuck step that cannot be deferred would otherwise run before a message that
  * is still waiting for its commit. Such a scope holds no write of its own.
  */
-function mustSendFirst({ commits, sends }: Draft): boolean {
+function mustSendFirst(code: Code, { commits, sends }: Draft): boolean {
   return (
-    !commits.stuck.every((step) => mustFollowSend(step) && isDeferrable(step)) &&
+    !commits.stuck.every((step) => mustFollowSend(step) && isDeferrable(code, step)) &&
     !sends.every(({ isInTransaction }) => isInTransaction)
   );
 }
@@ -187,7 +188,7 @@ function mustFollowSend(step: TraceStep): step is ExternalStep {
 }
 
 function placeAfterSend(state: ScopeState, step: ExternalStep): void {
-  if (isDeferrable(step)) return defer(state, step, flowOf(step, true));
+  if (isDeferrable(state.code, step)) return defer(state, step, flowOf(step, true));
   state.verdict.refuse(
     'external-await',
     `${describe(step.node)} would overtake the send, and no 'await' fits before it. Make its function async.`,

@@ -6,7 +6,9 @@
  */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
-import { isLogging } from '../shared/calls/external-calls.js';
+import { mayGuess } from '../../engine/guesses.js';
+import { onlyObserves } from '../shared/calls/observing-calls.js';
+import type { Code } from '../shared/code/code.js';
 import { methodOf } from '../shared/code/method-name.js';
 import { ancestorsOf, levelsOf, type Level } from '../shared/code/steps.js';
 import { onlyLogs } from '../shared/rules/deferral.js';
@@ -55,20 +57,26 @@ function statementsOf({ body }: Catch): readonly ts.Node[] {
 }
 
 /** True for `catch (error) { log(error); }`, also with a bare `return` at its end. */
-export function isLogOnly(handler: Catch): boolean {
+export function isLogOnly(code: Code, handler: Catch): boolean {
   // A callback that is passed by name, as in `.catch(console.error)`.
-  if (/^(?:console|\w*[lL]ogger)\.\w+$|^noop$/.test(handler.body.getText())) return true;
+  const name = handler.body.getText();
+  if (/^console\.\w+$/.test(name)) return true;
+  if (/^\w*[lL]ogger\.\w+$|^noop$/.test(name)) return mayGuess(code.context, 'logger-call');
   const isBareReturn = (node: ts.Node): boolean => ts.isReturnStatement(node) && node.expression === undefined;
   // A `return` counts only in a helper: in the handler's own frame it would skip the rest of the handler.
-  return statementsOf(handler).every((node) => isLog(node) || (handler.frame.parent !== null && isBareReturn(node)));
+  return statementsOf(handler).every(
+    (node) => isLog(code, node) || (handler.frame.parent !== null && isBareReturn(node)),
+  );
 }
 
 /** True for `catch (error) { log(error); throw error; }`. */
-export function passesOn(handler: Catch): boolean {
+export function passesOn(code: Code, handler: Catch): boolean {
   const statements = statementsOf(handler);
   const last = statements.at(-1);
   if (last === undefined || !ts.isThrowStatement(last)) return false;
-  return last.expression.getText() === findErrorName(handler) && statements.slice(0, -1).every(isLog);
+  return (
+    last.expression.getText() === findErrorName(handler) && statements.slice(0, -1).every((each) => isLog(code, each))
+  );
 }
 
 function findErrorName({ body }: Catch): string | undefined {
@@ -78,12 +86,12 @@ function findErrorName({ body }: Catch): string | undefined {
 }
 
 /** True for a log statement, or a declaration that only prepares one, such as `const text = error.message;`. */
-export function isLog(node: ts.Node): boolean {
-  if (!ts.isVariableStatement(node)) return onlyLogs(node);
+export function isLog(code: Code, node: ts.Node): boolean {
+  if (!ts.isVariableStatement(node)) return onlyLogs(code, node);
   const hasSideEffect = (inner: ts.Node): boolean =>
     ts.isAwaitExpression(inner) ||
     (ts.isCallExpression(inner) &&
-      !isLogging(inner) &&
+      !onlyObserves(code, inner) &&
       !/^(?:String|JSON\.stringify)$/.test(inner.expression.getText()));
   return findIn(node, hasSideEffect) === undefined;
 }

@@ -88,14 +88,16 @@ function followError(
     const catches = catchesAt(level);
     // A continuation or a `catch` may hand the error to a callback.
     const rejects: boolean =
-      !isStarted && catches.every(passesOn) && (isAsync(frame.fn) || (isPromise && kind === 'returned'));
+      !isStarted &&
+      catches.every((each) => passesOn(code, each)) &&
+      (isAsync(frame.fn) || (isPromise && kind === 'returned'));
     isPromise = rejects && (frame.kind === 'call' || frame.kind === 'root');
     for (const handler of catches) {
       if (hasEffects(code, handler, send)) return handler.body;
       if (mayThrow(handler)) continue;
       // The code goes on. It may look at a flag or a result, and take the write back or do the work itself then.
       const mayAct = writesLater || actsAfter(code, handler) || isResultActedOn(code, frame);
-      if (!revealsFailure(handler) || !mayAct) return null;
+      if (!revealsFailure(code, handler) || !mayAct) return null;
       return handler.body;
     }
     const cleanUp = ancestorsOf(level).find((node) => undoesInFinally(code, level, node));
@@ -173,7 +175,7 @@ function traceBody(code: Code, { frame, node }: Level): readonly TraceStep[] {
 
 /** True if a `catch` changes something. Another attempt at `send` does not count. */
 function hasEffects(code: Code, handler: Catch, send?: PublishStep): boolean {
-  if (isLogOnly(handler)) return false;
+  if (isLogOnly(code, handler)) return false;
   const isRetry = (step: TraceStep): boolean => send !== undefined && isPublish(step) && isSameSend(send, step);
   const steps = traceBody(code, { frame: handler.frame, node: handler.body });
   return steps.some((step) => isEffect(code, step) && !isRetry(step));
@@ -224,10 +226,10 @@ function mayThrow({ body }: Catch): boolean {
 }
 
 /** Whether later code can tell that a `catch` has run, by a flag or a result. */
-function revealsFailure(handler: Catch): boolean {
+function revealsFailure(code: Code, handler: Catch): boolean {
   const { node, body } = handler;
   const recordsOutcome = (inner: ts.Node): boolean =>
-    (isAssignment(inner) && !setsResponse(inner) && !isCount(inner)) ||
+    (isAssignment(inner) && !setsResponse(inner) && !isCount(code, inner)) ||
     (ts.isReturnStatement(inner) &&
       inner.expression !== undefined &&
       !/^(?:res|reply|next)\b/.test(inner.expression.getText()));

@@ -185,7 +185,7 @@ function withSameRoutes(state: ScopeState, sends: readonly Send[], chosen: reado
 /** True if code inside its own transaction goes on with the broker's answer, or after its error. Such a send cannot follow the commit. */
 function needsAnswer({ code, steps }: ScopeState, { step, flow, block, isSynchronous }: Send): boolean {
   const continuesTransaction = (handler: Catch): boolean =>
-    !isLogOnly(handler) &&
+    !isLogOnly(code, handler) &&
     !(ts.isBlock(handler.body) && alwaysFails(handler.body)) &&
     !indexOf(steps).controls.all.some((control) => isUnder(control, handler));
   if (flow.isUnawaited || isSynchronous) return false;

@@ -10,7 +10,7 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isFunctionNode, isInside, unwrap, walk, type FunctionNode } from '../../../editing/ast.js';
 import { assignedNames, bindingNames, findVariable, isReference } from '../../../editing/scope.js';
-import { isLogging } from '../shared/calls/external-calls.js';
+import { onlyObserves } from '../shared/calls/observing-calls.js';
 import { effectOfCall } from '../shared/calls/outside-effects.js';
 import type { Code } from '../shared/code/code.js';
 import { methodOf } from '../shared/code/method-name.js';
@@ -149,7 +149,7 @@ function isFree(path: Path, fn: FunctionNode): boolean {
 function listReads(code: Code, root: ts.Node, seen: Set<ts.Node>): readonly Path[] {
   const paths = [...listPaths(root)];
   walk(root, (node) => {
-    if (!ts.isCallExpression(node) || isLogging(node)) return;
+    if (!ts.isCallExpression(node) || onlyObserves(code, node)) return;
     for (const fn of takeCallees(code, node, seen))
       paths.push(
         ...listReads(code, fn, seen).filter(
@@ -182,7 +182,7 @@ function isHoisted({ parent }: ts.VariableDeclaration): boolean {
 }
 
 function listCallChanges(code: Code, call: ts.CallExpression, running: ReadonlySet<ts.Node>): readonly Change[] {
-  if (isLogging(call)) return [];
+  if (onlyObserves(code, call)) return [];
   const functions = calleeFunctions(code, call).filter(isFunctionNode);
   const callee = unwrap(call.expression);
   const receiver = ts.isPropertyAccessExpression(callee) ? toPath(callee.expression) : null;

@@ -19,6 +19,7 @@ import { canImportOutbox } from '../../../workspace/libraries.js';
 import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
 import { findResultUses } from '../shared/capture/result-rules.js';
 import { fitsInCallback } from '../shared/capture/send-modes.js';
+import type { Code } from '../shared/code/code.js';
 import {
   ancestorsOf,
   describe,
@@ -91,7 +92,7 @@ function findCause(state: ScopeState, send: Send, stop: ts.Node | null): string 
   if (buffer !== undefined) return `${describe(buffer)} may keep the message and send it later.`;
   const reader = findReader(state, send, stop);
   if (reader !== undefined) return `${describe(reader)} uses the result of ${describe(send.step.call)}.`;
-  const consumer = stop === null ? findErrorConsumer(send) : undefined;
+  const consumer = stop === null ? findErrorConsumer(state.code, send) : undefined;
   if (consumer === undefined) return null;
   return `${describeReaction(consumer)} has to see that error, and no statement calls only the publisher.`;
 }
@@ -143,12 +144,12 @@ function listLevels({ step }: Send): readonly Level[] {
 }
 
 /** Returns code that cannot do without the error: a publisher's `catch` that does more than log, or a timeout. */
-function findErrorConsumer(send: Send): ts.Node | undefined {
+function findErrorConsumer(code: Code, send: Send): ts.Node | undefined {
   if (!isAnsweredInPlace(send)) return undefined;
   const levels = listLevels(send);
   const catches = levels.slice(0, -1).flatMap((level) => listCatchesOutsideBlock(send, level));
   const reconnects = catches.find(
-    (each) => !isLogOnly(each) && !passesOn(each) && /connect|channel/i.test(each.body.getText()),
+    (each) => !isLogOnly(code, each) && !passesOn(code, each) && /connect|channel/i.test(each.body.getText()),
   );
   return reconnects?.body ?? levels.find(({ node }) => isRaced(node))?.node.parent;
 }

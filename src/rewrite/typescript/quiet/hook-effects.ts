@@ -7,6 +7,7 @@
 import type { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
+import { mayGuess } from '../../engine/guesses.js';
 import { isCallOnLocalValue } from '../shared/calls/outside-effects.js';
 import { oncePerView, type Code } from '../shared/code/code.js';
 import {
@@ -111,7 +112,8 @@ function runsOnlySql(code: Code, step: TraceStep): boolean {
       isFieldOrVariable &&
       isUnresolved(code.resolved(call)) &&
       HOOK_HANDLE.test(text) &&
-      !/\.(?:emit|send|publish)/.test(text)
+      !/\.(?:emit|send|publish)/.test(text) &&
+      mayGuess(code.context, 'database-name')
     );
   };
   return step.kind === 'external' && (step.parts ?? [step.node]).every(isOnHandle);

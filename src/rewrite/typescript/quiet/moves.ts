@@ -38,7 +38,7 @@ export function findMovableNotice(
   if (!ts.isCallExpression(node)) return null;
   if (code.resolved(node)?.callee.kind === 'project') return null;
   if (mainEffectOf(code, call) !== 'notice') return null;
-  const isPlain = isDeferrable(call) && useOf(node).node === node.parent && loopsAround(call).length === 0;
+  const isPlain = isDeferrable(code, call) && useOf(node).node === node.parent && loopsAround(call).length === 0;
   // The notice's error will be thrown by the publish that follows, so no `catch` may tell the two apart.
   const isUncaught = (step: Level): boolean =>
     catchesAround(step).length === 0 && !levelsOf(step).flatMap(ancestorsOf).some(ts.isTryStatement);

@@ -62,10 +62,14 @@ function findRace({ code, steps }: PlanState): ts.Node | undefined {
 /** Returns a `Promise.race` with a query among its arguments, or a call of a helper such as `withTimeout`. */
 const findRaceIn = oncePerView((code, root: ts.Node): ts.Node | null => {
   const hasRace = (text: string): boolean => /\bPromise\.(?:race|any)\b/.test(text);
-  const isRacingCall = (call: ts.CallExpression): boolean =>
-    hasRace(call.expression.getText()) ||
-    /(?<!set|\.)timeout$|deadline$/i.test(call.expression.getText()) ||
-    calleeFunctions(code, call).some((fn) => hasRace(fn.getText()));
+  const isRacingCall = (call: ts.CallExpression): boolean => {
+    const callee = call.expression.getText();
+    const functions = calleeFunctions(code, call).map((fn) => fn.getText());
+    if (hasRace(callee) || functions.some(hasRace)) return true;
+    const mayHaveTimer =
+      functions.length === 0 || functions.some((text) => /timeout\(|timer\(/i.test(text.slice(text.indexOf('('))));
+    return mayHaveTimer && /(?<!set|\.)timeout$|deadline$/i.test(callee);
+  };
   const isQueryValue = (node: ts.Node): boolean => {
     const value = ts.isIdentifier(node) ? findVariable(node, node.text)?.initializer : node;
     if (value === undefined) return false;

@@ -13,8 +13,9 @@ import { ts } from '../../../core/typescript.js';
 import { findIn, isInside, isStatementList, statementOf, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { moveLinesUp, type PlacedStatement } from '../../engine/moved-lines.js';
 import { CANNOT_MOVE, type PublishMove } from '../../engine/questions/protection.js';
-import { isLogging } from '../shared/calls/external-calls.js';
+import { onlyObserves } from '../shared/calls/observing-calls.js';
 import { effectsOf } from '../shared/calls/outside-effects.js';
+import type { Code } from '../shared/code/code.js';
 import {
   describe,
   fileOf,
@@ -108,7 +109,7 @@ function findObjection(move: Move, moves: readonly Move[]): string | null {
   const readsCache = (step: TraceStep): boolean =>
     step.kind === 'external' && effectsOf(code, step).includes('cache-read');
   const isAlone =
-    onlyPublishes(publish, (node) => stepsOf(node).some(isPublish)) &&
+    onlyPublishes(code, publish, (node) => stepsOf(node).some(isPublish)) &&
     !stepsOf(publish).some((step) => changesRows(step) || readsCache(step));
   if (!isAlone) return CANNOT_MOVE.notAlone(describe(publish));
   for (const statement of listPassed(move, moves)) {
@@ -125,9 +126,9 @@ function findObjection(move: Move, moves: readonly Move[]): string | null {
 }
 
 /** True for a publish, and for an `if`, a loop or a `try` with nothing in it but publishes and log lines. */
-function onlyPublishes(node: ts.Node | undefined, publishes: (node: ts.Node) => boolean): boolean {
+function onlyPublishes(code: Code, node: ts.Node | undefined, publishes: (node: ts.Node) => boolean): boolean {
   const all = (...nodes: readonly (ts.Node | undefined)[]): boolean =>
-    nodes.every((each) => onlyPublishes(each, publishes));
+    nodes.every((each) => onlyPublishes(code, each, publishes));
   if (node === undefined) return true;
   if (ts.isBlock(node)) return all(...node.statements);
   if (ts.isIfStatement(node)) return all(node.thenStatement, node.elseStatement);
@@ -136,7 +137,7 @@ function onlyPublishes(node: ts.Node | undefined, publishes: (node: ts.Node) => 
   if (ts.isVariableStatement(node)) return publishes(node);
   if (!ts.isExpressionStatement(node)) return false;
   const call = unwrap(node.expression);
-  return publishes(node) || (ts.isCallExpression(call) && isLogging(call));
+  return publishes(node) || (ts.isCallExpression(call) && onlyObserves(code, call));
 }
 
 /** True if a statement clears or fills a cache, by its client or by its name. */

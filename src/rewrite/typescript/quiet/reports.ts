@@ -8,7 +8,8 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
-import { isLogging, isTelemetry } from '../shared/calls/external-calls.js';
+import { mayGuess } from '../../engine/guesses.js';
+import { onlyObserves } from '../shared/calls/observing-calls.js';
 import { effectOfCall } from '../shared/calls/outside-effects.js';
 import type { Code } from '../shared/code/code.js';
 import { methodOf } from '../shared/code/method-name.js';
@@ -36,8 +37,8 @@ export function onlyReports(code: Code, root: ts.Node, depth = 0): boolean {
   };
   const changesState = (node: ts.Node): boolean => {
     if (ts.isDeleteExpression(node)) return true;
-    if (ts.isPostfixUnaryExpression(node)) return !STATISTICS.test(node.operand.getText());
-    if (!ts.isBinaryExpression(node) || !isAssignment(node) || isCount(node)) return false;
+    if (ts.isPostfixUnaryExpression(node)) return !isStatistic(code, node.operand);
+    if (!ts.isBinaryExpression(node) || !isAssignment(node) || isCount(code, node)) return false;
     return !ts.isIdentifier(node.left) || !isInside(findVariable(node, node.left.text) ?? root.parent, root);
   };
   return findIn(root, changesState) === undefined && actionsIn(root).every(isHarmless);
@@ -51,7 +52,7 @@ export function callbackOnlyReports(code: Code, callback: ts.Node): boolean {
 }
 
 function isHarmlessCall(code: Code, call: ts.CallExpression, depth: number): boolean {
-  if (isLogging(call) || isTelemetry(call)) return true;
+  if (onlyObserves(code, call)) return true;
   const functions = calleeFunctions(code, call);
   if (functions.length > 0) return functions.every((fn) => onlyReports(code, fn, depth + 1));
   const { chain, generated } = readCall(code, call);
@@ -64,9 +65,9 @@ function isHarmlessCall(code: Code, call: ts.CallExpression, depth: number): boo
 }
 
 /** True for `failures += 1` on a field or a module's variable. A local one may decide what its function does next. */
-export function isCount(node: ts.Node): boolean {
+export function isCount(code: Code, node: ts.Node): boolean {
   if (!ts.isBinaryExpression(node)) return false;
-  if (node.operatorToken.kind !== ts.SyntaxKind.PlusEqualsToken || !STATISTICS.test(node.left.getText())) return false;
+  if (node.operatorToken.kind !== ts.SyntaxKind.PlusEqualsToken || !isStatistic(code, node.left)) return false;
   const variable = findVariable(node, /^[\w$]*/.exec(node.getText())?.[0] ?? '');
   return variable === null || enclosingFunction(variable) === null;
 }
@@ -74,8 +75,17 @@ export function isCount(node: ts.Node): boolean {
 /** True for a library's call that counts a failure, or whose name says that it reports the error that it is given. */
 export function isReport(code: Code, call: ts.Node): boolean {
   if (!ts.isCallExpression(call)) return false;
-  if (COUNTS.test(methodOf(call)) && STATISTICS.test(call.getText())) return true;
+  if (COUNTS.test(methodOf(call)) && isStatistic(code, call)) return true;
   const [first] = call.arguments;
   const isGivenError = first !== undefined && /^(?:e|ex|err\w*|\w*Error|exception)$/.test(unwrap(first).getText());
-  return isGivenError && REPORTS.test(call.expression.getText()) && effectOfCall(code, call) === 'unknown';
+  return (
+    isGivenError &&
+    REPORTS.test(call.expression.getText()) &&
+    effectOfCall(code, call) === 'unknown' &&
+    mayGuess(code.context, 'metric-call')
+  );
+}
+
+function isStatistic(code: Code, node: ts.Node): boolean {
+  return STATISTICS.test(node.getText()) && mayGuess(code.context, 'metric-call');
 }

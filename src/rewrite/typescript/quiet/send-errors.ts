@@ -14,6 +14,7 @@ import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, statementOf, walk } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
+import type { Code } from '../shared/code/code.js';
 import {
   ancestorsOf,
   isPublish,
@@ -51,7 +52,8 @@ export function routeError(
   const withoutFlush = { mode: send.mode, flushAfter: null };
   // frame.kind === 'retry')) => A retry needs the error at the call itself.
   if (levelsOf(step).some(({ frame }) => frame.kind === 'retry')) return null;
-  if (innermost !== undefined && isLogOnly(innermost) && skipsOnlyLogs(step, innermost)) return withoutFlush;
+  if (innermost !== undefined && isLogOnly(state.code, innermost) && skipsOnlyLogs(state.code, step, innermost))
+    return withoutFlush;
   if (deferred.includes(send) && isOnlyReported(state, send, deferred)) return withoutFlush;
   if (flow.isUnawaited) {
     const isCaughtInWork = catches.some((each) => flow.detached.every((work) => isUnder(each, work)));
@@ -107,7 +109,7 @@ export function isOnlyReported({ code }: ScopeState, send: Send, deferred: reado
       !own.isRead &&
       isPlainStatement(own.node) &&
       [...following, ...finallyBlocks].every((node) => onlyReports(code, node)) &&
-      catchesAt(level).every((each) => isLogOnly(each) || callbackOnlyReports(code, each.body))
+      catchesAt(level).every((each) => isLogOnly(code, each) || callbackOnlyReports(code, each.body))
     );
   });
 }
@@ -143,7 +145,7 @@ function findHandlingCatches(state: ScopeState, step: TraceStep): readonly Catch
     );
   return levelsOf(step).flatMap((level) => {
     const { frame } = level;
-    const catches = catchesAt(level).filter((each) => !passesOn(each));
+    const catches = catchesAt(level).filter((each) => !passesOn(state.code, each));
     return ancestorsOf(level).flatMap((node) => {
       const atNode = catches.filter((each) => each.node === node);
       const body = ts.isTryStatement(node) ? node.finallyBlock : undefined;
@@ -166,7 +168,7 @@ function flushBeforeCatch(state: ScopeState, sends: readonly Send[], { step }: S
     if (innermost === undefined || sends.some(({ parts }) => parts.has(other))) return false;
     const send = sends.find((each) => each.step === other);
     if (send === undefined) return hasEffect(state, other);
-    return !(send.isSynchronous && isLogOnly(innermost));
+    return !(send.isSynchronous && isLogOnly(state.code, innermost));
   };
   const later = state.steps.find((other) => mayPrecede(state.steps, step, other) && catchesIt(other));
   if (later === undefined && !changesOuterState(state, step)) return null;
@@ -202,7 +204,7 @@ function isIgnoredOutcome({ node }: Level): boolean {
 }
 
 /** True if a failed send skips nothing but log lines on its way to a `catch`. */
-function skipsOnlyLogs(step: PublishStep, { frame, node: host }: Catch): boolean {
+function skipsOnlyLogs(code: Code, step: PublishStep, { frame, node: host }: Catch): boolean {
   const levels = levelsOf(step);
   return levels.slice(0, levels.findIndex((level) => level.frame === frame) + 1).every((level) => {
     const nodes = [level.node, ...ancestorsOf(level)].filter(
@@ -212,7 +214,7 @@ function skipsOnlyLogs(step: PublishStep, { frame, node: host }: Catch): boolean
       if (ts.isIterationStatement(node, false)) return false;
       const position = statementOf(node);
       if (!position || position.statement !== node) return true;
-      return position.list.statements.every((each) => each.pos < node.end || isLog(each));
+      return position.list.statements.every((each) => each.pos < node.end || isLog(code, each));
     };
     const isRepeated = level.frame !== frame && level.frame.kind !== 'call';
     return !isRepeated && nodes.every(isLast);

@@ -151,7 +151,7 @@ function chooseQuietBlock(state: ScopeState, step: PublishStep, isInTransaction:
   }
   // Only an awaited block gives the error of a synchronous client to the `catch` of its wrapper.
   const needsError = catchesAround(step).some(
-    (each) => each.frame.parent !== null && !isLogOnly(each) && !passesOn(each),
+    (each) => each.frame.parent !== null && !isLogOnly(state.code, each) && !passesOn(state.code, each),
   );
   if (step.bus.isAsync || !needsError || isInTransaction) return null;
   return blockOfCall(step);

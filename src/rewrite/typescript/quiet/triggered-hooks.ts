@@ -1,6 +1,7 @@
 /** Lists the ORM hooks that a query runs. A hook belongs to its model; where either model is unknown, it may run. */
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, lineOf, walk, type FunctionNode } from '../../../editing/ast.js';
+import { mayGuess } from '../../engine/guesses.js';
 import { oncePerView, type Code } from '../shared/code/code.js';
 import { methodOf } from '../shared/code/method-name.js';
 import { isInSources } from '../shared/code/sources.js';
@@ -91,7 +92,7 @@ function namesOtherModel(code: Code, hook: FunctionNode, { node, root, orm }: Qu
   const sources = [node, ...origins.filter((origin) => !ts.isClassLike(origin))];
   const names = sources.flatMap((each) => each.getText().match(/\b[A-Z]\w*/g) ?? []);
   const isClass = (name: string): boolean => isInSources(code, new RegExp(String.raw`\bclass ${name}\b`));
-  return !names.includes(model) && names.some(isClass);
+  return !names.includes(model) && names.some(isClass) && mayGuess(code.context, 'database-name');
 }
 
 /** Mongoose: true if `root` is a model of another schema than the hook's, and no hook or plugin populates its reads. */

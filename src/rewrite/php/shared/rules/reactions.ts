@@ -4,6 +4,7 @@
  * It may undo or repeat the work, so a rewrite must not hide the error from it or send the event all the same.
  */
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { mayGuess } from '../../../engine/guesses.js';
 import { ancestorsOf, argumentValues, contains, findOwn, isLoop, nameOf, type Located } from '../source/nodes.js';
 import type { PhpCode } from '../trace/code.js';
 import { isUnknownCall } from '../trace/external-calls.js';
@@ -99,7 +100,8 @@ function reacts(code: PhpCode, clause: Located, send: Located | undefined): bool
 
 /** Logging, reporting and cleaning up do not count. */
 function hasEffect(code: PhpCode, step: TraceStep): boolean {
-  if ((step.kind === 'external' || step.kind === 'library') && isReport(step)) return false;
+  if ((step.kind === 'external' || step.kind === 'library') && isReport(step) && mayGuess(code.context, 'metric-call'))
+    return false;
   if (step.kind === 'external') return outsideEffectOf(code, step) === 'unknown';
   if (step.kind === 'library') return isUnknownCall(code, step);
   return isWrite(step) || step.kind === 'publish' || step.kind === 'change';

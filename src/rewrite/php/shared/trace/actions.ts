@@ -9,6 +9,7 @@ import type { ResolvedCall } from '../../../../core/finding.js';
 import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { opensQuietScope } from '../../../../ir/php.js';
+import { mayGuess } from '../../../engine/guesses.js';
 import {
   ancestorsOf,
   contains,
@@ -23,7 +24,15 @@ import {
 import { oncePerService, type PhpCode } from './code.js';
 import { findCountedEntities } from './collections.js';
 import { assignedProperty } from './entity-changes.js';
-import { isExternal, isOnValue, isQueuedMail, mayBeOfPackage, mayThrow, receiverClass } from './external-calls.js';
+import {
+  isExternal,
+  isOnValue,
+  isQueuedMail,
+  mayBeOfPackage,
+  mayThrow,
+  receiverClass,
+  isUnknownCall,
+} from './external-calls.js';
 import { dropsLock, isDrop, lockUseOf } from './locks.js';
 import { outsideEffectOf } from './outside-effects.js';
 import type { TraceFrame, StepKind } from './steps.js';
@@ -154,7 +163,7 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   if (findCountedEntities(code, call).length > 0) return ['read'];
   const ofBundle = effectsOfBundle(call, resolved);
   if (ofBundle !== null) return ofBundle;
-  const isDoctrine = isOfDoctrine(call, resolved);
+  const isDoctrine = isOfDoctrine(code, call, resolved);
   if (name === 'flush' && isDoctrine) return ['flush-and-listeners'];
   const writesAtOnce = resolved?.effects.write === true && WRITES.test(name) && !isOfOtherStore(resolved);
   if (writesAtOnce) return [/^(?:dispatch|handle|doHandle)$/.test(name) ? 'flush' : 'statement'];
@@ -164,7 +173,10 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   if (isQueuedMail(code, call, resolved)) return [...read, 'mail'];
   if (isExternal(code, call, resolved)) return [...read, 'external'];
   if (outsideEffectOf(code, call) === 'cache-read') return ['cache-read'];
-  if (changesEntity(call, resolved) && !isOnValue(code, call)) return [...read, 'change'];
+  if (changesEntity(code, call, resolved) && !isOnValue(code, call)) {
+    const isUnknown = !isDoctrine && !mayGuess(code.context, 'computing-call') && isUnknownCall(code, call);
+    return isUnknown ? ['change', 'library'] : [...read, 'change'];
+  }
   return mayThrow(code, call, resolved) ? [...read, 'library'] : read;
 }
 
@@ -183,9 +195,9 @@ function effectsOfBundle({ file, node }: Located, resolved: ResolvedCall | undef
   return write.runsHooks === true ? ['change', 'flush-and-listeners', 'external'] : ['change', 'flush-and-listeners'];
 }
 
-function changesEntity(call: Located, resolved: ResolvedCall | undefined): boolean {
+function changesEntity(code: PhpCode, call: Located, resolved: ResolvedCall | undefined): boolean {
   const name = nameOf(call.file, call.node);
-  if (/^(?:persist|remove)$/.test(name) && isOfDoctrine(call, resolved)) return true;
+  if (/^(?:persist|remove)$/.test(name) && isOfDoctrine(code, call, resolved)) return true;
   if (QUERY_SETTER.test(name)) return false;
   // A setter counts unless it is a package's. Of those, only a state machine and a collection change an entity.
   if (resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\Workflow\\')) return name === 'apply';
@@ -198,12 +210,15 @@ function changesEntity(call: Located, resolved: ResolvedCall | undefined): boole
 /**
  * Whether a call is on Doctrine: by its resolved class, or else by a receiver's name such as `$em` or `$connection`.
  */
-function isOfDoctrine({ file, node }: Located, resolved: ResolvedCall | undefined): boolean {
+function isOfDoctrine(code: PhpCode, { file, node }: Located, resolved: ResolvedCall | undefined): boolean {
   if (resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\'))
     return /^(?:Doctrine\\(?:ORM\\(?!Persistent)|DBAL\\(?!Result)|Persistence\\)|Symfony\\Bridge\\Doctrine\\)/.test(
       resolved.callee.module,
     );
-  return /(?:\b_?em|manager|conn(?:ection)?|\bdb)(?:\(\))?$/i.test(sourceOf(file, fieldOf(node, 'object')));
+  return (
+    /(?:\b_?em|manager|conn(?:ection)?|\bdb)(?:\(\))?$/i.test(sourceOf(file, fieldOf(node, 'object'))) &&
+    mayGuess(code.context, 'database-name')
+  );
 }
 
 function isOfRepository(resolved: ResolvedCall | undefined): boolean {

@@ -96,7 +96,7 @@ export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall 
   if (!type.includes('\\')) return false;
   const own = code.project.findClass(type);
   // An interface whose implementation was not found.
-  if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !READS.test(name);
+  if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !seemsToRead(code, name);
   if (isService(call) || SENDS.test(name)) return true;
   return /(?:Client|Api|Gateway|Transport|Sender|Producer)$/.test(type) && !BUILDERS.test(name);
 }
@@ -111,8 +111,12 @@ export function isUnknownCall(code: PhpCode, call: Located): boolean {
   if (type === null && isOnRequestBag(code, call)) return false;
   if (type === null) return !isOnValue(code, call) && !seemsToCompute(code, type, name);
   const own = code.project.findClass(type);
-  if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !READS.test(name);
+  if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !seemsToRead(code, name);
   return type.includes('\\') && !LOCAL_PACKAGES.test(type) && !seemsToCompute(code, type, name);
+}
+
+function seemsToRead({ context }: PhpCode, method: string): boolean {
+  return READS.test(method) && mayGuess(context, 'computing-call');
 }
 
 function seemsToCompute({ context }: PhpCode, type: string | null, method: string): boolean {
@@ -262,8 +266,8 @@ export function mayThrow(code: PhpCode, { file, node }: Located, resolved: Resol
     return (
       /^(?:\$|(?:intdiv|assert|call_user_func\w*)$)/.test(name) || sourceOf(file, node).includes('JSON_THROW_ON_ERROR')
     );
-  if (NEVER_FAIL.test(name) || /^(?:Psr\\Log|Monolog)\\/.test(receiverClass(code, { file, node }, resolved) ?? ''))
-    return false;
+  if (/^(?:Psr\\Log|Monolog)\\/.test(receiverClass(code, { file, node }, resolved) ?? '')) return false;
+  if (NEVER_FAIL.test(name)) return !mayGuess(code.context, 'computing-call') && isUnknownCall(code, { file, node });
   return !(LOGGERS.test(sourceOf(file, fieldOf(node, 'object'))) && mayGuess(code.context, 'logger-call'));
 }
 

@@ -6,6 +6,7 @@
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
+import { mayGuess } from '../../../engine/guesses.js';
 import { argumentValues, enclosingFunction, isClosure, nameOf, type Located } from '../source/nodes.js';
 import { classAround, createdClass, findMethod } from '../source/project.js';
 import type { PhpCode } from './code.js';
@@ -68,6 +69,8 @@ export function lockUseOf(code: PhpCode, call: Located, resolved: ResolvedCall |
   if (type?.startsWith('Doctrine\\ORM\\') === true) return null;
   const use = useOfMethod(call, type);
   if (use !== null) return use;
+  const mayRelease = own !== null && RELEASES.test(wordsOf(name)) && resolved?.effects.write !== true;
+  if (mayRelease && !mayGuess(code.context, 'unshared-state')) return 'unlock';
   return own === null && removesLock(call) ? 'unlock' : null;
 }
 

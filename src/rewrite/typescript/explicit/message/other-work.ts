@@ -17,7 +17,7 @@ import type { Declared } from '../../../../editing/project.js';
 import { findVariable } from '../../../../editing/scope.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { guarded, refuse } from '../../../engine/refusal.js';
-import { isLogging } from '../../shared/calls/external-calls.js';
+import { isLogging } from '../../shared/calls/observing-calls.js';
 import { describe } from '../../shared/code/steps.js';
 import { guardPlainPublisher, isEncoding, publishersOf } from './publishers.js';
 

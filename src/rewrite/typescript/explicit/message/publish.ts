@@ -8,7 +8,7 @@ import { ts } from '../../../../core/typescript.js';
 import { isInside, findCall, findNode, lineOf, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
-import { isLogging } from '../../shared/calls/external-calls.js';
+import { isLogging } from '../../shared/calls/observing-calls.js';
 import { Code } from '../../shared/code/code.js';
 import { describe } from '../../shared/code/steps.js';
 import { isLogStatement } from '../statements.js';

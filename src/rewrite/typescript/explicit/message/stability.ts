@@ -9,7 +9,7 @@ import { projectOf, type Project } from '../../../../editing/project.js';
 import { findVariable } from '../../../../editing/scope.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
-import { isLogging } from '../../shared/calls/external-calls.js';
+import { isLogging } from '../../shared/calls/observing-calls.js';
 import { findChain } from '../../shared/code/chains.js';
 import { Code } from '../../shared/code/code.js';
 import { describe, fileOf } from '../../shared/code/steps.js';

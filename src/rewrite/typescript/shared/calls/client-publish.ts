@@ -7,6 +7,7 @@
  */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, unwrap } from '../../../../editing/ast.js';
+import { mayGuess } from '../../../engine/guesses.js';
 import type { Code } from '../code/code.js';
 import type { TraceFrame, PublishStep, TraceStep } from '../code/steps.js';
 import { findBusRewriter } from '../stacks/buses.js';
@@ -45,10 +46,12 @@ function bareClient(code: Code, expression: ts.Expression): ts.Expression {
 /**
  * True if a condition mentions the publish's client or its connection state, as `!this.channel` and `isConnected` do.
  */
-export function testsClientState({ client }: PublishStep, condition: ts.Node): boolean {
+export function testsClientState(code: Code, { client }: PublishStep, condition: ts.Node): boolean {
   const text = unwrap(client).getText();
   const isMatch = (node: ts.Node): boolean =>
     node.getText() === text ||
-    (ts.isIdentifier(node) && /^_?(?:is)?(?:connected|ready|open)$|^isConnecting$/i.test(node.text));
+    (ts.isIdentifier(node) &&
+      /^_?(?:is)?(?:connected|ready|open)$|^isConnecting$/i.test(node.text) &&
+      mayGuess(code.context, 'set-up-call'));
   return findIn(condition, isMatch) !== undefined;
 }

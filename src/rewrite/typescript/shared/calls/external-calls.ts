@@ -13,7 +13,7 @@
  *
  * `externalRole` applies its tests in order, and the first that matches decides. The rest of the file is those tests.
  */
-import { inProcessPackages, isOutsideClient, setUpMethods } from '../../../../adapters/outside-effects.js';
+import { inProcessPackages, setUpMethods } from '../../../../adapters/outside-effects.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
 import type { GuessId } from '../../../../core/guess.js';
 import { oncePerObject } from '../../../../core/memo.js';
@@ -28,7 +28,8 @@ import { methodOf } from '../code/method-name.js';
 import { levelsOf, type ExternalStep, type TraceFrame } from '../code/steps.js';
 import { isContinuation, useOf } from '../code/uses.js';
 import { isBrokerUpkeep, removesMessages } from '../stacks/buses.js';
-import { findPackage } from './outside-effects.js';
+import { onlyObserves } from './observing-calls.js';
+import { findPackage, isOnKnownClient } from './outside-effects.js';
 
 /** Built-in objects and functions that have no effect outside the process, logging aside. */
 const GLOBALS =
@@ -39,13 +40,9 @@ const TIMERS = /^(?:setTimeout|setImmediate|setInterval|queueMicrotask|process\.
 /** Methods of built-in objects that are called for their effect on the object. */
 const MUTATORS =
   /^(?:push|unshift|pop|shift|splice|sort|reverse|fill|forEach|map|assign|append|set(?:UTC)?(?:Milliseconds|Hours|Minutes|Seconds|Date|Time|Month|FullYear))$/;
-/** Matches a callee whose receiver is named like a tracer or a metric, as in `this.metrics.increment`. */
-const TELEMETRY =
-  /(?:^|\.)_?(?:span|tracer|trace|telemetry|metrics?|statsd|(?:\w*_)?(?:counter|histogram|gauge|profiler)|\w*(?:Counter|Histogram|Gauge|Profiler))\??\./;
 /** Methods of meters, tracers and error reporters, whatever they are called on. */
 const MEASURING =
   /^(?:inc|dec|observe|startTimer|timing|gauge|histogram|putMetric|setAttributes?|setTags?|recordException|addBreadcrumb|capture(?:Exception|Error|Message))$/;
-const LOG_METHODS = /^(?:log|info|debug|verbose|trace|warn(?:ing)?|error|fatal|silly|http|notice|crit(?:ical)?)$/;
 const VALIDATION = /^(?:validate(?:Async|OrReject|Sync)?|(?:safeP|p)arse(?:Async)?)$/;
 /** Methods of the role 'answer': they acknowledge a message, or complete a request. */
 const ANSWER_METHODS =
@@ -64,15 +61,15 @@ export function externalRole(code: Code, node: ts.CallExpression): ExternalStep[
   if (isAbortTimer(node) || (method === 'abort' && isAbortTimer(enclosingFunction(node)?.parent ?? node))) return null;
   if (TIMERS.test(text) || (callee.kind === 'external' && /^(?:node:)?timers/.test(callee.module))) return 'timer';
   if (node.expression.kind === ts.SyntaxKind.ImportKeyword) return null;
-  if (isOnGlobal(code, node) || isContinuation(method)) return null;
-  if (isResolveOrReject(node.expression)) return null;
+  if (isResolveOrReject(node.expression) || isContinuation(method)) return null;
+  if (isOnGlobal(code, node)) return null;
   // A method of a built-in array, map or string.
   if (callee.kind === 'unknown' && callee.isOfLanguage === true) return null;
   // 'database' is the analysis's placeholder module for a row whose model it could not determine.
   if (callee.kind === 'external' && callee.module === 'database' && /^(?:set|get|to[A-Z]\w*)$/.test(method))
     return null;
   if (callee.kind === 'external' && inProcessPackages.test(callee.module)) return null;
-  if (callee.kind === 'unknown' && isFromInProcessPackage(node.expression, 0)) return null;
+  if (callee.kind === 'unknown' && isInProcess(findPackage(code, node) ?? '')) return null;
   if (onlyObserves(code, node)) return null;
   if (/^deleteMessage$/.test(method) && /sqs/i.test(text)) return 'answer';
   if (method === 'send' && /^new DeleteMessageCommand\b/.test(node.arguments[0]?.getText() ?? '')) return 'answer';
@@ -81,13 +78,16 @@ export function externalRole(code: Code, node: ts.CallExpression): ExternalStep[
   const { kind, isStarted } = useOf(node);
   const isBrokerSetUp =
     BROKER_SET_UP.test(method) ||
-    /conn\w*\.createChannel\(\)$/i.test(node.getText()) ||
+    (callee.kind !== 'external' &&
+      /conn\w*\.createChannel\(\)$/i.test(node.getText()) &&
+      mayGuess(code.context, 'set-up-call')) ||
     (callee.kind === 'external' && isBrokerUpkeep(callee.module, callee.type, callee.member ?? ''));
   if (kind !== 'awaited' && sendsResponse(node, callee)) return 'answer';
   // A result that is used at once, as in `const total = sum(rows)`, is taken to be computed in the process.
   if (kind === 'value' && !isStarted) {
     const startsWork = text === 'fetch' || isAwaitedLater(node) || isHttpRequest(node, call);
-    return startsWork ? 'other' : null;
+    const mayRespond = RESPONSE_ENDS.test(method) && node.arguments.length > 0 && isOnParameter(node);
+    return startsWork || (mayRespond && !guesses('computing-call')) ? 'other' : null;
   }
   if (isSetUp(node) && (isBrokerSetUp || isOnKnownClient(code, node) || guesses('set-up-call'))) return null;
   if (kind === 'discarded' && !isStarted && MEASURING.test(method) && guesses('metric-call')) return null;
@@ -99,7 +99,7 @@ export function externalRole(code: Code, node: ts.CallExpression): ExternalStep[
   // `response.json()` needs no question: the user is already asked about the HTTP request.
   if (readsBody && isAwaitedResult(node) && /^\w+\.\w+$/.test(text)) return null;
   // A header is not sent before the response is.
-  if (isResponse && /^\w+\.(?:setHeader|header|type|location)$/.test(text)) return null;
+  if (isResponse && /^\w+\.(?:setHeader|header|type|location)$/.test(text) && guesses('computing-call')) return null;
   const isAnswerMethod = ANSWER_METHODS.test(method) && !isIteratorOrUpload(node, callee);
   if (isAnswerMethod || (isResponse && kind !== 'awaited' && !readsBody)) return 'answer';
   if (callee.kind === 'external' || isStarted) return 'other';
@@ -111,20 +111,11 @@ export function externalRole(code: Code, node: ts.CallExpression): ExternalStep[
   return computes && mayGuess(code.context, 'computing-call') ? null : 'other';
 }
 
-function isOnKnownClient(code: Code, call: ts.CallExpression): boolean {
-  return isOutsideClient(findPackage(code, call) ?? '');
-}
-
-function isOnGlobal(code: Code, call: ts.CallExpression): boolean {
-  return GLOBALS.test(call.expression.getText()) && !isOnKnownClient(code, call);
-}
-
-/** True for a call that is named like that of a logger or a meter, unless its package says otherwise. */
-export function onlyObserves(code: Code, call: ts.CallExpression): boolean {
-  const isLog = isLogging(call);
-  if ((!isLog && !isTelemetry(call)) || isOnKnownClient(code, call)) return false;
-  const isKnown = isOnGlobal(code, call) || inProcessPackages.test(findPackage(code, call) ?? '');
-  return isKnown || mayGuess(code.context, isLog ? 'logger-call' : 'metric-call');
+/** True for a call of a built-in, such as `JSON.parse(…)`. A variable of the same name is one only by a guess. */
+export function isOnGlobal(code: Code, call: ts.CallExpression): boolean {
+  const name = GLOBALS.exec(call.expression.getText())?.[0];
+  if (name === undefined || isOnKnownClient(code, call)) return false;
+  return findVariable(call, name) === null || mayGuess(code.context, 'computing-call');
 }
 
 /**
@@ -263,34 +254,19 @@ function isAwaitedResult(call: ts.CallExpression): boolean {
  */
 const WRAPPERS =
   /^(?:node:)?(?:lodash|ramda|underscore|fp-ts|rxjs|util|async|bluebird|p-|promise-|nestjs-|@nestjs|config)/;
-const MAX_ASSIGNMENTS = 4;
 
 /** True for a package that has no external effects, and whose return values have none either. */
 export function isInProcess(name: string): boolean {
   return inProcessPackages.test(name) && !WRAPPERS.test(name);
 }
 
-/** True if a value comes only from `import()` or `require()` of a package without external effects. */
-function isFromInProcessPackage(written: ts.Expression, depth: number): boolean {
-  const node = unwrap(written);
-  if (ts.isAwaitExpression(node) || ts.isPropertyAccessExpression(node))
-    return isFromInProcessPackage(node.expression, depth);
-  if (ts.isCallExpression(node)) {
-    const [name] = node.arguments;
-    if (/^(?:import|require)$/.test(node.expression.getText()))
-      return name !== undefined && ts.isStringLiteralLike(name) && isInProcess(name.text);
-    return isFromInProcessPackage(node.expression, depth);
-  }
-  const found = ts.isIdentifier(node) && depth < MAX_ASSIGNMENTS ? findVariable(node, node.text) : null;
-  const declaration = found !== null && ts.isBindingElement(found) && !found.initializer ? found.parent.parent : found;
-  if (declaration === null || !ts.isVariableDeclaration(declaration)) return false;
-  const values = [declaration.initializer ?? [], assignedTo(node.getSourceFile(), node.getText())].flat();
-  return values.length > 0 && values.every((value) => isFromInProcessPackage(value, depth + 1));
-}
-
 /** True for a library call whose purpose is to throw, such as `assert(…)` or `ctx.throw(…)`. */
-export function isAssertion({ expression }: ts.CallExpression): boolean {
-  return /^(?:assert(?:\.\w+)*|invariant|(?:this\.)?(?:ctx|context)\.(?:throw|assert))$/.test(expression.getText());
+export function isAssertion(code: Code, call: ts.CallExpression): boolean {
+  const isNamedSo = /^(?:assert(?:\.\w+)*|invariant|(?:this\.)?(?:ctx|context)\.(?:throw|assert))$/.test(
+    call.expression.getText(),
+  );
+  if (!isNamedSo || isOnKnownClient(code, call)) return false;
+  return inProcessPackages.test(findPackage(code, call) ?? '') || mayGuess(code.context, 'computing-call');
 }
 
 /**
@@ -304,10 +280,6 @@ export function resolvesCallerPromise({ expression }: ts.CallExpression, frame: 
   const creation = parameter.parent.parent;
   const isInRegion = levelsOf({ frame, node: expression }).some((level) => level.frame.site === creation);
   return isNewPromise(creation) && !isInRegion;
-}
-
-export function isTelemetry({ expression }: ts.CallExpression): boolean {
-  return TELEMETRY.test(expression.getText());
 }
 
 /**
@@ -330,28 +302,4 @@ function mayReturnPromise(node: ts.CallExpression): boolean {
     /^(?:to\w+|map|filter|find\w*|reduce|some|every|includes|join|split|slice|concat|trim\w*|replace\w*|flat\w*|sort|has|keys|values|entries|startsWith|endsWith|test|match|pad\w+|substring|getTime|indexOf|at|charAt|valueOf|hasOwnProperty|localeCompare|equals|format|isSame|isBefore|isAfter)$/;
   const isOnField = /^this\.\w+\.\w+$/.test(node.expression.getText());
   return !builtInMethods.test(methodOf(node)) || (isOnField && /^find\w+/.test(methodOf(node)));
-}
-
-/**
- * True for a call such as `this.logger.info(…)` or `console.log(…)`, judged by the names of the method and the
- * receiver.
- */
-export function isLogging(call: ts.CallExpression): boolean {
-  const callee = unwrap(call.expression);
-  if (!ts.isPropertyAccessExpression(callee) && !ts.isElementAccessExpression(callee)) return false;
-  // A computed method of a logger, as in `logger[level](…)`, is one of its levels.
-  if (ts.isPropertyAccessExpression(callee) && !LOG_METHODS.test(callee.name.text)) return false;
-  const name = loggerNameOf(callee.expression);
-  if (/^(?:console|_?log|.*[lL]ogger)$/.test(name)) return true;
-  const mayBeLogger = /^_?(?:log|logging|winston|pino|\w*logger)(?:service|utils?|helper|instance)?$/i.test(name);
-  // An awaited call such as `await logService.info(…)` may write an audit log elsewhere, so it does not count.
-  return mayBeLogger && useOf(call).kind !== 'awaited';
-}
-
-/** Returns `logger` for `this.logger.child(…)`, and `getLogger` for `getLogger()`. */
-function loggerNameOf(written: ts.Expression): string {
-  const node = unwrap(written);
-  if (ts.isCallExpression(node)) return loggerNameOf(node.expression);
-  if (!ts.isPropertyAccessExpression(node)) return node.getText();
-  return /^(?:child|getInstance)$/.test(node.name.text) ? loggerNameOf(node.expression) : node.name.text;
 }

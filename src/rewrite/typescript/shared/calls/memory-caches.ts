@@ -39,6 +39,16 @@ export const filledObjectOf = oncePerObject((node: ts.Node): string | null => {
   return findSharedHolder(node, node.left.getText());
 });
 
+/** True for any change of state that requests share, such as `this.running -= 1` or `seen.add(id)`. */
+export const changesSharedState = oncePerObject((node: ts.Node): boolean => {
+  if (ts.isCallExpression(node)) {
+    const receiver = /^(.*?)\??\.(?:set|add|delete|clear|push|pop|shift|splice)$/.exec(node.expression.getText())?.[1];
+    return findSharedHolder(node, receiver) !== null;
+  }
+  if (ts.isDeleteExpression(node)) return findSharedHolder(node, node.expression.getText()) !== null;
+  return ts.isBinaryExpression(node) && isAssignment(node) && findSharedHolder(node, node.left.getText()) !== null;
+});
+
 /**
  * Returns the object that `target` names or indexes, if it starts at `this`, a module's variable or a capitalised name
  * that is no variable.

@@ -9,9 +9,10 @@
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
+import type { Code } from '../code/code.js';
 import type { TraceFrame } from '../code/steps.js';
 import { isTail } from '../code/uses.js';
-import { isLogging, isTelemetry } from './external-calls.js';
+import { onlyObserves } from './observing-calls.js';
 
 type Observer = Readonly<Record<'next' | 'error' | 'complete', ts.Node | undefined>>;
 
@@ -32,7 +33,7 @@ export function observerOf({ arguments: [first, error, complete] }: ts.CallExpre
 /**
  * True if a callback does nothing but log, record telemetry, or call the `resolve` or `reject` of the frame's executor.
  */
-export function onlyReports(callback: ts.Node, frame: TraceFrame): boolean {
+export function onlyReports(code: Code, callback: ts.Node, frame: TraceFrame): boolean {
   if (!isFunctionNode(callback))
     return isNullish(callback) || settlerOf(callback, frame) !== null || /^console\.\w+$/.test(callback.getText());
   const hasNoSideEffect = (argument: ts.Node): boolean =>
@@ -50,8 +51,7 @@ export function onlyReports(callback: ts.Node, frame: TraceFrame): boolean {
     if (ts.isParenthesizedExpression(node)) return reports(node.expression);
     if (!ts.isCallExpression(node)) return false;
     return (
-      (isLogging(node) || isTelemetry(node) || settlerOf(node.expression, frame) !== null) &&
-      node.arguments.every(hasNoSideEffect)
+      (onlyObserves(code, node) || settlerOf(node.expression, frame) !== null) && node.arguments.every(hasNoSideEffect)
     );
   };
   return reports(callback.body);

@@ -7,10 +7,11 @@
  * external-calls.ts decides whether a call leaves the process at all. The kind of effect decides how a rewrite may
  * treat it, for example whether it may move behind the commit.
  */
-import { outsideClients, type OutsideEffect } from '../../../../adapters/outside-effects.js';
+import { outsideClients, isOutsideClient, type OutsideEffect } from '../../../../adapters/outside-effects.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isAsync, isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
+import { mayGuess } from '../../../engine/guesses.js';
 import { oncePerView, type Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import type { ExternalStep } from '../code/steps.js';
@@ -98,14 +99,24 @@ export function findPackage(code: Code, node: ts.Node, depth = 0): string | unde
   if (callee?.kind === 'external') return callee.module;
   if (callee?.kind === 'project') return undefined;
   if (node.getText() === 'fetch') return 'fetch';
+  const [specifier] = ts.isCallExpression(node) && node.expression.getText() === 'import' ? node.arguments : [];
+  if (specifier !== undefined && ts.isStringLiteralLike(specifier)) return specifier.text;
   const imported = packageExportOf(code, node)?.module;
   if (imported !== undefined) return imported;
   const ends = endsOf(code, node).filter((end) => end !== node);
   const found = new Set(ends.map((end) => findPackage(code, end, depth + 1)));
   if (found.size > 0) return found.size === 1 ? [...found][0] : undefined;
+  const binding = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  const whole = binding !== null && ts.isBindingElement(binding) ? binding.parent.parent.initializer : undefined;
+  if (whole?.getText().startsWith('await import(') === true) return findPackage(code, whole, depth + 1);
   const isChain = ts.isCallOrNewExpression(node) || ts.isPropertyAccessExpression(node) || isComputedMethod(node);
   if (!isChain) return undefined;
   return findPackage(code, unwrap(node.expression), depth);
+}
+
+/** True for a call on the client of a known outside system, such as HTTP or Redis. */
+export function isOnKnownClient(code: Code, call: ts.CallExpression): boolean {
+  return isOutsideClient(findPackage(code, call) ?? '');
 }
 
 /** True for `sink[level]` in `sink[level](entry)`. */
@@ -151,5 +162,10 @@ export function isCallOnLocalValue(code: Code, step: ExternalStep): boolean {
     const variable = findVariable(call, /^[\w$]*/.exec(call.getText())?.[0] ?? '');
     return variable !== null && enclosingFunction(variable) !== null && findPackage(code, call) === undefined;
   };
-  return step.role === 'other' && (step.parts ?? [step.node]).every(isLocal) && !startsWork(code, step);
+  return (
+    step.role === 'other' &&
+    (step.parts ?? [step.node]).every(isLocal) &&
+    !startsWork(code, step) &&
+    mayGuess(code.context, 'computing-call')
+  );
 }

@@ -20,8 +20,8 @@ import { methodOf } from '../code/method-name.js';
 import { fileOf, type TraceFrame, type FrameKind } from '../code/steps.js';
 import type { StandIn } from '../stacks/stand-ins.js';
 import { calleeFunctions } from '../values/origins.js';
-import { isLogging, isTelemetry } from './external-calls.js';
 import { canFollowSettling, isNullish, observerOf, onlyReports, settlerOf } from './observers.js';
+import { onlyObserves } from './observing-calls.js';
 
 /** What code does with the result of a publish. */
 export interface ResultUses {
@@ -100,7 +100,7 @@ export class ResultWalk {
     this.visits += 1;
     if (this.visits > MAX_VISITS || position.lists > 4) return this.markDoubtful(node);
     if (isPassedOn(node)) return this.follow(parent, at, position);
-    if (isInLog(node)) return this.markLogged();
+    if (isInLog(this.code, node)) return this.markLogged();
     if (isTested(node)) return this.checkTruthiness(node, position);
     if (ts.isVariableDeclaration(parent)) return this.followVariable(parent, at, position);
     if (ts.isBinaryExpression(parent) && isAssigned(node)) {
@@ -205,7 +205,7 @@ export class ResultWalk {
       return position.as === 'observable' ? this.follow(call, at, WHOLE_RESULT) : this.markNeedsAnswer(node);
     if (/^waitFor$|(?:Promise|Bluebird)\.(?:all|resolve)$/.test(text)) return this.follow(call, at, position);
     if (/Promise\.(?:allSettled|race|any)$/.test(text)) return this.follow(call, at, CONTAINER);
-    if (isTelemetry(call)) return this.markLogged();
+    if (onlyObserves(this.code, call)) return this.markLogged();
     const resolved = this.code.resolved(call)?.callee;
     if (resolved?.kind !== 'project') {
       const isPush = ts.isPropertyAccessExpression(callee) && callee.name.text === 'push';
@@ -282,10 +282,10 @@ export class ResultWalk {
     if (!isDiscarded(subscribe) && !(subscribe.parent === at.fn && /^(?:executor|for-each)$/.test(at.kind)))
       this.markDoubtful(subscribe);
     const { next, error, complete } = observer;
-    if (![next, complete].every((each) => each === undefined || onlyReports(each, at)))
+    if (![next, complete].every((each) => each === undefined || onlyReports(this.code, each, at)))
       return this.markNeedsAnswer(subscribe);
     if (error !== undefined && !isNullish(error)) {
-      if (!onlyReports(error, at)) this.markDoubtful(error);
+      if (!onlyReports(this.code, error, at)) this.markDoubtful(error);
       this.uses.observesError = true;
       this.uses.swallowsError ||= identifiersIn(error).every((name) => settlerOf(name, at) !== 'reject');
     }
@@ -306,7 +306,7 @@ export class ResultWalk {
     }
     // Reading a property of `undefined` would throw.
     if (kind === 'nothing' && !ts.isOptionalChain(field)) return this.markNeedsAnswer(field);
-    if (isSafelyLogged(field)) return this.markLogged();
+    if (isSafelyLogged(this.code, field)) return this.markLogged();
     if (kind === 'job' && /^(?:name|data|opts)$/.test(name)) return;
     if (kind === 'job' && name === 'id' && !isUsedAsNumber(field)) return void this.uses.jobIdReads.push(field);
     // The stand-in has these fields, but not with the broker's values.
@@ -339,16 +339,17 @@ function isLogStatement(code: Code, node: ts.Node | undefined, isInHelper = fals
   if (!ts.isExpressionStatement(node) || !ts.isCallExpression(node.expression)) return false;
   const helpers = isInHelper ? [] : calleeFunctions(code, node.expression).filter(isFunctionNode);
   return (
-    isLogging(node.expression) || (helpers.length > 0 && helpers.every(({ body }) => isLogStatement(code, body, true)))
+    onlyObserves(code, node.expression) ||
+    (helpers.length > 0 && helpers.every(({ body }) => isLogStatement(code, body, true)))
   );
 }
 
 /** Whether a value goes into a variable that only log lines read. */
-export function isOnlyLogged({ parent }: ts.Node): boolean {
+export function isOnlyLogged(code: Code, { parent }: ts.Node): boolean {
   return (
     ts.isVariableDeclaration(parent) &&
     ts.isIdentifier(parent.name) &&
-    referencesOf(parent, parent.name.text).every(isInLog)
+    referencesOf(parent, parent.name.text).every((each) => isInLog(code, each))
   );
 }
 
@@ -387,11 +388,11 @@ function isPassedOn(node: ts.Node): boolean {
 }
 
 /** Whether a field that may be missing goes into a log line without an error on the way. */
-function isSafelyLogged(field: ts.Node): boolean {
+function isSafelyLogged(code: Code, field: ts.Node): boolean {
   const { parent } = field;
   const isGuarded =
     ts.isOptionalChain(parent) && !ts.isNonNullExpression(parent) && parent.questionDotToken !== undefined;
-  return isGuarded ? isSafelyLogged(parent) : isInLog(field);
+  return isGuarded ? isSafelyLogged(code, parent) : isInLog(code, field);
 }
 
 function callOf(callee: ts.Node): ts.CallExpression | null {
@@ -430,10 +431,10 @@ function isUsedAsNumber({ parent }: ts.Node): boolean {
 }
 
 /** Whether a value goes into a log line as it is. */
-function isInLog(node: ts.Node): boolean {
+function isInLog(code: Code, node: ts.Node): boolean {
   const { parent } = node;
   if (ts.isCallExpression(parent))
-    return isLogging(parent) || (parent.expression.getText() === 'JSON.stringify' && isInLog(parent));
+    return onlyObserves(code, parent) || (parent.expression.getText() === 'JSON.stringify' && isInLog(code, parent));
   const isPart =
     isWrapping(parent) ||
     ts.isTemplateSpan(parent) ||
@@ -442,5 +443,5 @@ function isInLog(node: ts.Node): boolean {
     ts.isShorthandPropertyAssignment(parent) ||
     ts.isObjectLiteralExpression(parent) ||
     (ts.isBinaryExpression(parent) && parent.operatorToken.kind === ts.SyntaxKind.PlusToken);
-  return isPart && isInLog(parent);
+  return isPart && isInLog(code, parent);
 }

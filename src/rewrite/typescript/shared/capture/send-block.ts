@@ -33,13 +33,17 @@ import {
   takenNames,
 } from '../../../../editing/scope.js';
 import { indentAt, quoted } from '../../../../editing/style.js';
+import { mayGuess } from '../../../engine/guesses.js';
 import { testsClientState } from '../calls/client-publish.js';
-import { isLogging, isTelemetry } from '../calls/external-calls.js';
+import { onlyObserves } from '../calls/observing-calls.js';
+import { isOnKnownClient } from '../calls/outside-effects.js';
+import type { Code } from '../code/code.js';
 import { fileOf, isPublish, isQuery, isUnder, receiverOf, type PublishStep, type TraceStep } from '../code/steps.js';
 import { hasExit, isTail, useOf } from '../code/uses.js';
 import type { ScopeState } from '../edits/scope-edits.js';
 import { isNoteSend } from '../edits/send-notes.js';
 import { toBlock } from '../edits/wrap.js';
+import { readForeignCall } from '../trace/actions.js';
 
 /** The statements that talk to the broker for one publish. They move into the callback of `captureCall`. */
 export interface SendBlock {
@@ -94,15 +98,17 @@ interface Place {
 function canLift(state: ScopeState, step: PublishStep, { statement, list }: Place): boolean {
   const { parent } = list;
   const isTryBlock = ts.isTryStatement(parent) && parent.tryBlock === list;
-  const isClientCheck = ts.isIfStatement(parent) && testsClientState(step, parent.expression);
+  const isClientCheck = ts.isIfStatement(parent) && testsClientState(state.code, step, parent.expression);
   if (!isTryBlock && !isClientCheck) return false;
   const before = list.statements.slice(0, list.statements.indexOf(statement));
-  return before.every((each) => isUpkeep(state, step, each) || isLog(each));
+  return before.every((each) => isUpkeep(state, step, each) || isLog(state.code, each));
 }
 
-function isLog(statement: ts.Statement): boolean {
+function isLog(code: Code, statement: ts.Statement): boolean {
   return (
-    ts.isExpressionStatement(statement) && ts.isCallExpression(statement.expression) && isLogging(statement.expression)
+    ts.isExpressionStatement(statement) &&
+    ts.isCallExpression(statement.expression) &&
+    onlyObserves(code, statement.expression)
   );
 }
 
@@ -114,7 +120,7 @@ function stepsIn({ steps }: ScopeState, { frame }: PublishStep, node: ts.Node): 
 function isUpkeep(state: ScopeState, step: PublishStep, statement: ts.Node): boolean {
   const inner = stepsIn(state, step, statement);
   if (inner.some((each) => isQuery(each) || isPublish(each))) return false;
-  const isGuard = ts.isIfStatement(statement) && testsClientState(step, statement.expression);
+  const isGuard = ts.isIfStatement(statement) && testsClientState(state.code, step, statement.expression);
   return isGuard || inner.some((each) => each.kind === 'external' && each.role === 'broker');
 }
 
@@ -179,20 +185,20 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
   const stays = siblings.slice(firstIndex, index).filter((each) => !setUp.includes(each));
   const isOfSend = (each: ts.Statement): boolean =>
     isUpkeep(state, step, each) ||
-    isLog(each) ||
+    isLog(state.code, each) ||
     usesBlockVariable(each) ||
     findIn(
       each,
       (node) =>
         isAssignment(node) ||
-        (ts.isCallExpression(node) && !isLogging(node) && !isTelemetry(node)) ||
+        (ts.isCallExpression(node) && !onlyObserves(state.code, node)) ||
         ts.isAwaitExpression(node),
     ) === undefined;
   // At outbox-only the block does not run, so it must not hold other work, or the `await` of other work.
   const holdsOtherWork =
     useOf(step.call).node.pos >= statement.end || !tail.every((each) => isOfSend(each) || isPause(state, step, each));
   if (holdsOtherWork || !canHoist) return null;
-  const isClientCertain = hasClient && !mayLackClient(step, statement);
+  const isClientCertain = hasClient && !mayLackClient(state.code, step, statement);
   if (!isClientCertain && step.bus.needsClient === true) return null;
   if (ts.isOptionalChain(step.client)) return null;
   if (!isUnconditional(step, statementOf(step.call)?.statement ?? statement)) return null;
@@ -211,22 +217,25 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
 /** A pause before the connection is closed lets the client flush. */
 function isPause(state: ScopeState, step: PublishStep, statement: ts.Statement): boolean {
   const calls = stepsIn(state, step, statement).filter((each) => each.kind === 'external');
-  return (
-    calls.length > 0 &&
-    calls.every(({ role, node }) => role === 'timer' || /^(?:sleep|delay|wait)\(/.test(node.getText()))
-  );
+  const { code } = state;
+  const pauses = (call: ts.Node): boolean => {
+    if (!ts.isCallExpression(call) || isOnKnownClient(code, call)) return false;
+    if (readForeignCall(code, call).usual === 'timer') return true;
+    return /^(?:sleep|delay|wait)\(/.test(call.getText()) && mayGuess(code.context, 'computing-call');
+  };
+  return calls.length > 0 && calls.every(({ node, parts = [node] }) => parts.every(pauses));
 }
 
 /**
  * True if the code allows for a missing client, with `?.` or an `if` around the publish. A check that calls a method,
  * as `link.isConnected()` does, shows that the objects are there.
  */
-function mayLackClient(step: PublishStep, statement: ts.Statement): boolean {
+function mayLackClient(code: Code, step: PublishStep, statement: ts.Statement): boolean {
   const isCheck = (node: ts.Node): boolean =>
     ts.isIfStatement(node) &&
     isInside(step.call, node) &&
     !/^(?:this\.)?(?!this\.)\w+\.\w+\(\)$/.test(node.expression.getText()) &&
-    testsClientState(step, node.expression);
+    testsClientState(code, step, node.expression);
   return ts.isOptionalChain(step.call) || findIn(statement, isCheck) !== undefined;
 }
 

@@ -34,7 +34,7 @@ export function checkCallback(state: PlanState, step: PublishStep): void {
   const callback = callbackOf(step);
   if (!call.arguments.some(isFunctionNode)) return;
   const isAnswered = reportsSuccess(step);
-  if (callback === undefined || !isAnswered || !onlyReports(callback, frame))
+  if (callback === undefined || !isAnswered || !onlyReports(code, callback, frame))
     return verdict.refuse(
       'publish-options',
       `${describe(call)} takes a callback that cannot be answered before the commit. Await a plain call on the client.`,

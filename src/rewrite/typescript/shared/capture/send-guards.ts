@@ -8,12 +8,13 @@ import { isInside, isStatementList, unwrap } from '../../../../editing/ast.js';
 import { skipQuestion } from '../../../engine/questions/sends.js';
 import { questionId } from '../../../engine/verdict.js';
 import { testsClientState } from '../calls/client-publish.js';
+import type { Code } from '../code/code.js';
 import { ancestorsOf, describe, fileOf, type PublishStep } from '../code/steps.js';
 import { hasExit } from '../code/uses.js';
 import type { ScopeState } from '../edits/scope-edits.js';
 
 /** Reports a guard that stays outside the capture. */
-export function checkGuard({ verdict }: ScopeState, step: PublishStep): void {
+export function checkGuard({ code, verdict }: ScopeState, step: PublishStep): void {
   const { call, method } = step;
   if (ts.isOptionalChain(call)) {
     const exception = step.bus.needsClient === true ? '' : ", unless the scope has 'recover'";
@@ -23,7 +24,7 @@ export function checkGuard({ verdict }: ScopeState, step: PublishStep): void {
         `While the client of ${calls} is missing, the write commits without its event, as it does today${exception}.`,
     );
   }
-  const guard = clientGuard(step);
+  const guard = clientGuard(code, step);
   if (guard === undefined) return;
   verdict.assume(
     { id: questionId('skip', fileOf(call), method), ...skipQuestion(describe(guard)) },
@@ -41,7 +42,7 @@ export function keepOptionalChain({ edits }: ScopeState, { call }: PublishStep):
 }
 
 /** Returns a condition around or before a publish that silently skips it, depending on the client's state. */
-function clientGuard(step: PublishStep): ts.Node | undefined {
+function clientGuard(code: Code, step: PublishStep): ts.Node | undefined {
   const { call } = step;
   const ancestors = [call, ...ancestorsOf(step)];
   const earlier = ancestors
@@ -50,5 +51,5 @@ function clientGuard(step: PublishStep): ts.Node | undefined {
   return [...ancestors, ...earlier]
     .filter(ts.isIfStatement)
     .map(({ expression }) => expression)
-    .find((condition) => !isInside(call, condition) && testsClientState(step, condition));
+    .find((condition) => !isInside(call, condition) && testsClientState(code, step, condition));
 }

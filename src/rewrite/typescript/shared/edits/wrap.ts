@@ -29,12 +29,13 @@ import {
 import { indentAt, type TextStyle } from '../../../../editing/style.js';
 import { returnQuestion } from '../../../engine/questions/errors.js';
 import { questionId, type Verdict } from '../../../engine/verdict.js';
+import { isLogging, isTelemetry } from '../calls/observing-calls.js';
 import { isPromise } from '../code/bluebird.js';
 import { describe, fileOf, rangeOf } from '../code/steps.js';
 import { isTail } from '../code/uses.js';
 import { covers, endsFunction, hasNext, type StatementRegion } from '../region/region.js';
 import type { CallbackWork, ExpressionRegion } from '../region/sync-region.js';
-import { onlyLogs } from '../rules/deferral.js';
+import { onlyCalls } from '../rules/deferral.js';
 import { alwaysExits, findExits, type Exit } from '../values/exits.js';
 import { handOverExits, type Handover, type Results } from './exit-edits.js';
 
@@ -148,7 +149,7 @@ function isErrorPassedOn(node: ts.Node, fn: ts.Node): boolean {
     last !== undefined &&
     ts.isThrowStatement(last) &&
     last.expression.getText() === node.catchClause?.variableDeclaration?.name.getText() &&
-    statements.slice(0, -1).every(onlyLogs) &&
+    statements.slice(0, -1).every((each) => onlyCalls(each, (call) => isLogging(call) || isTelemetry(call))) &&
     isErrorPassedOn(node.parent, fn)
   );
 }

@@ -10,6 +10,7 @@
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, unwrap } from '../../../../editing/ast.js';
+import { mayGuess } from '../../../engine/guesses.js';
 import { modelQuestion } from '../../../engine/questions/databases.js';
 import { questionId, type Verdict } from '../../../engine/verdict.js';
 import type { Code } from '../code/code.js';
@@ -50,6 +51,7 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   const { kind, isStarted } = useOf(node);
   const isRun = kind === 'awaited' || kind === 'returned' || isStarted;
   if (!isWrite && !isEnlisted && !isRun) return null;
+  if (!isWrite && !isEnlisted && !isRow(code, root) && !mayGuess(code.context, 'database-name')) return null;
   // A write that is passed its own transaction would stay outside the one that the rewrite opens.
   if (isWrite && !code.isJoined && node.arguments.some((each) => /\b(?:transaction|session)\b/.test(each.getText())))
     return null;

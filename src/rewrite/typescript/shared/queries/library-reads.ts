@@ -10,6 +10,7 @@ import { isOutsideClient } from '../../../../adapters/outside-effects.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
+import { mayGuess } from '../../../engine/guesses.js';
 import { findPackage } from '../calls/outside-effects.js';
 import { findChain, isInvocation } from '../code/chains.js';
 import { oncePerView, type Code } from '../code/code.js';
@@ -30,7 +31,8 @@ export const isHandedQuery = oncePerView((code, call: ts.CallExpression): boolea
   const library = findPackage(code, call);
   if (library === undefined || isOutsideClient(library)) return false;
   if (PASSES_ROWS_ON.test(`${library} ${methodOf(call)}`)) return false;
-  return call.arguments.every((argument) => isQueryObject(code, argument) || isPlainData(code, argument, library));
+  const getsNothingElse = call.arguments.every((each) => isQueryObject(code, each) || isPlainData(code, each, library));
+  return getsNothingElse && mayGuess(code.context, 'database-name');
 });
 
 /** True for a query builder, a repository or a model, as opposed to the rows that one has returned. */

@@ -8,7 +8,7 @@
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAssignment } from '../../../../editing/ast.js';
 import { identifiersIn } from '../../../../editing/scope.js';
-import { isLogging } from '../calls/external-calls.js';
+import { isLogging } from '../calls/observing-calls.js';
 import { levelsOf, type Level, type TraceStep } from '../code/steps.js';
 
 const MAX_DEPTH = 40;

@@ -16,7 +16,7 @@ import { callsIn, enclosingFunction, findIn, isInside, statementOf, unwrap, walk
 import { assignedNames, declaredNames, findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { quoted, styleOf } from '../../../../editing/style.js';
 import { testsClientState } from '../calls/client-publish.js';
-import { isLogging } from '../calls/external-calls.js';
+import { isLogging } from '../calls/observing-calls.js';
 import { isPlainFunction } from '../calls/package-publish.js';
 import type { Code } from '../code/code.js';
 import {
@@ -216,7 +216,7 @@ function sliceOf(search: Search, { frame, call, values }: Site): Slice | null {
   // Then add the upkeep before the publish that needs no other variables.
   let hasPassedGuard = false;
   for (const statement of earlier.filter((each) => !kept.has(each))) {
-    const isGuard = ts.isIfStatement(statement) && testsClientState(search.step, statement.expression);
+    const isGuard = ts.isIfStatement(statement) && testsClientState(search.code, search.step, statement.expression);
     const isSetUp = !ts.isVariableStatement(statement) && isUpkeep(search, frame, statement);
     // Without its guard, a later statement may use a client that is not there.
     if (isSetUp && isSelfContained(statement) && !hasPassedGuard) kept.add(statement);

@@ -12,7 +12,14 @@ import { ts } from '../../../../core/typescript.js';
 import { isAssignment, type FunctionNode, enclosingFunction, findIn, isFunctionNode } from '../../../../editing/ast.js';
 import { outlineOf, assignmentsOf } from '../../../../editing/outline.js';
 import { assignedNames, findVariable } from '../../../../editing/scope.js';
-import { clearedObjectOf, findFillers, looksLikeCache, filledObjectOf } from '../calls/memory-caches.js';
+import { mayGuess } from '../../../engine/guesses.js';
+import {
+  clearedObjectOf,
+  findFillers,
+  looksLikeCache,
+  filledObjectOf,
+  changesSharedState,
+} from '../calls/memory-caches.js';
 import { findChain } from '../code/chains.js';
 import type { Code } from '../code/code.js';
 import { isInSources } from '../code/sources.js';
@@ -44,6 +51,7 @@ export function findCacheChangesIn(code: Code, fn: FunctionNode): readonly ts.No
 
 /** True if a node clears or fills a cache. A function that fills one with what it has just read counts as that read, not as a change. */
 function changesCache(code: Code, node: ts.Node): boolean {
+  if (!mayGuess(code.context, 'unshared-state')) return true;
   const cleared = clearedObjectOf(node);
   // Another file may be the one that reads it.
   if (cleared !== null)
@@ -84,7 +92,8 @@ function createSearch(code: Code, skipped: readonly ts.Node[]): Search {
   const seen = new Set<ts.Node>(skipped);
   const found = new Map<ts.Node, readonly ts.Node[]>();
   const isChange = (node: ts.Node): boolean =>
-    (clearedObjectOf(node) ?? filledObjectOf(node)) !== null &&
+    ((clearedObjectOf(node) ?? filledObjectOf(node)) !== null ||
+      (changesSharedState(node) && !mayGuess(code.context, 'unshared-state'))) &&
     !(ts.isCallExpression(node) && findChain(code, node) !== null);
   // A function that is given a callback is searched once for each call, since what it runs depends on that call.
   const wrappersByCall = new Map<ts.Node, Set<ts.Node>>();

@@ -10,7 +10,8 @@
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, isInside, statementOf } from '../../../../editing/ast.js';
 import { assignedNames, findVariable, identifiersIn, referencedNames } from '../../../../editing/scope.js';
-import { isLogging, isTelemetry } from '../calls/external-calls.js';
+import { onlyObserves } from '../calls/observing-calls.js';
+import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import {
   ancestorsOf,
@@ -29,7 +30,7 @@ import { assignedBy } from './changed-values.js';
 import type { PlanState, SendMode } from './plan-state.js';
 
 /** True if nothing reads a call's result and its arguments have no `await`. `return res.json(…)` and `return resolve(…)` also qualify. */
-export function isDeferrable({ node, role, frame }: ExternalStep): boolean {
+export function isDeferrable(code: Code, { node, role, frame }: ExternalStep): boolean {
   const use = useOf(node);
   const resultUse = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
   const isReturnedResponse =
@@ -45,13 +46,15 @@ export function isDeferrable({ node, role, frame }: ExternalStep): boolean {
       level.frame.kind === 'executor' &&
       referencedNames(level.node).has(level.frame.fn.parameters[0]?.name.getText() ?? ''),
   );
-  return isPlain && !settlesPromise && (resultUse === 'discarded' || isReturnedResponse || isOutcomeLogged(use.node));
+  return (
+    isPlain && !settlesPromise && (resultUse === 'discarded' || isReturnedResponse || isOutcomeLogged(code, use.node))
+  );
 }
 
 /** Wraps a call in `afterCommit`, or refuses if its expression also contains a query or publish. */
-export function defer({ edits, steps, verdict }: PlanState, step: ExternalStep, flow: Flow): void {
+export function defer({ code, edits, steps, verdict }: PlanState, step: ExternalStep, flow: Flow): void {
   const use = useOf(step.node);
-  const node = deferredExpression({ steps }, step);
+  const node = deferredExpression(code, { steps }, step);
   const { queries, publishes } = indexOf(steps);
   const isPart = (each: TraceStep): boolean => each.frame === step.frame && isInside(each.node, node);
   if (queries.all.some(isPart) || publishes.all.some(isPart))
@@ -127,13 +130,18 @@ export function sharesState({ region }: PlanState, step: ExternalStep): boolean 
 }
 
 /** True if code does nothing but log, for each element of a list or under a condition. */
-export function onlyLogs(root: ts.Node): boolean {
-  const isLog = (node: ts.Node): boolean => ts.isCallExpression(node) && (isLogging(node) || isTelemetry(node));
+export function onlyLogs(code: Code, root: ts.Node): boolean {
+  return onlyCalls(root, (call) => onlyObserves(code, call));
+}
+
+/** True if code has no effect but calls that pass `isAllowed`. */
+export function onlyCalls(root: ts.Node, isAllowed: (call: ts.CallExpression) => boolean): boolean {
+  const isAllowedCall = (node: ts.Node): boolean => ts.isCallExpression(node) && isAllowed(node);
   const hasSideEffect = (node: ts.Node): boolean => {
     if (ts.isCallExpression(node))
       return (
         !(/^(?:forEach|filter|some|entries)$/.test(methodOf(node)) && node.arguments.every(isFunctionNode)) &&
-        ts.findAncestor(node, isLog) === undefined
+        ts.findAncestor(node, isAllowedCall) === undefined
       );
     return assignedBy(node) !== null || ts.isThrowStatement(node);
   };
@@ -147,7 +155,7 @@ export function onlyLogs(root: ts.Node): boolean {
 }
 
 /** True for `const results = await Promise.allSettled(…)` if only failures are logged. The runtime library logs those of a deferred call. */
-function isOutcomeLogged(awaited: ts.Node): boolean {
+function isOutcomeLogged(code: Code, awaited: ts.Node): boolean {
   const { parent } = awaited;
   if (!ts.isVariableDeclaration(parent) || !/^await Promise\.allSettled\(/.test(awaited.getText())) return false;
   const uses = identifiersIn(enclosingFunction(parent) ?? parent).filter(
@@ -155,19 +163,19 @@ function isOutcomeLogged(awaited: ts.Node): boolean {
   );
   return uses.every((name) => {
     const statement = statementOf(name)?.statement;
-    return statement !== undefined && onlyLogs(statement) && !/\bvalue\b/.test(statement.getText());
+    return statement !== undefined && onlyLogs(code, statement) && !/\bvalue\b/.test(statement.getText());
   });
 }
 
 /** Returns the expression to wrap in `afterCommit`: the whole one, or just this call's element of an array with other steps. */
-export function deferredExpression({ steps }: Pick<PlanState, 'steps'>, step: ExternalStep): ts.Node {
+export function deferredExpression(code: Code, { steps }: Pick<PlanState, 'steps'>, step: ExternalStep): ts.Node {
   const use = useOf(step.node);
   const whole = use.kind === 'awaited' ? (use.node as ts.AwaitExpression).expression : use.node;
   let callChain: ts.Node = step.node;
   while (ts.isPropertyAccessExpression(callChain.parent) && isContinuation(callChain.parent.name.text))
     callChain = callChain.parent.parent;
   // A promise stored in a variable or array starts where it is created, so defer it there.
-  if (!isInside(callChain, whole) || isOutcomeLogged(use.node)) return callChain;
+  if (!isInside(callChain, whole) || isOutcomeLogged(code, use.node)) return callChain;
   const { frame } = step;
   const isOther = (each: TraceStep): boolean =>
     isUnder(each, { frame, node: whole }) && !isUnder(each, { frame, node: callChain });

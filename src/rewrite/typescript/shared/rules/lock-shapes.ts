@@ -19,7 +19,9 @@ import {
   type FunctionNode,
 } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
-import { isTelemetry, isLogging } from '../calls/external-calls.js';
+import { mayGuess } from '../../../engine/guesses.js';
+import { onlyObserves } from '../calls/observing-calls.js';
+import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { fileOf } from '../code/steps.js';
 
@@ -36,12 +38,12 @@ const CLOSE = /^(?:close|end|disconnect|destroy|quit|dispose|cleanup|stop|unsubs
 const CACHE = /cache|memo/i;
 
 /** True if a call seems to release a lock: by name, as in `mutex.release()`, or as the counterpart of an earlier awaited call. */
-export function releasesLock(call: ts.CallExpression): boolean {
+export function releasesLock(code: Code, call: ts.CallExpression): boolean {
   const callee = unwrap(call.expression);
   const method = methodOf(call);
   const receiver = ts.isPropertyAccessExpression(callee) ? unwrap(callee.expression) : null;
   if (receiver !== null && !RELEASE.test(method) && !DROP.test(method) && !isInFinally(call)) return false;
-  if (isLogging(call) || isTelemetry(call)) return false;
+  if (onlyObserves(code, call)) return false;
   const names = [
     callee.getText().replace(/un[lL]ock/, ''),
     ...call.arguments
@@ -50,6 +52,8 @@ export function releasesLock(call: ts.CallExpression): boolean {
       .map((each) => each.getText()),
   ];
   if ((RELEASE.test(method) || DROP.test(method)) && LOCK.test(names.join())) return true;
+  // From here on, a release that has no lock's name is taken for none.
+  if (RELEASE.test(method) && !mayGuess(code.context, 'unshared-state')) return true;
   if (receiver !== null && CONNECTION.test(receiver.getText())) return false;
   if (/^_?(?:release|unlock|unLock)$/.test(method) && call.arguments.length === 0) return true;
   if (receiver === null) return call.arguments.length === 0 && ts.isIdentifier(callee) && isReleaseCallback(callee);

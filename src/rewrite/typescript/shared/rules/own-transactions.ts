@@ -65,7 +65,7 @@ export function checkCommit(state: PlanState): void {
     action === 'transaction' || action === 'commit' || node.getText().includes('.commitTransaction(');
   // Every known caller gives a transaction. For any other, the scope holds the new one, which no outside call may see.
   const isUnused = (step: QueryStep): boolean =>
-    runsWithoutGivenTransaction(step.node) && indexOf(state.steps).externals.after(step).length === 0;
+    runsWithoutGivenTransaction(state.code, step.node) && indexOf(state.steps).externals.after(step).length === 0;
   const boundaries = state.region.isInTransaction === true ? state.steps.filter(isQuery).filter(isBoundary) : [];
   const boundary = boundaries.find((step) => !isUnused(step));
   if (boundary !== undefined)

@@ -6,9 +6,15 @@
  * committed. They are memoized, because many handlers reach the same functions.
  */
 import { ts } from '../../../../core/typescript.js';
-import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../../../editing/ast.js';
+import { decoratorsOf, isFunctionNode, unwrap, findIn, isInside, type FunctionNode } from '../../../../editing/ast.js';
+import { findVariable } from '../../../../editing/scope.js';
+import { isOnGlobal } from '../calls/external-calls.js';
+import { onlyObserves } from '../calls/observing-calls.js';
 import { findChain, isInvocation } from '../code/chains.js';
 import { oncePerView, type Code } from '../code/code.js';
+import { useOf } from '../code/uses.js';
+import { calleeFunctions } from '../values/origins.js';
+import { changedBy } from './changed-values.js';
 import { accessOf, holdsLock, recordsProgress, releasesLock, waitsOf, type StateAccess } from './lock-shapes.js';
 
 /** A node that changes state outside the database, such as `lock.release()`. */
@@ -97,8 +103,27 @@ function callEventOf(code: Code, node: ts.CallExpression, runsCallback: boolean)
     return runsCallback ? CALLBACK_WRITE : null;
   }
   if (effects?.read === true || findChain(code, node) !== null) return null;
-  if (releasesLock(node)) return { kind: 'release', node, calls: NONE };
+  if (releasesLock(code, node) && mayChangeState(code, node)) return { kind: 'release', node, calls: NONE };
   return recordsProgress(node) ? { kind: 'mark', node, calls: NONE } : accessEventOf(node);
+}
+
+/** False for a call of the project's own code that only computes, however it is named. */
+function mayChangeState(code: Code, call: ts.CallExpression, seen = new Set<ts.Node>()): boolean {
+  const functions = calleeFunctions(code, call);
+  if (functions.length === 0) return true;
+  return functions.some((fn) => {
+    if (seen.has(fn)) return false;
+    seen.add(fn);
+    const changes = (node: ts.Node): boolean => {
+      const target = changedBy(node);
+      if (target !== null)
+        return !ts.isIdentifier(target) || !isInside(findVariable(node, target.text) ?? fn.parent, fn);
+      if (!ts.isCallExpression(node) || onlyObserves(code, node)) return false;
+      if (calleeFunctions(code, node).length > 0) return mayChangeState(code, node, seen);
+      return useOf(node).kind !== 'value' && !isOnGlobal(code, node);
+    };
+    return findIn(fn, changes) !== undefined;
+  });
 }
 
 function accessEventOf(node: ts.Node): Event | null {

@@ -6,7 +6,7 @@
 import { ts } from '../../../../core/typescript.js';
 import { findIn } from '../../../../editing/ast.js';
 import { retryQuestion } from '../../../engine/questions/subscribers.js';
-import { isLogging } from '../calls/external-calls.js';
+import { isLogging } from '../calls/observing-calls.js';
 import { describe, isWrite, levelsOf } from '../code/steps.js';
 import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
 

@@ -16,8 +16,9 @@ import {
   type FunctionNode,
 } from '../../../../editing/ast.js';
 import { outlineOf } from '../../../../editing/outline.js';
-import { externalRole, isAssertion, isInProcess, isListValue, onlyObserves } from '../calls/external-calls.js';
-import { effectOfCall, findPackage } from '../calls/outside-effects.js';
+import { externalRole, isAssertion, isListValue } from '../calls/external-calls.js';
+import { onlyObserves } from '../calls/observing-calls.js';
+import { effectOfCall } from '../calls/outside-effects.js';
 import { isNewPromise } from '../code/bluebird.js';
 import { findChain, isInvocation } from '../code/chains.js';
 import { oncePerView, type Code } from '../code/code.js';
@@ -93,11 +94,8 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
     return mayBeCalled ? [{ known, written: callback }] : [];
   });
   const role = continuesPromise(code, node) ? null : externalRole(code, node);
-  const staysInProcess =
-    role === 'other' &&
-    ((call?.callee.kind !== 'external' && isInProcess(findPackage(code, node) ?? '')) ||
-      (!hasEffects && isListValue(node) && effectOfCall(code, node) === 'unknown'));
-  return { asserts: isAssertion(node), usual: staysInProcess ? null : role, hasEffects, runnable };
+  const staysInProcess = role === 'other' && !hasEffects && isListValue(node) && effectOfCall(code, node) === 'unknown';
+  return { asserts: isAssertion(code, node), usual: staysInProcess ? null : role, hasEffects, runnable };
 });
 
 /** True for a function that does nothing but log or measure. */

@@ -15,6 +15,7 @@ import { OUTBOX_SCOPE_NAMES } from '../../../../core/scope-names.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
+import { mayGuess } from '../../../engine/guesses.js';
 import { callbackQuestion } from '../../../engine/questions/calls.js';
 import { questionId, Verdict } from '../../../engine/verdict.js';
 import { findClientPublish } from '../calls/client-publish.js';
@@ -583,7 +584,8 @@ export class Tracer {
       const onlyReads = !this.steps.slice(before).some((step) => isWrite(step) || isPublish(step));
       // The function that `memoize(() => read())` returns is traced where it is called.
       const isMemoizedRead = this.code.isJoined && onlyReads && /memo|once|cache|lazy/i.test(methodOf(node));
-      if (kind === null && isMemoizedRead && role === null) this.steps.splice(before);
+      if (kind === null && isMemoizedRead && role === null && mayGuess(this.code.context, 'computing-call'))
+        this.steps.splice(before);
       else if (kind === null && hasWork) this.refuseCallback(node);
     }
     // A client's listeners run later, and not as a part of this work.

@@ -28,7 +28,7 @@ export function placeBackgroundWork(
   const { verdict } = state;
   const mustStay =
     (isGuarded && block === undefined) ||
-    !isDeferrable(step) ||
+    !isDeferrable(state.code, step) ||
     readsChangingVariable(step) ||
     (isInFailurePath(step) && (!isInCatch(step) || levelsOf(step).some(isBeforeThrow)));
   if (mustStay)

@@ -80,7 +80,10 @@ export function findDefaultPlace(state: PlanState, step: ExternalStep, allowed: 
 
 /** Returns a safe way to defer a call: alone, or else with the smallest block around it that can move. Null if there is none. */
 function findDefaultMove(state: PlanState, step: ExternalStep, allowed: AllowedPlaces): DefaultPlace | null {
-  const alone: Move = { calls: [step], places: [{ frame: step.frame, node: deferredExpression(state, step) }] };
+  const alone: Move = {
+    calls: [step],
+    places: [{ frame: step.frame, node: deferredExpression(state.code, state, step) }],
+  };
   const note = allowed.canDeferAlone && allowed.guarded === undefined ? justifyMove(state, alone) : null;
   if (note !== null) return { value: 'after', note };
   if (state.edits.deferBlock === undefined) return null;

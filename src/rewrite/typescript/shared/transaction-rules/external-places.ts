@@ -85,7 +85,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Trace
     // A call in a `finally` cannot be deferred: it would no longer run after an error.
     const canDeferAlone =
       lookups.length === 0 &&
-      isDeferrable(step) &&
+      isDeferrable(state.code, step) &&
       !isReplacement(state, step) &&
       ((step.role !== 'other' && step.role !== 'loader') || !(sharesState(state, step) || isInFailurePath(step)));
     const canDefer = canDeferAlone || block !== undefined;

@@ -16,7 +16,8 @@ import {
   statementIndex,
 } from '../../../../editing/ast.js';
 import { assignedNames, declaredNames, findVariable, identifiersIn } from '../../../../editing/scope.js';
-import { isLogging, isTelemetry } from '../calls/external-calls.js';
+import { isLogging, isTelemetry } from '../calls/observing-calls.js';
+import type { Code } from '../code/code.js';
 import {
   describe,
   isInFailurePath,
@@ -77,7 +78,7 @@ export function findGuards(state: PlanState, deferred: ReadonlySet<TraceStep>): 
 }
 
 /** Returns the smallest deferrable block that holds a call and its guarding reads, or null if it would hold other work too. */
-function findBlock({ steps }: PlanState, step: ExternalStep, lookups: Guards['lookups']): GuardedBlock | null {
+function findBlock({ code, steps }: PlanState, step: ExternalStep, lookups: Guards['lookups']): GuardedBlock | null {
   const guardReads = lookups.get(step) ?? [];
   const frame = guardReads.at(-1)?.frame ?? step.frame;
   const statements = growBlock(
@@ -96,12 +97,12 @@ function findBlock({ steps }: PlanState, step: ExternalStep, lookups: Guards['lo
     inner.length === calls.length && reads.every(isInBlock) && guardedCalls.every((each) => lookups.has(each));
   if (subject === undefined || !isSelfContained) return null;
   const block = { frame, statements, subject, calls };
-  return sharesVariables(block) ? null : block;
+  return sharesVariables(code, block) ? null : block;
 }
 
 /** Returns the smallest deferrable block around a node, or null if it has steps other than external calls. */
 export function findBlockAround(
-  { steps }: PlanState,
+  { code, steps }: PlanState,
   subject: ExternalStep,
   { frame, node }: Level,
 ): GuardedBlock | null {
@@ -116,7 +117,7 @@ export function findBlockAround(
   const maySettle = levelsOf({ frame, node }).some((level) => level.frame.kind === 'executor');
   const hasOtherSteps = calls.length < inner.length;
   if (hasOtherSteps || maySettle) return null;
-  return sharesVariables(block) ? null : block;
+  return sharesVariables(code, block) ? null : block;
 }
 
 /**
@@ -153,7 +154,7 @@ function growBlock(frame: TraceFrame, nodes: readonly ts.Node[]): Statements | n
 }
 
 /** Whether a block changes what the code around it can see, or reads a variable that may have changed by the commit. */
-function sharesVariables({ frame, statements, calls }: GuardedBlock): boolean {
+function sharesVariables(code: Code, { frame, statements, calls }: GuardedBlock): boolean {
   const isInBlock = (node: ts.Node | null): boolean => node !== null && statements.some((each) => isInside(node, each));
   const isLocal = (node: ts.Node): boolean => ts.isIdentifier(node) && isInBlock(findVariable(node, node.text));
   const isShared = (node: ts.Node): boolean => {
@@ -165,7 +166,7 @@ function sharesVariables({ frame, statements, calls }: GuardedBlock): boolean {
   const mutates = (call: ts.CallExpression): boolean =>
     useOf(call).kind === 'discarded' &&
     !isLogging(call) &&
-    !(isForEach(call) && call.arguments.every(onlyLogs)) &&
+    !(isForEach(call) && call.arguments.every((each) => onlyLogs(code, each))) &&
     !isTelemetry(call) &&
     !calls.some((each) => isInside(each.node, call) || isUnder(each, { frame, node: call }));
   const isChanging = (name: ts.Identifier): boolean => {

@@ -3,7 +3,7 @@
  * declared harmless. They are still part of the work, which a duplicate skips.
  */
 import { ts } from '../../../../core/typescript.js';
-import { isLogging } from '../calls/external-calls.js';
+import { isLogging } from '../calls/observing-calls.js';
 import { findPackage } from '../calls/outside-effects.js';
 import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';

@@ -8,7 +8,7 @@
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isFunctionNode, isInside, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
-import { isLogging } from '../calls/external-calls.js';
+import { isLogging } from '../calls/observing-calls.js';
 import { findChain } from '../code/chains.js';
 import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';

@@ -13,10 +13,11 @@ import { ts } from '../../../../core/typescript.js';
 import { findIn, isAssignment, isFunctionNode, isInside } from '../../../../editing/ast.js';
 import { orderQuestion } from '../../../engine/questions/sends.js';
 import type { Decision } from '../../../engine/verdict.js';
-import { isLogging } from '../calls/external-calls.js';
+import { isLogging } from '../calls/observing-calls.js';
 import { isOnlyLogged, type ResultUses } from '../calls/results.js';
 import { JOB_ID_CHANGES } from '../capture/result-rules.js';
 import { callbackOf } from '../capture/send-callbacks.js';
+import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import {
   describe,
@@ -53,7 +54,8 @@ export function askForLaterWrite(
     !(canCommitSoFar(state) && levelsOf(write).some((level) => isInCatchOf(step, level))) &&
     !cannotFollow(step, write) &&
     !swallowers.some(
-      (swallower) => (reader === null || isUnder(reader, swallower)) && hidesOutcome(swallower, step, write),
+      (swallower) =>
+        (reader === null || isUnder(reader, swallower)) && hidesOutcome(state.code, swallower, step, write),
     );
   const later = indexOf(state.steps).writes.after(step).filter(dependsOnSend);
   // A write outside the `try` that swallows the error may be told whether the send failed.
@@ -93,7 +95,7 @@ function mayRecordSend({ code }: PlanState, publish: PublishStep, write: TraceSt
 }
 
 /** Whether a write runs in the same way after a failed send, so that it cannot be a record of that send. */
-function hidesOutcome(swallower: Level, step: PublishStep, write: TraceStep): boolean {
+function hidesOutcome(code: Code, swallower: Level, step: PublishStep, write: TraceStep): boolean {
   const { node, frame } = swallower;
   const isCatch = ts.isCallExpression(node) && methodOf(node) === 'catch' && node.arguments.every(isFunctionNode);
   if (isUnder(write, swallower) || !(ts.isTryStatement(node) || isCatch)) return false;
@@ -104,7 +106,7 @@ function hidesOutcome(swallower: Level, step: PublishStep, write: TraceStep): bo
     return !mayRecordOutcome(root, level.node);
   });
   if (!staysSilent) return false;
-  return isCatch || !hasExit(node) || (!isInFrame(write, frame) && isIgnored(frame));
+  return isCatch || !hasExit(node) || (!isInFrame(write, frame) && isIgnored(code, frame));
 }
 
 /** Whether code around or after a call does more than log, and so may pass on how that call has ended. */
@@ -121,11 +123,11 @@ const mayRecordOutcome = oncePerPair((root: ts.Node, call: ts.Node): boolean => 
 });
 
 /** Whether the callers of a frame at most log what it returns. */
-function isIgnored({ site, parent }: TraceFrame): boolean {
+function isIgnored(code: Code, { site, parent }: TraceFrame): boolean {
   if (site === null || parent === null) return false;
   const { kind, node, isRead } = useOf(site);
   const rest = kind === 'awaited' ? useOf(node).kind : kind;
   if (isRead) return false;
-  if (rest === 'returned') return parent.kind === 'call' && isIgnored(parent);
-  return kind === 'awaited' && (rest === 'discarded' || isOnlyLogged(node));
+  if (rest === 'returned') return parent.kind === 'call' && isIgnored(code, parent);
+  return kind === 'awaited' && (rest === 'discarded' || isOnlyLogged(code, node));
 }

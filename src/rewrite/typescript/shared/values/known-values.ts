@@ -10,6 +10,7 @@ import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, enclosingFunction, isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { assignmentsOf } from '../../../../editing/outline.js';
 import { assignedNames, findVariable } from '../../../../editing/scope.js';
+import { mayGuess } from '../../../engine/guesses.js';
 import { findChain } from '../code/chains.js';
 import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
@@ -44,7 +45,7 @@ export function evaluate(code: Code, written: ts.Expression, frame: TraceFrame):
   if (result.known === undefined) {
     // A variable may be defined by itself.
     result.known = null;
-    result.known = evaluateOnce(code, node, frame) ?? (isGuardedAsTruthy(node) ? TRUTHY : null);
+    result.known = evaluateOnce(code, node, frame) ?? (isGuardedAsTruthy(code, node) ? TRUTHY : null);
   }
   return result.known;
 }
@@ -92,7 +93,7 @@ function evaluateBinary(code: Code, node: ts.BinaryExpression, frame: TraceFrame
   if (operator === '||' || operator === '??') {
     // `given ?? await db.transaction()` is a transaction either way.
     if (left === null)
-      return right?.kind === 'truthy' && (operator === '||' || namesTransaction(node.left)) ? TRUTHY : null;
+      return right?.kind === 'truthy' && (operator === '||' || namesTransaction(code, node.left)) ? TRUTHY : null;
     const takesRight = operator === '??' ? isNullish(left) : !isTruthy(left);
     return takesRight ? right : left;
   }
@@ -113,20 +114,22 @@ function opensTransaction(code: Code, node: ts.Expression): boolean {
   return chain !== null && (methodOf(node) === 'transaction' || chain.orm.opensSession?.test(methodOf(node)) === true);
 }
 
-function namesTransaction(node: ts.Expression): boolean {
-  return TRANSACTION_NAME.test(/[\w$]*$/.exec(unwrap(node).getText())?.[0] ?? '');
+function namesTransaction(code: Code, node: ts.Expression): boolean {
+  return (
+    TRANSACTION_NAME.test(/[\w$]*$/.exec(unwrap(node).getText())?.[0] ?? '') && mayGuess(code.context, 'database-name')
+  );
 }
 
 /** True for a node that runs only if no transaction is given, as in `trx ? work(trx) : db.transaction(work)`. */
-export function runsWithoutGivenTransaction(node: ts.Node): boolean {
+export function runsWithoutGivenTransaction(code: Code, node: ts.Node): boolean {
   return listGuards(node)
     .map(toPresence)
-    .some(({ test, holds }) => !holds && namesTransaction(test));
+    .some(({ test, holds }) => !holds && namesTransaction(code, test));
 }
 
 /** True for the second `trx` in `if (trx) work(trx)`. */
-function isGuardedAsTruthy(node: ts.Expression): boolean {
-  if (!namesTransaction(node)) return false;
+function isGuardedAsTruthy(code: Code, node: ts.Expression): boolean {
+  if (!namesTransaction(code, node)) return false;
   const toPath = (each: ts.Node): string => each.getText().replaceAll('?.', '.');
   const isChanged = (): boolean =>
     assignmentsOf(enclosingFunction(node) ?? node).some(({ left }) => toPath(left) === toPath(node));
@@ -142,7 +145,8 @@ function isGuardedAsTruthy(node: ts.Expression): boolean {
  * is where the code reads it.
  */
 function readTransaction(code: Code, holder: Known, name: string, frame: TraceFrame): Known {
-  if (holder?.kind !== 'literal' || !TRANSACTION_NAME.test(name)) return null;
+  if (holder?.kind !== 'literal' || !TRANSACTION_NAME.test(name) || !mayGuess(code.context, 'database-name'))
+    return null;
   const isAssigned = levelsOf({ frame, node: frame.fn }).some(({ frame: { fn } }) =>
     assignmentsOf(fn).some(({ left }) => ts.isPropertyAccessExpression(left) && left.name.text === name),
   );
@@ -167,16 +171,16 @@ function mayHave({ properties }: ts.ObjectLiteralExpression, name: string): bool
 function evaluateVariable(code: Code, name: ts.Identifier, frame: TraceFrame): Known {
   const declaration = findVariable(name, name.text);
   const fn = declaration === null ? null : enclosingFunction(declaration);
-  if (declaration === null || fn === null || mayBeReassigned(name, fn)) return null;
+  if (declaration === null || fn === null || mayBeReassigned(code, name, fn)) return null;
   let owner: TraceFrame | null = frame;
   while (owner !== null && owner.fn !== fn) owner = owner.parent;
   return owner === null ? null : evaluateDeclaration(code, declaration, owner);
 }
 
 /** False for the first `trx` in `if (!trx) trx = await db.transaction()`, which precedes every assignment. */
-function mayBeReassigned(name: ts.Identifier, fn: ts.Node): boolean {
+function mayBeReassigned(code: Code, name: ts.Identifier, fn: ts.Node): boolean {
   if (!assignedNames(fn).has(name.text)) return false;
-  if (!namesTransaction(name)) return true;
+  if (!namesTransaction(code, name)) return true;
   const assignments = assignmentsOf(fn).filter(({ left }) => left.getText() === name.text);
   const host = ts.findAncestor(name, (node) => isFunctionNode(node) || ts.isIterationStatement(node, false));
   const isLater = (each: ts.Node): boolean => each.end >= name.end && enclosingFunction(each) === fn;
