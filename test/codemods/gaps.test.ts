@@ -7,13 +7,13 @@ const queue = new Queue('loans');
 const mail = new Queue('mail');`;
 const add = "await queue.add('lent', { id });";
 
-/** Returns the protection that a scan offers each handler's first message. */
-async function protectionsOf(files, packages) {
+/** Returns the protection that a scan offers each handler's first message, or its first to `destination`. */
+async function protectionsOf(files, packages, destination = '') {
   const { run } = await project(files, ['bullmq', 'typescript', ...packages]);
   const { findings } = await run('scan');
   return Object.fromEntries(
     findings
-      .filter(({ publish }) => publish.transport === 'broker')
+      .filter(({ publish }) => publish.transport === 'broker' && (publish.destination ?? '').includes(destination))
       .toReversed()
       .map(({ handler, rewrite }) => [handler.name.replace(/.*\./, ''), rewrite.protection]),
   );
@@ -90,6 +90,22 @@ export const source = new DataSource({ type: 'postgres' });
 ${toFunctions(handlers, 'await source.getRepository(Loan).update(id, {});')}`;
     const files = { 'package.json': manifest('typeorm'), 'src/loans.ts': source };
     expect(await protectionsOf(files, [])).toEqual(expected(handlers));
+  });
+
+  it('is a send that ends before any write', async () => {
+    const write = 'if (given.isDue) await source.getRepository(Loan).update(id, {});';
+    const read = "given.job = await mail.add('asked', { id });";
+    const handlers = {
+      first: [`if (id > 0) {\n${read}\n${write}\n}`, 'all-writes'],
+      behind: [`${write}\n${read}`, 'gap'],
+    };
+    const source = `${queues}
+import { DataSource, Entity } from 'typeorm';
+@Entity() export class Loan {}
+export const source = new DataSource({ type: 'postgres' });
+${toFunctions(handlers)}`;
+    const files = { 'package.json': manifest('typeorm'), 'src/loans.ts': source };
+    expect(await protectionsOf(files, [], 'loans')).toEqual(expected(handlers));
   });
 
   it("in Prisma's transaction of named queries", async () => {
@@ -290,6 +306,23 @@ async function getChannel() { opened ??= await (await amqp.connect('')).createCh
     precedesWrite: 'last-write',
     inline: 'gap',
   });
+});
+
+it('holds a write although no commit fits before a `catch` that closes its channel', async () => {
+  const publisher = `const amqp = require('amqplib');
+let channel;
+exports.open = async () => { channel = await (await amqp.connect('')).createChannel(); };
+async function send(id) {
+  await channel.assertQueue('lent');
+  channel.sendToQueue('lent', Buffer.from(id));
+}`;
+  const handlers = {
+    closes: 'await send(id).catch(() => channel.close());',
+    tells: "await send(id).catch(() => fetch('/failed'));",
+  };
+  const { closes, tells } = await protectionsOf(script(publisher, handlers), ['amqplib']);
+  expect(closes).toBe('all-writes');
+  expect(tells).toBe('gap');
 });
 
 it('names the hook that writes last, or that makes a gap', async () => {

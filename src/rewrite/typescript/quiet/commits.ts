@@ -14,6 +14,7 @@ import { findIn } from '../../../editing/ast.js';
 import { effectOfCall } from '../shared/calls/outside-effects.js';
 import type { Code } from '../shared/code/code.js';
 import {
+  isInFailurePath,
   isQuery,
   isUnder,
   sharesLoop,
@@ -103,6 +104,7 @@ export function planCommits(
     if (open.length === 0 || isQuery(step)) continue;
     const level = findPlace(state, step, open);
     if (level !== undefined) places.push({ level, step });
+    else if (open.every(isQuery) && cleansUpClient(state, sends, step)) continue;
     else if (stopsIfStuck) return { holds, writes, barriers, afterUnseen: [], stuck: [step], places: [] };
     else stuck.push(step);
   }
@@ -141,6 +143,15 @@ export function planCommits(
     afterUnseen.push(step);
   }
   return { holds, writes, barriers, afterUnseen, stuck, places: places.map(({ level }) => level) };
+}
+
+/**
+ * True for `catch { await channel.close(); }` behind the last send. A write is open there only if the code has failed
+ * before it published. The call tells nobody of that write, so it is enough that the runtime commits when it waits.
+ */
+function cleansUpClient({ steps }: PlanState, sends: readonly Send[], step: TraceStep): boolean {
+  if (step.kind !== 'external' || step.role !== 'broker' || !isInFailurePath(step)) return false;
+  return !sends.some((send) => mayPrecede(steps, step, send.step));
 }
 
 /** True for `await card.addOwner(user)` on an object of unknown origin. If it is a row, the joined pool holds that write too. */

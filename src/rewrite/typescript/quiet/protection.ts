@@ -26,7 +26,7 @@ import { listWaitingConnects } from './early-connects.js';
 import { isAfterHook, listHookWrites, type HookEffect } from './hook-effects.js';
 import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { mayOvertake } from './races.js';
-import type { Send } from './sends.js';
+import { isAwaitedBy, type Send } from './sends.js';
 
 export interface MessageCoverage {
   readonly send: Send;
@@ -139,7 +139,7 @@ function findGaps(
     );
   };
   const earlierSends = sends
-    .filter((each) => findCommitBetween(state, sends, each, send) !== null)
+    .filter((each) => findCommitBetween(state, sends, each, send) !== null && !endsBeforeWrites(state, each))
     .map((each) => levelsOf(each.step).at(-1) ?? each.step);
   const barrierGaps = barriers.filter((barrier) => leadsTo(steps, barrier, step) && !isFollowedByWrite(barrier));
   const connects = listWaitingConnects(state, sends, writes).filter(
@@ -147,6 +147,11 @@ function findGaps(
   );
   const overtaking = barriers.filter((barrier) => mayOvertake(state, barrier, send));
   return [...new Set([...barrierGaps, ...connects, ...overtaking, ...earlierSends])];
+}
+
+/** True if a send is over before any write of its run begins, so it has nothing to commit. */
+function endsBeforeWrites({ steps }: ScopeState, send: Send): boolean {
+  return indexOf(steps).writes.all.every((write) => !mayPrecede(steps, write, send.step) && isAwaitedBy(send, write));
 }
 
 /** True if the writes that a message announces are one statement, or one transaction of the code's own. */

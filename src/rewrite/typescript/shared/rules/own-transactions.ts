@@ -116,7 +116,7 @@ export function checkNested({ steps, verdict }: PlanState, caught: readonly Quer
     );
   if (inner !== undefined)
     verdict.refuse('mixed-transactions', {
-      cause: `${describe(inner.node)} opens a transaction inside another one, and survives its rollback today.`,
+      cause: `${describe(inner.node)} opens a transaction inside another one, and ${describeNesting(inner)}.`,
       advice: "Move it out of that transaction's callback.",
     });
   const isParallel = steps.some(
@@ -132,6 +132,10 @@ export function checkNested({ steps, verdict }: PlanState, caught: readonly Quer
       cause: `${describe(publish.node)} is in a transaction whose failure is caught, beside parallel queries, so its message would outlive a rollback.`,
       advice: 'Publish after that transaction.',
     });
+}
+
+function describeNesting(inner: QueryStep): string {
+  return passesHandle(inner) ? 'outboxify cannot tell whether that is a savepoint' : 'survives its rollback today';
 }
 
 /** True for `outer ? work(outer) : db.transaction(work)` if the caller passes `outer`, so that no transaction is opened. */
