@@ -1,10 +1,11 @@
 import type { Analysis } from '../analysis/analysis.js';
-import type { Subscriber } from '../core/finding.js';
+import type { Finding, Subscriber } from '../core/finding.js';
 import { getOrMake, oncePerObject } from '../core/memo.js';
 import { phaseCounter } from '../core/progress.js';
 import type { RewriteVerdict } from '../plan/checklist.js';
 import type { CommandContext } from './context.js';
-import { createInboxPreview, createPreview, type PreviewOf } from './explain/preview.js';
+import { createInboxPreview, createPreview, type Preview, type PreviewOf } from './explain/preview.js';
+import { readFailedRewrites } from './failed-rewrites.js';
 import { progressPrinter } from './progress-line.js';
 
 /** Each plans a rewrite when it is first asked for, and shows that as progress. */
@@ -16,9 +17,18 @@ export interface Previews {
 const known = new WeakMap<Analysis, Promise<Previews>>();
 
 /** Returns the previews of the project that `analysis` was made of. */
-export function previewsOf(context: CommandContext, analysis: Analysis): Promise<Previews> {
+export async function previewsOf(context: CommandContext, analysis: Analysis): Promise<Previews> {
   // Previews assume generated code that may be missing. With a copy, a real rewrite shares none of their memos.
-  return getOrMake(known, analysis, () => create(context, { ...analysis }));
+  const { rewriteOf, inboxOf } = await getOrMake(known, analysis, () => create(context, { ...analysis }));
+  const findReasons = readFailedRewrites(context.workspace);
+  const findRefusal = oncePerObject((subject: Finding | Subscriber): Preview | null => {
+    const reasons = findReasons(subject);
+    return reasons.length === 0 ? null : { possible: false, reasons, patch: '' };
+  });
+  return {
+    rewriteOf: (finding) => findRefusal(finding) ?? rewriteOf(finding),
+    inboxOf: (subscriber) => findRefusal(subscriber) ?? inboxOf(subscriber),
+  };
 }
 
 async function create(context: CommandContext, analysis: Analysis): Promise<Previews> {

@@ -51,6 +51,8 @@ export interface Prepared {
   readonly protections?: Protections | undefined;
   readonly codemod: string | null;
   readonly followUps: readonly Note[];
+  /** Set if the rewrite was planned and then refused, which no preview can tell. */
+  readonly failedVerification?: true;
   /** Whether types could be checked. */
   readonly typesChecked: boolean;
 }
@@ -143,8 +145,7 @@ export async function prepareInbox(
 ): Promise<Prepared> {
   const planned = planInbox(subscriber, contextFor(input, subscriber.file, wishes));
   const prepared = await verifyInbox(input, subscriber, wishes, planned);
-  const hasFailedVerification = planned.result.kind === 'edits' && prepared.reasons.length > 0;
-  if (!hasFailedVerification || wishes.transaction !== undefined) return prepared;
+  if (prepared.failedVerification !== true || wishes.transaction !== undefined) return prepared;
   // Nobody has asked for the transaction, so a claim may take its place.
   const claim = planInbox(subscriber, contextFor(input, subscriber.file, { ...wishes, transaction: false }));
   return claim.codemod === planned.codemod ? prepared : verifyInbox(input, subscriber, wishes, claim);
@@ -189,12 +190,12 @@ interface RewriteTask {
 
 /** Like `formatAndVerify`, but an unexpected error becomes a refusal of this one rewrite. */
 async function prepare(input: RewriteInput, task: RewriteTask): Promise<Prepared> {
-  try {
-    return await formatAndVerify(input, task);
-  } catch (error) {
+  const prepared = await formatAndVerify(input, task).catch((error: unknown): Prepared => {
     const reason = toRefusal(error, task.subject);
     return { changes: [], reasons: [reason], codemod: task.planned.codemod, followUps: [], typesChecked: false };
-  }
+  });
+  const hasFailed = task.planned.result.kind === 'edits' && prepared.reasons.length > 0;
+  return hasFailed ? { ...prepared, failedVerification: true } : prepared;
 }
 
 /** Returns the questions to show. There are none beside a refusal, because no answer would lift it. */

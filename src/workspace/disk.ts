@@ -49,6 +49,7 @@ export function openWorkspace(root: string, config: Pick<Config, 'exclude'>, { i
             phpAnalysis: openCache(realRoot, 'php-analysis'),
             result: openCache(realRoot, 'result'),
             plans: openCache(realRoot, 'plans'),
+            refusals: openCache(realRoot, 'refusals'),
           },
         }
       : {}),

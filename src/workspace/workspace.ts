@@ -28,7 +28,7 @@ export interface Workspace {
   readonly surroundings: Surroundings | null;
   /** Files that were asked for and could not be read as text. */
   skipped(): readonly SkippedFile[];
-  /** The facts of each file, the interpreter's results, and the last scan's report and verdicts. Undefined: nothing is cached. */
+  /** The facts of each file, the interpreter's results, the last scan's report and verdicts, and failed rewrites. Undefined: nothing is cached. */
   readonly caches?: {
     readonly facts: Cache;
     readonly phpFacts?: Cache;
@@ -36,6 +36,7 @@ export interface Workspace {
     readonly phpAnalysis?: Cache;
     readonly result?: Cache;
     readonly plans?: Cache;
+    readonly refusals?: Cache;
   };
 }
 

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { temporaryProject } from '../project.js';
-import { orderProject, safeProject, subscriberSource } from './project.js';
+import { orderProject, safeProject, subscriberSource, twoHandlers } from './project.js';
 import { outboxify } from './in-process.js';
 
 const project = { ...orderProject, 'src/mail.controller.ts': subscriberSource };
@@ -48,6 +48,36 @@ describe('plan', () => {
       '- [ ] outbox-only: `npx --no-install outboxify rewrite OrderService.place --to outbox-only --commit`\n  Waiting for: inbox of every subscriber, cut-over, relay stable.',
     );
     expect(after.endsWith('\nAsk Kim about the broker.\n')).toBe(true);
+  });
+
+  test('does not offer a rewrite that failed its verification, until its code changes', async () => {
+    const file = 'src/order.service.ts';
+    const source = twoHandlers[file].replace('order.placed', 'bestätigt');
+    const root = temporaryProject({ ...twoHandlers, [file]: Buffer.from(source, 'latin1') });
+    const rewrite = ['rewrite', 'OrderService.place', '--to', 'dual-publish'];
+    const listOffers = async (): Promise<readonly string[]> => {
+      await run(root, ['plan']);
+      return (
+        read(root, 'OUTBOX-MIGRATION.md')
+          .match(/(?<=\] dual-publish: `.* rewrite )\S+/g)
+          ?.sort() ?? []
+      );
+    };
+    await run(root, ['migration', 'outbox', '--write']);
+    await run(root, [...rewrite, '--event', 'order.confirmed'], 1);
+    expect(await listOffers()).toEqual(['OrderService.pay', 'OrderService.place']);
+    await run(root, rewrite, 1);
+    writeFileSync(path.join(root, 'src/other.ts'), 'export {};\n');
+    expect(await listOffers()).toEqual(['OrderService.pay']);
+    expect(read(root, 'OUTBOX-MIGRATION.md')).toMatch(/The last attempt was refused\..* is not UTF-8/);
+    // The same text in other bytes.
+    writeFileSync(path.join(root, file), source);
+    await run(root, rewrite);
+    expect(await listOffers()).toHaveLength(2);
+    writeFileSync(path.join(root, file), source, 'latin1');
+    await run(root, rewrite, 1);
+    writeFileSync(path.join(root, file), twoHandlers[file]);
+    expect(await listOffers()).toHaveLength(2);
   });
 
   test('updates the commands in a plan of release 0.1.0, and keeps every tick and note in its place', async () => {

@@ -4,6 +4,7 @@ import type { Finding, Subscriber } from '../../core/finding.js';
 import type { HandlerFindings, RewriteStage } from '../../rewrite/engine/codemod.js';
 import type { RewriteInput, RewriteWishes } from '../../rewrite/engine/context.js';
 import { prepareInbox, prepareRewrite, type Prepared } from '../../rewrite/execute.js';
+import { forgetFailure, rememberFailure } from '../failed-rewrites.js';
 
 interface Request {
   readonly subject: Finding | Subscriber;
@@ -19,13 +20,36 @@ export function prepareRewriteOnce(
   to: RewriteStage,
   wishes: RewriteWishes,
 ): Promise<Prepared> {
-  return once(input, { subject: findings[0], key: to + keyOf(wishes) }, () =>
-    prepareRewrite(input, findings, to, wishes),
+  return once(input, { subject: findings[0], key: to + keyOf(wishes) }, async () =>
+    recordOutcome(
+      input,
+      findings.filter(({ stage }) => stage !== to),
+      wishes,
+      await prepareRewrite(input, findings, to, wishes),
+    ),
   );
 }
 
 export function prepareInboxOnce(input: RewriteInput, subject: Subscriber, wishes: RewriteWishes): Promise<Prepared> {
-  return once(input, { subject, key: keyOf(wishes) }, () => prepareInbox(input, subject, wishes));
+  return once(input, { subject, key: keyOf(wishes) }, async () =>
+    recordOutcome(input, [subject], wishes, await prepareInbox(input, subject, wishes)),
+  );
+}
+
+/** Tells later previews how the rewrite that they offer has ended. With another form or name, it is not that rewrite. */
+function recordOutcome(
+  { workspace }: RewriteInput,
+  subjects: readonly (Finding | Subscriber)[],
+  { answers = {}, ...wishes }: RewriteWishes,
+  prepared: Prepared,
+): Prepared {
+  const isAsOffered = keyOf({ ...wishes, gate: [], force: '' }) === keyOf({ gate: [], force: '' });
+  if (!isAsOffered) return prepared;
+  const { reasons, failedVerification = false } = prepared;
+  const mayBeDueToAnswer = Object.keys(answers).length > 0 && reasons.every(({ code }) => code !== 'scan-differs');
+  if (failedVerification && !mayBeDueToAnswer) rememberFailure(workspace, subjects, reasons);
+  if (reasons.length === 0) forgetFailure(workspace, subjects);
+  return prepared;
 }
 
 async function once({ analysis }: RewriteInput, request: Request, prepare: () => Promise<Prepared>): Promise<Prepared> {
