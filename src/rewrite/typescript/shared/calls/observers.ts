@@ -58,15 +58,13 @@ export function onlyReports(code: Code, callback: ts.Node, frame: TraceFrame): b
 }
 
 /**
- * True if a `.then(…)` or `.subscribe(…)` does not settle the enclosing `new Promise`, or does so last, in a form that
- * `flowOf` can follow.
+ * True if a `.then(…)` or `.subscribe(…)` does not settle the enclosing `new Promise`, or resolves it as the executor's last
+ * act. That promise then ends with the send, so whoever awaits it awaits the send.
  */
 export function canFollowSettling(continuation: ts.CallExpression, frame: TraceFrame): boolean {
   const settlers = identifiersIn(continuation).map((name) => settlerOf(name, frame));
   if (settlers.every((name) => name === null)) return true;
-  const isObserver = continuation.expression.getText().endsWith('subscribe');
-  const recognisesReject = isObserver || (frame.fn.parameters[1]?.name.getText() ?? 'reject') === 'reject';
-  return recognisesReject && settlers.includes('resolve') && isTail(continuation, frame.fn);
+  return settlers.includes('resolve') && isTail(continuation, frame.fn);
 }
 
 /** Returns which parameter of the frame's executor a node names, or null if it names neither. */

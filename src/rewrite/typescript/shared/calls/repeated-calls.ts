@@ -87,25 +87,45 @@ function readWrapper(code: Code, call: ts.CallExpression, trace: TraceQuietly): 
   if (only === undefined || secondCallee !== undefined || publishes.length === 0) return null;
   const fn = code.functionAt(only.span);
   if (fn?.body === undefined || publishes.some(({ isCommand }) => isCommand) || callsItsArguments(fn)) return null;
-  const sends = publishes.flatMap((publish) => (isOfPackage(publish) ? [] : (code.callAt(publish.span) ?? [])));
-  // A promisified method has no client at its call, so only the scan knows its bus.
-  const hasNoBus = publishes.every(needsWrapper);
-  const isBeyondCapture = (send: ts.CallExpression): boolean =>
-    fileOf(send) === fileOf(fn) && (hasNoBus || lacksBus(code, send) || connectionAround(send) !== null);
-  // Two kinds of wrapper qualify: one whose broker calls all cannot be captured, and one that adds the message to a
-  // buffer.
-  const [send] = sends.every(isBeyondCapture) ? sends : [];
-  if (send === undefined && !/\.(?:push|unshift|add|set)\(/.test(fn.getText())) return null;
+  const sends = listUncapturableSends(code, fn, publishes);
+  const mayFillBuffer = /\.(?:push|unshift|add|set)\(/.test(fn.getText());
+  if (sends.length === 0 && !mayFillBuffer) return null;
   const steps = trace({ parent: null, site: null, kind: 'root', fn, statements: [fn.body] });
   // The relay would repeat the wrapper's queries too.
   if (steps.some(isQuery)) return null;
-  const tracedPublishes = steps.filter(isPublish);
-  if (send !== undefined && tracedPublishes.every((step) => sends.includes(step.call))) {
-    const connection = connectionAround(send);
-    if (connection !== null) return { at: 'entry', holdsBack: connection };
-    return { at: 'entry', holdsBack: isLeftRunning(code, send) ? send : null };
-  }
-  const buffers = tracedPublishes.map(filledBuffer);
+  const traced = steps.filter(isPublish);
+  return readSendingWrapper(code, sends, traced) ?? readBufferingWrapper(traced);
+}
+
+/** Returns a wrapper's calls of its client, if all are in its own file and none can be captured. Otherwise none. */
+function listUncapturableSends(
+  code: Code,
+  fn: FunctionNode,
+  publishes: readonly Publish[],
+): readonly ts.CallExpression[] {
+  // The call of a package that no adapter knows is captured by itself.
+  const sends = publishes.flatMap((publish) => (isOfPackage(publish) ? [] : (code.callAt(publish.span) ?? [])));
+  // `lacksBus` goes by the client at the call. A promisified method has none there, so the scan is asked too.
+  const lacksBusByScan = publishes.every(needsWrapper);
+  const isUncapturable = (send: ts.CallExpression): boolean =>
+    fileOf(send) === fileOf(fn) && (lacksBusByScan || lacksBus(code, send) || connectionAround(send) !== null);
+  return sends.every(isUncapturable) ? sends : [];
+}
+
+/** Recognises a wrapper that makes no other publish than `sends`. */
+function readSendingWrapper(
+  code: Code,
+  sends: readonly ts.CallExpression[],
+  traced: readonly PublishStep[],
+): Repeated | null {
+  const [send] = sends;
+  if (send === undefined || !traced.every(({ call }) => sends.includes(call))) return null;
+  return { at: 'entry', holdsBack: connectionAround(send) ?? (isLeftRunning(code, send) ? send : null) };
+}
+
+/** Recognises a wrapper that adds its message to a buffer, and publishes only by draining that. */
+function readBufferingWrapper(traced: readonly PublishStep[]): Repeated | null {
+  const buffers = traced.map(filledBuffer);
   if (buffers[0] === undefined || buffers.includes(null)) return null;
   return { at: 'entry', holdsBack: buffers[0] };
 }

@@ -71,7 +71,7 @@ export function isKeptConnect(code: Code, operand: ts.Node): boolean {
   const connects = (value: ts.Node): boolean =>
     [value, ...calleeFunctions(code, value)].some((each) => CONNECTS.test(each.getText()));
   const values = endsOf(code, operand);
-  return values.every((value) => ts.isCallExpression(value) && connects(value));
+  return values.length > 0 && values.every((value) => ts.isCallExpression(value) && connects(value));
 }
 
 /** Matches the type of an array, a set or a map that holds no promises or streams. */

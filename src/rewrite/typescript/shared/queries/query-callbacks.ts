@@ -94,7 +94,7 @@ function settles(callback: FunctionNode, executor: FunctionNode): boolean {
   );
 }
 
-/** Returns the `connection.release()` that directly follows a query, or else the query. The driver still finishes that. */
+/** Returns the `connection.release()` that directly follows a query, or else the query. The driver finishes a query after such a release. */
 export function skipRelease(query: ts.Node): ts.Node {
   const place = statementOf(query);
   const next = place?.list.statements.find(({ pos }) => pos >= place.statement.end);

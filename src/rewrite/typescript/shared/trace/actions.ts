@@ -94,6 +94,7 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
     return mayBeCalled ? [{ known, written: callback }] : [];
   });
   const role = continuesPromise(code, node) ? null : externalRole(code, node);
+  // In `list.filter((each) => check(each))`, the result is used at once, so an unknown `check` only computes.
   const staysInProcess = role === 'other' && !hasEffects && isListValue(node) && effectOfCall(code, node) === 'unknown';
   return { asserts: isAssertion(code, node), usual: staysInProcess ? null : role, hasEffects, runnable };
 });

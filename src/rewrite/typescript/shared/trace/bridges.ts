@@ -33,6 +33,8 @@ export function findBridgeListeners(
     ),
   );
   if (bridgeSpans.length === 0) return null;
+  // The scan also reports the emit itself, once for each event that this handler gives it. An emit in a helper may have
+  // several, and the listeners of all of them run, even those of an event without a bridge.
   const handler = findings[0]?.handler ?? null;
   const publishedEvents = code.context.analysis.result.findings
     .filter(

@@ -6,7 +6,7 @@
 import type { ts } from '../../../../core/typescript.js';
 import { isAsync } from '../../../../editing/ast.js';
 import { isListValue } from '../calls/external-calls.js';
-import { effectsOf, isCallOnLocalValue, isReadEffect } from '../calls/outside-effects.js';
+import { effectsOf, isCallOnLocalValue, isReadEffect, type Effect } from '../calls/outside-effects.js';
 import type { Code } from '../code/code.js';
 import { isPublish, isQuery, type ExternalStep, type TraceFrame, type TraceStep } from '../code/steps.js';
 import { useOf } from '../code/uses.js';
@@ -28,32 +28,37 @@ export function collapseSteps(
   const roles = inner.filter((step) => step.kind === 'external').map(({ role }) => role);
   // A 'background' step starts queries that nothing awaits. Merging would lose that role.
   if (roles.length === 0 || roles.includes('background')) return inner;
-  // A synchronous helper whose result is used at once, as in `const total = sum(rows)`, starts no work: its external
-  // steps are dropped.
-  const { kind, isStarted } = useOf(node);
-  const isSynchronous = (step: TraceStep): boolean => {
-    if (step.kind === 'await') return false;
-    if (step.kind !== 'external') return true;
-    if (isAsync(step.frame.fn)) return false;
-    if (useOf(step.node).kind === 'returned') return !isForEach(step.frame.site);
-    return isCallOnLocalValue(code, step);
-  };
-  const hasKnownEffect = (step: TraceStep): boolean =>
-    step.kind === 'external' && effectsOf(code, step).some((each) => each !== 'unknown');
-  const changesOutside = (step: TraceStep): boolean =>
-    step.kind === 'external' &&
-    (step.role === 'answer' || effectsOf(code, step).some((each) => each !== 'unknown' && !isReadEffect(each)));
-  const isUsedAsValue = (kind === 'value' && !isStarted) || (isListValue(node) && !inner.some(hasKnownEffect));
-  if (isUsedAsValue && inner.every(isSynchronous) && !inner.some(changesOutside))
-    return inner.filter((step) => step.kind !== 'external');
+  if (onlyComputes(code, inner, node)) return inner.filter((step) => step.kind !== 'external');
   const role = mergeRoles(roles);
   const parts = inner.flatMap((step) => (step.kind === 'external' ? (step.parts ?? step.node) : []));
   return [{ kind: 'external', role, node, frame, parts }];
 }
 
 /**
- * Returns 'broker' if the calls only connect or disconnect, perhaps with timers. Otherwise the first role of the list
- * below that occurs.
+ * True for a synchronous helper whose result is used at once, as in `const total = sum(rows)`. The unknown calls in it
+ * are taken to compute that result: work outside the process would need a promise, which nothing here awaits.
+ */
+function onlyComputes(code: Code, inner: readonly TraceStep[], call: ts.CallExpression): boolean {
+  const outsideCalls = inner.filter((step) => step.kind === 'external');
+  const listKnownEffects = (): readonly Effect[] =>
+    outsideCalls.flatMap((step) => effectsOf(code, step)).filter((effect) => effect !== 'unknown');
+  const { kind, isStarted } = useOf(call);
+  // `isListValue`: the call is the test or the mapper of an array method.
+  const isUsedAtOnce = (kind === 'value' && !isStarted) || (isListValue(call) && listKnownEffects().length === 0);
+  if (!isUsedAtOnce || inner.some((step) => step.kind === 'await')) return false;
+  return outsideCalls.every((step) => feedsResult(code, step)) && listKnownEffects().every(isReadEffect);
+}
+
+function feedsResult(code: Code, step: ExternalStep): boolean {
+  if (step.role === 'answer' || isAsync(step.frame.fn)) return false;
+  // `forEach` drops what its callback returns, so such a call is made for its effect.
+  if (useOf(step.node).kind === 'returned') return !isForEach(step.frame.site);
+  return isCallOnLocalValue(code, step);
+}
+
+/**
+ * Returns 'broker' if the calls only connect or disconnect, perhaps with timers. Otherwise the helper keeps a role that
+ * has rules of its own, such as that of an answer, which must not overtake a send.
  */
 function mergeRoles(roles: readonly ExternalStep['role'][]): ExternalStep['role'] {
   const onlyConnects = roles.includes('broker') && roles.every((role) => role === 'broker' || role === 'timer');
