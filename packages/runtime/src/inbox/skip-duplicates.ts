@@ -3,6 +3,7 @@
 import { hasMethod } from '../common/reflection.js';
 import { ignore } from '../scope/connection/pool.js';
 import { openFrame } from '../scope/state/frames.js';
+import { findQuiet } from '../scope/state/scope.js';
 import { isUnitTest } from './claim-database.js';
 import { read } from './fields.js';
 import type { HeldClaim } from './held-claims.js';
@@ -102,7 +103,7 @@ async function runWork(work: Work, { ack, done }: Options, end: End): Promise<un
         }),
     );
     // A quiet scope around the subscriber may still hold its last write.
-    await openFrame()?.scope.quiet?.transaction?.commitSoFar();
+    await findQuiet(openFrame()?.scope)?.commitSoFar();
     isDone = isAcknowledged && !isUnfinished(result);
     return result;
   } finally {

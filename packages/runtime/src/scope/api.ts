@@ -18,7 +18,7 @@ import type {
   SendMode,
   TransactionScopeOptions,
 } from './state/options.js';
-import { isQuiet, track } from './state/scope.js';
+import { findQuiet, isQuiet, track } from './state/scope.js';
 import { shareFunctions } from './state/shared-functions.js';
 
 export type { HandlerOptions, QuietScopeOptions, Routes, ScopeOptions, SendMode, TransactionScopeOptions };
@@ -87,7 +87,7 @@ function withOrigin(options: LevelOptions, called: (...args: never[]) => unknown
 export async function commitSoFar(options?: { readonly ifQuiet: boolean }): Promise<void> {
   const frame = openFrame();
   if (frame === null) return;
-  if (isQuiet(frame.scope)) await frame.scope.quiet.transaction?.commitSoFar();
+  if (isQuiet(frame.scope)) await findQuiet(frame.scope)?.commitSoFar();
   else if (frame.options.quiet !== true && options?.ifQuiet !== true) await commitScope(frame.scope);
 }
 

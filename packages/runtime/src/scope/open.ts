@@ -9,7 +9,7 @@ import { runLevel } from './quiet/levels.js';
 import { frames, openFrame, outside, runIn, switchedOff } from './state/frames.js';
 import { findRunningJoinCheck, isJoinBroken, isPoolJoined, startJoinCheck } from './state/join-link.js';
 import type { LevelOptions } from './state/options.js';
-import { createEventIds, createScope, isQuiet } from './state/scope.js';
+import { createEventIds, createQuietScope, createScope, findQuiet, isQuiet } from './state/scope.js';
 import type { Frame, Scope } from './state/scope.js';
 import { runWithSharedFunctions } from './state/shared-functions.js';
 
@@ -62,14 +62,13 @@ function open<T>(options: LevelOptions, work: () => Promise<T>): Promise<T> {
 
 function openQuiet<T>(parent: Frame | null, options: LevelOptions, work: () => Promise<T>): Promise<T> {
   if (options.quiet !== true || options.isOff === true) return leaveQuiet(() => open(options, work));
-  const scope = parent?.scope ?? createScope(options, new ScopeTransaction());
-  scope.quiet ??= { running: [], hasReturned: false, transaction: null };
+  const scope = parent?.scope ?? createQuietScope(options);
   const frame: Frame = { scope, options, parent, queue: { last: Promise.resolve() } };
   return runLevel(frame, () => runIn(frame, work));
 }
 
 /** Commits the caller's quiet scope, and runs work outside it. That can then roll back without taking earlier writes along. */
 export async function leaveQuiet<T>(work: () => Promise<T>): Promise<T> {
-  await openFrame()?.scope.quiet?.transaction?.commitSoFar();
+  await findQuiet(openFrame()?.scope)?.commitSoFar();
   return frames.run(undefined as unknown as Frame, work);
 }

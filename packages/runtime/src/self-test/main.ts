@@ -5,6 +5,7 @@ import { find } from '../common/optional-imports.js';
 import type { Join } from '../orms/shared/open-database.js';
 import { driver } from '../scope/orm-transaction/driver.js';
 import { openFrame } from '../scope/state/frames.js';
+import { ormTransactionOf } from '../scope/state/scope.js';
 import type { Transaction } from '../store/shared/database.js';
 import type { Checks, Context } from './kit.js';
 import { openDatabase } from './open.js';
@@ -41,7 +42,8 @@ async function findChecks(asked: readonly string[], context: Pick<Context, 'url'
 /** Without a joined pool, a handler's queries run in this transaction through `enlist`. */
 async function scopeTransaction(target: object): Promise<Transaction | undefined> {
   const owner = driver.poolOf?.(target) ?? driver.ownerOf({ target, steps: [] }) ?? target;
-  return (await openFrame()?.scope.transaction.open(owner))?.handle;
+  const scope = openFrame()?.scope;
+  return scope && (await ormTransactionOf(scope).open(owner)).handle;
 }
 
 async function main(url = process.env['OUTBOX_TEST_DATABASE_URL']): Promise<number> {

@@ -18,7 +18,7 @@ import type { PublisherCall } from '../sends/recovered-send.js';
 import { findRecovery } from '../sends/recovery-link.js';
 import { currentEventIds, findUnscoped, frames, outside } from '../state/frames.js';
 import type { SendMode } from '../state/options.js';
-import { isQuiet, nameOf, track } from '../state/scope.js';
+import { findQuiet, isQuiet, nameOf, track } from '../state/scope.js';
 import type { Frame } from '../state/scope.js';
 import { shareFunctions } from '../state/shared-functions.js';
 import { warnOfMissingId, warnOfSharedId } from './id-warnings.js';
@@ -117,7 +117,7 @@ export function sendAs<T>(
     return isQuiet(frame.scope) ? frames.run({ ...frame, options, parent: frame }, call) : call();
   }
   const events = ownRoutes.length > 0 ? ownRoutes : frame.options.events;
-  const start = send === 'unawaited' ? { messagesBefore: frame.scope.quiet?.transaction?.messageCount ?? 0 } : {};
+  const start = send === 'unawaited' ? { messagesBefore: findQuiet(frame.scope)?.messageCount ?? 0 } : {};
   return frames.run({ ...start, ...frame, options: { ...frame.options, send, events }, parent: frame }, call);
 }
 

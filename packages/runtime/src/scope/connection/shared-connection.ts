@@ -6,7 +6,7 @@ import { traceTransaction } from '../../prove/trace.js';
 import type { Handle } from '../../store/run.js';
 import { isConflict, repeat } from '../../store/shared/database-errors.js';
 import { outside } from '../state/frames.js';
-import { fail } from '../state/scope.js';
+import { countWrite, fail } from '../state/scope.js';
 import type { Deferred, Scope } from '../state/scope.js';
 import { ignore } from './pool.js';
 import type { Connection, Pool, Send, Statement } from './pool.js';
@@ -138,7 +138,7 @@ export class SharedConnection<Real extends Connection> {
   noteWrite(lastMessageBefore: Deferred | undefined): void {
     this.hasWrites = true;
     this.lastBeforeWrite = lastMessageBefore;
-    this.scope.transaction.writes += 1;
+    countWrite(this.scope);
   }
 
   /** Whether the last write has no message after it yet. */

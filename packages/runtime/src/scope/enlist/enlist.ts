@@ -6,7 +6,7 @@ import { driver } from '../orm-transaction/driver.js';
 import type { Savepoint } from '../orm-transaction/transaction.js';
 import { openFrame } from '../state/frames.js';
 import { isPoolJoined } from '../state/join-link.js';
-import { discard, fail } from '../state/scope.js';
+import { countWrite, discard, fail, hasOrmTransaction, ormTransactionOf } from '../state/scope.js';
 import type { Deferred, Frame, Scope } from '../state/scope.js';
 import { shareFunctions } from '../state/shared-functions.js';
 import { drain, inOwnTurn, takeTurn } from './turns.js';
@@ -20,7 +20,7 @@ export { inOwnTurn };
 export function enlist<T>(target: T): T {
   const frame = openFrame();
   if (frame === null || target === null || (typeof target !== 'object' && typeof target !== 'function')) return target;
-  if (frame.scope.quiet !== undefined || (isPoolJoined() && !frame.scope.transaction.hasBegun)) return target;
+  if (frame.scope.quiet !== undefined || (isPoolJoined() && !hasOrmTransaction(frame.scope))) return target;
   const root = Object(target) as object;
   return driver.isRoot(root) ? (record(frame, { target: root, steps: [] }) as T) : target;
 }
@@ -74,10 +74,10 @@ async function start(origin: Frame, query: Query): Promise<unknown> {
     const { scope, options } = frame;
     const kind = driver.kindOf(query);
     const owner = ownerIn(scope, query);
-    if (owner === null || (kind === 'read' && !scope.transaction.hasBegun)) return runOutside(query);
+    if (owner === null || (kind === 'read' && !hasOrmTransaction(scope))) return runOutside(query);
     const hasSavepoint = kind === 'transaction' || options.savepoints === true;
     const result = await runInTransaction(frame, owner, hasSavepoint, (handle) => driver.execute(query, handle));
-    if (kind !== 'read') scope.transaction.writes += 1;
+    if (kind !== 'read') countWrite(scope);
     return result;
   });
 }
@@ -94,7 +94,7 @@ function ownerIn(scope: Scope, query: Query): object | null {
     const { name, args } = lastStep(query);
     if (/^\$?(?:query|execute|raw)/.test(name) && commandOf(args[0]) !== null)
       throw unsupported('BEGIN, COMMIT or ROLLBACK on a pool', 'Take a connection from the pool first.');
-    if (scope.transaction.accepts(owner)) return owner;
+    if (ormTransactionOf(scope).accepts(owner)) return owner;
   } catch (error) {
     throw fail(scope, error);
   }
@@ -110,7 +110,7 @@ async function runInTransaction<T>(
   work: (handle: Transaction) => T | PromiseLike<T>,
 ): Promise<T> {
   const { scope } = frame;
-  const { transaction } = scope;
+  const transaction = ormTransactionOf(scope);
   const { handle } = await openIn(scope, owner);
   const { writes } = transaction;
   let savepoint: Savepoint | null = null;
@@ -138,9 +138,11 @@ async function runInTransaction<T>(
 
 async function openIn(scope: Scope, owner: object): Promise<{ readonly handle: Transaction }> {
   if (scope.failure !== null) throw scope.failure.error;
-  return scope.transaction.open(owner).catch((error: unknown) => {
-    throw fail(scope, error);
-  });
+  return ormTransactionOf(scope)
+    .open(owner)
+    .catch((error: unknown) => {
+      throw fail(scope, error);
+    });
 }
 
 /** A transaction that the work has begun by hand. */
@@ -152,7 +154,7 @@ interface Nested {
 
 function createSession(origin: Frame, owner: object): Session {
   const { scope } = origin;
-  const { transaction } = scope;
+  const transaction = ormTransactionOf(scope);
   const open: Nested[] = [];
   const inTurn = <T>(work: (frame: Frame) => Promise<T>): Promise<T> =>
     scope.isOpen

@@ -1,7 +1,7 @@
 // Without a joined pool, the queries of a scope take turns on its one connection.
 import type { ScopeTransaction } from '../orm-transaction/transaction.js';
 import { frames, openFrame, runIn } from '../state/frames.js';
-import { fail, track } from '../state/scope.js';
+import { countWrite, fail, ormTransactionOf, track } from '../state/scope.js';
 import type { Frame, Queue } from '../state/scope.js';
 
 /** Runs a write of the runtime between the queries of the current scope. If it fails, the scope cannot commit. */
@@ -10,8 +10,8 @@ export function inOwnTurn<T>(write: (transaction: ScopeTransaction) => Promise<T
   if (origin === null) return Promise.reject(new Error('The scope has ended.'));
   return takeTurn(origin, async ({ scope }) => {
     if (scope.failure !== null) throw scope.failure.error;
-    scope.transaction.writes += 1;
-    return write(scope.transaction).catch((error: unknown) => {
+    countWrite(scope);
+    return write(ormTransactionOf(scope)).catch((error: unknown) => {
       throw fail(scope, error);
     });
   });

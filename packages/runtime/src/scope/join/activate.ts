@@ -11,7 +11,7 @@ import { driver } from '../orm-transaction/driver.js';
 import { QuietScope } from '../quiet/quiet-scope.js';
 import { openFrame } from '../state/frames.js';
 import { registerJoin } from '../state/join-link.js';
-import { fail } from '../state/scope.js';
+import { fail, hasOrmTransaction } from '../state/scope.js';
 import type { RecordedDelivery, Scope } from '../state/scope.js';
 import { findSharedFunction, shareFunctions } from '../state/shared-functions.js';
 import type { RecordInScope } from '../state/shared-functions.js';
@@ -40,7 +40,7 @@ export function activate(transact: Transact = throughOrm): void {
 function createRecorder(transact: Transact): RecordInScope {
   return async ({ id, consumer, owner }, record) => {
     const scope = openFrame()?.scope;
-    if (scope === undefined || scope.transaction.hasBegun) return null;
+    if (scope === undefined || hasOrmTransaction(scope)) return null;
     let isFirst = false;
     const write: Write = async (transaction) => void (isFirst = await record(transaction));
     const canRepeat = (error: unknown): boolean => scope.failure === null && isCopyAtOnce(error);

@@ -3,11 +3,12 @@ import type { PoolScope } from '../connection/pool-scope.js';
 import { OneTransactionScope } from '../one-transaction/one-transaction-scope.js';
 import { openFrame } from '../state/frames.js';
 import { quietOf } from '../state/join-link.js';
+import { hasOrmTransaction } from '../state/scope.js';
 
 /** Returns the caller's scope, or null if there is none that a joined pool serves. */
 export function currentScope(): PoolScope | null {
   const scope = openFrame()?.scope;
-  if (scope === undefined || scope.transaction.hasBegun) return null;
+  if (scope === undefined || hasOrmTransaction(scope)) return null;
   if (scope.quiet !== undefined) return quietOf(scope) as unknown as PoolScope | null;
   return (scope.joined ??= new OneTransactionScope(scope)) as OneTransactionScope;
 }

@@ -6,7 +6,7 @@ import { storeAll } from '../state/deferred.js';
 import { outside, runIn } from '../state/frames.js';
 import { findJoin, isPoolJoined } from '../state/join-link.js';
 import type { LevelOptions } from '../state/options.js';
-import { createScope, discard, fail, track } from '../state/scope.js';
+import { createScope, discard, fail, hasOrmTransaction, ormTransactionOf, track } from '../state/scope.js';
 import type { Frame, Scope } from '../state/scope.js';
 import { sendAll } from './sends.js';
 
@@ -19,7 +19,8 @@ export function runScope<T>(options: LevelOptions, work: () => Promise<T>, trans
 }
 
 export async function runOutermost<T>(scope: Scope, work: () => Promise<T>): Promise<T> {
-  const { options, transaction } = scope;
+  const { options } = scope;
+  const transaction = ormTransactionOf(scope);
   let result: T;
   try {
     try {
@@ -82,7 +83,7 @@ async function keepWork(scope: Scope, cause: unknown): Promise<void> {
 export async function commitScope(scope: Scope): Promise<void> {
   scope.isUnrepeatable = true;
   if (scope.joined !== null) await scope.joined.commitSoFar();
-  else if (!scope.transaction.hasBegun) await outside(() => sendAll(scope, scope.deferred.splice(0), null));
+  else if (!hasOrmTransaction(scope)) await outside(() => sendAll(scope, scope.deferred.splice(0), null));
 }
 
 export function joinedOptions(outer: LevelOptions, inner: LevelOptions): LevelOptions {
@@ -97,18 +98,18 @@ function isKept(frame: Frame | null): boolean {
 /** If an inner scope fails after a write that is not kept, the outer one cannot commit: that write would lack its event. */
 export async function join<T>(frame: Frame, work: () => Promise<T>): Promise<T> {
   const { scope } = frame;
-  const { writes } = scope.transaction;
+  const { writes } = ormTransactionOf(scope);
   if (frame.options.idleMs !== undefined) scope.idleMs = Math.max(scope.idleMs ?? 0, frame.options.idleMs);
   try {
     return await track(scope, runIn(frame, work));
   } catch (error) {
-    if (isKept(frame) && !scope.transaction.hasBegun && isPoolJoined() && !isConflict(error)) {
+    if (isKept(frame) && !hasOrmTransaction(scope) && isPoolJoined() && !isConflict(error)) {
       // A rollback of the outermost level must not take this work along.
       if (frame.options.keep === true && scope.options.keep !== true) await keepWork(scope, error);
       throw error;
     }
     discard(frame);
-    if (scope.transaction.writes > writes) scope.failure ??= { error };
+    if (ormTransactionOf(scope).writes > writes) scope.failure ??= { error };
     throw error;
   }
 }

@@ -52,13 +52,13 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
   private readonly hasMissedHooks: boolean;
 
   private readonly lender: QuietLender<Real>;
-  private readonly transaction: QuietTransaction<Real>;
+  private readonly quietTransaction: QuietTransaction<Real>;
   private readonly shared: SharedConnection<Real>;
   private readonly beforeRelease: () => void;
 
   constructor(lender: QuietLender<Real>, transaction: QuietTransaction<Real>, beforeRelease: () => void = ignore) {
     this.lender = lender;
-    this.transaction = transaction;
+    this.quietTransaction = transaction;
     this.shared = transaction.shared;
     this.beforeRelease = beforeRelease;
     this.hasMissedHooks = this.shared.pool.hasHiddenHooks === true && this.shared.hasConnection;
@@ -132,7 +132,7 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
     if (kind === 'commit' || kind === 'rollBack') return new Answer(kind.toUpperCase());
     if (kind === 'begin') return this.begin(statement, send);
     if (kind !== 'level')
-      return this.transaction.run(statement, this.untilGivenUp(statement, this.inSession(statement, send)));
+      return this.quietTransaction.run(statement, this.untilGivenUp(statement, this.inSession(statement, send)));
     this.held.push({ modes, send });
     return new Answer('SET');
   }

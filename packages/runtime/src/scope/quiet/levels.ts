@@ -2,6 +2,7 @@
 import { setImmediate } from 'timers';
 import { hasMethod } from '../../common/reflection.js';
 import { log } from '../../telemetry/logger.js';
+import { findQuiet } from '../state/scope.js';
 import type { Frame, ScopeWithLevels } from '../state/scope.js';
 
 /**
@@ -14,13 +15,13 @@ export async function runLevel<T>({ scope, options, parent }: Frame, work: () =>
   try {
     return await work();
   } finally {
-    const { transaction } = quiet;
+    const quietScope = findQuiet(scope);
     // An emitter may start its listeners in the next turn of the event loop.
-    if (parent === null && transaction?.hasWriteWithoutMessage === true)
+    if (parent === null && quietScope?.hasWriteWithoutMessage === true)
       await new Promise((resolve) => setImmediate(resolve));
     // Work that is not awaited may be about to publish. The caller does not wait for it beyond the commit.
-    if (parent === null && pending.size > 0 && transaction?.isUncommitted === true)
-      await Promise.race([Promise.allSettled(Array.from(pending)), transaction.nextCommit()]);
+    if (parent === null && pending.size > 0 && quietScope?.isUncommitted === true)
+      await Promise.race([Promise.allSettled(Array.from(pending)), quietScope.nextCommit()]);
     quiet.running.splice(quiet.running.indexOf(options.idleMs), 1);
     quiet.hasReturned ||= parent === null;
     await leave(scope as ScopeWithLevels);
@@ -30,7 +31,7 @@ export async function runLevel<T>({ scope, options, parent }: Frame, work: () =>
 async function leave(scope: ScopeWithLevels): Promise<void> {
   const { running, hasReturned } = scope.quiet;
   if (running.length === 0 && scope.pending.size === 0) scope.isOpen = false;
-  await scope.quiet.transaction?.endLevel(hasReturned);
+  await findQuiet(scope)?.endLevel(hasReturned);
 }
 
 /** Keeps the scope open until a promise has settled. Returns a new one, so that a rejection which nobody handles is still reported. */

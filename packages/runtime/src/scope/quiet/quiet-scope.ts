@@ -45,7 +45,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   // Where the last write is. It has committed unless one of the first three is open.
   /** Open in the state "held". */
-  private transaction: QuietTransaction<Connection> | null = null;
+  private quietTransaction: QuietTransaction<Connection> | null = null;
   /** Set in the state "own transaction". */
   own: OwnTransaction<Connection> | null = null;
   /** Has a current transaction in the state "outer transaction". */
@@ -82,7 +82,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   get hasBegun(): boolean {
-    return this.transaction?.isOpen === true;
+    return this.quietTransaction?.isOpen === true;
   }
 
   get isUncommitted(): boolean {
@@ -104,7 +104,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   isBegunOn(pool: Pool): boolean {
-    return this.hasBegun && this.transaction?.shared.pool === pool;
+    return this.hasBegun && this.quietTransaction?.shared.pool === pool;
   }
 
   findGuest(): PoolScope | null {
@@ -120,18 +120,18 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   borrow<Real extends Connection>(pool: Pool<Real>, beforeRelease?: () => void): Borrowed<Real> | null {
     if (!this.holdsWrites) return null;
     const isUnused = this.leases.size === 0 && this.own === null && !this.hasBegun && this.turns.isFree;
-    if (this.transaction === null || (isUnused && this.transaction.shared.pool !== pool))
-      this.transaction = new QuietTransaction(new SharedConnection<Connection>(pool, this.scope), {
+    if (this.quietTransaction === null || (isUnused && this.quietTransaction.shared.pool !== pool))
+      this.quietTransaction = new QuietTransaction(new SharedConnection<Connection>(pool, this.scope), {
         commit: (reason) => this.commit(reason),
         onWrite: () => this.protection.forgetCommit(),
         onAutocommit: (reason) => this.noteCommit(reason),
         onLoss: (error) => this.onLoss(error),
       });
-    const { shared } = this.transaction;
+    const { shared } = this.quietTransaction;
     const isSameDatabase = (this.hasBegun || pool.isInterchangeable === true) && shared.pool.database === pool.database;
     if (shared.pool !== pool && !isSameDatabase) return null;
     if (isUnused && this.outer.current === null) this.isParallel = false;
-    const lease = new QuietLease<Connection>(this, this.transaction, beforeRelease);
+    const lease = new QuietLease<Connection>(this, this.quietTransaction, beforeRelease);
     this.usesDatabase = true;
     this.leases.add(lease);
     return { lease, shared } as unknown as Borrowed<Real>;
@@ -139,7 +139,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   noteStatement(statement: Statement): void {
     if (statement.kind === 'begin') this.isParallel ||= this.leases.size > 1;
-    if (this.transaction !== null) this.lastWrite.notePool(statement, this.transaction.shared.pool);
+    if (this.quietTransaction !== null) this.lastWrite.notePool(statement, this.quietTransaction.shared.pool);
     if (!isWrite(statement)) return;
     this.outer.note(statement, null, true);
     this.protection.noteWriter();
@@ -155,7 +155,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const delays = this.scope.quiet?.running.filter((idleMs): idleMs is number => idleMs !== undefined) ?? [];
     if (this.isUncommitted) this.backstop.restart(delays.length === 0 ? undefined : Math.max(...delays));
     if (this.own?.holder === null && !this.isOpen) this.abandon(this.own);
-    if (!this.hasBegun && this.own === null && this.leases.size === 0) this.transaction?.shared.release();
+    if (!this.hasBegun && this.own === null && this.leases.size === 0) this.quietTransaction?.shared.release();
   }
 
   /**
@@ -164,7 +164,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
    */
   private abandon(own: OwnTransaction<Connection>): void {
     this.own = null;
-    if (this.transaction !== null) this.transaction.shared.hasBegun = false;
+    if (this.quietTransaction !== null) this.quietTransaction.shared.hasBegun = false;
     own.outer.leaveOpen();
     this.sends.add(own.messages.splice(0).map(logged), null);
   }
@@ -201,7 +201,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (!this.waiting.isEmpty && (isEnd || isWrite(statement))) this.requestCommit();
     if (this.waiting.requestedCommit !== null || this.sends.made !== null) await endsInTime(this.settle());
     if (isWrite(statement)) this.sends.throwFailure();
-    const isRelated = isWrite(statement) || this.transaction?.shared.pool.database === pool.database;
+    const isRelated = isWrite(statement) || this.quietTransaction?.shared.pool.database === pool.database;
     if (!isEnd && isRelated)
       await this.stepAside(kind === 'begin' && pool.dialect === 'mongodb' ? 'transaction' : 'connection');
     if (isWrite(statement)) this.throwUnseenLoss();
@@ -325,7 +325,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (rows.length === 0) return this.hasBegun ? this.runAndCommit(null, null).then((): null => null) : null;
     const outer = this.hasBegun || this.isParallel || !this.isOpen ? null : this.outer.current;
     const pool =
-      (this.hasBegun ? this.transaction?.shared.pool : outer?.pool) ?? this.lastWrite.pool ?? findProcessPool();
+      (this.hasBegun ? this.quietTransaction?.shared.pool : outer?.pool) ?? this.lastWrite.pool ?? findProcessPool();
     this.lastWrite.pool ??= pool;
     const insert: Work = (handle) => insertCompleted(handle, rows).then(() => outer?.traceRows(messages));
     const storing = this.runAndCommit(outer === null ? (handle) => insertCompleted(handle, rows) : insert, outer);
@@ -340,7 +340,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     work: Work | null,
     outer: OuterTransaction | null,
   ): Promise<{ readonly error: unknown } | null> {
-    const { transaction } = this;
+    const transaction = this.quietTransaction;
     const { pool } = this.lastWrite;
     if (transaction?.isOpen === true && outer === null) return transaction.commit(work);
     if (work === null || pool === null) return null;
@@ -370,7 +370,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   /** Uses the scope's connection if that is in no transaction: the code may hold it, and it may be the pool's last. */
   private async runApart(pool: Pool, work: Work): Promise<void> {
     const hasRun = await this.inTurn(async () => {
-      const shared = this.own === null && !this.hasBegun ? this.transaction?.shared : undefined;
+      const shared = this.own === null && !this.hasBegun ? this.quietTransaction?.shared : undefined;
       if (shared?.pool !== pool || !shared.hasConnection || shared.isConnecting || !outlivesCommit(pool)) return false;
       await work(shared.session.handleOf(await shared.connect()));
       return true;
@@ -379,7 +379,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   async endOwn(own: OwnTransaction<Connection>, kind: 'commit' | 'rollBack'): Promise<boolean> {
-    const transaction = this.transaction as QuietTransaction<Connection>;
+    const transaction = this.quietTransaction as QuietTransaction<Connection>;
     const { shared } = transaction;
     const rollBack = (): Promise<void> => own.outer.run({ kind: 'rollBack' }, () => shared.rollBack());
     if (own.hasWritten || kind === 'rollBack') this.protection.forgetCommit();

@@ -41,7 +41,7 @@ export function findJoin(): Partial<Join> | null {
   return joins.isActive ? joins : null;
 }
 
-/** Returns the transaction of a quiet scope, or null if no pool is joined. */
+/** Like `findQuiet`, but makes the object if it is missing. Returns null if no pool is joined. */
 export function quietOf(scope: Scope): Quiet | null {
   return isQuiet(scope) ? (scope.quiet.transaction ??= joins.createQuiet?.(scope) ?? null) : null;
 }

@@ -67,13 +67,19 @@ export interface RecordedDelivery {
   recordAgain(): Promise<unknown>;
 }
 
-/** The state of one outermost `withOutbox` or `withInbox`. */
+/** What every kind of scope tells of its transaction through the ORM. */
+type OrmProgress = Pick<ScopeTransaction, 'hasBegun' | 'writes'>;
+
+/**
+ * The state of one outermost `withOutbox` or `withInbox`. Runtimes of different releases in one process read each other's
+ * scopes, so the fields keep their names.
+ */
 export interface Scope {
   readonly options: LevelOptions;
-  /** The transaction of `enlist`ed queries. It also counts the writes of a joined pool. */
-  readonly transaction: ScopeTransaction;
+  /** Use `ormTransactionOf`, `hasOrmTransaction` and `countWrite`. */
+  readonly transaction: OrmProgress;
   joined: Joined | null;
-  /** Set if the outermost level is quiet. Such a scope uses neither `transaction` nor `joined`. */
+  /** Set if the outermost level is quiet. Such a scope has no ORM transaction, and `joined` stays null. */
   quiet?: QuietLevels;
   readonly deliveries: RecordedDelivery[];
   /** The largest `idleMs` among its levels. */
@@ -115,6 +121,16 @@ export function createEventIds(): EventIds {
 }
 
 export function createScope(options: LevelOptions, transaction: ScopeTransaction): Scope {
+  return createState(options, transaction);
+}
+
+/** A quiet scope works at the pool, so it never begins a transaction through the ORM. */
+export function createQuietScope(options: LevelOptions): ScopeWithLevels {
+  const quiet: QuietLevels = { running: [], hasReturned: false, transaction: null };
+  return { ...createState(options, { hasBegun: false, writes: 0 }), quiet };
+}
+
+function createState(options: LevelOptions, transaction: OrmProgress): Scope {
   const scope: Scope = {
     options,
     transaction,
@@ -129,6 +145,21 @@ export function createScope(options: LevelOptions, transaction: ScopeTransaction
   };
   if (options.idleMs !== undefined) scope.idleMs = options.idleMs;
   return scope;
+}
+
+/** Returns the transaction of `enlist`ed queries. Only a scope that is not quiet has one. */
+export function ormTransactionOf(scope: Scope): ScopeTransaction {
+  return scope.transaction as ScopeTransaction;
+}
+
+/** Whether the scope has begun a transaction through the ORM. A joined pool then leaves it alone. */
+export function hasOrmTransaction(scope: Scope): boolean {
+  return scope.transaction.hasBegun;
+}
+
+/** Counts a write, whether it is `enlist`ed or goes through a joined pool. */
+export function countWrite(scope: Scope): void {
+  scope.transaction.writes += 1;
 }
 
 /** Names a scope in logs and metrics. */
@@ -209,11 +240,16 @@ export interface QuietLevels {
   readonly running: (number | undefined)[];
   /** Whether the outermost level has returned. */
   hasReturned: boolean;
-  /** Made at the first statement or message. */
+  /** Made at the first statement or message. Use `findQuiet` or `quietOf`. */
   transaction: Quiet | null;
 }
 
 export type ScopeWithLevels = Scope & { readonly quiet: QuietLevels };
+
+/** Returns null if the scope is not quiet, or has had no statement or message yet. */
+export function findQuiet(scope: Scope | undefined): Quiet | null {
+  return scope?.quiet?.transaction ?? null;
+}
 
 export function isQuiet(scope: Scope | undefined): scope is ScopeWithLevels {
   return scope?.quiet !== undefined;
