@@ -13,6 +13,7 @@ import type { DeclarableCall } from '../../engine/questions/protection.js';
 import { findChain, isInvocation } from '../shared/code/chains.js';
 import { describe, isQuery, levelsOf, type Level } from '../shared/code/steps.js';
 import { listDeclarableCalls } from '../shared/rules/harmless-calls.js';
+import { opensCursorOnWrite } from './cursors.js';
 import type { Draft } from './draft.js';
 import { describeObservableReadHook } from './hook-effects.js';
 import { mayTimeOut } from './outside.js';
@@ -53,6 +54,8 @@ function explainCause(draft: Draft, gap: Level): string | null {
     return `The write commits whenever ${describe(gap.node)} has to wait for a connection. To close the gap, move that before the write.`;
   const hook = call?.read === undefined ? null : describeObservableReadHook(state, call.read);
   if (hook !== null) return `The write has to commit before ${describe(gap.node)}. That read may run ${hook}.`;
+  if (call?.read !== undefined && opensCursorOnWrite(code, steps, call.read))
+    return `The write has to commit before ${describe(gap.node)}, whose cursor runs outside the transaction and could miss it.`;
   if (steps.some((step) => step === gap && isQuery(step) && step.action === 'transaction'))
     return `The write has to commit before ${describe(gap.node)}, which begins a transaction of its own.`;
   if (isInvocation(gap.node) && findChain(code, gap.node) !== null && mayTimeOut(code, gap))

@@ -6,7 +6,7 @@
  * it connects or disconnects, and `other` if it has no special role.
  */
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, isFunctionNode, isInside } from '../../../editing/ast.js';
+import { enclosingFunction, isAssignment, isFunctionNode, isInside } from '../../../editing/ast.js';
 import { bindingNames } from '../../../editing/scope.js';
 import { effectsOf, isCallOnLocalValue } from '../shared/calls/outside-effects.js';
 import type { Code } from '../shared/code/code.js';
@@ -35,13 +35,14 @@ import type { StateChange } from '../shared/rules/state-sites.js';
 import { commonFrameOf } from '../shared/trace/branches.js';
 import { framesOf, indexOf } from '../shared/trace/step-index.js';
 import { calleeFunctions, keyOf } from '../shared/values/origins.js';
+import { opensCursorOnWrite } from './cursors.js';
 import { isFirstUse } from './first-use.js';
 import { describeObservableReadHook } from './hook-effects.js';
 
 /**
  * Returns the steps with those added that a trace does not list: the release of a lock, a change to a cache in memory, and a
- * scope that is not quiet. A read becomes an outside call if it goes through another data layer, if its client may time it out, or
- * if it runs a hook that reaches outside.
+ * scope that is not quiet. A read becomes an outside call if it goes through another data layer, if its client may time it out,
+ * if it opens a MongoDB cursor on the write, or if it runs a hook that reaches outside.
  */
 export function withSharedState(state: PlanState): readonly TraceStep[] {
   const { code, region, steps } = state;
@@ -58,7 +59,10 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
   const needsCommit = (step: QueryStep): boolean => {
     if (step.action !== 'read' || writes.length === 0) return false;
     const usesOtherOrm = writes.every(({ orm }) => orm !== step.orm);
-    const mustFollowCommit = mayTimeOut(code, step) || describeObservableReadHook(state, step) !== null;
+    const mustFollowCommit =
+      mayTimeOut(code, step) ||
+      opensCursorOnWrite(code, steps, step) ||
+      describeObservableReadHook(state, step) !== null;
     return usesOtherOrm || (mustFollowCommit && !isUndoneWith(state, step, step));
   };
   const isSetUp = (step: ExternalStep): boolean => makesClientOnce(code, steps, step) || isFirstUse(code, steps, step);
@@ -82,12 +86,22 @@ function findPosition(steps: readonly TraceStep[], level: Level): number {
 /** A timeout on one query: `.timeout(500)`, `.maxTimeMS(500)`, or an option such as `query_timeout: 500`. */
 const OWN_TIMEOUT = /\.(?:timeout|maxTimeMS)\(|\b(?:query_timeout|timeout|timeoutMS|maxTimeMS)\s*:/;
 
+/** True for a property that gets a value, unless that is a word, a list, or turns the option off. */
+function setsOption(name: ts.Identifier): boolean {
+  const { parent } = name;
+  if (ts.isPropertyAccessExpression(parent)) return parent.name === name && isAssignment(parent.parent);
+  if (!ts.isPropertyAssignment(parent) && !ts.isPropertyDeclaration(parent))
+    return ts.isShorthandPropertyAssignment(parent);
+  return parent.name === name && !/^(?:['"`][a-z]|\[|(?:null|false)$)/.test(parent.initializer?.getText() ?? '');
+}
+
 /** Whether an option gives all statements of a pool a timeout. Beside a statement's text, it is that statement's own. */
 const hasPoolTimeout = oncePerService((code, _: null): boolean => {
   const names = /\b(?:query_timeout|enableQueryTimeout|timeoutMS)\b/;
   const isOfStatement = (node: ts.Node): boolean =>
     ts.isObjectLiteralExpression(node) && node.properties.some((each) => keyOf(each) === 'text');
-  const isOption = (node: ts.Node): node is ts.Identifier => ts.isIdentifier(node) && names.test(node.text);
+  const isOption = (node: ts.Node): node is ts.Identifier =>
+    ts.isIdentifier(node) && names.test(node.text) && setsOption(node);
   return findInSources(code, names, isOption).some(({ parent }) => !isOfStatement(parent.parent));
 });
 

@@ -7,8 +7,17 @@ import type { FunctionRef, ResolvedCall } from '../../../../core/finding.js';
 import { getOrMake, oncePerObject } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
-import { argumentValues, contains, findAll, isClosure, oncePerNode, type Located } from '../source/nodes.js';
-import { classAround, findMethod, type PhpProject } from '../source/project.js';
+import {
+  argumentValues,
+  contains,
+  findAll,
+  isClosure,
+  nameOf,
+  oncePerNode,
+  parametersOf,
+  type Located,
+} from '../source/nodes.js';
+import { classAround, declaredClass, findMethod, type PhpProject } from '../source/project.js';
 import type { PhpCode } from './code.js';
 import { messageClass } from './message-class.js';
 import { levelsOf, type Level } from './steps.js';
@@ -90,6 +99,20 @@ export function listenersOf(code: PhpCode, level: Level, resolved: ResolvedCall 
 
 const listenersByEvent = oncePerObject((_: PhpProject) => new Map<string, readonly Located[]>());
 
+/** Doctrine passes the event last, after the entity if there is one. A method whose types rule that out only shares its name. */
+function acceptsEvent({ file, node }: Located): boolean {
+  const parameters = parametersOf(node);
+  const takesEntity = nameOf(file, node) === 'preFlush' && parameters.length === 1;
+  const mayBeEvent = (parameter: PhpNode): boolean => {
+    const type = fieldOf(parameter, 'type');
+    if (type === undefined) return true;
+    const declared = declaredClass({ file, node: parameter });
+    if (declared === null) return !/^(?:array|string|int|float|bool)$/.test(sourceOf(file, type));
+    return takesEntity || /^Doctrine\\|EventArgs$/.test(declared);
+  };
+  return parameters.length === 0 || parameters.some(mayBeEvent);
+}
+
 /** Returns the project's listeners of a Doctrine event that every flush fires. */
 export function flushListeners(code: PhpCode, event: 'preFlush' | 'onFlush' | 'postFlush'): readonly Located[] {
   const known = listenersByEvent(code.project);
@@ -101,7 +124,7 @@ export function flushListeners(code: PhpCode, event: 'preFlush' | 'onFlush' | 'p
       .flatMap((file) =>
         findAll([file.root], ({ type }) => type === 'class_declaration').flatMap((owner) => {
           const node = findMethod({ file, node: owner }, event);
-          if (node === undefined) return [];
+          if (node === undefined || !acceptsEvent({ file, node })) return [];
           return { file, node };
         }),
       );

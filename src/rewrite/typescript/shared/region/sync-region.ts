@@ -188,7 +188,8 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
     );
   };
 
-  const isWork = CALLBACK_PARAMETER.test(name) && readBlock(fn, statements);
+  // A function that is given an error is an error-first callback, whatever its name.
+  const isWork = readBlock(fn, statements) && (failures.length > 0 || CALLBACK_PARAMETER.test(name));
   if (!isWork) return null;
   return { name, parts, failures, successes };
 }

@@ -8,6 +8,7 @@
 import { oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, isAssignment, isFunctionNode, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { findVariable } from '../../../../editing/scope.js';
 import { Verdict } from '../../../engine/verdict.js';
 import { oncePerView, type Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
@@ -84,17 +85,34 @@ export function isCommitHook(node: ts.Node): boolean {
 /** Finds the service's after-commit hooks, such as `runOnTransactionCommit`. Omits Sequelize's `afterCommit`, which our runtime defers. */
 export const findCommitHooks = oncePerService((code, _: null) => {
   const names = /\b(?:afterTransactionCommit|runOnTransaction(?:Commit|Complete)|executionPromise)\b/;
-  return findInSources(code, names, ts.isIdentifier).filter((name) => names.test(name.text) && registersHook(name));
+  return findInSources(code, names, ts.isIdentifier).filter(
+    (name) => names.test(name.text) && registersHook(code, name),
+  );
 });
 
 /** False for a name that is only imported, declared in a type, or tested for. */
-function registersHook(name: ts.Identifier): boolean {
+function registersHook(code: Code, name: ts.Identifier): boolean {
   const { parent } = name;
   if (ts.isImportSpecifier(parent) || ts.isBindingElement(parent)) return false;
   if (ts.findAncestor(name, (node) => ts.isTypeElement(node) || ts.isTypeNode(node)) !== undefined) return false;
+  if (isOwnVariable(code, name)) return false;
   if (name.text !== 'executionPromise') return true;
   const { kind, node, isStarted } = useOf(ts.isPropertyAccessExpression(parent) ? parent : name);
   return isStarted || kind !== 'value' || !isTested(node);
+}
+
+/** True for a variable or a function of the service whose value does not come from a member or an import of that name. */
+function isOwnVariable(code: Code, name: ts.Identifier): boolean {
+  const { parent } = name;
+  if (ts.isPropertyAccessExpression(parent) && parent.name === name) return false;
+  if (ts.isObjectLiteralElementLike(parent) || ts.isClassElement(parent)) return false;
+  const isDeclared = ts.isVariableDeclaration(parent) || ts.isParameter(parent) || ts.isFunctionDeclaration(parent);
+  if (isDeclared && parent.name === name) return true;
+  const variable = findVariable(name, name.text);
+  if (variable !== null && ts.isBindingElement(variable)) return false;
+  if (variable !== null && ts.isParameter(variable)) return true;
+  const values = endsOf(code, name);
+  return values.length > 0 && values.every((value) => isFunctionNode(value) || !value.getText().includes(name.text));
 }
 
 function isTested({ parent }: ts.Node): boolean {

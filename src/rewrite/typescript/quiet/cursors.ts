@@ -1,0 +1,53 @@
+/**
+ * A MongoDB cursor would die with the scope's transaction, so it runs outside. The runtime commits first if the cursor
+ * could miss the write: for `aggregate`, and for `find` on the written collection.
+ */
+import { ts } from '../../../core/typescript.js';
+import { findChain, isInvocation } from '../shared/code/chains.js';
+import type { Code } from '../shared/code/code.js';
+import { methodOf } from '../shared/code/method-name.js';
+import { isWrite, type QueryStep, type TraceStep } from '../shared/code/steps.js';
+import { injectionsOf } from '../shared/values/constants.js';
+import { bare, endsOf } from '../shared/values/origins.js';
+
+const MAX_DEPTH = 8;
+
+/** True for a read whose cursor may cover an earlier write. A collection that the source does not show may be any. */
+export function opensCursorOnWrite(code: Code, steps: readonly TraceStep[], read: QueryStep): boolean {
+  const { node, orm } = read;
+  if ((orm.id !== 'mongoose' && orm.id !== 'mongodb') || !isInvocation(node)) return false;
+  const position = steps.findIndex((step) => step.node === node && step.frame === read.frame);
+  const writes = steps.slice(0, position).filter(isWrite);
+  const methods = findChain(code, node)?.links.map(({ method }) => method) ?? [methodOf(node)];
+  // In `find().countDocuments()`, the later call decides.
+  const operation = methods.findLast((method) => /^(?:find|aggregate|count|distinct)/.test(method));
+  if (operation !== 'find' && operation !== 'aggregate') return false;
+  const own = operation === 'find' ? findCollection(code, node, 0) : null;
+  return writes.some((write) => own === null || (findCollection(code, write.node, 0) ?? own) === own);
+}
+
+/** Returns a key for the collection of a query, a model or a document. */
+function findCollection(code: Code, written: ts.Node, depth: number): string | null {
+  if (depth > MAX_DEPTH) return null;
+  const node = bare(written);
+  const calls = ts.isCallExpression(node) ? [node] : ts.isExpression(node) ? injectionsOf(node) : [];
+  const naming = calls.find((call) => /^(?:model|collection|InjectModel)$/.test(methodOf(call)));
+  if (naming !== undefined) return toKey(code, naming);
+  if (ts.isNewExpression(node)) return findCollection(code, node.expression, depth + 1);
+  const ends = endsOf(code, node).filter((end) => end !== node);
+  if (ends.length === 0 && ts.isCallExpression(node) && ts.isPropertyAccessExpression(node.expression))
+    return findCollection(code, node.expression.expression, depth + 1);
+  const [key = null, ...others] = new Set(ends.map((end) => findCollection(code, end, depth + 1)));
+  return others.length === 0 ? key : null;
+}
+
+/** Gives the model `Order`, `Order.name` and the collection `orders` the same key. */
+function toKey(code: Code, naming: ts.CallExpression): string | null {
+  const [name, , collection] = naming.arguments;
+  const given = collection ?? name;
+  if (given === undefined) return null;
+  const [end, ...others] = endsOf(code, given);
+  const isLiteral = end !== undefined && others.length === 0 && ts.isStringLiteralLike(end);
+  const text = isLiteral ? end.text : /^([A-Z]\w*)\.name$/.exec(given.getText())?.[1];
+  return text?.toLowerCase().replace(/(?:ies|y|[es]+)$/, '') ?? null;
+}
