@@ -10,6 +10,7 @@ import { refuse, startKeeper, tally } from './oracle-kit.mjs';
 
 register('./test-hooks.mjs', import.meta.url);
 const { programsFrom, runBatch } = await import('../test/oracle/php/campaign.ts');
+const { checkPhpRenaming } = await import('../test/oracle/renaming/php.ts');
 const { withHazards } = await import('../test/oracle/php/hazards.ts');
 const { withBuses } = await import('../test/oracle/php/buses.ts');
 const batchSize = 100;
@@ -29,6 +30,11 @@ const reports = [];
 for (let first = 0; first < programs.length; first += batchSize) {
   const report = await runBatch({ ...setting, programs: programs.slice(first, first + batchSize) });
   report.failures.forEach(save);
+  const renamed = isQuiet ? await checkPhpRenaming(programs.slice(first, first + batchSize)) : [];
+  for (const { seed, difference, files } of renamed.filter((each) => each.difference !== null)) {
+    save({ rule: difference.rule, runs: { program: { seed }, ...difference }, before: {}, after: files });
+    report.failures.push(difference);
+  }
   reports.push(report);
 }
 print();

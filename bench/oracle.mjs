@@ -4,7 +4,8 @@
 // `--shrink` is how many differences of each batch are shrunk.
 // `--close` asks for one transaction instead of a quiet scope. `--surroundings` generates the shapes of test/oracle/surroundings.ts.
 // Quiet scopes also get the hazards of test/oracle/hazards.ts. In the default campaign, every tenth seed has concurrent requests.
-// On Sequelize, every fourth seed of that campaign has the hooks of test/oracle/hooks.ts.
+// On Sequelize, Mongoose and Objection, every fourth seed of that campaign has the hooks of test/oracle/hooks.ts.
+// The tool plans every seed a second time with everything renamed. See test/oracle/renaming.
 // `--plain` leaves out the shapes of test/oracle/shapes.ts, and gives each question its first choice.
 // `--defaults` generates the shapes of test/oracle/defaults.ts instead. 60 seeds run each of them in each of its rounds.
 import { fork } from 'node:child_process';
@@ -27,13 +28,13 @@ if (process.send === undefined) await main();
 else await work();
 
 async function work() {
-  const { contendedFrom, programsFrom, ruleOf, runBatch, subscribersFrom } = await load('campaign.ts');
+  const { contendedFrom, orms, programsFrom, ruleOf, runBatch, subscribersFrom } = await load('campaign.ts');
   const { asSubscriber, contendedOrms, withContendedHazard } = await load('contention.ts');
   const { withShapes } = await load('shapes.ts');
   const { withDefaults } = await load('defaults.ts');
   const { withSurroundings } = await load('surroundings.ts');
   const { withHazards } = await load('hazards.ts');
-  const { withHooks } = await load('hooks.ts');
+  const { hasHooks, withHooks } = await load('hooks.ts');
   const { triggerNames } = await load('triggers.ts');
   process.on('message', async ({ plain, defaults, surroundings, closesGaps, first, count, subscribers, concurrent, ...batch }) => {
     const generate = concurrent ? contendedFrom : subscribers ? subscribersFrom : programsFrom;
@@ -47,11 +48,11 @@ async function work() {
     const triggers = triggerNames.filter((name) => name !== 'deferred-constraint' || batch.hasDeferredConstraint);
     const addHazards = (program, at) => {
       if (concurrent) return withContendedHazard(program, batch.orm);
-      if (batch.orm === 'sequelize' && !defaults && !surroundings && program.seed % 4 === 1) return withHooks(programs[at]);
+      if (hasHooks(orms[batch.orm]) && !defaults && !surroundings && program.seed % 4 === 1) return withHooks(programs[at]);
       if (!mixesConcurrent || program.seed % 10 !== 0) return withHazards(program, triggers);
       return withContendedHazard(withShapes(contendedFrom(program.seed, 1, batch.orm, true)[0]), batch.orm);
     };
-    const report = await runBatch({ ...batch, programs: isQuiet ? shaped.map(addHazards) : shaped, shrink: concurrent ? 0 : batch.shrink });
+    const report = await runBatch({ ...batch, renames: batch.by === 'tool', programs: isQuiet ? shaped.map(addHazards) : shaped, shrink: concurrent ? 0 : batch.shrink });
     process.send({ ...report, failures: report.failures.map((each) => ({ ...each, rule: ruleOf(each) })) });
   });
   process.on('disconnect', () => process.exit());

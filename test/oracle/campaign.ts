@@ -9,6 +9,8 @@ import { createHost } from './host.js';
 import { orms, type OrmName, type OrmSyntax } from './orms.js';
 import { baseFiles, byHand, byTool, filesOf, type Rewrite } from './project.js';
 import { prove } from './prove.js';
+import type { RenamingDifference } from './renaming/judge.js';
+import { checkRenaming } from './renaming/node.js';
 import { folderOf, type Files } from './render.js';
 import { shapesOf } from './shapes.js';
 import { withTenants, type Tenancy } from './tenants.js';
@@ -34,6 +36,8 @@ export interface Batch {
   readonly programs: readonly Program[];
   /** Who rewrites: the tool, or the renderer, which puts the whole handler in a scope. */
   readonly by: 'tool' | 'hand';
+  /** Whether the tool also plans each program with everything renamed. */
+  readonly renames?: boolean;
   /** How many failing programs are shrunk. */
   readonly shrink?: number;
   /** Changes each rewritten file, to show that the oracle notices. */
@@ -50,6 +54,7 @@ export interface Failure {
     | Difference
     | SubscriberDifference
     | ContendedDifference
+    | RenamingDifference
     | string;
   readonly before: Files;
   readonly after: Files;
@@ -223,6 +228,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
       // The pool is still taken, so every later program would stall, too.
       if (ruleOf(failure) === 'stalled' && program.contentions !== undefined) break;
     }
+    if (batch.renames === true) report.failures.push(...checkRenaming(setting, programs, rewriteOf));
   } finally {
     await host.close().catch(() => undefined);
     await database.drop();

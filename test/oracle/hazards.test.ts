@@ -62,11 +62,24 @@ describe.skipIf(!postgres.available)('the oracle of hazards', { timeout: 600_000
       ...batch,
       orm: 'sequelize',
       isJavaScript: true,
+      renames: true,
       programs,
     });
     expect({ failures, refusals }).toEqual({ failures: [], refusals: [] });
     const protections = covered.filter((each) => /^(?:all-writes|last-write|gap)$/.test(each));
     expect(protections).toEqual(['last-write', 'gap', 'gap', 'gap', 'all-writes']);
+  });
+
+  it('waits for the withdrawal of a publish that fails after the handler has returned', async () => {
+    const late = { ...publish, shape: 'at-once', isAwaited: false } as const;
+    const programs = toPrograms({
+      body: [write('s1'), { ...late, id: 's2' }, { ...late, isAwaited: true }],
+      bus: 'kafka',
+    });
+    const pause = 'new Promise((resolve) => setTimeout(resolve, 200))';
+    const sabotage = (text: string): string =>
+      text.replace('(handle) => deleteRows(', `async (handle) => (await ${pause}, deleteRows)(`);
+    expect(await runBatch({ ...batch, programs, sabotage })).toMatchObject({ failures: [], refusals: [] });
   });
 
   const twoWrites = [{ kind: 'loop', body: [write('s1')] }, publish] as const;

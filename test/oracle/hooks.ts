@@ -1,5 +1,6 @@
-/** Sequelize models with hooks that write or call outside: on the written model, on one that its hook writes, and on others. */
+/** Models with hooks that write or call outside: on the written model, on one that its hook writes, and on others. */
 import { createRandom, type Block, type Program, type Statement } from './grammar.js';
+import type { OrmSyntax } from './orms.js';
 
 export const hookShapes = ['writing-hook', 'calling-hook', 'nested-hook', 'find-hook', 'foreign-hooks'] as const;
 export type HookShape = (typeof hookShapes)[number];
@@ -26,19 +27,74 @@ export function withHooks(program: Program): Program {
   return { ...program, body };
 }
 
-function define(name: string, hooks: Readonly<Record<string, string>>): string {
-  const columns = "{ id: { type: 'varchar(64)', primaryKey: true } }";
-  return [
-    `const ${name} = db.define('${name}', ${columns}, { tableName: 'items', timestamps: false });`,
-    ...Object.entries(hooks).map(([event, body]) => `${name}.addHook('${event}', async (row) => {\n${body}\n});`),
-  ].join('\n');
+type HookEvent = 'afterCreate' | 'afterFind';
+
+interface HookSyntax {
+  /** Declares a model of the table `items`. */
+  define(name: string, hooks: readonly string[]): string;
+  hook(name: string, event: HookEvent, body: string): string;
+  /** The id of the written row, inside a hook. */
+  readonly rowId: string;
+  create(name: string, id: string): string;
+  find(name: string): string;
+}
+
+/** By package. These ORMs let a handler's own file declare a model. */
+const syntaxes: Readonly<Record<string, HookSyntax>> = {
+  sequelize: {
+    define: (name, hooks) =>
+      [
+        `const ${name} = db.define('${name}', { id: { type: 'varchar(64)', primaryKey: true } }, { tableName: 'items', timestamps: false });`,
+        ...hooks,
+      ].join('\n'),
+    hook: (name, event, body) => `${name}.addHook('${event}', async (row) => {\n${body}\n});`,
+    rowId: 'row.id',
+    create: (name, id) => `${name}.create({ id: ${id} })`,
+    find: (name) => `${name}.findAll()`,
+  },
+  mongoose: {
+    define: (name, hooks) =>
+      [
+        `const ${name}Schema = new Schema({ _id: String });`,
+        ...hooks,
+        `const ${name} = db.model('${name}', ${name}Schema, 'items', { overwriteModels: true });`,
+      ].join('\n'),
+    hook: (name, event, body) =>
+      `${name}Schema.post('${event === 'afterCreate' ? 'save' : 'findOne'}', async (row) => {\n${body}\n});`,
+    rowId: 'row._id',
+    create: (name, id) => `${name}.create({ _id: ${id} })`,
+    find: (name) => `${name}.findOne()`,
+  },
+  objection: {
+    define: (name, hooks) => [`class ${name} extends Item {`, ...hooks, '}'].join('\n'),
+    hook: (_, event, body) =>
+      `${event === 'afterCreate' ? 'async $afterInsert' : 'static async afterFind'}() {\n${body}\n}`,
+    rowId: 'this.id',
+    create: (name, id) => `${name}.query().insert({ id: ${id} })`,
+    find: (name) => `${name}.query()`,
+  },
+};
+
+export function hasHooks({ packages }: OrmSyntax): boolean {
+  return packages.some((name) => name in syntaxes);
 }
 
 /** `step` is a name of its own, and `id` the expression for the row. */
-export function renderHookedWrite(shape: HookShape, step: string, id: string): { top: string; text: string } {
+export function renderHookedWrite(
+  shape: HookShape,
+  step: string,
+  id: string,
+  { packages }: OrmSyntax,
+): { top: string; text: string } {
+  const [syntax] = packages.flatMap((name) => syntaxes[name] ?? []);
+  const define = (name: string, hooks: Partial<Record<HookEvent, string>>): string =>
+    syntax.define(
+      name,
+      Object.entries(hooks).map(([event, body]) => syntax.hook(name, event as HookEvent, body)),
+    );
   const [own, other] = [`Own_${step}`, `Other_${step}`];
   const call = `await fetch('https://partner.invalid/${step}', { method: 'POST' });`;
-  const writeOther = `await ${other}.create({ id: begin(row.id + 'h') });`;
+  const writeOther = `await ${syntax.create(other, `begin(${syntax.rowId} + 'h')`)};`;
   const [ownHooks, otherHooks] = {
     'writing-hook': [{ afterCreate: writeOther }, {}],
     'calling-hook': [{ afterCreate: call }, {}],
@@ -48,6 +104,6 @@ export function renderHookedWrite(shape: HookShape, step: string, id: string): {
   }[shape];
   return {
     top: `${define(other, otherHooks)}\n${define(own, ownHooks)}`,
-    text: `await ${own}.create({ id: ${id} });\nawait ${own}.findAll();`,
+    text: `await ${syntax.create(own, id)};\nawait ${syntax.find(own)};`,
   };
 }

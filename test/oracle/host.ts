@@ -114,6 +114,9 @@ const shareWithOthers = (object: Row): Row =>
 const input = { isUrgent: true, isGift: false, lines: ['a', 'b'] };
 const stallMs = 10_000;
 
+/** Ends each call of the grammar that nothing awaits. */
+const logsError = '.catch((error) => console.error(error))';
+
 /** `prisma` is the folder of `service('prisma')`. */
 export async function createHost(
   setting: Setting,
@@ -139,6 +142,12 @@ export async function createHost(
   };
   const globals = {
     fetch: recorder.fetch,
+    /** A publish that fails after the handler has returned still withdraws its row, in a transaction. The run lasts until then. */
+    markUnawaited(): () => void {
+      let end = (): void => undefined;
+      void recorder.track(withDeadline(new Promise<void>((resolve) => (end = resolve))));
+      return end;
+    },
     console: { error: () => undefined, warn: () => undefined },
     process: { env: { DATABASE_URL: proxy.url }, nextTick: process.nextTick },
   };
@@ -177,7 +186,7 @@ export async function createHost(
       return { rowId: queue.rowId, begin: recorder.begin, markBusy, shareWithOthers, findPlugin, timeoutOf };
     const file = [`${name}.ts`, `${name}.js`, `${name}/index.ts`, `${name}/index.js`].find((each) => each in files);
     if (file === undefined) throw new Error(`The generated code imports '${name}', which does not exist.`);
-    const text = files[file] ?? '';
+    const text = (files[file] ?? '').replaceAll(logsError, `${logsError}.finally(markUnawaited())`);
     const [cache, key] = /^src\/(?:case-|outbox\/(?:routes|index))/.test(file) ? [own, file] : [shared, file + text];
     const known = cache.get(key);
     if (known !== undefined) return known.exports;

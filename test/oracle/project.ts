@@ -1,4 +1,6 @@
 import { toNote, toSentence } from '../../src/core/note.js';
+import { guessIds } from '../../src/core/guess.js';
+import { oncePerObject } from '../../src/core/memo.js';
 import { analyse } from '../../src/analysis/analyse.js';
 import { planMigration } from '../../src/generate/set-up/plan.js';
 import { planJoin } from '../../src/generate/join/plan-join.js';
@@ -22,6 +24,7 @@ import { renderContended } from './contention.js';
 import { createRandom, type Program } from './grammar.js';
 import type { OrmSyntax } from './orms.js';
 import { readClaims, type Claims } from './claims.js';
+import { readStated, type Stated } from './renaming/judge.js';
 import { folderOf, render, toFile, type Files } from './render.js';
 
 export interface Setting {
@@ -41,11 +44,16 @@ export type Rewrite =
       /** What the tool states of a quiet scope. */
       readonly protection?: Protection;
       readonly claims?: Claims;
+      readonly stated?: Stated;
     }
   | { readonly refusal: string; readonly message?: string };
 
 /** Returns a function that rewrites each of the programs. */
-export type Rewriter = (setting: Setting, base: Files, programs: readonly Program[]) => (program: Program) => Rewrite;
+export type Rewriter = (
+  setting: Setting,
+  base: Files,
+  programs: readonly Program[],
+) => (program: Program, mayGuess?: boolean) => Rewrite;
 
 const broker = (
   isJavaScript: boolean,
@@ -59,7 +67,12 @@ export const channel${isJavaScript ? '' : ': Channel'} = await connection.create
 `;
 
 /** The files that all handlers share, with the outbox and the inbox as `migration` writes them. */
-export function baseFiles({ syntax, engine, isJavaScript, isJoined }: Setting, hasInbox = false): Files {
+export function baseFiles(setting: Setting, hasInbox = false): Files {
+  return withSetUp(legacyFiles(setting), setting, hasInbox);
+}
+
+/** The shared files before set-up. */
+export function legacyFiles({ syntax, engine, isJavaScript }: Setting): Files {
   const client = { postgresql: ['pg'], mysql: ['mysql2'], mariadb: ['mysql2'], mongodb: [] }[engine];
   const packages = [
     ...syntax.packages,
@@ -94,6 +107,11 @@ export function baseFiles({ syntax, engine, isJavaScript, isJoined }: Setting, h
       '{ "compilerOptions": { "module": "commonjs", "target": "ES2022", "experimentalDecorators": true } }';
   if (syntax.orm === 'prisma')
     files['prisma/schema.prisma'] = `datasource db {\n  provider = "postgresql"\n}\n\n${itemModels}`;
+  return files;
+}
+
+export function withSetUp(legacy: Files, { syntax, engine, isJoined }: Setting, hasInbox: boolean): Files {
+  const files = { ...legacy };
   const workspace = memoryWorkspace({ ...files });
   const [service] = resolveServices(workspace, defaultConfig);
   if (service === undefined) throw new Error('The generated project has no service.');
@@ -130,15 +148,20 @@ export function filesOf(program: Program, { syntax, engine, isJavaScript, isJoin
 }
 
 /** Plans with the tool. One analysis serves all programs; the type check and the second analysis are left out. */
-export const byTool: Rewriter = (setting, base, programs) => {
+export const byTool: Rewriter = (setting, base, programs) =>
+  createPlanner(setting, Object.assign({}, base, ...programs.map((each) => filesOf(each, setting))) as Files);
+
+export function createPlanner(setting: Setting, files: Files): ReturnType<Rewriter> {
   // The tool would ask for `tables.schema`, because it cannot see that each tenant's path keeps `public`.
   const record = setting.syntax.tenancy === 'search_path' ? {} : runtimeRecord;
-  const workspace = memoryWorkspace(
-    Object.assign({}, record, base, ...programs.map((each) => filesOf(each, setting))) as Files,
-  );
+  const workspace = memoryWorkspace({ ...record, ...files });
   const input = { workspace, config: defaultConfig, analysis: analyse(workspace, defaultConfig) };
-  return (program) => plan(input, program, program.closesGaps === true ? { gap: 'close' } : {});
-};
+  const withoutGuesses = { ...input, config: { ...defaultConfig, disabledHeuristics: guessIds } };
+  const answersOf = ({ closesGaps }: Program) => (closesGaps === true ? { gap: 'close' } : {});
+  const rewriteOf = oncePerObject((program: Program) => plan(input, program, answersOf(program)));
+  return (program, mayGuess = true) =>
+    mayGuess ? rewriteOf(program) : plan(withoutGuesses, program, answersOf(program));
+}
 
 /** What a result may hold besides edits. */
 interface Obstacles {
@@ -176,6 +199,7 @@ function plan(input: RewriteInput, program: Program, answers: Readonly<Record<st
       answers,
       notes,
       protection: result.protection,
+      stated: readStated(input.analysis, result),
       claims: readClaims(input, program, result.protections ?? {}, notes),
       changes: Object.fromEntries(changes.map(({ file, after }) => [file, after ?? ''])),
     };

@@ -1,5 +1,5 @@
 import type { Program, PublishShape, WriteShape } from './grammar.js';
-import { isHookShape, renderHookedWrite } from './hooks.js';
+import { hasHooks, isHookShape, renderHookedWrite } from './hooks.js';
 import type { OrmSyntax } from './orms.js';
 import { hasTimeouts } from './timeouts.js';
 
@@ -18,7 +18,7 @@ const registry = (name: string, call: string): string =>
 
 export function hasShape(syntax: OrmSyntax, shape: WriteShape | PublishShape): boolean {
   const { orm, own } = syntax;
-  if (isHookShape(shape)) return orm === 'sequelize';
+  if (isHookShape(shape)) return hasHooks(syntax);
   if (shape === 'timed' || shape === 'cancelled') return hasTimeouts(syntax);
   return (
     { hook: orm === 'sequelize', wrapper: own?.managed !== undefined, 'query-callback': orm === 'pg' }[shape] ?? true
@@ -28,7 +28,7 @@ export function hasShape(syntax: OrmSyntax, shape: WriteShape | PublishShape): b
 /** Returns null if the ORM has no such shape. `step` is a name of its own, and `id` the expression for the row. */
 export function renderWrite(shape: WriteShape, step: string, id: string, syntax: OrmSyntax): Shaped | null {
   if (!hasShape(syntax, shape)) return null;
-  if (isHookShape(shape)) return renderHookedWrite(shape, step, id);
+  if (isHookShape(shape)) return renderHookedWrite(shape, step, id, syntax);
   const { own } = syntax;
   const insert = syntax.insert((root) => root, 'id');
   switch (shape) {

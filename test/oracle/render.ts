@@ -305,6 +305,7 @@ const sources: Readonly<Record<string, readonly string[]>> = {
   'node:async_hooks': ['AsyncLocalStorage'],
   'node:util': ['callbackify'],
   ioredis: ['Redis'],
+  mongoose: ['Schema'],
   nodemailer: ['createTransport'],
   'prom-client': ['Histogram'],
   kafkajs: ['Producer'],

@@ -15,6 +15,7 @@ import { defaultConfig } from '../../../src/workspace/config.js';
 import { resolveServices } from '../../../src/workspace/services.js';
 import { memoryWorkspace } from '../../../src/workspace/workspace.js';
 import { repository } from '../../drivers/runtime.js';
+import { readStated, type Stated } from '../renaming/judge.js';
 import { all, type Program } from './grammar.js';
 import { folderOf, render, type Files } from './render.js';
 import { contextFor, type RewriteInput } from '../../../src/rewrite/engine/context.js';
@@ -30,6 +31,8 @@ export interface Rewrite {
   readonly protections: Protection[];
   readonly form: Form;
   refusal: string | null;
+  /** What the last plan has stated. */
+  stated?: Stated;
 }
 
 /** `default` leaves a gap as it is, and `closed` answers `close`. `explicit` is the default where that form does not fit. */
@@ -178,7 +181,7 @@ interface Obstacles {
 }
 
 /** Returns the changed files, or the reason for a refusal. */
-function plan(step: Step, answers: Readonly<Record<string, string>>): Files | string {
+export function plan(step: Step, answers: Readonly<Record<string, string>>): Files | string {
   const { input, finding, to, rewrite } = step;
   const findings = findingsOfHandler(input.analysis, finding) ?? [finding];
   const context = contextFor(input, finding.handler.file, { answers, gate: [] });
@@ -192,6 +195,7 @@ function plan(step: Step, answers: Readonly<Record<string, string>>): Files | st
       return 'does-not-parse';
     if (to === 'dual-publish') rewrite.codemods.push(codemod ?? '');
     if (to === 'dual-publish' && result.protection !== undefined) rewrite.protections.push(result.protection);
+    rewrite.stated = readStated(input.analysis, result);
     rewrite.questions.push(
       ...Object.entries(answers).map(([id, value]) => (value === 'keep' ? value : id.replace(/:.*/, ''))),
     );

@@ -1,0 +1,59 @@
+/** Plans the Node handlers of a batch a second time, in a project where everything is renamed. */
+import { ormRewriters } from '../../../src/rewrite/typescript/shared/stacks/orms.js';
+import type { Program } from '../grammar.js';
+import {
+  createPlanner,
+  filesOf,
+  legacyFiles,
+  withSetUp,
+  type Rewrite,
+  type Rewriter,
+  type Setting,
+} from '../project.js';
+import { folderOf, type Files } from '../render.js';
+import { compareRenamed, toRefused, type RenamingDifference, type Stated } from './judge.js';
+import { renameProject } from './typescript.js';
+
+export interface RenamingFailure {
+  readonly program: Program;
+  readonly difference: RenamingDifference;
+  /** The handler and its clients, with the old names and with the new ones. Neither is rewritten. */
+  readonly before: Files;
+  readonly after: Files;
+}
+
+function toStated(rewrite: Rewrite): Stated {
+  return 'refusal' in rewrite ? toRefused(`${rewrite.refusal}: ${rewrite.message}`) : rewrite.stated;
+}
+
+function select(files: Files, isWanted: (file: string) => boolean): Files {
+  return Object.fromEntries(Object.entries(files).filter(([file]) => isWanted(file)));
+}
+
+/** `rewriteOf` plans the programs with their old names. */
+export function checkRenaming(
+  setting: Setting,
+  programs: readonly Program[],
+  rewriteOf: ReturnType<Rewriter>,
+): RenamingFailure[] {
+  const shared = legacyFiles(setting);
+  const original: Files = Object.assign({}, shared, ...programs.map((each) => filesOf(each, setting)));
+  const orm = ormRewriters.find(({ id }) => id === setting.syntax.orm);
+  const isHook = (name: string): boolean => [orm?.hooks, orm?.readHooks].some((names) => names?.test(name));
+  const renamed = renameProject(original, programs[0].seed, isHook);
+  const renamedShared = select(renamed, (file) => file in shared);
+  const base = withSetUp(renamedShared, setting, programs[0].subscription !== undefined);
+  const rewriteRenamed = createPlanner(setting, { ...renamed, ...base });
+  return programs.flatMap((program) => {
+    const rewrite = rewriteRenamed(program);
+    // The new name is one that the rewrite imports, and the refusal asks for another.
+    if ('refusal' in rewrite && rewrite.refusal === 'name-taken') return [];
+    const difference = compareRenamed(
+      (mayGuess) => toStated(rewriteOf(program, mayGuess)),
+      (mayGuess) => toStated(rewriteRenamed(program, mayGuess)),
+    );
+    if (difference === null) return [];
+    const isShown = (file: string): boolean => file.startsWith(`${folderOf(program)}/`) || /^src\/[^/]+$/.test(file);
+    return { program, difference, before: select(original, isShown), after: select(renamed, isShown) };
+  });
+}
