@@ -40,7 +40,7 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
   /** The manual's reasons for which a message may arrive before an earlier one of its key. */
   function mayOvertake(message, earlier, isDirect) {
     if (message.withdraws || earlier.setbacks > 0) return true;
-    if (message.setbacks > 0 && !message.hasJoined) return true;
+    if (message.hasCrashed && !message.hasJoined) return true;
     if (earlier.hasMetSilence && (!scenario.hasKeys || since(earlier.sentAt) > 7_000)) return true;
     if (!isDirect) {
       const isUnordered = scenario.order === 'key' && !scenario.hasKeys && earlier.sentAt >= message.sentAt;
@@ -158,6 +158,7 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
     onCrash(ids) {
       for (const message of ids.map((id) => messages.get(id))) {
         message.setbacks += 1;
+        message.hasCrashed = true;
         message.excusedCopies += 1;
         directAt = Math.max(directAt, time() + 55_000);
       }
