@@ -335,8 +335,21 @@ function runQuietly(call: Call, send: (args: unknown[]) => unknown): Promise<unk
   const statement: Statement = isRead ? { kind: 'read', mayAbort: hasReadConcern || !isLookup(call) } : write;
   return runInScope(call, statement, (session) => {
     if (!isRead) written.set(scope, new Set([collection]));
-    return send(session === null ? [...args] : withSession(call, session));
+    if (session === null) return send([...args]);
+    const sendInside = (): unknown => send(withSession(call, session));
+    return isRead ? retryRead(call, sendInside) : sendInside();
   });
+}
+
+/** The driver repeats a read once after a network error, but not in a transaction, which the code has not asked for. */
+async function retryRead({ pool }: Call, read: () => unknown): Promise<unknown> {
+  try {
+    return await read();
+  } catch (error) {
+    const mayRetry = propertyOf(propertyOf(pool.database, 'options'), 'retryReads') !== false;
+    if (!mayRetry || propertyOf(error, 'name') !== 'MongoNetworkError') throw error;
+    return read();
+  }
 }
 
 function route(call: Call, send: (args: unknown[]) => unknown): unknown {
