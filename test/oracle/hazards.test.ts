@@ -45,6 +45,16 @@ describe.skipIf(!postgres.available)('the oracle of hazards', { timeout: 600_000
       { body: [write('s1'), together(helper('s2', 'after-read', true), helper('s3', 'at-once', true))], bus: 'kafka' },
       { body: [write('s1'), helper('s2', 'after-read'), call, publish], bus: 'kafka' },
       { body: [write('s1'), { kind: 'if', isTaken: true, body: [write('s2')] }, publish] },
+      {
+        body: [
+          write('s1'),
+          write('s2'),
+          { ...publish, id: 's3', path: 'enriching' },
+          { ...publish, path: 'forwarding' },
+        ],
+        bus: 'kafka',
+        style: 'callback',
+      },
     );
     const { failures, refusals, covered } = await runBatch({ ...batch, programs });
     expect({ failures, refusals }).toEqual({ failures: [], refusals: [] });
@@ -52,6 +62,7 @@ describe.skipIf(!postgres.available)('the oracle of hazards', { timeout: 600_000
       ...Array(3).fill('all-writes'),
       'gap',
       'gap',
+      'last-write',
       'last-write',
     ]);
   });

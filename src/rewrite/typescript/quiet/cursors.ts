@@ -3,7 +3,7 @@
  * could miss the write: for `aggregate`, and for `find` on the written collection.
  */
 import { ts } from '../../../core/typescript.js';
-import { findChain, isInvocation } from '../shared/code/chains.js';
+import { findChain } from '../shared/code/chains.js';
 import type { Code } from '../shared/code/code.js';
 import { methodOf } from '../shared/code/method-name.js';
 import { isWrite, type QueryStep, type TraceStep } from '../shared/code/steps.js';
@@ -15,7 +15,7 @@ const MAX_DEPTH = 8;
 /** True for a read whose cursor may cover an earlier write. A collection that the source does not show may be any. */
 export function opensCursorOnWrite(code: Code, steps: readonly TraceStep[], read: QueryStep): boolean {
   const { node, orm } = read;
-  if ((orm.id !== 'mongoose' && orm.id !== 'mongodb') || !isInvocation(node)) return false;
+  if ((orm.id !== 'mongoose' && orm.id !== 'mongodb') || !ts.isCallExpression(node)) return false;
   const position = steps.findIndex((step) => step.node === node && step.frame === read.frame);
   const writes = steps.slice(0, position).filter(isWrite);
   const methods = findChain(code, node)?.links.map(({ method }) => method) ?? [methodOf(node)];

@@ -157,11 +157,13 @@ function endsBeforeWrites({ steps }: ScopeState, send: Send): boolean {
 /** True if the writes that a message announces are one statement, or one transaction of the code's own. */
 function followsOneWrite(state: ScopeState, sends: readonly Send[], { step }: Send): boolean {
   const { steps } = state;
-  const isStoredEarlier = (write: TraceStep): boolean =>
-    sends.some((each) => precedes(steps, write, each.step) && precedes(steps, each.step, step));
-  const writes = indexOf(steps).writes.all.filter(
-    (write) => precedes(steps, write, step) && !isStoredEarlier(write) && !isInFailurePath(write),
+  // Messages with no write between them announce the same writes.
+  const before = indexOf(steps).writes.all.filter((write) => precedes(steps, write, step) && !isInFailurePath(write));
+  const earlierSends = sends.filter(
+    (each) => precedes(steps, each.step, step) && before.some((write) => precedes(steps, each.step, write)),
   );
+  const isStoredEarlier = (write: TraceStep): boolean => earlierSends.some((each) => precedes(steps, write, each.step));
+  const writes = before.filter((write) => !isStoredEarlier(write));
   const autocommitted = writes.filter((write) => !isUndoneWith(state, write, write));
   const commitsEachRound = (write: QueryStep, loop: Level): boolean =>
     autocommitted.includes(write) || beginsTransactionIn(steps, write, loop);

@@ -8,7 +8,7 @@ import { isInSources } from '../shared/code/sources.js';
 import { fileOf, isQuery, type QueryStep } from '../shared/code/steps.js';
 import { isUnresolved } from '../shared/queries/inferred-queries.js';
 import { findModelOfHook, nameOfModel } from '../shared/queries/model-definitions.js';
-import { findReach, USES_RELATIONS, type Reach } from '../shared/queries/model-reach.js';
+import { findReach, mentionsRelations, type Reach } from '../shared/queries/model-reach.js';
 import { isOfOtherOperation, isOfOtherSchema, mayWrite, narrowHooks } from '../shared/rules/hook-owners.js';
 import { findHooks, hookNames, listHooks, stepsOf } from '../shared/rules/hooks.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
@@ -78,7 +78,7 @@ export function listReadHooks(code: Code, read: QueryStep): readonly FunctionNod
 /** True if a read names another model than the hook's, as `manager.find(Order)` does, and loads nothing with it. */
 function namesOtherModel(code: Code, hook: FunctionNode, { node, root, orm }: QueryStep): boolean {
   const { parent } = hook;
-  if (USES_RELATIONS.test(node.getText())) return false;
+  if (mentionsRelations(node)) return false;
   if (orm.id === 'mongoose' && ts.isCallExpression(parent)) return readsOtherSchema(code, hook, root);
   if (!ts.isClassDeclaration(parent) || decoratorNames(parent).includes('EventSubscriber')) return false;
   const model = parent.name?.text ?? '';
@@ -99,7 +99,8 @@ function namesOtherModel(code: Code, hook: FunctionNode, { node, root, orm }: Qu
 function readsOtherSchema(code: Code, hook: FunctionNode, root: ts.Expression): boolean {
   const [model, ...others] = endsOf(code, root);
   if (model === undefined || others.length > 0 || !ts.isCallExpression(model)) return false;
-  if (methodOf(model) !== 'model' || isInSources(code, /autopopulate|\bthis\b[^;]*\.populate\(/)) return false;
+  if (methodOf(model) !== 'model' || isInSources(code, /-autopopulate|\bautopopulate\s*:|\bthis\b[^;]*\.populate\(/))
+    return false;
   return isOfOtherSchema(code, hook, nameOfModel(model));
 }
 

@@ -18,7 +18,7 @@ export type Reach = 'own' | 'possible' | 'none' | 'unknown';
 type Query = Pick<QueryStep, 'node' | 'root' | 'action'>;
 
 /** Words by which a query loads or writes related models. */
-export const USES_RELATIONS = /relat|join|Graph|include|populate|with|eager/i;
+const USES_RELATIONS = /relat|join|Graph|include|populate|with|eager/i;
 /** Settings by which it does so without saying it. */
 const IMPLICIT_LOADS = /\beager: true|\b[dD]efaultScope\b/;
 const IMPLICIT_WRITES = /\bcascade\s*:|\bhooks: true/;
@@ -36,11 +36,16 @@ export function findReach(code: Code, query: Query, model: Model): Reach {
   const included = listIncludedBy(code, node);
   const named = listNamedModels(code, node);
   if ([...named, ...(included ?? [])].some(isReached)) return 'possible';
-  const usesRelations = included === null && (USES_RELATIONS.test(node.getText()) || hasUnseenOptions(node));
+  const usesRelations = included === null && (mentionsRelations(node) || hasUnseenOptions(node));
   if (!hasImplicit && !usesRelations) return 'none';
   // A join can name a table to which no relation is declared.
   if (usesRelations && node.getText().toLowerCase().includes(nameOfModel(model).toLowerCase())) return 'possible';
   return listRelated(code, [own, ...named]).some(isReached) ? 'possible' : 'none';
+}
+
+/** True if a query has such a word. The name of the variable that it starts from does not count. */
+export function mentionsRelations(query: ts.Node): boolean {
+  return USES_RELATIONS.test(query.getText().replace(/^[\w$]+(?=\.)/, ''));
 }
 
 /** Returns `db.getRepository(Boat)` if a chain of calls has it. The root of such a query is only `db`. */

@@ -6,7 +6,7 @@
  */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
-import { decoratorNames, type FunctionNode } from '../../../../editing/ast.js';
+import { decoratorNames, isAssignment, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { findChain, isInvocation } from '../code/chains.js';
 import type { Code } from '../code/code.js';
 import { isInSources, sourcesWith } from '../code/sources.js';
@@ -103,12 +103,25 @@ export function isOfOtherSchema(code: Code, { parent }: FunctionNode, target: st
   const { text } = parent.getSourceFile();
   const made = new RegExp(`\\bmodel(?:<[^(]*>)?\\(\\s*['"](\\w+)['"],\\s*${schema}\\b`).exec(text)?.[1];
   // A schema that is embedded in another runs its hooks when that one is saved.
-  const uses = text.match(new RegExp(`\\b${schema}\\b(?!\\s*[.=])`, 'g')) ?? [];
+  const uses = countPassings(parent.getSourceFile(), schema);
   const isExported = new RegExp(`\\bexport const ${schema}\\b`).test(text);
-  if (made === undefined || uses.length > 1 || isExported) return false;
+  if (made === undefined || uses > 1 || isExported) return false;
   return (
     made !== target && isInSources(code, new RegExp(`\\bmodel(?:<[^(]*>)?\\(\\s*['"]${target.replace(/\W/g, '.')}['"]`))
   );
+}
+
+/** Counts the places where a variable is used as a whole, and not only for one of its members. */
+function countPassings(source: ts.SourceFile, variable: string): number {
+  let count = 0;
+  walk(source, (node) => {
+    if (!ts.isIdentifier(node) || node.text !== variable || ts.isPropertyAccessExpression(node.parent)) return;
+    const { parent } = node;
+    const isName = (ts.isVariableDeclaration(parent) || ts.isPropertyAssignment(parent)) && parent.name === node;
+    const isAssigned = isAssignment(parent) && parent.getFirstToken() === node;
+    if (!isName && !isAssigned) count += 1;
+  });
+  return count;
 }
 
 /** True if a hook is a method of a model class that is neither `target`, the written model, nor a possible base class. */

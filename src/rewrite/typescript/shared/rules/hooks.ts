@@ -17,7 +17,7 @@ import type { TraceStep } from '../code/steps.js';
 import { useOf } from '../code/uses.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import { Tracer } from '../trace/tracer.js';
-import { endsOf } from '../values/origins.js';
+import { calleeFunctions, endsOf, packageExportOf } from '../values/origins.js';
 import type { PlanState } from './plan-state.js';
 
 /** Signs of hooks that name no model: a subscriber, a middleware of Prisma, a plugin of Mongoose, a global hook of Sequelize. */
@@ -95,24 +95,30 @@ function registersHook(code: Code, name: ts.Identifier): boolean {
   const { parent } = name;
   if (ts.isImportSpecifier(parent) || ts.isBindingElement(parent)) return false;
   if (ts.findAncestor(name, (node) => ts.isTypeElement(node) || ts.isTypeNode(node)) !== undefined) return false;
-  if (isOwnVariable(code, name)) return false;
+  if (isOwnName(code, name)) return false;
   if (name.text !== 'executionPromise') return true;
   const { kind, node, isStarted } = useOf(ts.isPropertyAccessExpression(parent) ? parent : name);
   return isStarted || kind !== 'value' || !isTested(node);
 }
 
-/** True for a variable or a function of the service whose value does not come from a member or an import of that name. */
-function isOwnVariable(code: Code, name: ts.Identifier): boolean {
+/** True if a name belongs to the service's own code, and so not to the library that has a hook of that name. */
+function isOwnName(code: Code, name: ts.Identifier): boolean {
   const { parent } = name;
-  if (ts.isPropertyAccessExpression(parent) && parent.name === name) return false;
-  if (ts.isObjectLiteralElementLike(parent) || ts.isClassElement(parent)) return false;
+  const isMember = ts.isObjectLiteralElementLike(parent) || ts.isClassElement(parent);
+  // TypeORM calls this method of a subscriber by its name.
+  if (isMember && parent.name === name) return name.text !== 'afterTransactionCommit';
   const isDeclared = ts.isVariableDeclaration(parent) || ts.isParameter(parent) || ts.isFunctionDeclaration(parent);
   if (isDeclared && parent.name === name) return true;
+  const reference = ts.isPropertyAccessExpression(parent) && parent.name === name ? parent : name;
+  const call = reference.parent;
+  if (ts.isCallExpression(call) && call.expression === reference) {
+    // A function of the service that takes a callback may keep it until the commit, as the library's does.
+    const takesCallback = call.arguments.some((each) => endsOf(code, each).some(isFunctionNode));
+    return calleeFunctions(code, call).length > 0 && !takesCallback;
+  }
+  if (reference !== name) return false;
   const variable = findVariable(name, name.text);
-  if (variable !== null && ts.isBindingElement(variable)) return false;
-  if (variable !== null && ts.isParameter(variable)) return true;
-  const values = endsOf(code, name);
-  return values.length > 0 && values.every((value) => isFunctionNode(value) || !value.getText().includes(name.text));
+  return variable === null ? packageExportOf(code, name) === null : !ts.isBindingElement(variable);
 }
 
 function isTested({ parent }: ts.Node): boolean {

@@ -21,9 +21,11 @@ import {
 import { findVariable } from '../../../../editing/scope.js';
 import { mayGuess } from '../../../engine/guesses.js';
 import { onlyObserves } from '../calls/observing-calls.js';
+import { findChain } from '../code/chains.js';
 import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { fileOf } from '../code/steps.js';
+import { endsOf } from '../values/origins.js';
 
 /** Names that suggest a lock. `block`, `clock` and `Locker` do not match. */
 const LOCK =
@@ -43,7 +45,7 @@ export function releasesLock(code: Code, call: ts.CallExpression): boolean {
   const method = methodOf(call);
   const receiver = ts.isPropertyAccessExpression(callee) ? unwrap(callee.expression) : null;
   if (receiver !== null && !RELEASE.test(method) && !DROP.test(method) && !isInFinally(call)) return false;
-  if (onlyObserves(code, call)) return false;
+  if (onlyObserves(code, call) || (receiver !== null && isPooledConnection(code, receiver))) return false;
   const names = [
     callee.getText().replace(/un[lL]ock/, ''),
     ...call.arguments
@@ -63,6 +65,14 @@ export function releasesLock(code: Code, call: ts.CallExpression): boolean {
     (RELEASE.test(method) && ACQUIRE.test(methodOf(acquire))) ||
     (isInFinally(call) && !CLOSE.test(method) && !hasOtherKey(acquire, call))
   );
+}
+
+/** True for the result of a call such as `pool.connect()`. */
+function isPooledConnection(code: Code, value: ts.Expression): boolean {
+  const opensSession = (end: ts.Node): boolean =>
+    ts.isCallExpression(end) && findChain(code, end)?.orm.opensSession?.test(methodOf(end)) === true;
+  const ends = endsOf(code, value);
+  return ends.length > 0 && ends.every(opensSession);
 }
 
 /** True if the function that releases a lock also acquires it. */

@@ -13,7 +13,7 @@ import { onlyObserves } from '../calls/observing-calls.js';
 import { findChain, isInvocation } from '../code/chains.js';
 import { oncePerView, type Code } from '../code/code.js';
 import { useOf } from '../code/uses.js';
-import { calleeFunctions } from '../values/origins.js';
+import { calleeFunctions, endsOf } from '../values/origins.js';
 import { changedBy } from './changed-values.js';
 import { accessOf, holdsLock, recordsProgress, releasesLock, waitsOf, type StateAccess } from './lock-shapes.js';
 
@@ -109,8 +109,9 @@ function callEventOf(code: Code, node: ts.CallExpression, runsCallback: boolean)
 
 /** False for a call of the project's own code that only computes, however it is named. */
 function mayChangeState(code: Code, call: ts.CallExpression, seen = new Set<ts.Node>()): boolean {
-  const functions = calleeFunctions(code, call);
-  if (functions.length === 0) return true;
+  const named = calleeFunctions(code, call);
+  const functions = named.length > 0 ? named : endsOf(code, call.expression);
+  if (functions.length === 0 || !functions.every(isFunctionNode)) return true;
   return functions.some((fn) => {
     if (seen.has(fn)) return false;
     seen.add(fn);
