@@ -99,7 +99,10 @@ function namesOtherModel(code: Code, hook: FunctionNode, { node, root, orm }: Qu
 function readsOtherSchema(code: Code, hook: FunctionNode, root: ts.Expression): boolean {
   const [model, ...others] = endsOf(code, root);
   if (model === undefined || others.length > 0 || !ts.isCallExpression(model)) return false;
-  if (methodOf(model) !== 'model' || isInSources(code, /-autopopulate|\bautopopulate\s*:|\bthis\b[^;]*\.populate\(/))
+  if (
+    methodOf(model) !== 'model' ||
+    isInSources(code, /-autopopulate|\bautopopulate\s*:\s*(?:true|[{(]|function)|\bthis\b[^;]*\.populate\(/)
+  )
     return false;
   return isOfOtherSchema(code, hook, nameOfModel(model));
 }
