@@ -54,7 +54,7 @@ const RESPONSE_ENDS = /^(?:jsonp?|send(?:Status|File)?|end|redirect|render|downl
 /** Returns the role of an outside call, or null if the call stays in the process. */
 export function externalRole(code: Code, node: ts.CallExpression): ExternalStep['role'] | null {
   const call = code.resolved(node);
-  const guesses = (id: GuessId): boolean => !isOnKnownClient(code, node) && mayGuess(code.context, id);
+  const mayGuessHere = (id: GuessId): boolean => !isOnKnownClient(code, node) && mayGuess(code.context, id);
   const text = node.expression.getText();
   const method = methodOf(node);
   const callee = call?.callee ?? { kind: 'unknown' as const, text };
@@ -71,6 +71,7 @@ export function externalRole(code: Code, node: ts.CallExpression): ExternalStep[
   if (callee.kind === 'external' && inProcessPackages.test(callee.module)) return null;
   if (callee.kind === 'unknown' && isInProcess(findPackage(code, node) ?? '')) return null;
   if (onlyObserves(code, node)) return null;
+  // SQS acknowledges a message by deleting it.
   if (/^deleteMessage$/.test(method) && /sqs/i.test(text)) return 'answer';
   if (method === 'send' && /^new DeleteMessageCommand\b/.test(node.arguments[0]?.getText() ?? '')) return 'answer';
   if (callee.kind === 'external' && removesMessages(callee.module, callee.member ?? '')) return 'queue';
@@ -87,10 +88,10 @@ export function externalRole(code: Code, node: ts.CallExpression): ExternalStep[
   if (kind === 'value' && !isStarted) {
     const startsWork = text === 'fetch' || isAwaitedLater(node) || isHttpRequest(node, call);
     const mayRespond = RESPONSE_ENDS.test(method) && node.arguments.length > 0 && isOnParameter(node);
-    return startsWork || (mayRespond && !guesses('computing-call')) ? 'other' : null;
+    return startsWork || (mayRespond && !mayGuessHere('computing-call')) ? 'other' : null;
   }
-  if (isSetUp(node) && (isBrokerSetUp || isOnKnownClient(code, node) || guesses('set-up-call'))) return null;
-  if (kind === 'discarded' && !isStarted && MEASURING.test(method) && guesses('metric-call')) return null;
+  if (isSetUp(node) && (isBrokerSetUp || isOnKnownClient(code, node) || mayGuessHere('set-up-call'))) return null;
+  if (kind === 'discarded' && !isStarted && MEASURING.test(method) && mayGuessHere('metric-call')) return null;
   if (isBrokerSetUp) return 'broker';
   // A call on the handler's own response, other than a change in memory such as `res.locals.items.push(…)`.
   const isResponse =
@@ -99,7 +100,8 @@ export function externalRole(code: Code, node: ts.CallExpression): ExternalStep[
   // `response.json()` needs no question: the user is already asked about the HTTP request.
   if (readsBody && isAwaitedResult(node) && /^\w+\.\w+$/.test(text)) return null;
   // A header is not sent before the response is.
-  if (isResponse && /^\w+\.(?:setHeader|header|type|location)$/.test(text) && guesses('computing-call')) return null;
+  if (isResponse && /^\w+\.(?:setHeader|header|type|location)$/.test(text) && mayGuessHere('computing-call'))
+    return null;
   const isAnswerMethod = ANSWER_METHODS.test(method) && !isIteratorOrUpload(node, callee);
   if (isAnswerMethod || (isResponse && kind !== 'awaited' && !readsBody)) return 'answer';
   if (callee.kind === 'external' || isStarted) return 'other';

@@ -24,6 +24,7 @@ export const isLoaderCall = oncePerView((code, call: ts.CallExpression): boolean
   const { service } = code.context;
   // Such a loader often comes with the request, so its type is not known.
   if (/^load(?:Many)?$/.test(method) && code.project.dependency(service.root, 'dataloader') !== null) return true;
+  // These methods manage the cache or its listeners, and load nothing.
   if (/^(?:clear\w*|prime|del(?:ete)?|set|has|on)$/.test(method)) return false;
   const object = ts.isPropertyAccessExpression(callee) ? callee.expression : callee;
   // From the receiver to the call that created it, then to the functions among that call's arguments and options.

@@ -131,12 +131,14 @@ function findOperationNames(code: Code, call: ts.CallExpression, module: string)
   if (module.startsWith('@aws-sdk/') && method === 'send')
     return first?.length === 1 ? first.filter(ts.isNewExpression).map(({ expression }) => expression.getText()) : [];
   if (method === 'fetch') {
+    // `fetch(url)` is a GET, but `fetch(new Request(…))` may have any method.
     const isGet = options?.every(isGetOptions) ?? !call.getText().includes('Request');
     return isGet ? ['get'] : [method];
   }
   const isGetByOptions = options === undefined && first !== undefined && first.length > 0 && first.every(isGetOptions);
   if (/^(?:axios|request)$/.test(method) && /axios$/.test(module) && isGetByOptions) return ['get'];
   const inner = ts.isPropertyAccessExpression(call.expression) ? unwrap(call.expression.expression) : call.expression;
+  // In `got.get(url).json()`, the inner call is the request.
   if (/^(?:json|text|pipe)$/.test(method) && ts.isCallExpression(inner)) return findOperationNames(code, inner, module);
   if (/\bmessages\s*\.create$/.test(call.expression.getText())) return ['messages.create'];
   return [method];

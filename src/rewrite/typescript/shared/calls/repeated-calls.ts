@@ -50,12 +50,12 @@ export function repeatedClientOf(
   if (client === undefined || first === undefined || call.arguments.some(ts.isSpreadElement)) return undefined;
   const body = call.arguments[client.bodyAt];
   // pg-boss takes a connection among its options, and Moleculer a context.
-  const hasLiveOption = call.arguments
+  const hasUnstorableOption = call.arguments
     .slice(client.bodyAt + 1)
     .some((each) => /\b(?:db|parentCtx)\s*[:,}]/.test(each.getText()));
   const lacksName = client.needsName === true && toPatterns(code, { node: first, frame }).includes('*');
   if (body === undefined || isFunctionNode(body)) return undefined;
-  if (hasLiveOption) return undefined;
+  if (hasUnstorableOption) return undefined;
   if (lacksName) return undefined;
   return client;
 }

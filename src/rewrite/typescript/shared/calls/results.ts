@@ -67,6 +67,7 @@ const ANSWERS_CLIENT =
 /** Operators of RxJS that pass one immediate value through. */
 const PASSING_OPERATORS = /^(?:timeout|retry|retryWhen|catchError|take|first|defaultIfEmpty)\(/;
 const MAX_VISITS = 2_000;
+const MAX_LIST_DEPTH = 4;
 
 /** Follows the result of a publish through variables, lists, callbacks, functions and their callers. */
 export class ResultWalk {
@@ -98,9 +99,9 @@ export class ResultWalk {
     if (seen.has(key) || isDiscarded(node)) return;
     seen.add(key);
     this.visits += 1;
-    if (this.visits > MAX_VISITS || position.lists > 4) return this.markDoubtful(node);
+    if (this.visits > MAX_VISITS || position.lists > MAX_LIST_DEPTH) return this.markDoubtful(node);
     if (isPassedOn(node)) return this.follow(parent, at, position);
-    if (isInLog(this.code, node)) return this.markLogged();
+    if (isLogArgument(this.code, node)) return this.markLogged();
     if (isTested(node)) return this.checkTruthiness(node, position);
     if (ts.isVariableDeclaration(parent)) return this.followVariable(parent, at, position);
     if (ts.isBinaryExpression(parent) && isAssigned(node)) {
@@ -172,6 +173,7 @@ export class ResultWalk {
   private followReturn(node: ts.Node, at: TraceFrame, position: ResultPosition): void {
     let returning: TraceFrame | null = at;
     while (returning !== null && returning.fn !== enclosingFunction(node)) returning = returning.parent;
+    // `new Promise` ignores what its callback, the executor, returns.
     if (returning?.kind !== 'executor') this.followToCaller(returning ?? rootAt(node, at), node, position);
   }
 
@@ -179,6 +181,7 @@ export class ResultWalk {
   followToCaller(frame: TraceFrame, node: ts.Node, position: ResultPosition): void {
     const { fn, kind, site, parent } = frame;
     if (kind === 'listener' || kind === 'awaited-listener') return;
+    // The method that `fn` is a callback of. Some drop what it returns, and `map` puts it into a list.
     const host = ts.isCallExpression(fn.parent) && kind !== 'call' ? methodOf(fn.parent) : '';
     if (/^(?:forEach|finally|subscribe|setTimeout|setImmediate|nextTick)$/.test(host)) return;
     // Bluebird waits for these callbacks, and drops their results.
@@ -301,12 +304,13 @@ export class ResultWalk {
     }
     if (position.as === 'container') {
       const mayThrow = position.isField === true && !(ts.isPropertyAccessExpression(field) && field.questionDotToken);
-      if (mayThrow || !isLogStatement(this.code, ts.findAncestor(field, ts.isStatement))) this.markDoubtful(field);
+      if (mayThrow || !doesNothingButLog(this.code, ts.findAncestor(field, ts.isStatement))) this.markDoubtful(field);
       return this.follow(field, at, { ...position, isField: true });
     }
     // Reading a property of `undefined` would throw.
     if (kind === 'nothing' && !ts.isOptionalChain(field)) return this.markNeedsAnswer(field);
-    if (isSafelyLogged(this.code, field)) return this.markLogged();
+    if (isLogArgumentViaOptionalChain(this.code, field)) return this.markLogged();
+    // These fields come from the arguments of the publish, not from the broker.
     if (kind === 'job' && /^(?:name|data|opts)$/.test(name)) return;
     if (kind === 'job' && name === 'id' && !isUsedAsNumber(field)) return void this.uses.jobIdReads.push(field);
     // The stand-in has these fields, but not with the broker's values.
@@ -328,9 +332,9 @@ export class ResultWalk {
 }
 
 /** Whether a statement only logs, perhaps under a condition or through one helper. */
-function isLogStatement(code: Code, node: ts.Node | undefined, isInHelper = false): boolean {
+function doesNothingButLog(code: Code, node: ts.Node | undefined, isInHelper = false): boolean {
   if (node === undefined) return false;
-  const logs = (each: ts.Node): boolean => isLogStatement(code, each, isInHelper);
+  const logs = (each: ts.Node): boolean => doesNothingButLog(code, each, isInHelper);
   if (ts.isBlock(node)) return node.statements.every(logs);
   if (ts.isIfStatement(node))
     return (
@@ -340,16 +344,16 @@ function isLogStatement(code: Code, node: ts.Node | undefined, isInHelper = fals
   const helpers = isInHelper ? [] : calleeFunctions(code, node.expression).filter(isFunctionNode);
   return (
     onlyObserves(code, node.expression) ||
-    (helpers.length > 0 && helpers.every(({ body }) => isLogStatement(code, body, true)))
+    (helpers.length > 0 && helpers.every(({ body }) => doesNothingButLog(code, body, true)))
   );
 }
 
-/** Whether a value goes into a variable that only log lines read. */
+/** True if a value initializes a variable whose every use is a log argument. */
 export function isOnlyLogged(code: Code, { parent }: ts.Node): boolean {
   return (
     ts.isVariableDeclaration(parent) &&
     ts.isIdentifier(parent.name) &&
-    referencesOf(parent, parent.name.text).every((each) => isInLog(code, each))
+    referencesOf(parent, parent.name.text).every((each) => isLogArgument(code, each))
   );
 }
 
@@ -387,12 +391,12 @@ function isPassedOn(node: ts.Node): boolean {
   return operator === '??' || operator === '||' || (operator === '&&' && parent.right === node);
 }
 
-/** Whether a field that may be missing goes into a log line without an error on the way. */
-function isSafelyLogged(code: Code, field: ts.Node): boolean {
+/** Like `isLogArgument`, and also for `job.opts` in `log(job.opts?.delay)`, which cannot throw if it is missing. */
+function isLogArgumentViaOptionalChain(code: Code, field: ts.Node): boolean {
   const { parent } = field;
   const isGuarded =
     ts.isOptionalChain(parent) && !ts.isNonNullExpression(parent) && parent.questionDotToken !== undefined;
-  return isGuarded ? isSafelyLogged(code, parent) : isInLog(code, field);
+  return isGuarded ? isLogArgumentViaOptionalChain(code, parent) : isLogArgument(code, field);
 }
 
 function callOf(callee: ts.Node): ts.CallExpression | null {
@@ -430,11 +434,13 @@ function isUsedAsNumber({ parent }: ts.Node): boolean {
   return /^(?:\+|(?:Number|Number\.parseInt|parseInt|BigInt)\()/.test(parent.getText());
 }
 
-/** Whether a value goes into a log line as it is. */
-function isInLog(code: Code, node: ts.Node): boolean {
+/** True if a value is an argument of a log call, or a part of one: `job` in `logger.info('queued', { job })`. */
+function isLogArgument(code: Code, node: ts.Node): boolean {
   const { parent } = node;
   if (ts.isCallExpression(parent))
-    return onlyObserves(code, parent) || (parent.expression.getText() === 'JSON.stringify' && isInLog(code, parent));
+    return (
+      onlyObserves(code, parent) || (parent.expression.getText() === 'JSON.stringify' && isLogArgument(code, parent))
+    );
   const isPart =
     isWrapping(parent) ||
     ts.isTemplateSpan(parent) ||
@@ -443,5 +449,5 @@ function isInLog(code: Code, node: ts.Node): boolean {
     ts.isShorthandPropertyAssignment(parent) ||
     ts.isObjectLiteralExpression(parent) ||
     (ts.isBinaryExpression(parent) && parent.operatorToken.kind === ts.SyntaxKind.PlusToken);
-  return isPart && isInLog(code, parent);
+  return isPart && isLogArgument(code, parent);
 }

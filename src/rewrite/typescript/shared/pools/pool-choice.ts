@@ -130,6 +130,7 @@ const findRouters = oncePerService((code, _: null) =>
 
 /** Returns the calls of Drizzle's `withReplicas` whose result is not passed to `joinPool`. */
 export const findUnjoinedReplicas = oncePerService((code, _: null) =>
+  // `withReplicas(primary, replicas)` has two arguments, and Prisma's `readReplicas(options)` has one.
   findRouters(code, null).filter((call) => call.arguments.length > 1 && !isJoinedAt(call)),
 );
 
@@ -166,7 +167,9 @@ export function isJoinedAt(node: ts.Node): boolean {
   if (ts.isClassLike(node)) return node.getText().includes('joinPool(this)');
   const { parent } = node;
   if (ts.isPropertyAccessExpression(parent)) return parent.parent.getText().endsWith('.then(joinPool)');
-  return bare(parent) === bare(node) && (ts.isCallExpression(parent) || isJoinedAt(parent));
+  // The only call that `bare` removes is `joinPool`.
+  const isWrapped = bare(parent) === bare(node);
+  return isWrapped && (ts.isCallExpression(parent) || isJoinedAt(parent));
 }
 
 /**
@@ -229,7 +232,8 @@ function opensDefaultConnection(code: Code, maker: ts.Node): boolean {
   if (ts.isCallExpression(maker) && maker.arguments.length === 0) return true;
   const helper = enclosingFunction(maker)?.getText() ?? '';
   const looksForDefault = /\bgetConnection\(\)|\.(?:has|get)\(['"]default['"]\)/.test(helper);
-  return looksForDefault && !isNamedConnection(code, maker) && helper.split('createConnection(').length === 2;
+  const opensOnlyOne = helper.split('createConnection(').length === 2;
+  return looksForDefault && !isNamedConnection(code, maker) && opensOnlyOne;
 }
 
 /** True for a Prisma client, or a subclass of it, that is given no option which could change its address. */

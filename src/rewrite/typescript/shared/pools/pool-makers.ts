@@ -179,6 +179,7 @@ export function tokenOf(code: Code, node: ts.Node): Token | null {
   const isSetUp = ts.isPropertyAccessExpression(callee) && /^(?:forRoot|register)(?:Async)?$/.test(callee.name.text);
   const module = isSetUp ? callee.expression : node;
   if (!ts.isIdentifier(module)) return null;
+  // MikroORM's `package` is that of its token. Its module comes from another one, so the import is not compared.
   const found = patternsOf(code)?.modules?.find(
     ({ name, package: from }) =>
       name === module.text && (name === 'MikroOrmModule' || packageExportOf(code, module)?.module.startsWith(from)),
@@ -213,6 +214,7 @@ function findOption(call: ts.Node, key: RegExp): ts.Expression | undefined {
 
 /** True for a named Nest connection, which has a different injection token from the default one. */
 export function isNamedConnection(code: Code, node: ts.Node): boolean {
+  // `KnexModule.forRoot(options, name)` takes the name as its second argument.
   if (ts.isCallExpression(node) && node.getText().startsWith('KnexModule') && node.arguments.length > 1) return true;
   return !isDefaultConnection(code, findOption(node, /^(?:connection|context)?[nN]ame$/));
 }

@@ -166,6 +166,7 @@ export function countRuns(code: Code, node: ts.Node, depth = 0): number {
     return isPerInstance ? countInstances(code, owner, depth + 1) : 1;
   }
   const callers = code.callersOf(fn).filter((call) => sourcesOf(code).some(({ file }) => file === fileOf(call)));
+  // Two callers are enough to tell one run from several.
   return Math.max(1, sum(callers.slice(0, 2).map((call) => countRuns(code, call, depth + 1))));
 }
 

@@ -15,12 +15,12 @@ import { follow } from '../values/constants.js';
 
 /** Returns the step for a call of a bound method, or for a `then` that is given one. Null for any other call. */
 export function findBoundWrite(code: Code, call: ts.CallExpression): Omit<QueryStep, 'frame'> | null {
-  const isLink = methodOf(call) === 'then';
-  const method = isLink ? call.arguments[0] : call.expression;
+  const isThen = methodOf(call) === 'then';
+  const method = isThen ? call.arguments[0] : call.expression;
   if (!code.isJoined || method === undefined || code.resolved(call)?.effects.write !== true) return null;
   const { node: value } = follow(code, { node: method, frame: null });
   if (!ts.isCallExpression(value) || methodOf(value) !== 'bind') return null;
-  const place = rangeOf(isLink ? method : call);
+  const place = rangeOf(isThen ? method : call);
   const write = code.context.analysis.result.findings
     .flatMap(({ writes }) => writes)
     .find(({ span }) => isSameSpan(span, place));

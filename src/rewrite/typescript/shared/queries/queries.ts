@@ -51,15 +51,8 @@ export function readQuery(
   const { node, orm, links, receiver } = chain;
   const type = links[0].type ?? '';
   const isSession = orm.sessions?.test(type) === true;
-  const isLazy =
-    links.some((link) => link.type !== null && orm.lazy?.test(link.type)) &&
-    !/^exec|^toArray$|transaction$/i.test(links.at(-1)?.method ?? '');
-  const unsupported = links.find(
-    (link) =>
-      link.type !== null &&
-      orm.unsupported.test(link.method) &&
-      !(code.isJoined && orm.joinable?.test(link.method) === true),
-  );
+  const isLazy = isLazyChain(chain);
+  const unsupported = findUnsupportedLink(code, chain);
   const action = isRawFragment(code, chain) ? null : classifyChain(chain, isSession, isLazy);
   if (unsupported !== undefined || (action !== null && breaksTransaction(code, chain))) {
     refuseUnsupported(verdict, node, unsupported);
@@ -67,14 +60,7 @@ export function readQuery(
   }
   if (action === null) return null;
   if (action === 'transaction') checkTransactionOptions(code, chain, frame, verdict);
-  const args = argumentsOf(links.at(-1)?.node ?? node);
-  const passesCallback = args.some((each) => ts.isIdentifier(each) && CALLBACK_PARAMETER.test(each.text));
-  const hasCallback =
-    !isLazy && args.some(isFunctionNode) && (action === 'session' || useOf(node).kind === 'discarded');
-  const callback = callbackOfQuery(code, chain);
-  // A callback is no obstacle if the scope starts at this query (`frame.chain`), or a `new Promise` waits for it.
-  const isWaitedFor = callback !== null && (frame.chain === node || settlesPromise(callback, frame));
-  if (action !== 'transaction' && (passesCallback || hasCallback) && !isWaitedFor)
+  else if (reportsToCallback(chain, action) && !isCallbackWaitedFor(code, chain, frame))
     verdict.refuse('write-in-closure', {
       cause: `${describe(node)} reports its result to a callback.`,
       advice: 'Await its promise instead.',
@@ -101,16 +87,48 @@ export function readQuery(
   return { ...step, enlistment: 'needed' };
 }
 
+/** True for a builder that runs only when it is awaited. A last call such as `exec()` has started it already. */
+function isLazyChain({ orm, links }: Chain): boolean {
+  const hasBuilder = links.some((link) => link.type !== null && orm.lazy?.test(link.type));
+  return hasBuilder && !/^exec|^toArray$|transaction$/i.test(links.at(-1)?.method ?? '');
+}
+
+/** Returns the first call of an ORM's method that cannot run in the scope's transaction. */
+function findUnsupportedLink(code: Code, { orm, links }: Chain): Link | undefined {
+  return links.find(({ type, method }) => {
+    const isOnOrm = type !== null;
+    const joinsThroughPool = code.isJoined && orm.joinable?.test(method) === true;
+    return isOnOrm && orm.unsupported.test(method) && !joinsThroughPool;
+  });
+}
+
+/** True for a query in callback style: `query(sql, done)` or `query(sql, (error, rows) => …)`. */
+function reportsToCallback(chain: Chain, action: QueryStep['action']): boolean {
+  const args = argumentsOf(chain.links.at(-1)?.node ?? chain.node);
+  if (args.some((each) => ts.isIdentifier(each) && CALLBACK_PARAMETER.test(each.text))) return true;
+  // A function that a builder takes is a part of the query, as in `where((builder) => …)`.
+  if (isLazyChain(chain) || !args.some(isFunctionNode)) return false;
+  return action === 'session' || useOf(chain.node).kind === 'discarded';
+}
+
+/** True if the scope stays open for a query's callback: it starts at this query, or a `new Promise` waits for it. */
+function isCallbackWaitedFor(code: Code, chain: Chain, frame: TraceFrame): boolean {
+  const callback = callbackOfQuery(code, chain);
+  const startsScope = frame.chain === chain.node;
+  return callback !== null && (startsScope || settlesPromise(callback, frame));
+}
+
 /** Refuses a transaction of the code's own if it has, or may have, options. Inside a scope it becomes a savepoint. */
 function checkTransactionOptions(code: Code, { node, links }: Chain, frame: TraceFrame, verdict: Verdict): void {
+  // The leading arguments of Objection's `transaction(Order, Item, work)` are models, not options.
   const hasOptions = ({ method, type, node: call }: Link): boolean =>
     /transaction/i.test(method) &&
     type !== 'Objection' &&
     hasTransactionOptions(code, method, argumentsOf(call), frame);
-  const namesCallback = ({ node: call }: Link): boolean =>
+  const passesFunctionByName = ({ node: call }: Link): boolean =>
     argumentsOf(call).some((each) => !isFunctionNode(unwrap(each)) && functionsOf(code, each, frame).length > 0);
   if (!links.some(hasOptions)) return;
-  if (!code.isJoined && links.some(namesCallback))
+  if (!code.isJoined && links.some(passesFunctionByName))
     verdict.refuse('transaction-shape', {
       cause: `${describe(node)} is given a function by name, whose queries join the scope only on a joined pool.`,
       advice: "Run 'outboxify update --join --write', or write the function in place.",
@@ -192,7 +210,9 @@ function classifyChain({ node, orm, links }: Chain, isSession: boolean, isLazy: 
   const sqlCommand = isSession ? TRANSACTION_CONTROL.exec(argumentsOf(node)[0]?.getText() ?? '')?.[1] : undefined;
   const control = sqlCommand ?? method;
   if (isSession && /^commit/i.test(control)) return 'commit';
+  // `release()` counts as a rollback, because the rules treat both as clean-up that need not be awaited or enlisted.
   if (isSession && /^(?:rollback|release)/i.test(control)) return 'rollback';
+  // A query runner's `connect()` sends no statement.
   if (isSession && /^connect$/.test(method)) return null;
   if (orm.opensSession?.test(method) === true) return 'session';
   if (links.some(({ call, type }) => type !== null && call?.effects.transaction === true)) return 'transaction';

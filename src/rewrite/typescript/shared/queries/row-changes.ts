@@ -183,10 +183,10 @@ const classifyMethod = oncePerView((code: Code, call: Invocation): RowChange['ki
   if (method !== 'save') return null;
   // `save` updates a row that was loaded. Any other counts as an insert: nothing is known of a parameter, and most are
   // new rows.
-  const isLoaded = (end: ts.Node): boolean =>
+  const isLoadOrGetter = (end: ts.Node): boolean =>
     (ts.isCallExpression(end) && /^get(?!\w*Repository)/.test(methodOf(end))) || isLoad(end);
   const saved = call.arguments.findLast((each) => !ts.isObjectLiteralExpression(each)) ?? receiverOf(call);
-  return endsOf(code, saved).some(isLoaded) ? 'update' : 'insert';
+  return endsOf(code, saved).some(isLoadOrGetter) ? 'update' : 'insert';
 });
 
 function receiverOf(call: Invocation): ts.Expression {

@@ -66,7 +66,8 @@ export function mayReferTo(code: Code, child: string, parent: string): boolean {
 function keyKindOfTable(code: Code, table: string): KeyKind {
   const { hasUniqueKey, hasGeneratedKey, primaryKeys } = findTables(code, null)(table);
   if (hasUniqueKey) return 'unique';
-  if (primaryKeys.some((columns) => columns.length > 1)) return 'natural';
+  const hasCompositeKey = primaryKeys.some((columns) => columns.length > 1);
+  if (hasCompositeKey) return 'natural';
   if (hasGeneratedKey) return 'generated';
   return primaryKeys.length > 0 ? 'natural' : 'unknown';
 }

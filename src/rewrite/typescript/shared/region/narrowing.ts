@@ -30,6 +30,7 @@ export function findNarrowings(code: Code, region: StatementRegion): readonly ts
 export function losesNarrowing(code: Code, node: ts.Node): boolean {
   const fn = enclosingFunction(node);
   if (fn === null || !/\.[cm]?tsx?$/.test(fileOf(node)) || !hasStrictNullChecks(code, fileOf(node))) return false;
+  // The expression itself may narrow, as in `order.user && send(order.user.id)`.
   const isOperand = ts.findAncestor(node, (each) =>
     ts.isStatement(each) ? 'quit' : ts.isBinaryExpression(each) || ts.isConditionalExpression(each),
   );

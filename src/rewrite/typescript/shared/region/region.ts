@@ -287,18 +287,15 @@ function requiredWith(code: Code, region: StatementRegion): readonly ts.Node[] {
   for (const name of statements.flatMap(identifiersIn)) {
     const declaration = findVariable(name, name.text);
     if (declaration === null || enclosingFunction(declaration) !== fn || ts.isParameter(declaration)) continue;
-    if (region.isInTransaction === true && holdsSession(code, declaration)) continue;
-    // A connection is taken and released inside the scope. A type that was narrowed by an assignment ends at a
-    // callback.
-    if (holdsSession(code, declaration))
+    if (holdsSession(code, declaration)) {
+      // A connection is taken and released inside the scope, unless the scope lies in the handler's own transaction.
+      if (region.isInTransaction === true) continue;
       required.push(declaration, ...identifiersIn(fn).filter(({ text }) => text === name.text));
-    else if (
-      isTyped &&
-      reassigned.has(name.text) &&
-      ts.isVariableStatement(declaration.parent.parent) &&
-      !isCounter(declaration)
-    )
-      required.push(declaration);
+      continue;
+    }
+    // A type that was narrowed by an assignment ends at a callback.
+    const mayLoseNarrowing = isTyped && reassigned.has(name.text) && ts.isVariableStatement(declaration.parent.parent);
+    if (mayLoseNarrowing && !isCounter(declaration)) required.push(declaration);
   }
   return isTyped ? [...required, ...findNarrowings(code, region)] : required;
 }

@@ -53,15 +53,13 @@ function findCallInHandler(fn: FunctionNode, effect: Publish | Write): ts.Node {
 /** True if the handler awaits a write (its order is not 'started'), and holds no transaction open around it. */
 function commitsByItself(fn: FunctionNode, write: Write): boolean {
   const site = findCallInHandler(fn, write);
-  return (
-    site !== fn &&
-    write.order !== 'started' &&
-    transactionsOf(write).every(
-      (each) =>
-        each === null ||
-        (write.order !== 'pending' && (!isWithin(each.span, rangeOf(fn)) || isWithin(each.span, rangeOf(site)))),
-    )
-  );
+  if (site === fn || write.order === 'started') return false;
+  return transactionsOf(write).every((transaction) => {
+    if (transaction === null) return true;
+    const isUncommittedAtPublish = write.order === 'pending';
+    const isOpenedByHandler = isWithin(transaction.span, rangeOf(fn)) && !isWithin(transaction.span, rangeOf(site));
+    return !isUncommittedAtPublish && !isOpenedByHandler;
+  });
 }
 
 /** Returns the body of the innermost loop in which the publish belongs to a write of the same iteration. */

@@ -5,6 +5,9 @@
  *     promise.then(save);   // 'then': the call returns the callback's promise
  *     orders.map(save);     // 'map': it returns them all
  *     orders.forEach(save); // 'for-each': it drops them
+ *
+ * Bluebird's `map`, `mapSeries`, `each`, `filter` and `reduce` (`isIterationName`) wait for their callbacks, unlike the
+ * array methods of those names. They all count as 'map'.
  */
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
@@ -19,7 +22,7 @@ import { useOf } from '../code/uses.js';
 import { findOrmRewriter } from '../stacks/orms.js';
 
 /** Methods of arrays and of lodash that call back at once, and do not pass the callback's promise on. */
-const ITERATORS = /^(?:forEach|each|filter|find|findIndex|findLast|some|every|reduce|sort|sortBy|groupBy|keyBy)$/;
+const DROPS_PROMISES = /^(?:forEach|each|filter|find|findIndex|findLast|some|every|reduce|sort|sortBy|groupBy|keyBy)$/;
 const RETRY_PACKAGES = /^(?:async-retry|p-retry|promise-retry)$/;
 /** Functions that run their callback at once, in a logging or tracing context, and return its result. */
 const CONTEXTS =
@@ -38,9 +41,10 @@ export function callbackKind(code: Code, node: ts.CallExpression, index: number)
     if (method === 'tapCatch') return 'catch';
     return isIterationName(method) ? 'map' : 'then';
   }
-  const staticName = module === 'bluebird' ? method : (findStaticName(node) ?? '');
-  if (code.isJoined && isIterationName(staticName)) return 'map';
-  if (code.isJoined && /^(?:try|attempt|join)$/.test(staticName)) return 'then';
+  // `each` for `Promise.each(list, save)`. As in `continuesPromise`, Bluebird counts only on a joined pool.
+  const promiseClassMethod = module === 'bluebird' ? method : (findStaticName(node) ?? '');
+  if (code.isJoined && isIterationName(promiseClassMethod)) return 'map';
+  if (code.isJoined && /^(?:try|attempt|join)$/.test(promiseClassMethod)) return 'then';
   if (module !== null && RETRY_PACKAGES.test(module)) return 'retry';
   if (method === 'startActiveSpan' || CONTEXTS.test(`${module ?? ''}:${method}`)) return 'call';
   // Only arrays, an ORM's rows and lodash-like packages call back at once. Another library's `map` or `each` may call
@@ -48,7 +52,7 @@ export function callbackKind(code: Code, node: ts.CallExpression, index: number)
   const isOnRows = module !== null && findOrmRewriter(module) !== undefined;
   if (module !== null && !isOnRows && !/^(?:lodash|underscore|ramda)/.test(module)) return null;
   if (method === 'map' || method === 'flatMap' || node.expression.getText() === 'Array.from') return 'map';
-  if (!ITERATORS.test(method)) return null;
+  if (!DROPS_PROMISES.test(method)) return null;
   return 'for-each';
 }
 
@@ -70,8 +74,8 @@ export const continuesPromise = oncePerView((code, node: ts.CallExpression): boo
 });
 
 /**
- * True for `list.forEach(fn)` and the like, which call `fn` at once, so that `waitFor` can make the transaction wait
- * for its promise.
+ * True for those calls of the kind 'for-each' whose callback a rewrite may wrap in `waitFor`, so that the transaction
+ * waits for the dropped promise.
  */
 export function isIteration(site: ts.Expression): boolean {
   return (

@@ -56,76 +56,126 @@ export function flowOf(step: Level, startsAsPromise: boolean): Flow {
 const flowOfPromise = oncePerObject((step: Level) => followFlow(step, true));
 const flowOfValue = oncePerObject((step: Level) => followFlow(step, false));
 
+/** The flow as far as the walk has come. */
+interface FlowSoFar {
+  readonly detached: Detached[];
+  lost: Level | null;
+  isUnawaited: boolean;
+  readonly swallowers: Level[];
+  reader: Level | null;
+}
+
+/** What the value at one level carries of the step. */
+interface Carrier {
+  /** The value is a promise, which the level has to await or return. */
+  readonly isPromise: boolean;
+  /** Each function on the way has returned the step's result to its caller. */
+  readonly hasResult: boolean;
+  /** The work has already started. `waitFor` would start a lazy query. */
+  readonly isRunning: boolean;
+}
+
 /**
  * Visits the step and then each call that leads to it, innermost first. At each level it first looks at what the
  * function does with the value, and then at how that function was run: by a call, by `forEach`, as a listener.
  */
 function followFlow(step: Level, startsAsPromise: boolean): Flow {
-  const detached: Detached[] = [];
-  const swallowers: Level[] = [];
-  let lost: Level | null = null;
-  let reader: Level | null = null;
-  let isUnawaited = false;
-  // True while the step's completion and error travel in a promise, which the current level has to await or return.
-  let isPromise = startsAsPromise;
-  // True while each function on the way returns the step's result to its caller.
-  let hasResult = true;
-  // Whether the work has already started. `waitFor` would start a lazy query.
-  let isRunning = 'isLazy' in step && step.isLazy === false;
+  const flow: FlowSoFar = { detached: [], lost: null, isUnawaited: false, swallowers: [], reader: null };
+  const isRunning = 'isLazy' in step && step.isLazy === false;
+  let carrier: Carrier = { isPromise: startsAsPromise, hasResult: true, isRunning };
   // Set when a callback pushes the promise onto a list: the use of that list, which replaces the use of the `forEach`
   // at the next level.
   let listUse: Use | null = null;
   for (const level of levelsOf(step)) {
     const { frame } = level;
     const use = cutAtChainEnd(frame.chain, listUse ?? useIn(level));
-    listUse = isPromise ? findUseOfPromiseList(frame, use) : null;
+    listUse = carrier.isPromise ? findUseOfPromiseList(frame, use) : null;
     if (listUse !== null) {
-      swallowers.push(...use.swallowers.map((node) => ({ frame, node })));
-      if (hasResult && use.isRead) reader ??= level;
+      flow.swallowers.push(...use.swallowers.map((node) => ({ frame, node })));
+      if (carrier.hasResult && use.isRead) flow.reader ??= level;
       continue;
     }
-    const kind = useKindInFrame(frame, use);
-    if (hasResult) {
-      const resultUse = kind === 'awaited' && use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
-      if (use.isRead || resultUse === 'value' || (resultUse === 'returned' && frame.parent === null)) reader ??= level;
-      hasResult = resultUse === 'returned' && reader === null;
-    }
-    if (isPromise) swallowers.push(...use.swallowers.map((node) => ({ frame, node })));
-    if (!isPromise) swallowers.push(...swallowingTries({ frame, node: level.node }));
-    else if (kind === 'awaited') swallowers.push(...swallowingTries({ frame, node: use.node }));
-    const canWait = isRunning && !isKeptInField(use.node);
-    if (isPromise && (kind === 'discarded' || (kind === 'value' && canWait))) detached.push(level);
-    else if (isPromise && kind === 'value') lost ??= level;
-    isRunning = frame.fn.asteriskToken === undefined && (isRunning || isAsync(frame.fn));
-    const isDropped = isPromise && kind !== 'awaited' && kind !== 'returned';
-    isUnawaited ||= isDropped;
-    // Once the promise is dropped, its error no longer propagates.
-    isPromise = isAsync(frame.fn) || (isPromise && kind === 'returned') || !runsAtOnce(frame);
-    if (frame.parent === null || frame.site === null) continue;
-    // The rest is about the call that runs this frame's function, which may itself catch or drop the promise.
-    const site = { frame: frame.parent, node: frame.site };
-    if (frame.kind === 'retry' || frame.kind === 'awaited-listener') swallowers.push(site);
-    const isList = frame.kind === 'map' && returnsList(frame.site);
-    // `list.map(async …)` whose promises reach no awaited `Promise.all`.
-    const isUnawaitedList = isList && isRunning && !isListAwaited(site);
-    if (frame.kind === 'for-each' || frame.kind === 'listener' || isUnawaitedList) {
-      const callback = frame.argument ?? frame.fn;
-      const isTracked = useOf(callback).kind === 'tracked' || isWrappedInWaitFor(frame.fn);
-      const canTrack =
-        isUnawaitedList ||
-        (isRunning && isTrackableListener(level)) ||
-        isForEach(frame.site) ||
-        (isRunning && isIteration(frame.site));
-      if (isUnawaitedList && hasResult && useOf(frame.site).kind !== 'discarded') reader ??= site;
-      const toWrap = frame.kind === 'listener' ? (frame.fn.body ?? callback) : callback;
-      if (isPromise && !isTracked && canTrack) detached.push({ ...site, callback: toWrap });
-      else if (isPromise && !isTracked) lost ??= site;
-      isUnawaited ||= isPromise || frame.kind === 'listener';
-      isPromise = false;
-      hasResult = false;
-    }
+    const returned = followInFunction(flow, { level, use }, carrier);
+    carrier = followToCaller(flow, level, returned);
   }
-  return { detached, lost, isUnawaited, swallowers, reader };
+  return flow;
+}
+
+/** A level, and what its function does with the value there. */
+interface LevelUse {
+  readonly level: Level;
+  readonly use: Use;
+}
+
+/** Records what a level's function does with the value. Returns what the function's own return value carries. */
+function followInFunction(flow: FlowSoFar, { level, use }: LevelUse, carrier: Carrier): Carrier {
+  const { frame } = level;
+  const returnsResult = carrier.hasResult && followResult(flow, { level, use });
+  if (carrier.isPromise) followPromise(flow, { level, use }, carrier);
+  else flow.swallowers.push(...swallowingTries(level));
+  const returnsPromise = carrier.isPromise && useKindInFrame(frame, use) === 'returned';
+  // A call of a generator does not start its body.
+  const isGenerator = frame.fn.asteriskToken !== undefined;
+  return {
+    isPromise: isAsync(frame.fn) || returnsPromise || !runsAtOnce(frame),
+    hasResult: returnsResult,
+    isRunning: !isGenerator && (carrier.isRunning || isAsync(frame.fn)),
+  };
+}
+
+/** Records whether a level reads the step's result. Returns true if it returns the result unread. */
+function followResult(flow: FlowSoFar, { level, use }: LevelUse): boolean {
+  // In `return await save()`, the result goes where the value of the `await` goes.
+  const isAwaited = useKindInFrame(level.frame, use) === 'awaited';
+  const resultUse = isAwaited ? useOf(use.node).kind : use.kind;
+  const leavesRegion = resultUse === 'returned' && level.frame.parent === null;
+  if (use.isRead || resultUse === 'value' || leavesRegion) flow.reader ??= level;
+  return resultUse === 'returned' && flow.reader === null;
+}
+
+/** Records whether a level swallows the promise's error, and whether it drops the promise. */
+function followPromise(flow: FlowSoFar, { level, use }: LevelUse, { isRunning }: Carrier): void {
+  const { frame } = level;
+  const kind = useKindInFrame(frame, use);
+  flow.swallowers.push(...use.swallowers.map((node) => ({ frame, node })));
+  // A `try` catches a rejection only at an `await`.
+  if (kind === 'awaited') flow.swallowers.push(...swallowingTries({ frame, node: use.node }));
+  if (kind === 'awaited' || kind === 'returned') return;
+  flow.isUnawaited = true;
+  if (kind === 'tracked') return;
+  const canWrap = kind === 'discarded' || (isRunning && !isKeptInField(use.node));
+  if (canWrap) flow.detached.push(level);
+  else flow.lost ??= level;
+}
+
+/**
+ * Records whether the call that runs a level's function catches its error, as a retry does, or drops its promise, as
+ * `forEach` does. Returns what the value of that call carries.
+ */
+function followToCaller(flow: FlowSoFar, level: Level, carrier: Carrier): Carrier {
+  const { frame } = level;
+  const { isPromise, hasResult, isRunning } = carrier;
+  if (frame.parent === null || frame.site === null) return carrier;
+  const site = { frame: frame.parent, node: frame.site };
+  // Nest logs the error of an awaited listener, and continues.
+  if (frame.kind === 'retry' || frame.kind === 'awaited-listener') flow.swallowers.push(site);
+  const isList = frame.kind === 'map' && returnsList(frame.site);
+  // `list.map(async …)` whose promises reach no awaited `Promise.all`.
+  const isUnawaitedList = isList && isRunning && !isListAwaited(site);
+  const dropsPromise = frame.kind === 'for-each' || frame.kind === 'listener' || isUnawaitedList;
+  if (!dropsPromise) return carrier;
+  if (isUnawaitedList && hasResult && useOf(frame.site).kind !== 'discarded') flow.reader ??= site;
+  const callback = frame.argument ?? frame.fn;
+  const hasWaitFor = useOf(callback).kind === 'tracked' || isWrappedInWaitFor(frame.fn);
+  if (isPromise && !hasWaitFor) {
+    const canWrapIfRunning = isUnawaitedList || isTrackableListener(level) || isIteration(frame.site);
+    const canWrap = isForEach(frame.site) || (isRunning && canWrapIfRunning);
+    const toWrap = frame.kind === 'listener' ? (frame.fn.body ?? callback) : callback;
+    if (canWrap) flow.detached.push({ ...site, callback: toWrap });
+    else flow.lost ??= site;
+  }
+  flow.isUnawaited ||= isPromise || frame.kind === 'listener';
+  return { isPromise: false, hasResult: false, isRunning };
 }
 
 /** Returns where the region awaits the list that a callback of `forEach` fills with promises, or null. */

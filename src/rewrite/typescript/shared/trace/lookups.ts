@@ -87,12 +87,13 @@ export function findLookups(code: Code, steps: readonly TraceStep[], step: Exter
   return levelsOf(step).flatMap((level, depth, levels) => {
     const { frame, node } = level;
     // Whether a callback runs depends on the receiver: the list or promise that it is passed to.
-    const hasCallback = depth > 0 && levels[depth - 1]?.frame.kind !== 'call';
-    const inputs = findInputs(node, hasCallback, mayEvict);
+    const runsCallback = depth > 0 && levels[depth - 1]?.frame.kind !== 'call';
+    const inputs = findInputs(node, runsCallback, mayEvict);
     return [...withDependencies([...conditionsOf(level), ...inputs], level)]
       .flatMap(callsIn)
       .filter((call) => {
-        if (isInside(node, call) || frame.statements?.some((each) => isInside(call, each)) === false) return false;
+        const isOutsideRegion = frame.statements?.some((each) => isInside(call, each)) === false;
+        if (isInside(node, call) || isOutsideRegion) return false;
         const outsideCalls = externals.all.filter((each) => isUnder(each, { frame, node: call }));
         if (outsideCalls.length === 0) return mayEvict && readsMemory(code, call, step);
         return outsideCalls.some((each) => isRead(code, each));
@@ -105,9 +106,9 @@ export function findLookups(code: Code, steps: readonly TraceStep[], step: Exter
  * Returns the parts of a call that a lookup may feed: the callee if it runs a callback, or else the arguments of a
  * possible eviction.
  */
-function findInputs(node: ts.Node, hasCallback: boolean, mayEvict: boolean): readonly ts.Node[] {
+function findInputs(node: ts.Node, runsCallback: boolean, mayEvict: boolean): readonly ts.Node[] {
   if (!ts.isCallExpression(node)) return [];
-  if (hasCallback) return [node.expression];
+  if (runsCallback) return [node.expression];
   return mayEvict ? node.arguments : [];
 }
 

@@ -27,7 +27,10 @@ export function findMissedEffect(
   // makes it.
   const isAsked = code.isJoined && steps.some(({ kind }) => kind === 'external');
   const lacksQuery = (write || (read && !isAsked)) && !steps.some(isQuery);
-  const lacksPublish = publish && steps.length === 0 && useOf(node).kind !== 'value';
+  // Any step will do for a publish: the tracer may have recorded it as an outside call. A call whose result is a
+  // plain value, as in `const send = publish.bind(bus)`, is taken to stay in the process, as it is in `externalRole`.
+  const shouldHaveStep = publish && useOf(node).kind !== 'value';
+  const lacksPublish = shouldHaveStep && steps.length === 0;
   if (lacksQuery) return 'query';
   if (lacksPublish) return 'publish';
   return null;

@@ -8,7 +8,9 @@ export function traceRegion(
   newTracer: () => Tracer,
   { fn, statements, chain, callbacks, isInTransaction = false }: StatementRegion | ExpressionRegion,
 ): readonly TraceStep[] {
+  // Of a promise chain, only the part that moves into the scope is traced.
   if (chain !== undefined) return newTracer().trace({ ...rootFrame(fn, [chain]), chain });
+  // Code in callback style is traced piece by piece. A `failure`, as in `done(new Error())`, counts as a `throw`.
   return (callbacks?.parts ?? [{ ...rootFrame(fn, statements), isInTransaction }]).flatMap(
     (part): readonly TraceStep[] =>
       'failure' in part ? [{ kind: 'throw', node: part.failure, frame: part.frame }] : newTracer().trace(part),

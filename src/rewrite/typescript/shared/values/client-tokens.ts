@@ -38,6 +38,7 @@ export function findTokens(code: Code, client: Bound, depth = 0): readonly (ts.E
   const tokens = classes.flatMap((each) => {
     const source = findFieldSource(lineageOf(code, each), node.name.text);
     if (source === null) return [null];
+    // Nest injects a constructor's parameters only if the code does not call `new` itself.
     if (made === null || !ts.isParameter(source)) return [injectedToken(source)];
     const argument = ts.isNewExpression(made.node) ? argumentFor(made.node, source) : undefined;
     return argument === undefined ? [null] : findTokens(code, { node: argument, frame: made.frame }, depth + 1);
@@ -61,6 +62,7 @@ function inferClassOfThis(
     return isSubclass;
   };
   for (let frame = start; frame !== null && frame.site !== null; frame = frame.parent) {
+    // An arrow function has the `this` of the code around it.
     if (ts.isArrowFunction(frame.fn) && !ts.isPropertyDeclaration(frame.fn.parent)) continue;
     const callee = frame.kind === 'call' && ts.isCallExpression(frame.site) ? unwrap(frame.site.expression) : undefined;
     if (callee === undefined || !ts.isPropertyAccessExpression(callee)) break;
@@ -100,6 +102,7 @@ function findFieldSource(lineage: readonly Class[], field: string): Member | nul
     return ts.isParameter(declared) ? followSuperCalls(lineage, declared) : declared;
   }
   const parameter = findConstructorParameter(value);
+  // The assignment is a statement directly in the constructor's body.
   const isUnconditional = parameter !== null && value.parent.parent.parent.parent === parameter.parent;
   if (isUnconditional && (declared === undefined || declared === parameter))
     return followSuperCalls(lineage, parameter);

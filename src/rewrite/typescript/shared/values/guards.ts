@@ -67,6 +67,7 @@ export function haveOppositeGuards(one: ts.Node, other: ts.Node): boolean {
     listFacts(other).some((second) => {
       if (first.variable !== second.variable) return false;
       if (first.literal === second.literal) return first.holds !== second.holds;
+      // One variable cannot equal two different strings.
       return first.literal !== null && second.literal !== null && first.holds && second.holds;
     }),
   );

@@ -97,7 +97,8 @@ function evaluateBinary(code: Code, node: ts.BinaryExpression, frame: TraceFrame
     const takesRight = operator === '??' ? isNullish(left) : !isTruthy(left);
     return takesRight ? right : left;
   }
-  const isEqual = compare(left, right, operator.length === 3);
+  const isStrict = operator === '===' || operator === '!==';
+  const isEqual = compare(left, right, isStrict);
   return isEqual === null ? null : toConstant(isEqual === operator.startsWith('='));
 }
 
@@ -151,6 +152,7 @@ function readTransaction(code: Code, holder: Known, name: string, frame: TraceFr
     assignmentsOf(fn).some(({ left }) => ts.isPropertyAccessExpression(left) && left.name.text === name),
   );
   if (isAssigned) return null;
+  // Backwards, because a later property or spread overrides an earlier one.
   for (const property of holder.node.properties.toReversed()) {
     if (ts.isSpreadAssignment(property)) {
       const spread = evaluate(code, property.expression, holder.frame);
@@ -182,6 +184,7 @@ function mayBeReassigned(code: Code, name: ts.Identifier, fn: ts.Node): boolean 
   if (!assignedNames(fn).has(name.text)) return false;
   if (!namesTransaction(code, name)) return true;
   const assignments = assignmentsOf(fn).filter(({ left }) => left.getText() === name.text);
+  // In a loop or a closure, an assignment further down may already have run.
   const host = ts.findAncestor(name, (node) => isFunctionNode(node) || ts.isIterationStatement(node, false));
   const isLater = (each: ts.Node): boolean => each.end >= name.end && enclosingFunction(each) === fn;
   return host !== fn || assignments.length === 0 || !assignments.every(isLater);
@@ -219,6 +222,7 @@ function evaluateArgument(code: Code, parameter: ts.ParameterDeclaration, frame:
   const position = fn.parameters.indexOf(parameter);
   // An ORM passes the transaction to its callback.
   if (kind === 'transaction') return position === 0 && findChain(code, site) !== null ? TRUTHY : null;
+  // TypeScript's `this` parameter and a spread both shift the positions of the arguments.
   if (kind !== 'call' || fn.parameters[0]?.name.getText() === 'this' || site.arguments.some(ts.isSpreadElement))
     return null;
   const isDirect =

@@ -28,6 +28,7 @@ export function makersOf(code: Code, bound: Bound, depth = 0): readonly Bound[] 
   const value = followFurther(code, bound);
   const next = depth > MAX_DEPTH ? [] : directSourcesOf(code, value.node);
   if (next.length === 0 || !next.every(isValue)) return [value];
+  // The operands of `?:` and `await` belong to the same call. Any other source may run in another.
   const frame = ts.isConditionalExpression(value.node) || ts.isAwaitExpression(value.node) ? value.frame : null;
   return next.flatMap((node) => makersOf(code, { node, frame }, depth + 1));
 }

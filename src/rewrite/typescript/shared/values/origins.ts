@@ -140,6 +140,7 @@ const readDirectDependencies = oncePerView((code, value: ts.Node) => {
       importOf(code, node.getSourceFile(), node.text) === null;
     const mayBePassedIn = isVariable || node.kind === ts.SyntaxKind.ThisKeyword;
     if (found.length === 0 && mayBePassedIn) isComplete = false;
+    // True visits the children. A resolved `config.url` depends on that property alone, not on all of `config`.
     return found.length === 0 || !ts.isPropertyAccessExpression(node);
   };
   if (visit(value)) walk(value, visit);
