@@ -24,6 +24,7 @@ const members = String.raw`
     private \Symfony\Component\Lock\LockFactory $locks;
     private \Symfony\Component\Mailer\MailerInterface $post;
     private \Psr\Log\LoggerInterface $logger;
+    private \Symfony\Component\HttpFoundation\Request $request;
     private \Acme\Paging\Pages $pages;
     function each($hooks) { foreach ($hooks as $hook) { $hook(); } }
     function check() {}
@@ -155,6 +156,8 @@ describe('the default rewrite', () => {
     ['a notice whose bus flushes', `${PERSIST} if ($rows) { ${SEND} ${THROW} }`, 'gap', 'inTransaction:false[ dispatch ]', FLUSHING_BUS],
     ['a publish before a change, on a bus that flushes', `${SEND} ${PERSIST} ${FLUSH}`, 'all-writes', 'afterFlush[ dispatch flush ]', FLUSHING_BUS],
     ['a change to a new entity that the bus flushes', `$this->em->persist($new = new Order()); ${FLUSH} $new->state = 1; ${SEND}`, 'gap', '[ flush dispatch ]', FLUSHING_BUS],
+    ['a flash message before a bus that flushes', `${FLUSH} $session = $this->request->getSession(); $session->getFlashBag()->add('a', 'b'); ${SEND}`, 'all-writes', '[ flush dispatch ]', FLUSHING_BUS],
+    ['a change to an entity of the request', `${FLUSH} $this->request->get('order')->getSession()->add('a'); ${SEND}`, 'gap', '[ flush dispatch ]', FLUSHING_BUS],
     ['a publish before its flush', `${PERSIST} ${SEND} ${FLUSH}`, 'all-writes', 'afterFlush[ dispatch flush ]'],
     ['an unresolved call between a publish and its flush', `${PERSIST} ${SEND} $rows[0](); ${FLUSH}`, 'gap', '[ dispatch ] flush'],
     ['a notice in a finally before a flush', `${PERSIST} try { $order->id; } finally { ${SEND} } ${FLUSH}`, 'gap', 'inTransaction:false[ dispatch ] flush'],

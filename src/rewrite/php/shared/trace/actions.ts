@@ -26,6 +26,7 @@ import { findCountedEntities } from './collections.js';
 import { assignedProperty } from './entity-changes.js';
 import {
   isExternal,
+  isOnRequestBag,
   isOnValue,
   isQueuedMail,
   mayBeOfPackage,
@@ -173,7 +174,7 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   if (isQueuedMail(code, call, resolved)) return [...read, 'mail'];
   if (isExternal(code, call, resolved)) return [...read, 'external'];
   if (outsideEffectOf(code, call) === 'cache-read') return ['cache-read'];
-  if (changesEntity(code, call, resolved) && !isOnValue(code, call)) {
+  if (changesEntity(code, call, resolved) && !isOnValue(code, call) && !isOnRequestBag(code, call)) {
     const isUnknown = !isDoctrine && !mayGuess(code.context, 'computing-call') && isUnknownCall(code, call);
     return isUnknown ? ['change', 'library'] : [...read, 'change'];
   }

@@ -46,6 +46,7 @@ const VALUE_METHODS: readonly (readonly [type: RegExp, method: RegExp])[] = [
   [/^Symfony\\Component\\Console\\/, /^(?:createProgressBar|createTable|section)$/],
   [/^Twig\\Environment$/, /^(?:load|createTemplate)$/],
 ];
+const REQUEST_GETTERS = /^get(?:Session|FlashBag|(?:Current|Main|Master)Request)$/;
 const ENUM_METHODS = /^(?:cases|from|tryFrom)$/;
 
 /** Clients, of which any method but a few may leave the process. */
@@ -124,11 +125,24 @@ function seemsToCompute({ context }: PhpCode, type: string | null, method: strin
   return isNamedSo && mayGuess(context, 'computing-call');
 }
 
-/** True for `$request->query->all()`. */
-function isOnRequestBag({ project }: PhpCode, { file, node: call }: Located): boolean {
+/** True for `$request->query->all()` and `$request->getSession()->getFlashBag()->add(…)`. */
+export function isOnRequestBag({ project }: PhpCode, { file, node: call }: Located): boolean {
   const bag = fieldOf(call, 'object');
+  if (bag !== undefined && isOfHttpFoundation(project, { file, node: bag }, [])) return true;
   const node = bag?.type === 'member_access_expression' ? fieldOf(bag, 'object') : undefined;
   return node !== undefined && classOf(project, { file, node }) === 'Symfony\\Component\\HttpFoundation\\Request';
+}
+
+/** True for an object such as the request, and for the session and the flash bag that it returns. */
+function isOfHttpFoundation(project: PhpCode['project'], place: Located, seen: readonly PhpNode[]): boolean {
+  const { file, node } = place;
+  const type = classOf(project, place);
+  if (type !== null) return type.startsWith('Symfony\\Component\\HttpFoundation\\');
+  const follow = (next: PhpNode | undefined): boolean =>
+    next !== undefined && !seen.includes(next) && isOfHttpFoundation(project, { file, node: next }, [...seen, next]);
+  if (isMethodCall(node)) return REQUEST_GETTERS.test(nameOf(file, node)) && follow(fieldOf(node, 'object'));
+  const values = node.type === 'variable_name' && parameterOf(place) === undefined ? assignedValues(place) : [];
+  return values.length > 0 && values.every(follow);
 }
 
 function isOnEnum(code: PhpCode, call: Located): boolean {
