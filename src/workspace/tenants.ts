@@ -30,6 +30,7 @@ const SCHEMA_SWITCH = new RegExp(
 const ROLE_SWITCH = /['"`;]\s*set\s+(?:local\s+|session\s+)?role\b|set_config\(\s*\\?'role\b/gi;
 /** A value from the environment or the configuration is the same for all requests. */
 const IS_FIXED = /\b(?:env|config|configService|settings)\.|getenv|\$_ENV|\$\{[A-Z_]+\}/;
+const NEARBY_LINES = 5;
 const NOT_SERVED = /(?:^|[/.-])(?:migrat\w*|seed\w*|scripts?|vendor)(?:[/.-]|$)/i;
 
 export const findTenantSwitches = oncePerPair(
@@ -62,9 +63,21 @@ function switchesIn(file: string, text: string): readonly TenantSwitch[] {
       const isProse = /^.use/i.test(found) && !/query|raw|exec|sql/i.test(code);
       const isFilePath = found.startsWith('searchPath') && !/knex|sequelize/i.test(text);
       if (isProse || isFilePath || /^\s*(?:\/\/|\/?\*|#)/.test(code) || IS_FIXED.test(value)) return [];
+      if (fillsNewDatabase(text, line)) return [];
       return { kind, file, line, keepsPublic: /\bpublic\b/.test(value) };
     }),
   );
+}
+
+/** True for a `USE` directly after its database was created, on a connection that is then closed. No handler gets that one. */
+function fillsNewDatabase(text: string, line: number): boolean {
+  const lines = text.split('\n');
+  const receiver = /([\w$]+(?:\.|->))\w+\(.*['"`]use\s/i.exec(lines[line - 1] ?? '')?.[1];
+  if (receiver === undefined) return false;
+  const before = lines.slice(0, line).slice(-NEARBY_LINES).join('\n');
+  const after = lines.slice(line, line + NEARBY_LINES).join('\n');
+  const isClosed = after.includes(`${receiver}close()`) || after.includes(`${receiver}end()`);
+  return isClosed && /create ?database/i.test(before);
 }
 
 /** Returns where a service switches to a tenant's schema, if its generated code names the tables without a schema. */

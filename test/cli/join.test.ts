@@ -373,6 +373,16 @@ describe('a service with tenants or replicas', () => {
     expect((await run(...rewrite)).outcome).toBe('written');
   });
 
+  it('offers no rewrite while the set-up needs the name of a schema', async () => {
+    const source = `import { createPool } from 'mysql2/promise';
+export const pool = createPool('');
+export const enter = (client, tenant) => client.query('USE ' + tenant);`;
+    const { run, setUp } = project(['mysql2'], { 'src/db.ts': source, 'src/place.ts': handler });
+    const [{ rewrite: offer }] = (await run('scan')).findings;
+    expect(offer).toMatchObject({ possible: false, reasons: [{ code: 'schema-needed' }] });
+    expect(codesOf(await setUp())).toContain('schema-needed');
+  });
+
   it('stops check and rewrite until tables that are set up already have their schema', async () => {
     const { run, setUp, edit } = project(['pg'], { 'src/db.ts': switching('query()'), 'src/place.ts': handler });
     await run('init');

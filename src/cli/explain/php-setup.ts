@@ -7,6 +7,7 @@ import { findPhpObstacle } from '../../generate/set-up/code.js';
 import { completions } from '../../generate/set-up/command.js';
 import { planMigration } from '../../generate/set-up/plan.js';
 import { checkSymfonyCode } from '../../generate/set-up/symfony.js';
+import { findTenantRefusals } from '../../generate/set-up/tenants.js';
 
 /** What `migration` would do for a PHP service that lacks the generated code. */
 export interface PhpSetup {
@@ -22,7 +23,8 @@ export function planPhpSetup(workspace: Workspace, config: Config, service: Serv
   const plan = planMigration(request);
   const checked = checkSymfonyCode(request, plan);
   const why = findPhpObstacle(request);
-  const cause = why === null ? [...plan.refusals, ...checked.refusals][0]?.message : `${why}.`;
+  const [refusal] = [...plan.refusals, ...checked.refusals, ...findTenantRefusals(plain, service)];
+  const cause = why === null ? refusal?.message : `${why}.`;
   if (cause === undefined) return { changes: [...plan.changes, ...checked.changes], obstacle: null };
   const message = `The ${role} of '${service.name}' cannot be generated: ${cause}`;
   return { changes: [], obstacle: { code: `no-${role}`, message } };

@@ -203,13 +203,18 @@ async function expectSetUp(
   const { completions } = await import('../../generate/set-up/command.js');
   const { findPlatformRefusals } = await import('../../generate/set-up/runtime-form.js');
   const { planMigration } = await import('../../generate/set-up/plan.js');
+  const { findTenantRefusals } = await import('../../generate/set-up/tenants.js');
   return oncePerObject((service: ServiceConfig) => {
     const hasSchema = WITH_SCHEMA.test(service.orm ?? '') && service.database !== 'mongodb';
     const [request] = hasSchema ? completions({ workspace, config, service, role, tool: null, database: null }) : [];
     const plan = request && planMigration({ ...request, name: null, now: Date.now(), live: null, isConcurrent: false });
     // A file in the way only needs another 'outbox' folder, and says nothing about the handler.
     const ofSchema = plan?.refusals.filter(({ code }) => code !== 'file-exists') ?? [];
-    return [...findPlatformRefusals({ workspace, config }, service), ...ofSchema];
+    return [
+      ...findPlatformRefusals({ workspace, config }, service),
+      ...findTenantRefusals({ workspace, config }, service),
+      ...ofSchema,
+    ];
   });
 }
 

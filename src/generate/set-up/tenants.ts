@@ -1,9 +1,10 @@
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
-import { readGenerated } from '../../workspace/generated.js';
+import { readGenerated, tablesOf } from '../../workspace/generated.js';
 import { resolveServices } from '../../workspace/services.js';
 import { findTenantSwitches } from '../../workspace/tenants.js';
 import type { Project } from '../project.js';
+import { planOrmSchema } from './orm-schema.js';
 
 interface TenantPlan {
   /** What the set-up chooses because no flag or configuration has. */
@@ -39,4 +40,12 @@ export function planTenants({ workspace, config }: Project, service: ServiceConf
   if (canChoose) return { tables: { schema: name }, refusals: [], followUps };
   const message = `${schema} switches to a tenant's schema or database, where the table would not be found. Set 'tables.schema' in outboxify.json to the one that holds it for all tenants.`;
   return { tables: {}, refusals: [{ code: 'schema-needed', message }], followUps: [] };
+}
+
+/** Returns why a first set-up without flags would refuse a service for its tenants. */
+export function findTenantRefusals(project: Project, service: ServiceConfig): readonly Reason[] {
+  const known = tablesOf(project.config, readGenerated(project.workspace, service));
+  const { refusals } = planTenants(project, service, known);
+  if (refusals.length === 0) return [];
+  return planOrmSchema(project, service, () => false).tables.schema === undefined ? refusals : [];
 }
