@@ -41,7 +41,7 @@ it('prints each guess that a protection rests on, and has a gap if that guess is
   };
   const head = `${queue}\nconst { logger, metrics, thing } = require('@acme/kit');\nconst log = require('pino')();\nconst latest = new Map();`;
   const handlers = Object.fromEntries(guessIds.map((id, at) => [`lend${at}`, `${calls[id]} ${add}`]));
-  const known = `console.log(id); log.info(id); ${add} logger.info(id);`;
+  const known = `console.log(id); log.info(id); ${add} ${add} logger.info(id);`;
   const library = await project(script(head, { ...handlers, known }), ['bullmq', 'pino', '@acme/kit']);
   const preview = (name: string) => library.run('rewrite', name, '--to', 'dual-publish');
   const config = JSON.parse(library.read('outboxify.json'));
@@ -69,7 +69,11 @@ it('states the same protection under any name, or prints the guess that differs'
     ['assert', "const % = require('axios').create();", `await %.post('/a'); ${add}`],
     ['performance', "const % = require('@acme/kit');", `await %.post('/a'); ${add}`],
     ['logger', "const % = require('@acme/kit');", `try { ${add} } catch (e) { %.info(id); } ${add}`],
-    ['logger', "const % = { info: (id) => db('loans').del() };", `try { ${add} } catch (e) { await %.info(id); } ${add}`],
+    [
+      'logger',
+      "const % = { info: (id) => db('loans').del() };",
+      `try { ${add} } catch (e) { await %.info(id); } ${add}`,
+    ],
   ];
   const toFile = (head, body, name, handler) => [
     `src/${handler}.js`,

@@ -4,8 +4,8 @@
  *
  *     await prisma.$transaction(work, { isolationLevel: 'Serializable' });
  *
- * With `code.isJoined` (the service's pool is passed to `joinPool`), arguments are also resolved through variables and
- * parameters.
+ * Without a joined pool, the rewrite edits the call itself, for all of its callers, so only what is written there counts.
+ * With one, arguments are resolved for the current caller.
  */
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode } from '../../../../editing/ast.js';
@@ -36,14 +36,15 @@ export function hasTransactionOptions(
       );
     if (isFunctionNode(argument) || ts.isArrayLiteralExpression(argument) || isDefaultLevel(argument)) return false;
     if (code.isJoined && (isOmitted(code, written, frame) || isTransactionCallback(code, written, frame))) return false;
-    // Any other argument may be options, except the first one of Prisma's `$transaction(queries)`.
-    return index > 0 || !method.startsWith('$') || (args.length > 1 && !code.isJoined);
+    // Any other argument may be options.
+    const isPrismaWork = index === 0 && method.startsWith('$') && (args.length === 1 || code.isJoined);
+    return !isPrismaWork;
   });
 }
 
 /**
- * True if the argument is the transaction's callback, or the parameter that holds it in another overload, as in
- * `transaction(outer, work)`.
+ * True if the argument is the transaction's callback. A helper of the project that is called as `run(work)` and as
+ * `run(openTransaction, work)` may hold it in either parameter, so there the parameter's declaration decides.
  */
 function isTransactionCallback(code: Code, argument: ts.Expression, frame: TraceFrame): boolean {
   if (functionsOf(code, argument, frame).length > 0) return true;

@@ -91,10 +91,12 @@ interface Search {
 function createSearch(code: Code, skipped: readonly ts.Node[]): Search {
   const seen = new Set<ts.Node>(skipped);
   const found = new Map<ts.Node, readonly ts.Node[]>();
-  const isChange = (node: ts.Node): boolean =>
-    ((clearedObjectOf(node) ?? filledObjectOf(node)) !== null ||
-      (changesSharedState(node) && !mayGuess(code.context, 'unshared-state'))) &&
-    !(ts.isCallExpression(node) && findChain(code, node) !== null);
+  const isChange = (node: ts.Node): boolean => {
+    if (!changesSharedState(node) || (ts.isCallExpression(node) && findChain(code, node) !== null)) return false;
+    if ((clearedObjectOf(node) ?? filledObjectOf(node)) !== null) return true;
+    const isSend = code.resolved(node)?.effects.publish === true;
+    return !isSend && !mayGuess(code.context, 'unshared-state');
+  };
   // A function that is given a callback is searched once for each call, since what it runs depends on that call.
   const wrappersByCall = new Map<ts.Node, Set<ts.Node>>();
   const isFirstVisit = (call: ts.Node, fn: ts.Node): boolean => {

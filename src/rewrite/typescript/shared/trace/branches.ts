@@ -18,6 +18,7 @@ import { haveOppositeGuards } from '../values/guards.js';
  * Returns the innermost frame that two steps share, with the node in it that leads to each step. Null if there is none.
  */
 export function commonFrameOf(first: Level, second: Level): readonly [Level, Level] | null {
+  // Throws a refusal once a handler has needed too many comparisons.
   countComparison(first.frame);
   let { frame: one, node: inOne } = first;
   let { frame: other, node: inOther } = second;
@@ -61,6 +62,7 @@ const listFailingCallers = oncePerPair((start: TraceFrame, first: ts.Node): Read
   const callers = new Set<TraceFrame>();
   for (const level of levelsOf({ frame: start, node: first })) {
     const { kind, parent, site } = level.frame;
+    // Only a direct call and a transaction's callback are sure to pass their error on. A `forEach` may drop it.
     if (parent === null || site === null || (kind !== 'call' && kind !== 'transaction')) continue;
     const enclosing = ancestorsOf(level);
     const throws = callers.has(level.frame) || enclosing.some(endsInThrow);
@@ -83,7 +85,7 @@ function mayStopError(node: ts.Node, inner: ts.Node): boolean {
   return swallows || (finallyBlock !== undefined && hasExit(finallyBlock));
 }
 
-/** True if a `try` lets an error at `one` continue to `other`. */
+/** True if a `try` may let an error at `one` continue to `other`, through its `catch` or its `finally`. */
 function isCaught(one: Level, other: Level): boolean {
   return ancestorsOf(one).some(
     (node) =>

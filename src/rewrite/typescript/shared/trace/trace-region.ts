@@ -10,9 +10,11 @@ export function traceRegion(
 ): readonly TraceStep[] {
   // Of a promise chain, only the part that moves into the scope is traced.
   if (chain !== undefined) return newTracer().trace({ ...rootFrame(fn, [chain]), chain });
-  // Code in callback style is traced piece by piece. A `failure`, as in `done(new Error())`, counts as a `throw`.
-  return (callbacks?.parts ?? [{ ...rootFrame(fn, statements), isInTransaction }]).flatMap(
-    (part): readonly TraceStep[] =>
-      'failure' in part ? [{ kind: 'throw', node: part.failure, frame: part.frame }] : newTracer().trace(part),
+  // `isInTransaction`: the statements lie inside a transaction of the user's.
+  if (callbacks === undefined) return newTracer().trace({ ...rootFrame(fn, statements), isInTransaction });
+  // In `query(sql, (error) => { publish(); })`, the query and the callback's statements are parts with a frame each.
+  // A part that is a `failure`, as in `done(new Error())`, counts as a `throw`.
+  return callbacks.parts.flatMap((part): readonly TraceStep[] =>
+    'failure' in part ? [{ kind: 'throw', node: part.failure, frame: part.frame }] : newTracer().trace(part),
   );
 }

@@ -4,6 +4,8 @@
  *
  *     constructor() { this.queue = new Queue('mail'); }   // the maker of `this.queue`
  *     send(job) { return this.queue.add('send', job); }
+ *
+ * An end (origins.ts) stops at a call or a parameter. A maker lies beyond those: in the function, or at `new`.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
