@@ -30,6 +30,16 @@ describe.skipIf(!postgres.available)('the oracle of hazards', { timeout: 600_000
       { body: [write('s1'), { ...publish, shape: 'guarded' }], breaksConnections: true },
       { body: [write('s1'), { kind: 'loop', body: [call, write('s2', 'unresolved-argument')] }, publish] },
       { body: [write('s1'), write('s2', 'unresolved-helper'), publish] },
+      {
+        body: [
+          {
+            kind: 'try',
+            ending: 'finally',
+            body: [write('s1'), { ...publish, path: 'forwarding' }],
+            response: [{ ...publish, id: 's2', path: 'forwarding' }],
+          },
+        ],
+      },
       ...hazardContentions.map((name) => contended(0, name)),
     );
     expect(await runBatch({ ...batch, programs })).toMatchObject({ failures: [], refusals: [] });

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -124,6 +125,8 @@ export async function createHost(
   { database, prisma, programs }: { database: TestDatabase; prisma: string; programs: readonly Program[] },
 ): Promise<Host> {
   const folder = createFolder(setting.syntax.tool);
+  // The runtime takes a file below `node_modules`, where `folder` is, for a package's.
+  const handlerFolder = mkdtempSync(path.join(tmpdir(), 'outboxify-oracle-'));
   const requirePackage = createRequire(path.join(folder, 'package.json'));
   const recorder = createRecorder(database);
   const queue = createQueue(database, recorder, input);
@@ -198,9 +201,11 @@ export async function createHost(
         : loadPackage(specifier);
     if (name.endsWith('/process-wide')) forgetRuntimes();
     const scope = { module, exports: module.exports, require, ...globals };
-    compileFunction(file.endsWith('.ts') ? toCommonJs(text) : text, Object.keys(scope), { filename: file })(
-      ...Object.values(scope),
-    );
+    const code = file.endsWith('.ts') ? toCommonJs(text) : text;
+    // The runtime reads a handler's file to see whether a publish is in a `catch` or `finally`.
+    const filename = file.startsWith('src/case-') ? path.join(handlerFolder, `${randomUUID()}.js`) : file;
+    if (filename !== file) writeFileSync(filename, code);
+    compileFunction(code, Object.keys(scope), { filename })(...Object.values(scope));
     // This is the helper that a handler may leave running.
     const save = module.exports['saveItem'] as ((...args: unknown[]) => Promise<unknown>) | undefined;
     if (save !== undefined)
@@ -362,7 +367,7 @@ export async function createHost(
       await triggers.close();
       await withDeadline(orm.close()).finally(proxy.close);
       for (const { exports } of shared.values()) (exports['frames'] as { disable(): void } | undefined)?.disable();
-      rmSync(folder, { recursive: true });
+      for (const each of [folder, handlerFolder]) rmSync(each, { recursive: true });
     },
   };
 }

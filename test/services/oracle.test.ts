@@ -43,3 +43,12 @@ it.skipIf(!mariadb.available)(
     expect(await runBatch({ ...batch, programs })).toMatchObject({ failures: [], refusals: [] });
   },
 );
+
+it.skipIf(!mongodb.available)('repeats a read of MongoDB whose connection breaks while a write is held', async () => {
+  const write = { kind: 'write', id: 's1', path: 'direct' } as const;
+  const publish = { kind: 'publish', id: 's3', path: 'direct', isAwaited: true, isMutated: false } as const;
+  const body = [write, { ...publish, id: 's2', shape: 'after-read-chain', isAwaited: false }, publish] as const;
+  const programs = [{ seed: 1, bus: 'kafka', isMethod: false, body, breaksConnections: true }] as const;
+  const batch = { orm: 'mongodb', engine: 'mongodb', serverUrl: mongodb.url, by: 'tool', isJoined: true } as const;
+  expect(await runBatch({ ...batch, programs })).toMatchObject({ failures: [], refusals: [] });
+});
