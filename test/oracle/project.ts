@@ -1,5 +1,6 @@
 import { toNote, toSentence } from '../../src/core/note.js';
 import { guessIds } from '../../src/core/guess.js';
+import type { HeuristicId } from '../../src/core/heuristic.js';
 import { oncePerObject } from '../../src/core/memo.js';
 import { analyse } from '../../src/analysis/analyse.js';
 import { planMigration } from '../../src/generate/set-up/plan.js';
@@ -151,11 +152,19 @@ export function filesOf(program: Program, { syntax, engine, isJavaScript, isJoin
 export const byTool: Rewriter = (setting, base, programs) =>
   createPlanner(setting, Object.assign({}, base, ...programs.map((each) => filesOf(each, setting))) as Files);
 
-export function createPlanner(setting: Setting, files: Files): ReturnType<Rewriter> {
+export function createPlanner(
+  setting: Setting,
+  files: Files,
+  disabledHeuristics: readonly HeuristicId[] = [],
+): ReturnType<Rewriter> {
   // The tool would ask for `tables.schema`, because it cannot see that each tenant's path keeps `public`.
   const record = setting.syntax.tenancy === 'search_path' ? {} : runtimeRecord;
   const workspace = memoryWorkspace({ ...record, ...files });
-  const input = { workspace, config: defaultConfig, analysis: analyse(workspace, defaultConfig) };
+  const input = {
+    workspace,
+    config: defaultConfig,
+    analysis: analyse(workspace, { ...defaultConfig, disabledHeuristics }),
+  };
   const withoutGuesses = { ...input, config: { ...defaultConfig, disabledHeuristics: guessIds } };
   const answersOf = ({ closesGaps }: Program) => (closesGaps === true ? { gap: 'close' } : {});
   const rewriteOf = oncePerObject((program: Program) => plan(input, program, answersOf(program)));

@@ -1,5 +1,9 @@
 /** Plans the Node handlers of a batch a second time, in a project where everything is renamed. */
+import { analyse } from '../../../src/analysis/analyse.js';
+import type { HeuristicId } from '../../../src/core/heuristic.js';
 import { ormRewriters } from '../../../src/rewrite/typescript/shared/stacks/orms.js';
+import { defaultConfig } from '../../../src/workspace/config.js';
+import { memoryWorkspace } from '../../../src/workspace/workspace.js';
 import type { Program } from '../grammar.js';
 import {
   createPlanner,
@@ -30,6 +34,14 @@ function select(files: Files, isWanted: (file: string) => boolean): Files {
   return Object.fromEntries(Object.entries(files).filter(([file]) => isWanted(file)));
 }
 
+/** Returns the heuristics that the scan names as its reason to leave out a publish of the program. */
+function listScanGuesses(files: Files, program: Program): HeuristicId[] {
+  const { safe } = analyse(memoryWorkspace(files), defaultConfig).result;
+  return safe
+    .filter(({ file }) => file.startsWith(`${folderOf(program)}/`))
+    .flatMap(({ heuristic }) => heuristic ?? []);
+}
+
 /** `rewriteOf` plans the programs with their old names. */
 export function checkRenaming(
   setting: Setting,
@@ -43,16 +55,21 @@ export function checkRenaming(
   const renamed = renameProject(original, programs[0].seed, isHook);
   const renamedShared = select(renamed, (file) => file in shared);
   const base = withSetUp(renamedShared, setting, programs[0].subscription !== undefined);
-  const rewriteRenamed = createPlanner(setting, { ...renamed, ...base });
+  const files = { ...renamed, ...base };
+  const rewriteRenamed = createPlanner(setting, files);
   return programs.flatMap((program) => {
     const rewrite = rewriteRenamed(program);
     // The new name is one that the rewrite imports, and the refusal asks for another.
     if ('refusal' in rewrite && rewrite.refusal === 'name-taken') return [];
-    const difference = compareRenamed(
-      (mayGuess) => toStated(rewriteOf(program, mayGuess)),
-      (mayGuess) => toStated(rewriteRenamed(program, mayGuess)),
-    );
+    const compareWith = (planner: ReturnType<Rewriter>): RenamingDifference | null =>
+      compareRenamed(
+        (mayGuess) => toStated(rewriteOf(program, mayGuess)),
+        (mayGuess) => toStated(planner(program, mayGuess)),
+      );
+    const difference = compareWith(rewriteRenamed);
     if (difference === null) return [];
+    const heuristics = listScanGuesses(files, program);
+    if (heuristics.length > 0 && compareWith(createPlanner(setting, files, heuristics)) === null) return [];
     const isShown = (file: string): boolean => file.startsWith(`${folderOf(program)}/`) || /^src\/[^/]+$/.test(file);
     return { program, difference, before: select(original, isShown), after: select(renamed, isShown) };
   });
