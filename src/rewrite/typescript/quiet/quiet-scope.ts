@@ -60,7 +60,9 @@ export function planQuietly(
   const gapCalls = [...new Set(gaps.filter((gap) => gap.cause === null).map(({ node }) => describe(node)))];
   const obstacle = weakestParts.find((part) => part.obstacle !== null)?.obstacle ?? null;
   const causeByObstacle = obstacle === null ? null : `The write has to commit by itself. ${obstacle}`;
-  const cause = gaps.find((each) => each.cause !== null)?.cause ?? causeByObstacle;
+  // The advice to move a connect would not close a gap that an obstacle leaves too.
+  const causes = gaps.filter(({ isConnect }) => obstacle === null || !isConnect);
+  const cause = causes.find((each) => each.cause !== null)?.cause ?? causeByObstacle;
   let question: Decision | null = null;
   // The scope still protects each run that finds its client connected, so that gap is stated without a question.
   const onlyConnects = obstacle === null && gaps.length > 0 && gaps.every(({ isConnect }) => isConnect);

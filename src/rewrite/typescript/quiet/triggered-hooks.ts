@@ -33,6 +33,7 @@ export function listWriteHooks(state: PlanState, write: QueryStep): readonly Fun
   const candidates = narrowHooks(state, findHooks(state, write.orm), hookNames);
   const operation = findOperation(code, write.node);
   return hooks.filter((hook) => {
+    if (IS_RAW.test(write.node.getText()) && findModelOfHook(code, hook) !== null) return false;
     const reach = reachOf(code, write, hook);
     if (reach === 'own') return !isOfOtherOperation(operation, hookNames(hook));
     return reach !== 'none' && candidates.includes(hook);

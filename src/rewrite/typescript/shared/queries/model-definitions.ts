@@ -20,10 +20,22 @@ export function findModel(code: Code, value: ts.Node, depth = 0): Model | null {
   if (ts.isClassLike(end)) return isModelClass(code, end) ? end : null;
   if (!ts.isExpression(end)) return null;
   if (ts.isCallExpression(end) && methodOf(end) === 'define') return end;
+  const extended = findExtendedRepository(end);
+  if (extended !== null) return findModel(code, extended, depth + 1);
   const calls = ts.isCallExpression(end) ? [end] : injectionsOf(end);
-  const given = calls.find((call) => /^(?:getRepository|InjectRepository|InjectModel)$/.test(methodOf(call)));
+  const given = calls.find((call) =>
+    /^(?:getRepository|withRepository|InjectRepository|InjectModel)$/.test(methodOf(call)),
+  );
   const [model] = given?.arguments ?? [];
   return model === undefined ? null : findModel(code, model, depth + 1);
+}
+
+/** Returns `repository` for TypeORM's `repository.extend({ … })`, and for `this` in one of those methods. */
+function findExtendedRepository(value: ts.Expression): ts.Expression | null {
+  const isThis = value.kind === ts.SyntaxKind.ThisKeyword;
+  const call = isThis ? ts.findAncestor(value, ts.isMethodDeclaration)?.parent.parent : value;
+  if (call === undefined || !ts.isCallExpression(call) || !ts.isPropertyAccessExpression(call.expression)) return null;
+  return methodOf(call) === 'extend' ? call.expression.expression : null;
 }
 
 /** False also for a model with a mixin or a package's base class, which may bring any hook. */

@@ -51,7 +51,7 @@ export function mentionsRelations(query: ts.Node): boolean {
 /** Returns `db.getRepository(Boat)` if a chain of calls has it. The root of such a query is only `db`. */
 function findRepositoryCall(node: ts.Node): ts.Node | null {
   if (!ts.isCallExpression(node)) return null;
-  if (methodOf(node) === 'getRepository') return node;
+  if (/^(?:get|with)Repository$/.test(methodOf(node))) return node;
   return ts.isPropertyAccessExpression(node.expression) ? findRepositoryCall(node.expression.expression) : null;
 }
 
