@@ -25,6 +25,7 @@ const FEATURES = {
   exactCopies: 8,
   phpScope: 8,
   repeatOnRequest: 8,
+  storedCalls: 8,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

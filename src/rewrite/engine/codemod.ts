@@ -4,6 +4,7 @@ import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { Finding, Subscriber } from '../../core/finding.js';
 import type { GuessId } from '../../core/guess.js';
 import type { CodemodResult, Reason } from '../../core/outcome.js';
+import type { Span } from '../../core/place.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
 /** `explicit` calls `store` in the handler. `captured` reads the message at run time, in a `withOutbox` scope. */
@@ -39,6 +40,8 @@ export interface CodemodContext {
   /** What recovery is left with after its edits have failed the verification. By default it gets the service's own client. */
   readonly recovery?: 'no-client' | 'none';
   readonly disabledGuesses?: readonly GuessId[];
+  /** The calls of the project's publishers that are stored in place of their messages. */
+  readonly storedCalls?: readonly Span[];
   readonly tables: TablesConfig;
   /** Returns the sentence that says which command provides a prerequisite. */
   readonly advise: (prerequisite: Prerequisite) => string;

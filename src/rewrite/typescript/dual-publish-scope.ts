@@ -19,6 +19,7 @@ import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
 import { findCatchWithEffects } from './quiet/compensation.js';
 import { planQuietly } from './quiet/quiet-scope.js';
 import { isEarlier } from './quiet/regions.js';
+import { planWithStoredCalls } from './quiet/stored-calls.js';
 import { Code } from './shared/code/code.js';
 import { checkPublishCount } from './shared/code/limits.js';
 import { anchorsOf } from './shared/region/region.js';
@@ -43,7 +44,7 @@ function chooseScope(findings: HandlerFindings, context: CodemodContext): Codemo
   const gapId = findGapId(findings, context);
   if (context.answers[gapId] === 'close') return withAnswer(inOneTransaction(), gapId, 'close');
   const closed = context.answers[gapId] === undefined ? planIfAnswersNeedIt(findings, context) : null;
-  return closed ?? planQuietly(code, fn, findings, gapId);
+  return closed ?? planWithStoredCalls(code, findings, gapId, (each) => planQuietly(each, fn, findings, gapId));
 }
 
 function hasQuietScopes({ isJoined, context }: Code): boolean {

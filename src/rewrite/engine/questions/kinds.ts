@@ -57,8 +57,9 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
       example: ['for (const name of queues) channel.consume(name, handle); // Only the first gets a common event.'],
     },
     entry: {
-      choices: ['yes'],
-      about: 'A wrapper can be captured only as a whole, so a row counts as sent when that wrapper resolves.',
+      choices: ['yes', 'no'],
+      about:
+        "The call of your own publisher is stored in place of its message, so it can run twice, and late. Where the message could not be stored at all, there may be no choice 'no'.",
       example: ['async publish(event) { this.buffer.push(event); } // The broker does not have it yet.'],
     },
     package: {

@@ -19,7 +19,7 @@ import { planEvents, planRoutes } from '../shared/capture/routes.js';
 import { checkCallback } from '../shared/capture/send-callbacks.js';
 import { separateModes } from '../shared/capture/send-modes.js';
 import type { Code } from '../shared/code/code.js';
-import { describe, fileOf, isUnder, type ExternalStep, type TraceStep } from '../shared/code/steps.js';
+import { describe, fileOf, isUnder, isStoredCall, type ExternalStep, type TraceStep } from '../shared/code/steps.js';
 import type { ScopeEvent, ScopeState } from '../shared/edits/scope-edits.js';
 import { askAboutCompensation } from '../shared/rules/compensating-catches.js';
 import { defer, isDeferrable } from '../shared/rules/deferral.js';
@@ -33,6 +33,7 @@ import { planFailedSends, type FailedSend } from './failed-sends.js';
 import type { Part } from './regions.js';
 import type { Send } from './sends.js';
 import { spellScope, type Spelling } from './spelling.js';
+import { writeStoredCall } from './stored-call-edits.js';
 
 export interface QuietScope extends Spelling {
   readonly events: readonly ScopeEvent[];
@@ -81,6 +82,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
     !sendsInTransaction && findings.some(({ writes }) => writes.some(({ order }) => order === 'pending'));
   const failedSend = keepsPhantoms || mayRollBack ? IN_TRANSACTION : planFailedSends(state, sends);
   writeCaptures(state, blocks);
+  for (const { step } of sends) if (isStoredCall(step)) writeStoredCall(state, step);
   checkFound(state);
   const events = planEvents(state, modes);
   const deferredTypes = planRoutes(state, [...modes.keys()])

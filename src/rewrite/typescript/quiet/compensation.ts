@@ -56,6 +56,11 @@ export function findCompensation({ code, findings }: PlanState, sends: readonly 
   return null;
 }
 
+/** Returns the code that reacts to a failed send within its trace, which has to be that of a whole function. */
+export function findReaction(code: Code, send: PublishStep): ts.Node | null {
+  return followError(code, send, levelsOf(send), false, send.bus.isAsync);
+}
+
 /** Returns a `catch` with effects that gets the errors of a call. */
 export function findCatchWithEffects(code: Code, call: ts.Node): ts.Node | null {
   return catchesAt(levelAt(call)).find((each) => hasEffects(code, each))?.body ?? null;

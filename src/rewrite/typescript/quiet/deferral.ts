@@ -35,7 +35,7 @@ import { catchesAround, isLogOnly, type Catch } from './catches.js';
 import { isInLoop, isRepeatedWith, leavesLoop, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { mayOvertake } from './races.js';
 import { isOnlyReported, routeError } from './send-errors.js';
-import { readSend, type Send } from './sends.js';
+import { readSend, readsStoredResult, type Send } from './sends.js';
 
 /** Returns the sends of a region, each with whether it is deferred and how its error reaches the code. */
 export function planSends(state: ScopeState, isInOuterTransaction: boolean, mayDefer: boolean): readonly Send[] {
@@ -191,6 +191,7 @@ function needsAnswer({ code, steps }: ScopeState, { step, flow, block, isSynchro
   if (flow.isUnawaited || isSynchronous) return false;
   if (catchesAround(step).some(continuesTransaction)) return true;
   if (flow.reader === null) return false;
+  if (readsStoredResult(code, { step, flow })) return true;
   const { jobIdReads, realAnswerUses } = findResultUses(code, step, { isInBlock: block !== null });
   return jobIdReads.length + realAnswerUses.length > 0;
 }
@@ -205,6 +206,7 @@ function canDoWithoutAnswer(state: ScopeState, send: Send, deferred: readonly Se
   const { code } = state;
   const { step, flow, block, isScoped, isInTransaction, lostWork } = send;
   if (isScoped || isInTransaction || callbackOf(step) !== undefined) return false;
+  if (readsStoredResult(code, send)) return false;
   // A promise that cannot be followed may have a reader, unless it only ends in an `emit(…)` statement.
   if (flow.lost !== null && (lostWork !== null || !dropsListenersResult(flow.lost.node))) return false;
   if (flow.reader !== null || step.bus.transport === 'nest') {

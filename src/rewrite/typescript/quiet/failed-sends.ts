@@ -26,6 +26,7 @@ import {
   fileOf,
   isPublish,
   levelsOf,
+  isStoredCall,
   type Level,
   type TraceStep,
 } from '../shared/code/steps.js';
@@ -35,7 +36,7 @@ import { stepsUnder } from '../shared/trace/step-index.js';
 import { catchesAt, isLogOnly, passesOn } from './catches.js';
 import { findCompensation, isDropped, isEffect, isSameSend } from './compensation.js';
 import { describeEarlyConnect } from './early-connects.js';
-import type { Send } from './sends.js';
+import { readsStoredResult, returnsValue, type Send } from './sends.js';
 import { separatePaths } from './withdrawn-paths.js';
 
 /** The option that a scope gets. With `withdraw`, `cause` says why the code has to get the error. */
@@ -126,6 +127,7 @@ function findBuffer(send: Send): ts.Node | undefined {
 /** Returns code that would notice a stand-in for the broker's answer. A publisher whose own result is dropped may keep an id. */
 function findReader({ code }: ScopeState, send: Send, stop: ts.Node | null): ts.Node | undefined {
   if (!isAnsweredInPlace(send) || send.flow.reader === null) return undefined;
+  if (isStoredCall(send.step)) return readsStoredResult(code, send) ? send.flow.reader.node : undefined;
   const { realAnswerUses, jobIdReads, doubtfulUses } = findResultUses(code, send.step, { isInBlock: false });
   if (stop !== null) return realAnswerUses[0];
   return realAnswerUses[0] ?? jobIdReads[0] ?? doubtfulUses[0];
@@ -200,7 +202,7 @@ function passesOneError({ step }: Send, level: Level): boolean {
 }
 
 /** True for a `while` or a counting `for` that catches a failed send, and that a successful one leaves. */
-function isRetryLoop(level: Level, loop: ts.Node): boolean {
+export function isRetryLoop(level: Level, loop: ts.Node): boolean {
   if (ts.isForOfStatement(loop) || ts.isForInStatement(loop)) return false;
   const statement = statementOf(level.node);
   const isExit = (each: ts.Node): boolean => ts.isReturnStatement(each) || ts.isBreakStatement(each);
@@ -228,15 +230,9 @@ function findWrappableCall({ node }: Level, callee: Level | null): ts.Node | nul
     return ts.isAwaitExpression(expression) ? expression.expression : null;
   }
   const kind = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
-  const isUnused = kind === 'discarded' || (kind === 'returned' && callee !== null && !returnsValue(callee));
+  const isUnused = kind === 'discarded' || (kind === 'returned' && callee !== null && !returnsValue(callee.frame.fn));
   if (!isUnused || use.isRead) return null;
   return node;
-}
-
-function returnsValue({ frame: { fn } }: Level): boolean {
-  const givesValue = (node: ts.Node): boolean =>
-    ts.isReturnStatement(node) && node.expression !== undefined && enclosingFunction(node) === fn;
-  return fn.body === undefined || !ts.isBlock(fn.body) || findIn(fn.body, givesValue) !== undefined;
 }
 
 /**

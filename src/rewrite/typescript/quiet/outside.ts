@@ -19,6 +19,7 @@ import {
   isUnder,
   isWrite,
   nodeIn,
+  isStoredCall,
   type ExternalStep,
   type TraceFrame,
   type Level,
@@ -49,10 +50,19 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
   const writes = steps.filter(isWrite);
   const { releases, marks } = findSharedChanges(code, region.statements, new Set(writes.map(({ node }) => node)));
   const frames = [...framesOf(steps.filter((step) => isWrite(step) || isPublish(step)))];
+  // What a stored call changes follows the commit anyway.
+  const stored = new Set<ts.Node>(
+    steps
+      .filter(isPublish)
+      .filter(isStoredCall)
+      .map(({ call }) => call),
+  );
+  const place = (change: StateChange): readonly Level[] =>
+    change.calls.some((call) => stored.has(call)) ? [] : locate(change, frames);
   // A getter that keeps its clients in a map fills no cache that depends on a write.
-  const cacheChanges = findCacheChanges(state).flatMap((change) => locate(change, frames));
+  const cacheChanges = findCacheChanges(state).flatMap(place);
   const levels = [
-    ...[...releases, ...marks].flatMap((change) => locate(change, frames)),
+    ...[...releases, ...marks].flatMap(place),
     ...cacheChanges.filter((level) => !getsClient(steps, toOutsideCall(level))),
     ...frames.filter(isNonQuietScope).map((frame) => ({ frame, node: frame.fn.body ?? frame.fn })),
   ];

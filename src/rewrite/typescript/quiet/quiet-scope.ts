@@ -4,6 +4,7 @@
  * It divides the handler into parts, one for each scope (parts.ts), asks the user about any gap, checks and writes each
  * scope (capture.ts), and states the resulting protection.
  */
+import type { Publish } from '../../../core/finding.js';
 import type { CodemodResult, Protection, SourceLine } from '../../../core/outcome.js';
 import { isSameSpan } from '../../../core/place.js';
 import { weakestOf } from '../../../core/protection.js';
@@ -23,9 +24,10 @@ import {
   type GapFacts,
 } from '../../engine/questions/protection.js';
 import { Verdict, type Decision } from '../../engine/verdict.js';
+import { passesThrough } from '../shared/calls/repeated-calls.js';
 import { checkCallers } from '../shared/capture/enclosed-handlers.js';
 import { Code } from '../shared/code/code.js';
-import { describe, fileOf, levelsOf, rangeOf, type Level } from '../shared/code/steps.js';
+import { describe, fileOf, levelsOf, rangeOf, isStoredCall, type Level } from '../shared/code/steps.js';
 import { bodyIdNotes, finishScopes, refuseRegion } from '../shared/edits/finish.js';
 import { ScopeEdits } from '../shared/edits/scope-edits.js';
 import { checkMovable, noteLateError } from '../shared/edits/wrap.js';
@@ -36,6 +38,7 @@ import { writeScope } from './capture.js';
 import { describeLastWrites, describeUnchangedProtection } from './last-writes.js';
 import { chooseParts } from './parts.js';
 import { planPublishFirst } from './publish-first.js';
+import { findPublisher } from './publishers.js';
 import { endOf, startsOf, type Part } from './regions.js';
 import { refuseUseless } from './useless-scopes.js';
 import { findWriteConcernNotes } from './write-concerns.js';
@@ -96,7 +99,9 @@ export function planQuietly(
   refuseUseless(parts, scopes, cause, verdict);
   if (question !== null) adviseAnswers(verdict, question);
 
-  const withIdInBody = findings.filter(({ publish }) => hasIdInBody(code.project, publish));
+  const withIdInBody = findings.filter(
+    ({ publish }) => hasIdInBody(code.project, publish) && !isUnwatched(code, parts, publish),
+  );
   if (verdict.reasons.length === 0) for (const note of bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
   for (const note of findWriteConcernNotes(code)) verdict.notes.add(note);
   verdict.notes.add(() => describeUnchangedProtection(parts));
@@ -126,7 +131,10 @@ function listGapLines(code: Code, fn: FunctionNode, parts: readonly Part[]): rea
 /** Returns the protection of each finding, by its id. */
 function listProtections({ findings, protection, protections }: Part): readonly (readonly [string, Protection])[] {
   return findings.map(({ id, publish }) => {
-    const ofSameCall = [...protections].filter(([{ call }]) => isSameSpan(publish.span, rangeOf(call)));
+    const ofSameCall = [...protections].filter(
+      ([step]) =>
+        isSameSpan(publish.span, rangeOf(step.call)) || (isStoredCall(step) && passesThrough(publish, step.call)),
+    );
     // A shared publisher has one step for each of its callers, so prefer the step on the finding's own call path.
     const isOnPath = (step: Level): boolean =>
       publish.path.every(({ span }) => levelsOf(step).some(({ node }) => isSameSpan(rangeOf(node), span)));
@@ -144,4 +152,14 @@ function checkPart({ draft: { region, traced } }: Part, verdict: Verdict): void 
   if ('list' in region && region.callbacks !== undefined) noteLateError(region, verdict);
   if ('list' in region) checkMovable(region, verdict);
   verdict.reasons.push(...traced.reasons.filter((reason) => traced.hidesWork(reason)));
+}
+
+/** True for a publish in a stored call whose client the runtime does not know. Its message gets no id at all. */
+function isUnwatched(code: Code, parts: readonly Part[], publish: Publish): boolean {
+  return parts
+    .flatMap(({ draft }) => draft.sends)
+    .some(
+      ({ step }) =>
+        isStoredCall(step) && passesThrough(publish, step.call) && findPublisher(code, step.call)?.sends.length === 0,
+    );
 }

@@ -7,17 +7,26 @@
  * - A flow lists the calls whose promise is dropped (`detached`), and where one cannot be followed (`lost`).
  */
 import { ts } from '../../../core/typescript.js';
-import { findIn, isAsync, isInside } from '../../../editing/ast.js';
+import {
+  findIn,
+  isAsync,
+  isInside,
+  enclosingFunction,
+  isFunctionNode,
+  type FunctionNode,
+} from '../../../editing/ast.js';
 import { asyncOptionOf } from '../shared/calls/listeners.js';
 import { blockOfCall, type SendBlock } from '../shared/capture/send-block.js';
 import { callbackOf } from '../shared/capture/send-callbacks.js';
 import { chooseBlock, flowOfSend, isPartOfSend } from '../shared/capture/send-extent.js';
+import type { Code } from '../shared/code/code.js';
 import { findScopeDecorator } from '../shared/code/scope-syntax.js';
 import {
   isInFrame,
   isQuery,
   isUnder,
   levelsOf,
+  isStoredCall,
   type Level,
   type PublishStep,
   type TraceStep,
@@ -30,6 +39,7 @@ import type { SendMode } from '../shared/rules/plan-state.js';
 import { callBusRewriter } from '../shared/stacks/buses.js';
 import type { Detached, Flow } from '../shared/trace/flow.js';
 import { stepsUnder } from '../shared/trace/step-index.js';
+import { calleeFunctions } from '../shared/values/origins.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import { isRepeatedWith, precedes } from './order.js';
 import { isObservable } from './outside.js';
@@ -211,4 +221,16 @@ export function pausesFirst(
       isInFrame(step, pause.frame) &&
       (precedes(steps, pause, step) || isRepeatedWith(pause, step)),
   );
+}
+
+/** True if the code uses what the function of a stored call returns. No placeholder can stand in for that. */
+export function readsStoredResult(code: Code, { step, flow }: Pick<Send, 'step' | 'flow'>): boolean {
+  if (!isStoredCall(step) || flow.reader === null) return false;
+  return calleeFunctions(code, step.call).filter(isFunctionNode).some(returnsValue);
+}
+
+export function returnsValue(fn: FunctionNode): boolean {
+  const givesValue = (node: ts.Node): boolean =>
+    ts.isReturnStatement(node) && node.expression !== undefined && enclosingFunction(node) === fn;
+  return fn.body === undefined || !ts.isBlock(fn.body) || findIn(fn.body, givesValue) !== undefined;
 }

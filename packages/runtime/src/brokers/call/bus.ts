@@ -1,9 +1,10 @@
 // The generic bus for libraries that have none of their own. It stores a call's arguments, so the call can be repeated.
 
 import { storeValue, valueWithId } from '../../message/body.js';
-import type { Bus } from '../shared/bus.js';
+import type { Bus, StoredCallOptions } from '../shared/bus.js';
 import { answerCallback, cannotStore, logFailure, toMessage } from '../shared/captured-message.js';
 import { isObject, setField, snapshot } from '../../message/snapshot.js';
+import { packArguments } from './arguments.js';
 
 export interface CallShape {
   /** The path to the message inside its argument, such as `data` or `args.0`. False if the message must not get an id. */
@@ -41,6 +42,23 @@ export function callBus(name: string, bodyAt = 0, { idIn, hasCallback, result }:
         args: hasCallback === true ? [...sent, logFailure] : sent,
         result: Promise.resolve(result),
       };
+    },
+  };
+}
+
+/**
+ * Returns a bus for a function of your own that publishes. It stores all arguments, which have to be plain data, and
+ * recovery or the relay calls the function again. A captured send inside it carries the row's id, and decides whether
+ * the row is sent. `name` is the route's destination, and ends with the function's name.
+ */
+export function storedCall(name: string, options: StoredCallOptions = {}): Bus {
+  return {
+    transport: 'call',
+    storedCall: { name, options },
+    read({ args }, newId) {
+      const body = storeValue({ args: packArguments(name, args) });
+      const message = toMessage(newId(), body, { destination: name, options: { storedCall: options } });
+      return { messages: [message], args, result: Promise.resolve() };
     },
   };
 }

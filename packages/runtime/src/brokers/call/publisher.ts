@@ -1,10 +1,15 @@
 import type { CapturedRoute, FindDependency } from '../../message/delivery.js';
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
+import { isObject } from '../../message/snapshot.js';
+import { toFault } from '../classify-error.js';
+import type { StoredCallOptions } from '../shared/bus.js';
 import { toCallFault } from '../shared/client-errors.js';
 import { BrokerFault, reasonOf } from '../shared/publisher.js';
 import type { Publisher } from '../shared/publisher.js';
 import { optionsOf, valueOf } from '../shared/stored-message.js';
+import { unpackArguments } from './arguments.js';
 import { checkUnstoredJob, isPgBossSend, withLateKey } from './pg-boss.js';
+import { RunningCall } from './running-call.js';
 
 /**
  * Repeats a captured call on the client that the route's `findClient` returns. A message counts as sent when that call has
@@ -38,13 +43,15 @@ export class CallPublisher implements Publisher {
 
   async publishCaptured(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
     const { destination } = message.delivery;
-    const { args, bodyAt, hasCallback } = optionsOf(message.delivery);
-    if (!Array.isArray(args)) throw new TypeError("its delivery has no list of 'args'");
-    const given = args.map((each: unknown, at) => (at === bodyAt ? valueOf(message) : each));
+    const { args, bodyAt, hasCallback, storedCall } = optionsOf(message.delivery);
     const client = await this.clientOf(route);
     const name = destination.slice(destination.lastIndexOf('.') + 1);
     const method: unknown = Reflect.get(client, name);
     if (typeof method !== 'function') throw new TypeError(`the client has no method for '${destination}'`);
+    if (isObject(storedCall))
+      return repeatStoredCall(message, storedCall, (given) => Reflect.apply(method, client, given));
+    if (!Array.isArray(args)) throw new TypeError("its delivery has no list of 'args'");
+    const given = args.map((each: unknown, at) => (at === bodyAt ? valueOf(message) : each));
     try {
       if (hasCallback === true) await untilCallback((done) => Reflect.apply(method, client, [...given, done]));
       else if (!isPgBossSend(client, name)) await Reflect.apply(method, client, given);
@@ -75,6 +82,21 @@ export class CallPublisher implements Publisher {
       );
     }
   }
+}
+
+async function repeatStoredCall(
+  message: CapturedOutboxMessage,
+  options: StoredCallOptions,
+  call: (args: unknown[]) => unknown,
+): Promise<void> {
+  const args = unpackArguments(Reflect.get(Object(valueOf(message)) as object, 'args'));
+  const running = new RunningCall(message.id, options);
+  // The outcome has the error.
+  await running.run(() => call(args)).catch((): undefined => undefined);
+  const outcome = await running.findOutcome();
+  if (outcome.kind === 'sent') return;
+  if (outcome.error === undefined) throw new BrokerFault('the function has returned without sending its message');
+  throw toFault(undefined, outcome.error);
 }
 
 function untilCallback(call: (done: (error: unknown) => void) => unknown): Promise<void> {

@@ -48,6 +48,23 @@ export interface LateCall {
   withdraw(error?: unknown): Promise<boolean>;
 }
 
+/** What `storedCall` has to know of its function. */
+export interface StoredCallOptions {
+  /** It talks to nothing but the broker, so any lost connection or long wait in it is an outage. */
+  readonly onlyUsesBroker?: boolean;
+  /** Only a failure that it hides makes it return without a send. */
+  readonly mustSend?: boolean;
+  /** It does the work in another way if a send fails, so it is done once it has returned. */
+  readonly hasFallback?: boolean;
+  /** It may send several messages. Each gets an id that is derived from the row's id and from its content. */
+  readonly sendsSeveral?: boolean;
+}
+
+export interface StoredCall {
+  readonly name: string;
+  readonly options: StoredCallOptions;
+}
+
 /** An adapter for one client library, which turns its calls into messages to store. Pass it to `capture`. */
 export interface Bus {
   /** The kind of broker, such as `kafka`. It must match the `transport` of the message's route. */
@@ -62,4 +79,6 @@ export interface Bus {
   forward?(call: LateCall): unknown;
   /** True if the client neither returns a promise nor needs a callback. */
   readonly isSynchronous?: boolean;
+  /** Set by `storedCall`. */
+  readonly storedCall?: StoredCall;
 }

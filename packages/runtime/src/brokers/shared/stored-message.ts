@@ -60,9 +60,11 @@ export function without(fields: Fields, omitted: string): Fields {
   return Object.fromEntries(Object.entries(fields).filter(([name]) => name !== omitted));
 }
 
-function unpack(value: unknown): unknown {
+export function unpack(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map(unpack);
+  // Only the arguments of a stored call keep this value.
+  if ((value as Fields)['@'] === 'undefined') return undefined;
   if ('@' in value) return restore(value as Escaped);
   return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, unpack(field)]));
 }

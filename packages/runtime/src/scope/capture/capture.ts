@@ -2,10 +2,12 @@
 // committed. For a quiet scope, it passes the call to `quiet-publish`.
 
 import { types } from 'util';
+import { findRunningCall, storedCalls } from '../../brokers/call/running-call.js';
 import { expectCall, reportsResult, watchResult, watchSend } from '../../brokers/direct-publish.js';
 import type { Bus, ClientCall } from '../../brokers/shared/bus.js';
 import { hasMethod } from '../../common/reflection.js';
 import { findMock, isTestRun, lacksSettings } from '../../common/mocks.js';
+import { allows } from '../../message/delivery.js';
 import type { CapturedRoute } from '../../message/delivery.js';
 import { currentTrace, findPreload } from '../../prove/trace.js';
 import type { Trace } from '../../prove/trace.js';
@@ -20,11 +22,12 @@ import { currentEventIds, findUnscoped, frames, outside } from '../state/frames.
 import type { SendMode } from '../state/options.js';
 import { findQuiet, isQuiet, nameOf, track } from '../state/scope.js';
 import type { Frame } from '../state/scope.js';
-import { shareFunctions } from '../state/shared-functions.js';
+import { shareFunctions, runWithSharedFunctions } from '../state/shared-functions.js';
 import { warnOfMissingId, warnOfSharedId } from './id-warnings.js';
 import { publishQuietly } from './quiet-publish.js';
 import { modeOf, newId, readRows } from './read-rows.js';
 import type { Call, ReadRows, Send } from './read-rows.js';
+import { prepareStoredCall, sendInStoredCall } from './stored-call.js';
 
 export type { Bus, ClientCall };
 
@@ -35,7 +38,11 @@ export type { Bus, ClientCall };
  */
 export function capture<Client>(bus: Bus, client: Client): Client {
   const frame = frameFor(bus);
-  const isWatched = frame !== null || traceFor(bus) !== null || (findUnscoped() ?? findPreload()) !== undefined;
+  const isWatched =
+    frame !== null ||
+    findRunningCall() !== null ||
+    traceFor(bus) !== null ||
+    (findUnscoped() ?? findPreload()) !== undefined;
   if (!isWatched) return client;
   if (client === null || client === undefined)
     return storesWithoutClient(frame, bus) ? unconnected(frame, bus) : client;
@@ -81,7 +88,8 @@ export function captureCall<Args extends unknown[] | [], Result>(
   send: (...args: Args) => Result,
 ): Result {
   const frame = frameFor(bus);
-  if (frame === null) return publish(null, bus, call, (args) => send(...(args as Args))) as Result;
+  if (frame === null && findRunningCall() === null)
+    return publish(null, bus, call, (args) => send(...(args as Args))) as Result;
   // If the client is missing, the callback's own check must throw synchronously, as it would without a scope.
   if (call.isGuarded === true && !call.client && !storesWithoutClient(frame, bus)) return send(...call.args);
   // With `callBus`, the callback only makes the library call, so its result is the result of the send.
@@ -94,7 +102,7 @@ export function captureCall<Args extends unknown[] | [], Result>(
     if (onSent === undefined) return run();
     return isPlain ? watchResult(call.method, run(), onSent) : expectCall(sent, onSent, run);
   });
-  const isDirect = hasRun || isQuiet(frame.scope) || lacksSettings(call.client, bus.clientFields);
+  const isDirect = hasRun || frame === null || isQuiet(frame.scope) || lacksSettings(call.client, bus.clientFields);
   const result: unknown = isDirect ? answer : Promise.resolve();
   return result as Result;
 }
@@ -133,9 +141,14 @@ function stopError<T>(frame: Frame, call: () => T): T {
 }
 
 shareFunctions({ capture, captureCall });
+storedCalls.enter = runWithSharedFunctions;
 
-function frameFor({ transport }: Bus): Frame | null {
+function frameFor({ transport, storedCall }: Bus): Frame | null {
   const frame = frames.getStore();
+  // The scope of another handler may run the same code, and store the message inside the function.
+  const isListed = (route: CapturedRoute): boolean =>
+    route.transport === transport && allows(route, storedCall?.name ?? '');
+  if (storedCall !== undefined && frame?.options.events.some(isListed) !== true) return null;
   if (frame === undefined || frame.scope.isOpen) return frame ?? null;
   const { scope, options } = frame;
   if (options.isOff === true || !options.events.some((route) => route.transport === transport)) return null;
@@ -153,8 +166,17 @@ function traceFor({ transport }: Bus): Trace | null {
   return trace?.routes.some((route) => route.transport === transport) === true ? trace : null;
 }
 
+function publish(frame: Frame | null, bus: Bus, call: Call, send: Send): unknown {
+  const running = frame === null ? findRunningCall() : null;
+  if (running !== null)
+    return bus.storedCall === undefined ? sendInStoredCall(running, bus, call, send) : send(call.args);
+  if (frame === null || bus.storedCall === undefined) return publishTraced(frame, bus, call, send);
+  const [ownBus, run] = prepareStoredCall(bus, bus.storedCall, send);
+  return publishTraced(frame, ownBus, call, run);
+}
+
 /** Defers a call, or makes it if there is no scope. A trace records it in the same way in both cases. */
-function publish(frame: Frame | null, bus: Bus, written: Call, sendWritten: Send): unknown {
+function publishTraced(frame: Frame | null, bus: Bus, written: Call, sendWritten: Send): unknown {
   const trace = traceFor(bus);
   const given = { bus, call: written, send: sendWritten, routes: trace?.routes ?? [], marks: {} };
   const { call, send, marks } = findPreload()?.adapt(given) ?? given;
@@ -226,6 +248,7 @@ function defer(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   } catch (error) {
     // A unit test often leaves the destination unset.
     if (isUnitTest() && /its destination is/.test(String(error))) return sendUnstored(frame, bus, call, send);
+    if (bus.storedCall !== undefined) return sendUnstored(frame, bus, call, (args) => outside(() => send(args)));
     // Even if the publisher catches this, the write must not commit without its event.
     scope.failure ??= { error };
     throw error;

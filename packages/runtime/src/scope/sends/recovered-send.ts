@@ -65,9 +65,14 @@ export class RecoveredSend {
       this.afterSilence(note);
     };
     const assume = (): void => (note.assume === note ? onSent() : this.afterSilence(() => note.assume?.()));
-    this.endWatch = this.backlog.whenSilent?.(() => this.goOn());
+    const expectAnswer = (isExpected: boolean): void => {
+      if (this.unanswered !== null || this.state !== 'under-way') return;
+      this.endWatch?.();
+      if (isExpected) this.endWatch = this.backlog.whenSilent?.(() => this.goOn());
+    };
+    expectAnswer(true);
     const fail: OnSent['fail'] = (error, wasCalled) => this.fail(error, wasCalled);
-    return Object.assign(onSent, { fail, assume });
+    return Object.assign(onSent, { fail, assume, expectAnswer });
   }
 
   /** Resolves when a send has ended, or when its client has stayed silent. */

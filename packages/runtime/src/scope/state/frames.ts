@@ -1,6 +1,7 @@
 // Finds the scope that the caller runs in. It travels with the async context.
 // Scope functions can nest. `frame.options` are those of the innermost call, and `frame.scope` is the outermost one.
 import { AsyncLocalStorage } from 'async_hooks';
+import { findRunningCall } from '../../brokers/call/running-call.js';
 import { processWide } from '../../common/process-wide.js';
 import { currentTrace, inTrace } from '../../prove/trace.js';
 import type { EventIds, Frame, Scope } from './scope.js';
@@ -67,6 +68,7 @@ export function openFrame(): Frame | null {
 /** Tells a bus whether its call is in a quiet scope, and whether the code gets the client's own answer. */
 function describeSending(): { readonly isQuiet: boolean; readonly isAnswered: boolean } {
   const frame = sendingFrame();
+  if (frame === null && findRunningCall() !== null) return { isQuiet: true, isAnswered: true };
   const isQuiet = (frame ?? findUnscoped())?.options.quiet === true;
   // In place means that the message is sent where the code publishes it, and is neither deferred nor only stored.
   const isInPlace = frame === null || (frame.scope.options.quiet === true && frame.options.stage === 'dual-publish');

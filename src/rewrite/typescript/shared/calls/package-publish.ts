@@ -13,7 +13,7 @@ import { isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { unwrap } from '../../../../editing/ast.js';
 import type { Code } from '../code/code.js';
-import { rangeOf, type PublishStep } from '../code/steps.js';
+import { rangeOf, isStoredCall, type PublishStep } from '../code/steps.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { isOfPackage } from '../stacks/supported.js';
 import { follow } from '../values/constants.js';
@@ -40,13 +40,19 @@ export function findPackagePublish(
   const [client, method] = ts.isIdentifier(callee) ? [callee, callee.text] : [callee.expression, callee.name.text];
   const isCaptured = code.generatedName(unwrap(client)) === 'capture';
   const step = { kind: 'publish', node: call, call, client, method, bus: callBusRewriter, isCaptured, frame } as const;
+  const isCapturedWith = (bus: string): boolean =>
+    [unwrap(client), call.parent.parent].some((node) => capturesWith(code, bus, node, call));
+  // A trace without findings may be cached for other handlers.
+  const chosen = findings.length === 0 ? [] : (code.context.storedCalls ?? []);
+  if (isCapturedWith('storedCall') || chosen.some((span) => isSameSpan(span, rangeOf(call))))
+    return { ...step, repeated: { at: 'function' } };
   // A bound or promisified method, as in `const send = promisify(…); send(event)`, has no client at its call.
   const isBound = ({ publish }: Finding): boolean =>
     ts.isIdentifier(callee) && !publish.isCommand && isSameSpan(publish.span, rangeOf(call));
   if (findings.some(isSameCallee)) return step;
   // A call that an earlier rewrite has captured is a publish in every handler that reaches it, and each of those needs
   // its route.
-  const hasCallBus = [unwrap(client), call.parent.parent].some((node) => capturesWithCallBus(code, node, call));
+  const hasCallBus = isCapturedWith('callBus');
   // So is a call that the rewrite of another handler will capture, hence the findings of the whole scan.
   const allFindings = findings.length === 0 ? [] : code.context.analysis.result.findings;
   const knownClient = repeatedClientOf(code, call, frame);
@@ -59,9 +65,9 @@ export function findPackagePublish(
   return { ...step, repeated };
 }
 
-/** True if `node` is `capture(callBus(…), client)`, or a `captureCall(callBus(…), () => call)` around `call`. */
-function capturesWithCallBus(code: Code, node: ts.Node, call: ts.Node): boolean {
-  if (!ts.isCallExpression(node) || node.arguments[0]?.getText().startsWith('callBus(') !== true) return false;
+/** True if `node` is `capture(bus(…), client)`, or a `captureCall(bus(…), () => call)` around `call`. */
+function capturesWith(code: Code, bus: string, node: ts.Node, call: ts.Node): boolean {
+  if (!ts.isCallExpression(node) || node.arguments[0]?.getText().startsWith(`${bus}(`) !== true) return false;
   const wrapper = node === call.parent.parent ? 'captureCall' : 'capture';
   return code.generatedName(node) === wrapper;
 }
@@ -83,7 +89,11 @@ export function callName(code: Code, step: PublishStep): string {
   if (isPlainFunction(step)) return step.method;
   const object = calledObject(code, step);
   const { node } = follow(code, { node: object, frame: null });
-  const named = ts.isNewExpression(node) ? node.expression : object;
+  const owner =
+    object.kind === ts.SyntaxKind.ThisKeyword && isStoredCall(step)
+      ? ts.findAncestor(object, ts.isClassLike)
+      : undefined;
+  const named = ts.isNewExpression(node) ? node.expression : (owner?.name ?? object);
   const name = named.getText().replace(/^this\.|\([^]*/g, '');
   return `${name}.${step.method}`;
 }

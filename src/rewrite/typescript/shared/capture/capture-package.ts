@@ -30,9 +30,9 @@ const OPTIONS = /^[\w.]*(?:options|opts|headers|attributes|delay|priority)$/i;
 /** Asks whether the relay may repeat a call, and wraps it. */
 export function capturePackagePublish(state: ScopeState, step: PublishStep): void {
   const { code, verdict, edits } = state;
-  const { call, client, method, repeated } = step;
-  // An earlier rewrite has wrapped this call.
-  if (step.isCaptured) return;
+  const { call, repeated } = step;
+  // An earlier rewrite has wrapped this call, or the quiet scope does.
+  if (step.isCaptured || repeated?.at === 'function') return;
   const knownClient = repeated?.at === 'client' ? repeated.client : null;
   const bodyAt = knownClient === null ? findBodyIndex(code, step) : knownClient.bodyAt;
   const body = call.arguments[bodyAt];
@@ -53,11 +53,18 @@ export function capturePackagePublish(state: ScopeState, step: PublishStep): voi
   const busArguments = [quoted(style, name)];
   if (bodyAt !== 0 || shape !== null) busArguments.push(String(bodyAt));
   if (shape !== null) busArguments.push(shape);
-  const bus = `callBus(${busArguments.join(', ')}), `;
+  wrapCall(state, step, `callBus(${busArguments.join(', ')})`);
+  edits.need(call, 'callBus', 'buses/call');
+}
+
+/** Captures a call that is repeated as a whole. `bus` is the source text of its bus. */
+export function wrapCall({ edits }: ScopeState, step: PublishStep, bus: string): void {
+  const { call, client, method } = step;
+  const { style } = edits.set.open(fileOf(call));
   // A plain function has no client to wrap, so its whole call goes into `captureCall`.
   if (isPlainFunction(step)) {
     const { file, start, end } = rangeOf(call);
-    const head = `captureCall(${bus}{ method: ${quoted(style, method)}, args: [`;
+    const head = `captureCall(${bus}, { method: ${quoted(style, method)}, args: [`;
     edits.set.replace(file, { start, end: call.arguments.pos }, head);
     edits.set.replace(
       file,
@@ -65,8 +72,7 @@ export function capturePackagePublish(state: ScopeState, step: PublishStep): voi
       `] }, (...args) => ${call.getText().slice(0, call.arguments.pos - start)}...args))`,
     );
     edits.needFunction(call, 'captureCall');
-  } else edits.wrap(client, 'capture', bus);
-  edits.need(call, 'callBus', 'buses/call');
+  } else edits.wrap(client, 'capture', `${bus}, `);
 }
 
 /** Returns the last argument of `callBus`, or null if the client needs none. */

@@ -17,7 +17,7 @@ import { bullmqProQuestion, clientQuestion } from '../../../engine/questions/mes
 import { questionId } from '../../../engine/verdict.js';
 import { calledObject, isPlainFunction } from '../calls/package-publish.js';
 import type { Code } from '../code/code.js';
-import { describe, fileOf, type PublishStep } from '../code/steps.js';
+import { describe, fileOf, isStoredCall, type PublishStep } from '../code/steps.js';
 import { findHome } from '../recovery/offer.js';
 import { findRecipe } from '../recovery/recipe.js';
 import type { PlanState } from '../rules/plan-state.js';
@@ -65,7 +65,7 @@ function locateCalledObject(state: PlanState, step: PublishStep, origin: ts.Expr
     if (isFunction) return { findClient: { ...source, text: `({ ${step.method} })` } };
     return { findClient: source };
   }
-  if (isLongLived(origin) && !isFunction) return askForClient(state, step, object);
+  if (isLongLived(origin) && (!isFunction || isStoredCall(step))) return askForClient(state, step, object);
   verdict.refuse(
     'client-unknown',
     `The relay has to repeat ${describe(step.call)}, and cannot get at ${describe(object)}. Export that object from a module of its own, or let Nest inject it.`,

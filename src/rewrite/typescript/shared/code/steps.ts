@@ -139,6 +139,10 @@ export function isPublish(step: TraceStep): step is PublishStep {
   return step.kind === 'publish';
 }
 
+export function isStoredCall(step: TraceStep): boolean {
+  return isPublish(step) && step.repeated?.at === 'function';
+}
+
 /** Returns the step and the calls that lead to it, innermost first. */
 export function levelsOf(step: Level): readonly Level[] {
   const levels = [step];

@@ -31,6 +31,7 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['inTransaction=false', 'The sends do not wait for the open transaction.'],
   ['notesSend', 'noteSend records on the stored event that it was sent.'],
   ['isGuarded', 'The event is stored even while the client is missing.'],
+  ['storedCall', 'This call is stored, and repeated after a crash or an outage.'],
   ['events=[]', 'The code that this calls stores its own events.'],
   ['savepoints', 'A caught query error does not abort the transaction.'],
   ['retry', 'After a deadlock or a write conflict, the work runs again.'],
@@ -81,7 +82,7 @@ interface Option {
 
 function findOptions(file: string, text: string): readonly Option[] {
   const found: Option[] = [];
-  if (!/[dD]ualPublish\(|[wW]ithOutbox\(|captureCall\(|sendAs\(/.test(text)) return found;
+  if (!/[dD]ualPublish\(|[wW]ithOutbox\(|captureCall\(|sendAs\(|storedCall\(/.test(text)) return found;
   walk(parse(file, text), (node) => {
     if (ts.isCallExpression(node)) found.push(...listOptions(node));
   });
@@ -96,7 +97,8 @@ function listOptions(call: ts.CallExpression): readonly Option[] {
     if (meaning === undefined) return [];
     return [{ option, call, meaning }];
   };
-  if (call.expression.text === 'sendAs') return explain(call, 'sendAs', call.arguments[0]);
+  if (/^(?:sendAs|storedCall)$/.test(call.expression.text))
+    return explain(call, call.expression.text, call.arguments[0]);
   if (!/^(?:[dD]ualPublish|[wW]ithOutbox|captureCall)$/.test(call.expression.text)) return [];
   const [first] = call.arguments;
   const routes = first !== undefined && ts.isArrowFunction(first) ? first.body : first;

@@ -20,7 +20,7 @@ import { isOfTests } from '../../../../workspace/paths.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { INTERNAL_ERROR } from '../../../engine/internal-error.js';
 import { isInSources } from '../code/sources.js';
-import { describe, type PublishStep } from '../code/steps.js';
+import { describe, isStoredCall, type PublishStep } from '../code/steps.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { findHome, mayBeMadeLate, runsInRequest, type Offer, type RecoveryEdits } from './offer.js';
 import { findRecipe } from './recipe.js';
@@ -36,7 +36,13 @@ export interface RouteToRecover {
 }
 
 /** Returns the new text of the route's file, and adds to `offered` what `writeOffers` has to write. */
-export function planRecovery(state: State, { route, file, publishes }: RouteToRecover, offered: Offer[]): string {
+export function planRecovery(
+  state: State,
+  { route: given, file, publishes }: RouteToRecover,
+  offered: Offer[],
+): string {
+  // Two modules may export publishers of one name, so each is lent under its route's type.
+  const route = publishes.some(isStoredCall) ? { ...given, lentAs: `call:${given.type}` } : given;
   const { code, verdict, edits } = state;
   const [first] = publishes;
   if (first === undefined) return file.content;

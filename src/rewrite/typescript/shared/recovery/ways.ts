@@ -13,7 +13,9 @@ import { wordsOf, type NewRoute } from '../../../../scaffold/node/route-file.js'
 import type { Code } from '../code/code.js';
 import type { BusRewriter } from '../stacks/seams.js';
 
-type Address = Pick<NewRoute, 'transport' | 'connection' | 'client' | 'findClient' | 'heldClient'>;
+type Address = Pick<NewRoute, 'transport' | 'connection' | 'client' | 'findClient' | 'heldClient'> & {
+  readonly lentAs?: string;
+};
 
 /** By transport: the file in `recovery/resend`, and its export. */
 const RESENDERS: Readonly<Record<string, readonly [file: string, name: string]>> = {
@@ -43,7 +45,8 @@ const AWS_COMMANDS: Readonly<Record<string, string>> = {
  * Returns the name under which a route's client is lent, such as `bullmq`, `amqp:reports` or `nest:orders-bus`. Routes
  * that may use the same client get the same name.
  */
-export function clientName({ transport, connection, client, findClient, heldClient }: Address): string {
+export function clientName({ transport, connection, client, findClient, heldClient, lentAs }: Address): string {
+  if (lentAs !== undefined) return lentAs.replace(/[^\w$.:-]/g, '-');
   const clientText = (connection ?? client?.text ?? findClient?.text ?? heldClient ?? '').replace(
     /^[^]*it has to return |\bfind\(/g,
     '',

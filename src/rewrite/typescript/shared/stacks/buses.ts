@@ -273,6 +273,10 @@ export function removesMessages(module: string, method: string): boolean {
   );
 }
 
+export function isBrokerModule(module: string): boolean {
+  return BROKER_MODULES.test(module);
+}
+
 /** Whether a call prepares or ends a publish: it connects, opens a channel, declares a queue, or closes one of them. */
 export function isBrokerUpkeep(module: string, type: string | null, method: string): boolean {
   if (BROKER_MODULES.test(module))

@@ -6,6 +6,8 @@ import type { ts } from '../../../../core/typescript.js';
 
 /** Which call is captured for such a publish: the client's own method, or the project's wrapper around it ('entry'). */
 export type Repeated =
+  /** A stored call: the project's publisher with all of its arguments, whatever its client is. */
+  | { readonly at: 'function' }
   | { readonly at: 'client'; readonly client: RepeatedClient }
   /** `holdsBack` is a buffer, a stream or a connection that keeps the message after the wrapper has returned. */
   | { readonly at: 'entry'; readonly holdsBack: ts.Node | null };

@@ -1,0 +1,108 @@
+/**
+ * Plans a handler with stored calls (publishers.ts), where what its publishers do inside leaves a gap or a refusal. That
+ * plan is taken only if it protects more messages, and the owner is asked once for each publisher.
+ */
+import type { Finding } from '../../../core/finding.js';
+import { note } from '../../../core/note.js';
+import type { CodemodResult } from '../../../core/outcome.js';
+import type { ts } from '../../../core/typescript.js';
+import { supports } from '../../../scaffold/api-level.js';
+import type { HandlerFindings } from '../../engine/codemod.js';
+import { kindOf } from '../../engine/questions/kinds.js';
+import { guarded } from '../../engine/refusal.js';
+import { Verdict } from '../../engine/verdict.js';
+import { findPublishWrapper } from '../shared/calls/repeated-calls.js';
+import { Code } from '../shared/code/code.js';
+import { describe, rangeOf } from '../shared/code/steps.js';
+import { useOf } from '../shared/code/uses.js';
+import { Tracer } from '../shared/trace/tracer.js';
+import { findPublisher, type Publisher } from './publishers.js';
+import { storedCallId } from './stored-call-edits.js';
+
+interface Candidate {
+  readonly call: ts.CallExpression;
+  readonly publisher: Publisher;
+  /** The id of its question. */
+  readonly id: string;
+}
+
+/** Returns the result of `plan`, with stored calls if they help. `gapId` is the id of the handler's question about a gap. */
+export function planWithStoredCalls(
+  code: Code,
+  findings: HandlerFindings,
+  gapId: string,
+  plan: (code: Code) => CodemodResult,
+): CodemodResult {
+  const { context } = code;
+  const usual = plan(code);
+  const isDone = countProtected(usual, findings) === findings.length || ('isMoveOnly' in usual && usual.isMoveOnly);
+  if (isDone || !supports(context.workspace, context.service, 'storedCalls')) return usual;
+  const candidates = findings.flatMap((finding) => chooseCall(code, finding) ?? []);
+  const answered = (value: string): readonly Candidate[] =>
+    candidates.filter(({ id }) => context.answers[id] === value);
+  const withDeclined = (result: CodemodResult): CodemodResult => {
+    const declined = Object.fromEntries(answered('no').map(({ id }) => [id, 'no']));
+    return 'answers' in result ? { ...result, answers: { ...result.answers, ...declined } } : result;
+  };
+  // An owner who has answered for the gap is asked nothing more.
+  const isSettled = context.answers[gapId] !== undefined && !isRefused(usual);
+  const chosen = isSettled ? answered('yes') : candidates.filter(({ id }) => context.answers[id] !== 'no');
+  if (chosen.length === 0) return withDeclined(usual);
+  const storedCalls = chosen.map(({ call }) => rangeOf(call));
+  const stored = guarded(() => plan(new Code({ ...context, storedCalls }, true)));
+  const needsClient = stored.kind === 'blocked' && stored.questions.some(({ id }) => kindOf(id) === 'client');
+  if (needsClient || countProtected(stored, findings) <= countProtected(usual, findings)) return withDeclined(usual);
+  if (usual.kind !== 'edits' || answered('yes').length > 0) return withDeclined(stored);
+  // A gap that is stated without a question stays so.
+  const offers = new Map(
+    chosen.map(({ id, call }) => [
+      id,
+      note(
+        'task',
+        `To close the gap, store the call ${describe(call)}, which recovery then repeats: --answer ${id}=yes`,
+      ),
+    ]),
+  );
+  return withDeclined({ ...usual, followUps: [...usual.followUps, ...offers.values()] });
+}
+
+function isRefused(result: CodemodResult): boolean {
+  return result.kind !== 'edits' && (result.kind !== 'blocked' || result.reasons.length > 0);
+}
+
+function countProtected(result: CodemodResult, findings: HandlerFindings): number {
+  if (isRefused(result) || !('protection' in result)) return 0;
+  return findings.filter(({ id }) => (result.protections?.[id] ?? result.protection) !== 'gap').length;
+}
+
+/** Returns the innermost call that has all that is in the way of a publish, so that a repeat does no more than it must. */
+function chooseCall(code: Code, { publish }: Finding): Candidate | null {
+  const send = code.callAt(publish.span);
+  if (send === null || publish.isCommand) return null;
+  const path = publish.path.flatMap(({ span }) => code.callAt(span) ?? []).filter((call) => call !== send);
+  const candidates = path.flatMap((call, at) => {
+    const publisher = findPublisher(code, call);
+    if (publisher === null || !waitsForSend(code, publisher, path.slice(at), send)) return [];
+    return { call, publisher, id: storedCallId(publisher, call) };
+  });
+  const most = Math.max(1, ...candidates.map(countObstacles));
+  return candidates.findLast((each) => countObstacles(each) === most) ?? null;
+}
+
+function countObstacles({ publisher: { work, sends, fallback, hidesFailure, sendsSeveral } }: Candidate): number {
+  const traits = [sends.length === 0, fallback !== null, hidesFailure, sendsSeveral];
+  return work.length + traits.filter(Boolean).length;
+}
+
+/** Where the runtime cannot watch the client, the publisher's own promise has to end with the send. */
+function waitsForSend(code: Code, { sends }: Publisher, path: readonly ts.CallExpression[], send: ts.Node): boolean {
+  if (sends.some(({ call }) => call === send)) return true;
+  const isAwaited = (call: ts.Node): boolean => /^(?:awaited|returned)$/.test(useOf(call).kind);
+  const innermost = path.at(-1);
+  if (innermost === undefined || !path.slice(1).every(isAwaited)) return false;
+  const wrapper = findPublishWrapper(code, innermost, (root) =>
+    new Tracer(new Code(code.context), [], new Verdict({})).trace(root),
+  );
+  if (wrapper?.at === 'entry') return wrapper.holdsBack === null;
+  return isAwaited(send) && path.every((call) => code.resolved(call)?.callee.kind === 'project');
+}

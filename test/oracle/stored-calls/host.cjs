@@ -1,0 +1,108 @@
+// Runs in a generated project: `node host.cjs <phase> <handler>...`. It prints what each request has done, as JSON.
+const { readdirSync, writeSync } = require('node:fs');
+const { setTimeout: pause } = require('node:timers/promises');
+const { Client } = require(require.resolve('pg', { paths: [require.resolve('knex')] }));
+const { db } = require('./src/db');
+const { queue } = require('./src/queue');
+
+const [phase, ...names] = process.argv.slice(2);
+const handlers = Object.assign({}, ...names.map((name) => require(`./src/${name}`)));
+const refused = () => Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
+const calls = [];
+let fault = null;
+let stepsLeft = Infinity;
+let onStopped;
+
+/** A request that is to be killed never gets the answer of its last step. The process is killed once, for all of them. */
+function afterStep(goOn) {
+  stepsLeft -= 1;
+  if (stepsLeft === 0) onStopped(true);
+  else goOn();
+}
+
+const asStep = (promise) => promise.then((value) => new Promise((resolve) => afterStep(() => resolve(value))));
+
+const { query } = Client.prototype;
+Client.prototype.query = function (...args) {
+  const last = args.at(-1);
+  if (!/^(?:begin|insert|commit)|loans/i.test(args[0].text ?? args[0])) return query.apply(this, args);
+  if (typeof last !== 'function') return asStep(query.apply(this, args));
+  return query.call(this, ...args.slice(0, -1), (...answer) => afterStep(() => last(...answer)));
+};
+
+for (const method of ['add', 'getJob']) {
+  const real = queue[method].bind(queue);
+  queue[method] = async (...args) => {
+    if (fault === (method === 'add' ? 'outage' : 'before')) throw refused();
+    if (fault === 'rejection' && method === 'add') throw new Error('The job is too large');
+    return asStep(real(...args));
+  };
+}
+
+globalThis.fetch = async (url) => {
+  const [kind, id] = url.split('/').slice(-2);
+  if (fault === 'before') throw refused();
+  const isCommitted = (await db.raw('TABLE loans')).rows.some((row) => row.id === id);
+  calls.push({ id, kind, isCommitted });
+  return asStep(Promise.resolve(new Response('9')));
+};
+
+async function drain() {
+  while ((await db('outbox').where({ status: 'pending' })).length > 0) await pause(20);
+}
+
+async function describe(id, result) {
+  const jobs = (await queue.getWaiting()).filter(({ data }) => data.id === id).sort((one, other) => one.id - other.id);
+  return {
+    result,
+    isSaved: (await db('loans').where({ id })).length > 0,
+    jobs: jobs.map(({ name, data }) => JSON.stringify([name, { ...data, id: null }])),
+    eventIds: jobs.map(({ opts }) => opts.eventId),
+    calls: calls.filter((call) => call.id === id).map(({ kind, isCommitted }) => `${kind} ${isCommitted}`),
+  };
+}
+
+async function runWithFaults() {
+  const runs = {};
+  for (const each of ['none', 'rejection', 'before', 'outage']) {
+    const results = {};
+    fault = each;
+    for (const name of names)
+      results[name] = await handlers[name](`${phase} ${each} ${name}`).catch(({ message }) => ({ error: message }));
+    fault = null;
+    await drain();
+    for (const name of names) (runs[name] ??= {})[each] = await describe(`${phase} ${each} ${name}`, results[name]);
+  }
+  return runs;
+}
+
+const phases = {
+  async original() {
+    await db.raw('CREATE TABLE loans (id text)');
+    for (const file of readdirSync('migrations')) await require(`./migrations/${file}`).up(db);
+    return runWithFaults();
+  },
+  rewritten: runWithFaults,
+  async kill() {
+    const ids = [];
+    for (const name of names)
+      for (let step = 1, isStopped = true; isStopped; step += 1) {
+        stepsLeft = step;
+        ids.push(`${name} ${step}`);
+        isStopped = await new Promise((resolve) => {
+          onStopped = resolve;
+          handlers[name](ids.at(-1)).then(() => resolve(false));
+        });
+      }
+    writeSync(1, JSON.stringify(ids));
+    process.kill(process.pid, 'SIGKILL');
+  },
+  async restart() {
+    await drain();
+    const runs = {};
+    for (const id of JSON.parse(process.env.KILLED)) runs[id] = await describe(id);
+    return { runs, rowIds: await db('outbox').pluck('id') };
+  },
+};
+
+phases[phase]().then((result) => process.stdout.write(JSON.stringify(result), () => process.exit()));
