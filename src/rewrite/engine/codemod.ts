@@ -42,6 +42,8 @@ export interface CodemodContext {
   readonly disabledGuesses?: readonly GuessId[];
   /** The calls of the project's publishers that are stored in place of their messages. */
   readonly storedCalls?: readonly Span[];
+  /** The callbacks that publish after a commit, and whose messages are stored when they are registered. */
+  readonly storedAhead?: readonly Span[];
   readonly tables: TablesConfig;
   /** Returns the sentence that says which command provides a prerequisite. */
   readonly advise: (prerequisite: Prerequisite) => string;

@@ -16,10 +16,11 @@ import { publishFirstQuestion } from '../engine/questions/sends.js';
 import { guarded } from '../engine/refusal.js';
 import { questionId } from '../engine/verdict.js';
 import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
+import { withCallbacksAhead } from './quiet/after-commit.js';
 import { findCatchWithEffects } from './quiet/compensation.js';
 import { planQuietly } from './quiet/quiet-scope.js';
 import { isEarlier } from './quiet/regions.js';
-import { planWithStoredCalls } from './quiet/stored-calls.js';
+import { planWithStoredCalls, countProtected } from './quiet/stored-calls.js';
 import { Code } from './shared/code/code.js';
 import { checkPublishCount } from './shared/code/limits.js';
 import { anchorsOf } from './shared/region/region.js';
@@ -44,7 +45,17 @@ function chooseScope(findings: HandlerFindings, context: CodemodContext): Codemo
   const gapId = findGapId(findings, context);
   if (context.answers[gapId] === 'close') return withAnswer(inOneTransaction(), gapId, 'close');
   const closed = context.answers[gapId] === undefined ? planIfAnswersNeedIt(findings, context) : null;
-  return closed ?? planWithStoredCalls(code, findings, gapId, (each) => planQuietly(each, fn, findings, gapId));
+  return closed ?? planWithStoredCalls(code, findings, gapId, (each) => planWithCallbacks(each, fn, findings, gapId));
+}
+
+/** Stores the messages of callbacks that run after a commit ahead, if that protects more of them. */
+function planWithCallbacks(code: Code, fn: FunctionNode, findings: HandlerFindings, gapId: string): CodemodResult {
+  const usual = planQuietly(code, fn, findings, gapId);
+  const count = countProtected(usual, findings);
+  const ahead = count < findings.length ? withCallbacksAhead(code, findings) : null;
+  if (ahead === null) return usual;
+  const result = guarded(() => planQuietly(ahead.code, fn, ahead.findings, gapId));
+  return countProtected(result, findings) > count ? result : usual;
 }
 
 function hasQuietScopes({ isJoined, context }: Code): boolean {

@@ -30,6 +30,7 @@ import {
   type Level,
   type PublishStep,
   type TraceStep,
+  type TraceFrame,
 } from '../shared/code/steps.js';
 import { alwaysFails, useOf } from '../shared/code/uses.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
@@ -58,6 +59,8 @@ export interface Send {
   readonly isInTransaction: boolean;
   /** It is published there too, but the code needs the broker's answer. So it is sent at once, as it was. */
   readonly isPhantom: boolean;
+  /** The callback in `storeAhead` that it is in. The send then keeps its place after the commit. */
+  readonly ahead: TraceFrame | null;
   /** The client's call returns at once, so it cannot wait for the commit. */
   readonly isSynchronous: boolean;
   /** It waits for the next commit, so that later messages are stored with it. */
@@ -95,7 +98,10 @@ export function readSend(
   const levels = levelsOf(step);
   const directFlow = flowOfSend(step, block);
   const pauses = (work: Level): boolean => pausesFirst(state, step, work, parts);
-  const flow = withAsyncListener(state, levels, directFlow);
+  const ahead = levels.find(({ frame }) => frame.isAhead === true)?.frame ?? null;
+  // The promise of such a callback goes to whoever calls it later.
+  const flow =
+    ahead === null ? withAsyncListener(state, levels, directFlow) : { ...directFlow, detached: [], isUnawaited: false };
   // `node` differs from `call` if an earlier rewrite has put the block into `captureCall`.
   const isBlock = block !== null || step.node !== step.call;
   const isSynchronous = !step.bus.isAsync && !(isBlock && isAsync(step.frame.fn));
@@ -110,6 +116,7 @@ export function readSend(
     isScoped: levels.some(({ frame }) => frame.kind === 'scope' || findScopeDecorator(frame.fn) !== null),
     isInTransaction,
     isPhantom: isUncommitted && keepsPhantoms,
+    ahead,
     isSynchronous,
     isDeferred: false,
     isAnswered: !isSynchronous && !isColdAwait && !isInTransaction && callbackOf(step) === undefined,

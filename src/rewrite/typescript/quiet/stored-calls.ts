@@ -70,7 +70,7 @@ function isRefused(result: CodemodResult): boolean {
   return result.kind !== 'edits' && (result.kind !== 'blocked' || result.reasons.length > 0);
 }
 
-function countProtected(result: CodemodResult, findings: HandlerFindings): number {
+export function countProtected(result: CodemodResult, findings: HandlerFindings): number {
   if (isRefused(result) || !('protection' in result)) return 0;
   return findings.filter(({ id }) => (result.protections?.[id] ?? result.protection) !== 'gap').length;
 }

@@ -18,6 +18,7 @@ import { nameOf } from '../state/scope.js';
 import type { Frame, Quiet, QuietMessage } from '../state/scope.js';
 import { PendingCall } from './pending-call.js';
 import type { Call, ReadRows, Send } from './read-rows.js';
+import { addAhead } from './store-ahead.js';
 
 export interface Publish {
   readonly frame: Frame;
@@ -47,6 +48,8 @@ export function publishQuietly(publish: Publish): unknown {
   const quiet = quietOf(frame.scope);
   const mock = findMock(call.client, call.method);
   const isDouble = mock !== null || lacksSettings(call.client, bus.clientFields);
+  const called = frame.ahead?.called ?? null;
+  if (called !== null && isDouble) return called.then(() => publishQuietly(publish));
   // `prove` needs the row of a mock's message even if the scope has no statement.
   if (quiet === null || !(isDouble && findPreload() === undefined ? quiet.usesDatabase : quiet.hasPool)) {
     reportUnstored(nameOf(frame.scope), 'no-write', 1);
@@ -70,6 +73,14 @@ export function publishQuietly(publish: Publish): unknown {
     return sendFirst(quiet, message, result, (onSent) => send(liveArgs, onSent));
   const inContext = new AsyncResource('OutboxSend');
   const sendLater: Send = (given, onSent) => inContext.runInAsyncScope(() => outside(() => send(given, onSent)));
+  if (called !== null)
+    return sendInPlace(
+      { add: (each) => addAhead(quiet, each, called) },
+      message,
+      prepared,
+      { ...publish, send: sendLater },
+      false,
+    );
   const isDeferred = frame.scope.isOpen && (defers(frame, rows[0]?.type) || quiet.isInTransaction(frame));
   if (!isDeferred && !isSynchronous)
     return sendInPlace(quiet, message, prepared, { ...publish, send: sendLater }, isFirst);
@@ -133,7 +144,7 @@ type Unsent = Omit<QuietMessage, 'run'>;
 
 /** Makes the call after the commit, or at once if `isFirst`, and passes the client's result, error and callback on. */
 function sendInPlace(
-  quiet: Quiet,
+  quiet: Pick<Quiet, 'add'>,
   message: Unsent,
   prepared: Prepared,
   { bus, call, send }: Publish,

@@ -246,7 +246,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const { current } = this.outer;
     if (this.isOpen && this.isInTransaction(message.frame)) {
       // A mock has been called already, and its caller must not wait for the commit.
-      message.caller?.resolve();
+      if (message.isAhead !== true) message.caller?.resolve();
       if (this.own !== null) return this.own.add(message, (left) => this.sends.add(left.map(logged), null));
       if (current !== null) return this.follow(current, message);
     }
@@ -428,6 +428,11 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const site = isTracing() ? findOrigin(findOrigin).site : '';
     if (this.isUncommitted || !this.turns.isFree) await this.commitInTurn('outside-call', site);
     await this.finishSends();
+  }
+
+  async flush(): Promise<void> {
+    if (this.isUncommitted || !this.turns.isFree) await this.commitInTurn('earlier-message');
+    await this.settle();
   }
 
   private async finishSends(): Promise<void> {

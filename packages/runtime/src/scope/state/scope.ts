@@ -108,6 +108,8 @@ export interface Frame {
   readonly messagesBefore?: number;
   /** Set where a publisher's own code has to get the error of a send that recovery takes over. */
   readonly publisherCall?: PublisherCall;
+  /** Set in the callback of `storeAhead`. `called` resolves when the code calls it, and is null from then on. */
+  readonly ahead?: { readonly called: Promise<void> | null };
 }
 
 export interface Queue {
@@ -195,6 +197,8 @@ export interface QuietMessage extends Deferred {
   readonly isAlwaysSent?: boolean;
   /** The client has been called already. */
   readonly isMade?: boolean;
+  /** Its caller is a callback that runs after the commit, and so can wait for that. */
+  readonly isAhead?: boolean;
   /** A call of `afterCommit`. */
   readonly isCall?: boolean;
   /** Set if the code gets the client's own result. `run` then passes that on, and throws only an error that no code can wait for. */
@@ -230,6 +234,8 @@ export interface Quiet {
   nextCommit(): Promise<void>;
   /** Commits and sends. It rejects with an error that the code has not seen yet. */
   commitSoFar(): Promise<void>;
+  /** Like `commitSoFar`, but leaves any error for the code. */
+  flush(): Promise<void>;
   /** Like `commitSoFar`. Unless `mustCommit`, writes without a message stay open for the level around. */
   endLevel(mustCommit: boolean): Promise<void>;
 }

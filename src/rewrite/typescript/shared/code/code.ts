@@ -27,6 +27,7 @@ const API_MODULES = [
   'enlist',
   'capture',
   'store',
+  'store-ahead',
   'inbox',
   'with-inbox',
   'skip-duplicates',

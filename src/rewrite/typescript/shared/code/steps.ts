@@ -22,6 +22,8 @@ export interface TraceFrame {
   readonly kind: FrameKind;
   /** For a callback: the argument of `site` that stands for `fn`. */
   readonly argument?: ts.Expression;
+  /** `fn` is a callback in `storeAhead`, and `site` registers it. */
+  readonly isAhead?: boolean;
   /** Set when `fn` turns out to call itself, so that its steps repeat as in a loop. */
   isRecursive?: boolean;
   /** For the root: the statements of the region. */

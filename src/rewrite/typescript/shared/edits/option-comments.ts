@@ -32,6 +32,7 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['notesSend', 'noteSend records on the stored event that it was sent.'],
   ['isGuarded', 'The event is stored even while the client is missing.'],
   ['storedCall', 'This call is stored, and repeated after a crash or an outage.'],
+  ['storeAhead', 'The event is stored now, and sent when the callback is called.'],
   ['events=[]', 'The code that this calls stores its own events.'],
   ['savepoints', 'A caught query error does not abort the transaction.'],
   ['retry', 'After a deadlock or a write conflict, the work runs again.'],
@@ -82,7 +83,7 @@ interface Option {
 
 function findOptions(file: string, text: string): readonly Option[] {
   const found: Option[] = [];
-  if (!/[dD]ualPublish\(|[wW]ithOutbox\(|captureCall\(|sendAs\(|storedCall\(/.test(text)) return found;
+  if (!/[dD]ualPublish\(|[wW]ithOutbox\(|captureCall\(|sendAs\(|storedCall\(|storeAhead\(/.test(text)) return found;
   walk(parse(file, text), (node) => {
     if (ts.isCallExpression(node)) found.push(...listOptions(node));
   });
@@ -97,7 +98,7 @@ function listOptions(call: ts.CallExpression): readonly Option[] {
     if (meaning === undefined) return [];
     return [{ option, call, meaning }];
   };
-  if (/^(?:sendAs|storedCall)$/.test(call.expression.text))
+  if (/^(?:sendAs|storedCall|storeAhead)$/.test(call.expression.text))
     return explain(call, call.expression.text, call.arguments[0]);
   if (!/^(?:[dD]ualPublish|[wW]ithOutbox|captureCall)$/.test(call.expression.text)) return [];
   const [first] = call.arguments;

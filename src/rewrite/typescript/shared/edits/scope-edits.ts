@@ -67,6 +67,7 @@ const EXPORTED_BY = {
   capture: 'capture',
   captureCall: 'capture',
   sendAs: 'capture',
+  storeAhead: 'store-ahead',
   noteSend: 'legacy-send',
   recoverWith: 'recover-with',
 } as const;
@@ -283,7 +284,8 @@ export class ScopeEdits implements RegionEdits {
     if (declared !== null && !isImport && !declared.parent.parent.getText().includes(`/${stem}`))
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
     // A library's folder can provide all names but the scopes, `sendAs` and the routes.
-    const isForwarded = ![...SCOPE_NAMES, 'sendAs', 'skipDuplicates'].includes(name) && !stem.startsWith('routes/');
+    const isForwarded =
+      ![...SCOPE_NAMES, 'sendAs', 'storeAhead', 'skipDuplicates'].includes(name) && !stem.startsWith('routes/');
     const { workspace, service } = this.code.context;
     if (!isForwarded && sharedPoolOf(workspace, service) !== null) this.load(at, 'join-shared');
     const owner = this.ownerOf(fileOf(at), isForwarded);

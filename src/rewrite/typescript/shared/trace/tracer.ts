@@ -61,6 +61,7 @@ import { findBridgeListeners, findBridgesOfHelper } from './bridges.js';
 import { awaitedCallback, callbackKind, continuesPromise, fillsLocalList } from './callbacks.js';
 import { collapseSteps } from './collapse.js';
 import { findMissedEffect } from './missed-effects.js';
+import { findCallbackAhead } from './stored-ahead.js';
 
 /** The call limit for a trace with `isBounded: false`, which stops there instead of refusing. */
 const MAX_UNBOUNDED_CALLS = 50_000;
@@ -302,6 +303,9 @@ export class Tracer {
    */
   private visitCall(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: TraceFrame): void {
     if (!this.isBounded && (this.calls += 1) >= MAX_UNBOUNDED_CALLS) return;
+    const ahead = ts.isCallExpression(node) ? findCallbackAhead(this.code, node) : null;
+    if (ahead !== null && this.findings.length > 0)
+      return this.visit(ahead.body, { parent: frame, fn: ahead, site: node, kind: 'call', isAhead: true });
     const { chain, generated, call, operands, isRejected } = readCall(this.code, node);
     if (chain !== null) {
       const isElsewhere = this.isSubscriber && isForOtherDatabase(chain.orm, this.code.context.service);

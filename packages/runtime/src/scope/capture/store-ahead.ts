@@ -1,0 +1,63 @@
+// Stores the message of a callback that the code runs after its commit. The callback begins when it is registered, and
+// its publish waits until the code calls it. So the send keeps its place, its result and its error.
+import { clearTimeout, setTimeout } from 'timers';
+import { frames, openFrame, outside, runIn } from '../state/frames.js';
+import { quietOf } from '../state/join-link.js';
+import type { Quiet, QuietMessage } from '../state/scope.js';
+
+/** A callback that has not been called this long after the commit is taken to have been skipped. */
+const patienceMs = 20_000;
+
+/**
+ * Wraps a callback that publishes after the commit: `transaction.afterCommit(storeAhead(() => publish(id)))`. Its message
+ * is stored now, in the open transaction, and sent when the callback is called. It must do nothing before its publish.
+ */
+export function storeAhead<T>(callback: () => T): () => T {
+  const frame = openFrame();
+  if (frame === null) return callback;
+  if (quietOf(frame.scope)?.hasPool !== true) return () => runIn(frame, callback);
+  let onCalled: (() => void) | undefined;
+  const ahead: { called: Promise<void> | null } = { called: new Promise<void>((resolve) => (onCalled = resolve)) };
+  const begun = frames.run({ ...frame, ahead, parent: frame }, async () => await callback());
+  begun.catch((): undefined => undefined);
+  return () => {
+    if (ahead.called === null) return callback();
+    ahead.called = null;
+    onCalled?.();
+    // A new promise, so that a rejection which nobody handles is still reported.
+    return begun.then((result) => result) as unknown as T;
+  };
+}
+
+/** Adds a message to its scope, and lets nothing of its send happen before `called`. */
+export function addAhead(quiet: Quiet, message: QuietMessage, called: Promise<void>): void {
+  const { caller } = message;
+  // A message without a committed row, as after a rollback, is sent as it is written.
+  const sendUnstored = (): unknown => message.run();
+  let next = sendUnstored;
+  let hasGoneOn = false;
+  const run: QuietMessage['run'] = (onSent, withdraw) => {
+    if (hasGoneOn) return onSent?.();
+    const giveUp = (): void => {
+      next = sendUnstored;
+      void withdraw?.(new Error('the callback was skipped'));
+    };
+    const timer = outside(() => setTimeout(giveUp, patienceMs));
+    timer.unref();
+    onSent?.expectAnswer?.(false);
+    next = () => {
+      clearTimeout(timer);
+      onSent?.expectAnswer?.(true);
+      return message.run(onSent, withdraw);
+    };
+  };
+  const resolve = (): void => void (next = () => caller?.resolve());
+  const reject = (error: unknown): void => void (next = () => caller?.reject(error));
+  quiet.add({ ...message, isAhead: true, isDeferred: true, run, caller: { ...caller, resolve, reject } });
+  void called
+    .then(() => quiet.flush())
+    .then(() => {
+      hasGoneOn = true;
+      return next();
+    });
+}
