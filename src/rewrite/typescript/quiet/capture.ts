@@ -31,6 +31,7 @@ import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import { isPrivate } from './commit-places.js';
 import type { Draft } from './draft.js';
 import { planFailedSends, type FailedSend } from './failed-sends.js';
+import { writeParallelCall } from './parallel-sends.js';
 import type { Part } from './regions.js';
 import type { Send } from './sends.js';
 import { spellScope, type Spelling } from './spelling.js';
@@ -143,6 +144,7 @@ function checkSend(state: ScopeState, send: Send): void {
   const { step, flow, block } = send;
   checkCapturable(state, step, block);
   writeStoreAhead(state, send);
+  writeParallelCall(state, send);
   if (send.lostWork === null) for (const work of send.lateWork) edits.wrap(work.callback ?? work.node, 'waitFor');
   if (send.isDeferred || !getsStandIn(send)) return;
   checkResult(state, step, flow, { isInBlock: block !== null });

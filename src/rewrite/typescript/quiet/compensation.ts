@@ -20,6 +20,7 @@ import {
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { Verdict } from '../../engine/verdict.js';
 import { isCallOnLocalValue, isReadEffect, mainEffectOf } from '../shared/calls/outside-effects.js';
+import { isSettledForLog } from '../shared/calls/settled-outcomes.js';
 import type { Code } from '../shared/code/code.js';
 import { methodOf } from '../shared/code/method-name.js';
 import {
@@ -109,6 +110,7 @@ function followError(
     if (cleanUp !== undefined) return cleanUp;
     const swallower = useOf(level.node).swallowers.find((call) => !catches.some(({ node }) => node === call));
     if (swallower === undefined) continue;
+    if (isSettledForLog(code, swallower)) return null;
     const goesOnToAct = writesLater || actsAfter(code, { frame, node: swallower });
     return goesOnToAct ? swallower : null;
   }

@@ -14,6 +14,7 @@ import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, statementOf, walk } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
+import { isSettledForLog } from '../shared/calls/settled-outcomes.js';
 import type { Code } from '../shared/code/code.js';
 import {
   ancestorsOf,
@@ -34,6 +35,7 @@ import { stepsUnder } from '../shared/trace/step-index.js';
 import { catchesAt, isLog, isLogOnly, passesOn, type Catch } from './catches.js';
 import { canCommitAt } from './commit-places.js';
 import { loopsAround, mayPrecede, precedes, runsWith } from './order.js';
+import { findParallelCall } from './parallel-sends.js';
 import { callbackOnlyReports, onlyReports } from './reports.js';
 import { hasEffect, type Send } from './sends.js';
 
@@ -50,7 +52,7 @@ export function routeError(
   const catches = findHandlingCatches(state, step);
   const [innermost] = catches;
   const withoutFlush = { mode: send.mode, flushAfter: null };
-  // frame.kind === 'retry')) => A retry needs the error at the call itself.
+  // A retry needs the error at the call itself.
   if (levelsOf(step).some(({ frame }) => frame.kind === 'retry')) return null;
   if (innermost !== undefined && isLogOnly(state.code, innermost) && skipsOnlyLogs(state.code, step, innermost))
     return withoutFlush;
@@ -60,7 +62,9 @@ export function routeError(
     return isCaughtInWork ? null : withoutFlush;
   }
   if (innermost === undefined && flow.swallowers.length > 0)
-    return flow.swallowers.every(isIgnoredOutcome) ? withoutFlush : null;
+    return flow.swallowers.every((each) => isIgnoredOutcome(each) || isSettledForLog(state.code, each.node))
+      ? withoutFlush
+      : null;
   // A synchronous client's send, which follows the commit. The rest of the function is about a deferred one.
   if (!deferred.includes(send)) {
     if (innermost === undefined) return flushBeforeCatch(state, sends, send) ?? withoutFlush;
@@ -228,16 +232,22 @@ function skipsOnlyLogs(code: Code, step: PublishStep, { frame, node: host }: Cat
 function reachesSameCatches(
   state: ScopeState,
   sends: readonly Send[],
-  { step }: Send,
+  send: Send,
   catches: readonly Catch[],
   deferred: readonly Send[],
 ): boolean {
+  const { step } = send;
   const { steps } = state;
   // The legacy code starts all sends of a `Promise.all`, whichever of them fails.
   const isParallel = levelsOf(step).some(
     ({ frame, node }) => frame.kind === 'map' || ts.isArrayLiteralExpression(node.parent),
   );
-  if (isParallel || changesOuterState(state, step)) return false;
+  const group = isParallel ? findParallelCall(state, send) : null;
+  const waitsWithGroup =
+    group !== null &&
+    sends.every((each) => deferred.includes(each) || !isUnder(each.step, group)) &&
+    !catches.some((each) => isUnder(each, group));
+  if ((isParallel && !waitsWithGroup) || changesOuterState(state, step)) return false;
   const isCaughtAlike = (other: TraceStep): boolean => {
     const itsCatches = findHandlingCatches(state, other);
     return itsCatches.length === catches.length && itsCatches.every((each, at) => isSameCatch(each, catches[at]));

@@ -3,7 +3,7 @@
  * plan is taken only if it protects more messages, and the owner is asked once for each publisher.
  */
 import type { Finding } from '../../../core/finding.js';
-import { note } from '../../../core/note.js';
+import { note, type Note } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import type { ts } from '../../../core/typescript.js';
 import { supports } from '../../../scaffold/api-level.js';
@@ -37,33 +37,52 @@ export function planWithStoredCalls(
   const usual = plan(code);
   const isDone = countProtected(usual, findings) === findings.length || ('isMoveOnly' in usual && usual.isMoveOnly);
   if (isDone || !supports(context.workspace, context.service, 'storedCalls')) return usual;
-  const candidates = findings.flatMap((finding) => chooseCall(code, finding) ?? []);
-  const answered = (value: string): readonly Candidate[] =>
-    candidates.filter(({ id }) => context.answers[id] === value);
+  const paths = findings.map((finding) => listCandidates(code, finding));
+  const answerTo = ({ id }: Candidate): string | undefined => context.answers[id];
+  const declined = paths.flat().filter((each) => answerTo(each) === 'no');
   const withDeclined = (result: CodemodResult): CodemodResult => {
-    const declined = Object.fromEntries(answered('no').map(({ id }) => [id, 'no']));
-    return 'answers' in result ? { ...result, answers: { ...result.answers, ...declined } } : result;
+    const answers = Object.fromEntries(declined.map(({ id }) => [id, 'no']));
+    return 'answers' in result ? { ...result, answers: { ...result.answers, ...answers } } : result;
   };
   // An owner who has answered for the gap is asked nothing more.
   const isSettled = context.answers[gapId] !== undefined && !isRefused(usual);
-  const chosen = isSettled ? answered('yes') : candidates.filter(({ id }) => context.answers[id] !== 'no');
-  if (chosen.length === 0) return withDeclined(usual);
-  const storedCalls = chosen.map(({ call }) => rangeOf(call));
-  const stored = guarded(() => plan(new Code({ ...context, storedCalls }, true)));
-  const needsClient = stored.kind === 'blocked' && stored.questions.some(({ id }) => kindOf(id) === 'client');
-  if (needsClient || countProtected(stored, findings) <= countProtected(usual, findings)) return withDeclined(usual);
-  if (usual.kind !== 'edits' || answered('yes').length > 0) return withDeclined(stored);
-  // A gap that is stated without a question stays so.
-  const offers = new Map(
-    chosen.map(({ id, call }) => [
-      id,
-      note(
-        'task',
-        `To close the gap, store the call ${describe(call)}, which recovery then repeats: --answer ${id}=yes`,
-      ),
-    ]),
+  const isOpen = (each: Candidate): boolean => (isSettled ? answerTo(each) === 'yes' : !declined.includes(each));
+  for (const chosen of listChoices(paths.map((path) => path.filter(isOpen)))) {
+    const storedCalls = chosen.map(({ call }) => rangeOf(call));
+    const stored = guarded(() => plan(new Code({ ...context, storedCalls }, true)));
+    const needsClient = stored.kind === 'blocked' && stored.questions.some(({ id }) => kindOf(id) === 'client');
+    if (!needsClient && countProtected(stored, findings) > countProtected(usual, findings)) {
+      if (usual.kind !== 'edits' || chosen.some((each) => answerTo(each) === 'yes')) return withDeclined(stored);
+      // A gap that is stated without a question stays so.
+      return withDeclined({ ...usual, followUps: [...usual.followUps, ...describeOffers(chosen)] });
+    }
+    // Calls further in leave more in the way, so they help only where recovery cannot reach these.
+    if (!needsClient && !isRefused(stored)) break;
+  }
+  return withDeclined(usual);
+}
+
+/**
+ * Returns the sets of calls to try. The first has, for each publish, the innermost call with all that is in its way, so
+ * that a repeat does no more than it must. The second has the innermost with any of it.
+ */
+function listChoices(paths: readonly (readonly Candidate[])[]): readonly (readonly Candidate[])[] {
+  const whole = paths.flatMap((path) => {
+    const most = Math.max(...path.map(countObstacles));
+    return path.findLast((each) => countObstacles(each) === most) ?? [];
+  });
+  const innermost = paths.flatMap((path) => path.at(-1) ?? []);
+  if (whole.length === 0) return [];
+  return innermost.every((each) => whole.includes(each)) ? [whole] : [whole, innermost];
+}
+
+function describeOffers(chosen: readonly Candidate[]): readonly Note[] {
+  return [...new Map(chosen.map(({ id, call }) => [id, call]))].map(([id, call]) =>
+    note(
+      'task',
+      `To close the gap, store the call ${describe(call)}, if its arguments are plain data and it may run twice and late: --answer ${id}=yes`,
+    ),
   );
-  return withDeclined({ ...usual, followUps: [...usual.followUps, ...offers.values()] });
 }
 
 function isRefused(result: CodemodResult): boolean {
@@ -75,18 +94,17 @@ export function countProtected(result: CodemodResult, findings: HandlerFindings)
   return findings.filter(({ id }) => (result.protections?.[id] ?? result.protection) !== 'gap').length;
 }
 
-/** Returns the innermost call that has all that is in the way of a publish, so that a repeat does no more than it must. */
-function chooseCall(code: Code, { publish }: Finding): Candidate | null {
+/** Returns the calls on the way to a publish that can be stored and do more than send, outermost first. */
+function listCandidates(code: Code, { publish }: Finding): readonly Candidate[] {
   const send = code.callAt(publish.span);
-  if (send === null || publish.isCommand) return null;
+  if (send === null || publish.isCommand) return [];
   const path = publish.path.flatMap(({ span }) => code.callAt(span) ?? []).filter((call) => call !== send);
   const candidates = path.flatMap((call, at) => {
     const publisher = findPublisher(code, call);
     if (publisher === null || !waitsForSend(code, publisher, path.slice(at), send)) return [];
     return { call, publisher, id: storedCallId(publisher, call) };
   });
-  const most = Math.max(1, ...candidates.map(countObstacles));
-  return candidates.findLast((each) => countObstacles(each) === most) ?? null;
+  return candidates.filter((each) => countObstacles(each) > 0);
 }
 
 function countObstacles({ publisher: { work, sends, fallback, hidesFailure, sendsSeveral } }: Candidate): number {

@@ -110,10 +110,10 @@ export function captureCall<Args extends unknown[] | [], Result>(
 /**
  * Runs `call` with its own `SendMode`, and its own routes if you pass any. With `'recovered'`, an outage error reaches
  * the code inside `call`, so that it can reconnect, but not the caller. With `'withdrawn'`, a quiet scope deletes the
- * row of a failed send, as with the option `withdraw`.
+ * row of a failed send, as with the option `withdraw`. With `'parallel'`, its deferred sends start together.
  */
 export function sendAs<T>(
-  send: SendMode | 'recovered' | 'withdrawn',
+  send: SendMode | 'recovered' | 'withdrawn' | 'parallel',
   call: () => T,
   ownRoutes: readonly CapturedRoute[] = [],
 ): T {
@@ -124,8 +124,10 @@ export function sendAs<T>(
     const options = { ...frame.options, recover: false, withdraw: true };
     return isQuiet(frame.scope) ? frames.run({ ...frame, options, parent: frame }, call) : call();
   }
+  const messagesBefore = findQuiet(frame.scope)?.messageCount ?? 0;
+  if (send === 'parallel') return frames.run({ messagesBefore, ...frame, group: {}, parent: frame }, call);
   const events = ownRoutes.length > 0 ? ownRoutes : frame.options.events;
-  const start = send === 'unawaited' ? { messagesBefore: findQuiet(frame.scope)?.messageCount ?? 0 } : {};
+  const start = send === 'unawaited' ? { messagesBefore } : {};
   return frames.run({ ...start, ...frame, options: { ...frame.options, send, events }, parent: frame }, call);
 }
 

@@ -103,8 +103,12 @@ export class QuietSends {
     if (stored !== null) announceStore();
     let failure: Failure | null = null;
     const skipped: QuietMessage[] = [];
+    const parallel: Promise<void>[] = [];
+    let group: object | undefined;
     for (const message of messages) {
       const { rows, frame, isAlwaysSent = false } = message;
+      if (frame.group !== group) await Promise.all(parallel.splice(0));
+      group = frame.group;
       if (isBeingKilled()) await waitForKill(messages.slice(messages.indexOf(message)).flatMap((each) => each.rows));
       failure ??= this.failure;
       // Work that began before the failed send goes on without it.
@@ -119,12 +123,15 @@ export class QuietSends {
       if (isRelayed || dropped.includes(message)) message.caller?.resolve();
       else if (send !== undefined && message.isMade !== true && this.isBehind(send, waiting))
         await this.holdBack(message, send);
+      else if (message.isDeferred && message.caller === undefined && group !== undefined)
+        parallel.push(this.send(message, stored));
       else if (message.caller === undefined) await this.send(message, stored);
       else {
         const failing = this.start(message, stored);
         if (failing !== undefined) await failing;
       }
     }
+    if (parallel.length > 0) await Promise.all(parallel);
     if (failure !== null) await this.skip(skipped, stored, failure);
   }
 
@@ -199,6 +206,8 @@ export class QuietSends {
     if (await this.takesOver(message, error)) return;
     if (mode !== 'awaited') return log.error(`${rows[0]?.type ?? 'a call'} failed after the commit.`, error);
     await withdraw([message], stored);
+    // `Promise.all` rejects with the first error.
+    if (message.frame.group !== undefined && this.failure !== null) return;
     this.failure = { error, withdraws: isCall, position: this.positions.get(message) ?? 0 };
   }
 

@@ -106,6 +106,8 @@ export interface Frame {
   readonly queue: Queue;
   /** For work that nothing awaits in a quiet scope: how many messages there were when it began. */
   readonly messagesBefore?: number;
+  /** The same object for the deferred sends that start together. */
+  readonly group?: object;
   /** Set where a publisher's own code has to get the error of a send that recovery takes over. */
   readonly publisherCall?: PublisherCall;
   /** Set in the callback of `storeAhead`. `called` resolves when the code calls it, and is null from then on. */

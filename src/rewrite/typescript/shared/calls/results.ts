@@ -22,6 +22,7 @@ import type { StandIn } from '../stacks/stand-ins.js';
 import { calleeFunctions } from '../values/origins.js';
 import { canFollowSettling, isNullish, observerOf, onlyReports, settlerOf } from './observers.js';
 import { onlyObserves } from './observing-calls.js';
+import { isSettledForLog } from './settled-outcomes.js';
 
 /** What code does with the result of a publish. */
 export interface ResultUses {
@@ -207,6 +208,7 @@ export class ResultWalk {
     if (/^(?:last|first)ValueFrom$/.test(methodOf(call)))
       return position.as === 'observable' ? this.follow(call, at, WHOLE_RESULT) : this.markNeedsAnswer(node);
     if (/^waitFor$|(?:Promise|Bluebird)\.(?:all|resolve)$/.test(text)) return this.follow(call, at, position);
+    if (isSettledForLog(this.code, call)) return;
     if (/Promise\.(?:allSettled|race|any)$/.test(text)) return this.follow(call, at, CONTAINER);
     if (onlyObserves(this.code, call)) return this.markLogged();
     const resolved = this.code.resolved(call)?.callee;

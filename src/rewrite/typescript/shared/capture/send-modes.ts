@@ -8,7 +8,7 @@
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
-import { findIn } from '../../../../editing/ast.js';
+import { findIn, enclosingFunction } from '../../../../editing/ast.js';
 import { assignedNames } from '../../../../editing/scope.js';
 import { quoted } from '../../../../editing/style.js';
 import { isJavaScript } from '../../../engine/languages.js';
@@ -121,7 +121,9 @@ function askForMode(state: ScopeState, { call }: PublishStep): SendMode {
  * property or a variable that can change.
  */
 export function fitsInCallback({ node, frame }: Level): boolean {
-  if (!ts.isCallExpression(node) || findIn(node, ts.isAwaitExpression) !== undefined) return false;
+  const pauses = (each: ts.Node): boolean =>
+    ts.isAwaitExpression(each) && enclosingFunction(each) === enclosingFunction(node);
+  if (!ts.isCallExpression(node) || findIn(node, pauses) !== undefined) return false;
   if (isJavaScript(fileOf(node))) return true;
   const assigned = assignedNames(frame.fn);
   const isForgotten = (each: ts.Node): boolean =>

@@ -40,6 +40,7 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['idleMs', 'The transaction stays open this long during a call.'],
   ['sendAs=recovered', 'If the broker is down, this does not throw: the event is sent later.'],
   ['sendAs=withdrawn', 'The code gets the error of a failed send; no event follows.'],
+  ['sendAs=parallel', 'These sends start together, after the commit.'],
   ['sendAs=awaited', 'The handler gets the error of this send.'],
   ['sendAs=caught', 'No caller gets the error of this send, so it is logged.'],
   ['sendAs=unawaited', 'The handler does not wait for this send.'],
