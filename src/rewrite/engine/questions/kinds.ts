@@ -58,8 +58,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     entry: {
       choices: ['yes', 'no'],
-      about:
-        "The call of your own publisher is stored in place of its message, so it can run twice, and late. Where the message could not be stored at all, there may be no choice 'no'.",
+      about: 'The call of your own publisher is stored in place of its message, so it can run twice, and late.',
       example: ['async publish(event) { this.buffer.push(event); } // The broker does not have it yet.'],
     },
     package: {

@@ -45,6 +45,8 @@ export const CANNOT_MOVE = {
   noCall: 'The gap has a cause that moving the publish does not remove.',
   sharedLine: 'The publish or the call shares its line with another statement.',
   apart: (call: string) => `${call} and the publish are not separate statements of one block of the handler.`,
+  inside: (call: string, publish: string) => `${call} runs inside ${publish}, so it would move with the publish.`,
+  returned: (publish: string) => `${publish} returns from the handler. Keep its result in a variable, and return that.`,
   notAlone: (publish: string) => `${publish} does more than publish.`,
   passesWork: (statement: string) => `The publish would pass ${statement}, which writes or publishes.`,
   passesExit: (statement: string) => `The publish would pass ${statement}, which can skip it.`,

@@ -11,6 +11,7 @@
 import { groupBy } from '../../../core/group.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside, isStatementList, statementOf, unwrap, type FunctionNode } from '../../../editing/ast.js';
+import { declaredNames, referencedNames } from '../../../editing/scope.js';
 import { moveLinesUp, type PlacedStatement } from '../../engine/moved-lines.js';
 import { CANNOT_MOVE, type PublishMove } from '../../engine/questions/protection.js';
 import { onlyObserves } from '../shared/calls/observing-calls.js';
@@ -22,6 +23,8 @@ import {
   isPublish,
   isQuery,
   isUnder,
+  levelsOf,
+  isInFailurePath,
   type Level,
   type TraceFrame,
   type TraceStep,
@@ -37,6 +40,7 @@ import type { MessageCoverage } from './protection.js';
 interface Move {
   readonly draft: Draft;
   readonly frame: TraceFrame;
+  /** The statement that moves: a publish, or a declaration that one needs. */
   readonly publish: ts.Statement;
   /** The statement that it goes before. */
   readonly target: ts.Statement;
@@ -50,8 +54,11 @@ export function planPublishFirst(handler: FunctionNode, gaps: readonly Gap[]): P
   const all = found.filter((each) => typeof each !== 'string');
   if (all.length === 0 || all.length < found.length)
     return found.find((each) => typeof each === 'string') ?? CANNOT_MOVE.noCall;
-  const moves = all.filter((move) => all.find(({ publish }) => publish === move.publish) === move);
-  const [objection] = moves.flatMap((move) => findObjection(move, moves) ?? []);
+  const sends = withoutRepeats(all);
+  const moves = withoutRepeats([...sends, ...sends.flatMap(listDeclarations)]);
+  const [objection] = [...sends.map(findOtherWork), ...moves.map((move) => findObjection(move, moves))].filter(
+    (each) => each !== null,
+  );
   if (objection !== undefined) return objection;
   const edits = [...groupBy(moves, ({ target }) => target)].map(([target, own]) => {
     const publishes = own.map(({ publish }) => publish).toSorted((one, other) => one.pos - other.pos);
@@ -69,6 +76,26 @@ export function planPublishFirst(handler: FunctionNode, gaps: readonly Gap[]): P
   };
 }
 
+function withoutRepeats(moves: readonly Move[]): readonly Move[] {
+  return moves.filter((move) => moves.find(({ publish }) => publish === move.publish) === move);
+}
+
+/** Returns a move for each declaration between the call and the publish that only computes a part of the message. */
+function listDeclarations(move: Move): readonly Move[] {
+  const needed = new Set(referencedNames(move.publish));
+  const found: Move[] = [];
+  for (const statement of listPassed(move, []).toReversed()) {
+    if (!onlyDeclares(move, statement) || ![...declaredNames(statement)].some((name) => needed.has(name))) continue;
+    for (const name of referencedNames(statement)) needed.add(name);
+    found.push({ ...move, publish: statement });
+  }
+  return found;
+}
+
+function onlyDeclares({ draft, frame }: Move, node: ts.Node): boolean {
+  return ts.isVariableStatement(node) && stepsUnder(draft.state.steps, { frame, node }).length === 0;
+}
+
 function toPlaced(statement: ts.Statement): PlacedStatement {
   return { previousEnd: statement.pos, start: statement.getStart(), end: statement.end };
 }
@@ -84,13 +111,14 @@ function findMove(handler: FunctionNode, draft: Draft, { send, gaps }: MessageCo
   const [call, publish] = commonFrameOf(first, send.step) ?? [];
   const apart = CANNOT_MOVE.apart(describe(first.node));
   if (call === undefined || publish === undefined || positionOf(first) > positionOf(send.step)) return apart;
-  if (fileOf(call.node) !== fileOf(handler) || !isInside(call.node, handler)) return apart;
+  if (fileOf(call.node) !== fileOf(handler) || !isInside(call.node, handler))
+    return CANNOT_MOVE.inside(describe(first.node), describe((levelsOf(send.step).at(-1) ?? publish).node));
   const list = ts.findAncestor(publish.node, (node) => isStatementList(node) && isInside(call.node, node));
   const [target, statement] = [call, publish].map(({ node }) => ts.findAncestor(node, (each) => each.parent === list));
   if (target === undefined || statement === undefined || target.pos >= statement.pos) return apart;
   if (!ts.isStatement(target) || !ts.isStatement(statement)) return apart;
   const inner = calls.find((each) => isUnder(each, { frame: call.frame, node: statement }));
-  if (inner !== undefined) return CANNOT_MOVE.apart(describe(inner.node));
+  if (inner !== undefined) return CANNOT_MOVE.inside(describe(inner.node), describe(statement));
   return { draft, frame: call.frame, publish: statement, target };
 }
 
@@ -101,23 +129,36 @@ function listPassed({ publish, target }: Move, moves: readonly Move[]): readonly
   );
 }
 
-function findObjection(move: Move, moves: readonly Move[]): string | null {
+function changesRows(step: TraceStep): boolean {
+  return isQuery(step) && step.action !== 'read';
+}
+
+function findOtherWork(move: Move): string | null {
   const { draft, frame, publish } = move;
   const { code, steps } = draft.state;
+  if (ts.isReturnStatement(publish)) return CANNOT_MOVE.returned(describe(publish));
   const stepsOf = (node: ts.Node): readonly TraceStep[] => stepsUnder(steps, { frame, node });
-  const changesRows = (step: TraceStep): boolean => isQuery(step) && step.action !== 'read';
   const readsCache = (step: TraceStep): boolean =>
     step.kind === 'external' && effectsOf(code, step).includes('cache-read');
   const isAlone =
-    onlyPublishes(code, publish, (node) => stepsOf(node).some(isPublish)) &&
+    onlyPublishes(code, publish, (node) => stepsOf(node).some(isPublish) || onlyDeclares(move, node)) &&
     !stepsOf(publish).some((step) => changesRows(step) || readsCache(step));
-  if (!isAlone) return CANNOT_MOVE.notAlone(describe(publish));
+  return isAlone ? null : CANNOT_MOVE.notAlone(describe(publish));
+}
+
+function findObjection(move: Move, moves: readonly Move[]): string | null {
+  const { draft, frame, publish } = move;
+  const { code, steps } = draft.state;
   for (const statement of listPassed(move, moves)) {
-    const passed = stepsOf(statement);
+    const passed = stepsUnder(steps, { frame, node: statement });
+    // The answer accepts that the event goes out although an outside call then fails, whoever throws its error.
+    const hasCall = passed.some(({ kind }) => kind === 'external');
+    const skips = (step: TraceStep): boolean =>
+      step.kind === 'throw' && !(hasCall && (step.frame !== frame || isInFailurePath(step)));
     const hasHiddenWrite = findIn(statement, (node) => code.resolved(node)?.effects.write === true) !== undefined;
     if (hasHiddenWrite || passed.some((step) => changesRows(step) || isPublish(step)))
       return CANNOT_MOVE.passesWork(describe(statement));
-    if (findExits(frame.fn, [statement]).length > 0 || passed.some(({ kind }) => kind === 'throw'))
+    if (findExits(frame.fn, [statement]).length > 0 || passed.some(skips))
       return CANNOT_MOVE.passesExit(describe(statement));
     const value = findSharedValue(code, statement, publish);
     if (value !== null) return CANNOT_MOVE.depends(describe(statement), value);

@@ -5,15 +5,16 @@
  *   await capture(storedCall('reminders.plan'), this.reminders).plan(id, dueAt);
  */
 import { ts } from '../../../core/typescript.js';
+import { enclosingFunction } from '../../../editing/ast.js';
 import { quoted } from '../../../editing/style.js';
 import { storedCallQuestion } from '../../engine/questions/stored-call.js';
 import { listLines } from '../../engine/questions/protection.js';
 import { questionId } from '../../engine/verdict.js';
-import { callName } from '../shared/calls/package-publish.js';
+import { callName, isPlainFunction } from '../shared/calls/package-publish.js';
 import { wrapCall } from '../shared/capture/capture-package.js';
 import { writeCaptures } from '../shared/capture/publish-rules.js';
 import { methodOf } from '../shared/code/method-name.js';
-import { describe, fileOf, type PublishStep } from '../shared/code/steps.js';
+import { describe, fileOf, levelsOf, type PublishStep } from '../shared/code/steps.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { findHome, mayBeMadeLate, runsInRequest } from '../shared/recovery/offer.js';
 import { findRecipe } from '../shared/recovery/recipe.js';
@@ -65,6 +66,11 @@ export function writeStoredCall(state: ScopeState, step: PublishStep): void {
 
 /** True if a restarted process has the function, and its object, without a request. */
 function outlivesRequest({ code, steps }: ScopeState, step: PublishStep, { fn }: Publisher): boolean {
+  const host = enclosingFunction(fn);
+  // A closure may read the variables of its request, and a local function cannot be named elsewhere.
+  const isLocal =
+    host !== null && ts.isFunctionDeclaration(fn) && isPlainFunction(step) && fileOf(fn) === fileOf(step.call);
+  if (isLocal || levelsOf(step).some(({ frame }) => frame.fn === host)) return false;
   const recipe = findRecipe(code, steps, step);
   const home = recipe && findHome(recipe);
   if (home === null || runsInRequest(home, step)) return false;

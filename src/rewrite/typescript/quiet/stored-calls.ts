@@ -9,6 +9,7 @@ import type { ts } from '../../../core/typescript.js';
 import { supports } from '../../../scaffold/api-level.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { kindOf } from '../../engine/questions/kinds.js';
+import { isHarmless } from '../../engine/questions/protection.js';
 import { guarded } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
 import { findPublishWrapper } from '../shared/calls/repeated-calls.js';
@@ -34,9 +35,10 @@ export function planWithStoredCalls(
   plan: (code: Code) => CodemodResult,
 ): CodemodResult {
   const { context } = code;
+  const gapAnswer = context.answers[gapId];
   const usual = plan(code);
-  const isDone = countProtected(usual, findings) === findings.length || ('isMoveOnly' in usual && usual.isMoveOnly);
-  if (isDone || !supports(context.workspace, context.service, 'storedCalls')) return usual;
+  const isDone = countProtected(usual, findings) === findings.length && !isHarmless(gapAnswer);
+  if (isDone || isMove(usual) || !supports(context.workspace, context.service, 'storedCalls')) return usual;
   const paths = findings.map((finding) => listCandidates(code, finding));
   const answerTo = ({ id }: Candidate): string | undefined => context.answers[id];
   const declined = paths.flat().filter((each) => answerTo(each) === 'no');
@@ -45,12 +47,15 @@ export function planWithStoredCalls(
     return 'answers' in result ? { ...result, answers: { ...result.answers, ...answers } } : result;
   };
   // An owner who has answered for the gap is asked nothing more.
-  const isSettled = context.answers[gapId] !== undefined && !isRefused(usual);
+  const isSettled = gapAnswer !== undefined && context.answers['entry'] === undefined && !isRefused(usual);
   const isOpen = (each: Candidate): boolean => (isSettled ? answerTo(each) === 'yes' : !declined.includes(each));
   for (const chosen of listChoices(paths.map((path) => path.filter(isOpen)))) {
     const storedCalls = chosen.map(({ call }) => rangeOf(call));
     const stored = guarded(() => plan(new Code({ ...context, storedCalls }, true)));
     const needsClient = stored.kind === 'blocked' && stored.questions.some(({ id }) => kindOf(id) === 'client');
+    // That answer was given for what these calls leave of the gap. `harmless` must not cover the calls inside them too.
+    const isAnswered = isSettled && !isRefused(stored) && (isMove(stored) || isHarmless(gapAnswer));
+    if (isAnswered && !needsClient) return withDeclined(stored);
     if (!needsClient && countProtected(stored, findings) > countProtected(usual, findings)) {
       if (usual.kind !== 'edits' || chosen.some((each) => answerTo(each) === 'yes')) return withDeclined(stored);
       // A gap that is stated without a question stays so.
@@ -77,12 +82,17 @@ function listChoices(paths: readonly (readonly Candidate[])[]): readonly (readon
 }
 
 function describeOffers(chosen: readonly Candidate[]): readonly Note[] {
-  return [...new Map(chosen.map(({ id, call }) => [id, call]))].map(([id, call]) =>
-    note(
+  return [...new Map(chosen.map(({ id, call }) => [id, call]))].map(([id, call]) => ({
+    ...note(
       'task',
       `To close the gap, store the call ${describe(call)}, if its arguments are plain data and it may run twice and late: --answer ${id}=yes`,
     ),
-  );
+    questionId: id,
+  }));
+}
+
+function isMove(result: CodemodResult): boolean {
+  return result.kind === 'edits' && result.isMoveOnly === true;
 }
 
 function isRefused(result: CodemodResult): boolean {

@@ -26,7 +26,8 @@ export function refuseUseless(
   let move = `Move ${publish} to directly after the commit of its write.`;
   if (call !== undefined) {
     gap = `The write has to commit before ${describe(call.node)}.`;
-    move = 'Move that call before the write, or after the publish.';
+    move =
+      'Move that call before the write, or after the publish. Or move it and the publish into one function with plain arguments, whose call can be stored if it may run twice.';
   }
   verdict.refuse('nothing-to-protect', describeUseless(gap, withdrawal, move));
 }

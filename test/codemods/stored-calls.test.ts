@@ -1,0 +1,89 @@
+import { expect, it } from 'vitest';
+import { packArguments, unpackArguments } from '../../packages/runtime/src/brokers/call/arguments.js';
+import { nest, nestPackages, project, script } from './publish-kit.js';
+
+const send = "await queue.add('lent', { id });";
+const lookUp = "await fetch('/price');";
+const head = `const { AsyncLocalStorage } = require('async_hooks');
+const queue = new (require('bullmq').Queue)('loans');
+const context = new AsyncLocalStorage();
+class Loan {}
+class Desk {
+  constructor(user) { this.user = user; }
+  async tell(id) { ${lookUp} ${send} }
+}
+async function tell(id) { ${lookUp} ${send} }
+async function mail(id) { await fetch('/mail', { method: 'POST' }); ${send} }
+async function replace(id) { const old = await queue.getJob(id); await old.remove(); ${send} }
+async function useMethod(loan) { const id = loan.toKey(); ${lookUp} ${send} }
+async function useContext() { const id = context.getStore(); ${lookUp} ${send} }`;
+
+it('offers a stored call only where a row can repeat it, and recommends it only where that is harmless', async () => {
+  const cases = {
+    plain: ['entry yes', 'await tell({ id, at: new Date() });'],
+    withEffect: ['entry', 'await mail(id);'],
+    withRemoval: ['entry undo', 'await replace(id);'],
+    instance: ['gap as-is', 'await tell({ loan: new Loan() });'],
+    callback: ['gap as-is', 'await tell(() => id);'],
+    method: ['gap as-is', 'await useMethod(flag);'],
+    asyncContext: ['gap as-is', 'await useContext();'],
+    objectOfRequest: ['gap as-is', 'const desk = new Desk(flag); await desk.tell(id);'],
+    closure: ['gap as-is', `async function own() { ${lookUp} ${send} } await own();`],
+    otherGap: ['gap as-is', `${lookUp} await tell(id);`],
+  };
+  const mapCases = (pick) => Object.fromEntries(Object.entries(cases).map(([name, each]) => [name, each[pick]]));
+  const { run } = await project(script(head, mapCases(1)), ['bullmq']);
+
+  const asked = (await run('scan')).findings.map(({ handler, rewrite: { questions } }) => {
+    const [{ id, recommended, text }] = questions;
+    const words = [id.split(':')[0], recommended?.value, /undo/.exec(text)?.[0]];
+    return [handler.name, words.filter(Boolean).join(' ')];
+  });
+
+  expect(Object.fromEntries(asked)).toEqual(mapCases(0));
+});
+
+it('asks once for each publisher, and keeps an answer for the gap', async () => {
+  const handlers = {
+    kept: 'await tell(id);',
+    lend: 'await tell(id);',
+    renew: 'await tell(id);',
+    fine: 'await mail(id);',
+  };
+  const { rewrite, run, read } = await project(script(head, handlers), ['bullmq']);
+
+  await rewrite('kept', '--answer', 'gap=as-is');
+  await rewrite('lend', '--answer', 'entry=yes');
+  await rewrite('renew');
+  await rewrite('fine', '--answer', 'entry=no', '--answer', 'gap=as-is');
+
+  const stated = (await run('scan')).findings.map(({ stage, rewrite }) => `${stage} ${rewrite.protection}`);
+  expect(stated).toEqual(['gap', 'all-writes', 'all-writes', 'gap'].map((each) => `dual-publish ${each}`));
+  expect(JSON.parse(read('outboxify.json')).answers).toMatchObject({ 'entry:src/loans.js:tell': 'yes' });
+});
+
+it('stores the call of a private method, moves it to outbox-only, and undoes both', async () => {
+  const files = nest("@Inject('BUS') private readonly bus: ClientProxy", { lend: 'await this.tell(id);' });
+  const tell = `private async tell(id: number) {\n    ${lookUp}\n    this.bus.emit('lent', { id });\n  }\n  async lend`;
+  files['src/loans.ts'] = files['src/loans.ts'].replace('async lend', tell);
+  const { agree, run, read } = await project(files, nestPackages);
+  const before = read('src/loans.ts');
+
+  expect(await agree('Loans.lend')).toMatch(/"outcome":"written".*Protection: all-writes/);
+  const moved = await run('rewrite', 'Loans.lend', '--to', 'outbox-only', '--force', 'test', '--write');
+  for (const _ of ['outbox-only', 'dual-publish']) await run('rewrite', 'Loans.lend', '--undo', '--write');
+
+  expect(moved).toMatchObject({ outcome: 'written' });
+  expect(read('src/loans.ts')).toBe(before);
+});
+
+it('restores plain arguments exactly, and names one that it cannot store', () => {
+  const values = [undefined, null, NaN, 2n ** 70n, 'a\0', new Date(7), Buffer.from('ff', 'hex'), { '@': 'date' }];
+  const args = [...values, values, { ...values }];
+  const circular = {};
+  circular.self = circular;
+
+  expect(unpackArguments(JSON.parse(JSON.stringify(packArguments('tell', args))))).toStrictEqual(args);
+  for (const loan of [new Map(), new (class {})(), () => 1, circular])
+    expect(() => packArguments('tell', [1, { loan }])).toThrow(/argument 2\.loan\S* of 'tell' is/);
+});
