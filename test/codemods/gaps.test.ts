@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
-import { project, script } from './publish-kit.js';
+import { project, script, saveAnswers } from './publish-kit.js';
 
 const queues = `import { Queue } from 'bullmq';
 const queue = new Queue('loans');
@@ -219,7 +219,8 @@ it.each([
   ['in the handler', `${add}\n  await fetch('/hook');\n  await mail.add('lent', { id });`],
   ['in a helper', 'await tellBoth(id);'],
 ])('protects a job that follows its write at once, whatever a later message waits for %s', async (_, body) => {
-  const { run, rewrite } = await project(script(head, { lend: body }), packages);
+  const { cwd, run, rewrite } = await project(script(head, { lend: body }), packages);
+  saveAnswers(cwd, { 'entry:src/loans.js:tellBoth': 'no' });
   const protections = async () =>
     Object.fromEntries(
       (await run('scan')).findings.map(({ publish, rewrite }) => [publish.destination, rewrite.protection]),

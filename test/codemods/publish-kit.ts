@@ -11,9 +11,13 @@ export async function closedProject(files: Readonly<Record<string, string>>, pac
 }
 
 export function closeGaps(cwd: string): void {
+  saveAnswers(cwd, { gap: 'close' });
+}
+
+export function saveAnswers(cwd: string, answers: Readonly<Record<string, string>>): void {
   const file = path.join(cwd, 'outboxify.json');
   const config = JSON.parse(readFileSync(file, 'utf8'));
-  writeFileSync(file, JSON.stringify({ ...config, answers: { ...config.answers, gap: 'close' } }, null, 2));
+  writeFileSync(file, JSON.stringify({ ...config, answers: { ...config.answers, ...answers } }, null, 2));
 }
 
 export async function project(files: Readonly<Record<string, string>>, packages: readonly string[]) {

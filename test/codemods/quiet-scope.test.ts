@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
-import { nest, nestPackages, project, save, script } from './publish-kit.js';
+import { nest, nestPackages, project, save, script, saveAnswers } from './publish-kit.js';
 import { spellOut } from './released-spelling.js';
 
 // These tests are about verdicts, options and stages. The oracle runs such rewrites on real databases.
@@ -182,7 +182,8 @@ function scopeOf(patch) {
 }
 
 describe('the default rewrite', async () => {
-  const { run, write } = await project(script(head, bodies), packages);
+  const { cwd, run, write } = await project(script(head, bodies), packages);
+  saveAnswers(cwd, { 'entry:src/loans.js:sendAndTell': 'no', 'entry:src/loans.js:sendLaterAndTell': 'no' });
   const { findings } = await run('scan');
 
   it.each(Object.entries(cases))('%s', async (name, [, protection, options = '', commits = 0]) => {

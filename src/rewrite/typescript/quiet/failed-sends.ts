@@ -114,14 +114,15 @@ function describeReaction(node: ts.Node): string {
  * the message.
  */
 function findBuffer(send: Send): ts.Node | undefined {
-  const addsToOuterList = (node: ts.Node): boolean => {
-    if (!ts.isCallExpression(node) || !/\.(?:push|unshift|enqueue)$/.test(node.expression.getText())) return false;
-    const variable = findVariable(node, /^[\w$]*/.exec(node.getText())?.[0] ?? '');
-    return variable === null || enclosingFunction(variable) !== enclosingFunction(node);
-  };
   const catches = listLevels(send).slice(0, -1).flatMap(catchesAt);
   const places = [...catches.map(({ body }) => body), ...(send.block?.setUp ?? []), ...(send.block?.statements ?? [])];
   return places.flatMap((place) => findIn(place, addsToOuterList) ?? [])[0];
+}
+
+export function addsToOuterList(node: ts.Node): boolean {
+  if (!ts.isCallExpression(node) || !/\.(?:push|unshift|enqueue)$/.test(node.expression.getText())) return false;
+  const variable = findVariable(node, /^[\w$]*/.exec(node.getText())?.[0] ?? '');
+  return variable === null || enclosingFunction(variable) !== enclosingFunction(node);
 }
 
 /** Returns code that would notice a stand-in for the broker's answer. A publisher whose own result is dropped may keep an id. */

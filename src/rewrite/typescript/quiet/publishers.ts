@@ -3,7 +3,7 @@
  * of the message, and recovery then calls the function again. That is a stored call.
  */
 import { ts } from '../../../core/typescript.js';
-import { isAsync, isFunctionNode, unwrap, type FunctionNode } from '../../../editing/ast.js';
+import { isAsync, isFunctionNode, unwrap, findIn, type FunctionNode } from '../../../editing/ast.js';
 import { Verdict } from '../../engine/verdict.js';
 import { findBuffer } from '../shared/calls/buffers.js';
 import { testsClientState } from '../shared/calls/client-publish.js';
@@ -28,7 +28,7 @@ import { findExits } from '../shared/values/exits.js';
 import { calleeFunctions } from '../shared/values/origins.js';
 import { catchesAround, passesOn } from './catches.js';
 import { findReaction } from './compensation.js';
-import { isRetryLoop } from './failed-sends.js';
+import { isRetryLoop, addsToOuterList } from './failed-sends.js';
 import { loopsAround, mayPrecede } from './order.js';
 import { hasPlainArguments, readsRequest } from './stored-arguments.js';
 
@@ -49,7 +49,7 @@ export interface Publisher {
 
 export interface Work {
   readonly node: ts.Node;
-  /** A `removal` takes something out of the broker. An `effect` is anything else that others can observe. */
+  /** A `removal` changes what the broker has, and a pause counts as a `read`. An `effect` is anything else that others can observe. */
   readonly kind: 'broker' | 'removal' | 'read' | 'effect';
 }
 
@@ -82,14 +82,17 @@ const readPublisher = oncePerView((code, fn: FunctionNode): Publisher | null => 
   if (verdict.reasons.some((reason) => verdict.hidesWork(reason))) return null;
   if (steps.some((step) => isQuery(step) && step.action !== 'read')) return null;
   const sends = steps.filter(isPublish);
-  if (!sends.every(beginsInCall)) return null;
+  if (!sends.every(beginsInCall) || sends.some(mayKeepMessage)) return null;
+  const work = steps.flatMap((step) => listWork(code, step));
+  // Its caller counts on the job's end, and would go on without it during a backlog.
+  if (work.some(({ node }) => waitsForJob(node))) return null;
   const regular = sends.filter((send) => !isInFailurePath(send));
   const isRepeated = (send: PublishStep): boolean =>
     regular.some((each) => each !== send && mayPrecede(steps, each, send)) || isInLoopOfMessages(send);
   return {
     fn,
     sends,
-    work: steps.flatMap((step) => listWork(code, step)),
+    work,
     fallback: regular.map((send) => findReaction(code, send)).find((found) => found !== null) ?? null,
     hidesFailure: regular.some((send) => mayHideFailure(code, send)),
     alwaysSends: regular.some(
@@ -103,6 +106,15 @@ const readPublisher = oncePerView((code, fn: FunctionNode): Publisher | null => 
 function beginsInCall(send: PublishStep): boolean {
   const { detached, lost } = flowOf(send, send.bus.isAsync);
   return findBuffer(send) === null && [...detached, lost ?? send].every(({ node }) => node === send.node);
+}
+
+/** True if the publisher may put the message on a list of its own, to send it later. Recovery would send it too. */
+function mayKeepMessage(send: PublishStep): boolean {
+  return levelsOf(send).some(({ frame }) => findIn(frame.fn, addsToOuterList) !== undefined);
+}
+
+function waitsForJob(node: ts.Node): boolean {
+  return ts.isCallExpression(node) && /^(?:finished|waitUntilFinished)$/.test(methodOf(node));
 }
 
 function isInLoopOfMessages(send: PublishStep): boolean {
@@ -145,7 +157,8 @@ function listWork(code: Code, step: TraceStep): readonly Work[] {
 function classifyWork(code: Code, node: ts.Node): Work['kind'] {
   if (!ts.isCallExpression(node)) return 'read';
   const role = readForeignCall(code, node).usual;
-  if (role === 'broker' || role === 'timer') return 'broker';
+  if (role === 'broker') return 'broker';
+  if (role === 'timer') return 'read';
   if (role === 'queue') return 'removal';
   if (isBrokerModule(findPackage(code, node) ?? ''))
     return /^(?:get|is|count)/.test(methodOf(node)) ? 'broker' : 'removal';

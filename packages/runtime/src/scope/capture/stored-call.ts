@@ -39,9 +39,9 @@ function toJson(name: string, args: readonly unknown[]): string {
 
 async function watchCall(running: RunningCall, call: () => unknown, onSent: OnSent): Promise<unknown> {
   const { onlyUsesBroker = false } = running.options;
+  running.onWaiting = onSent.expectAnswer;
   // A function that is slow at its other work has no silent broker.
-  if (!onlyUsesBroker) running.onWaiting = onSent.expectAnswer;
-  running.onWaiting?.(false);
+  if (!onlyUsesBroker) onSent.expectAnswer?.(false);
   try {
     return await running.run(call);
   } finally {
