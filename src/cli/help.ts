@@ -71,7 +71,13 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
     usage: 'explain <finding|handler|subscriber|rule> [flags]',
     about:
       'Shows the code path of a finding, what can go wrong there, and what the rewrite would do or why it is refused.\nIt also explains a question, refusal, rule or heuristic by its id.',
-    examples: ['explain OrderService.place', 'explain src/order.service.ts:12', 'explain 7f3a2c', 'explain lost-event'],
+    examples: [
+      'explain OrderService.place',
+      'explain src/order.service.ts:12',
+      'explain 7f3a2c',
+      'explain lost-event',
+      'explain guesses',
+    ],
   },
   init: {
     usage: 'init [flags]',

@@ -350,6 +350,36 @@ ${toFunctions(handlers)}`;
   expect(await textOf('reading')).toContain("may run the hook 'Loan.afterFind' (src/loans.ts:11)");
 });
 
+it('finds a hook however it is registered, and counts it for its own model alone', async () => {
+  const registrations = {
+    Listed: '{ afterCreate: [tell] }',
+    Named: "%.addHook('afterCreate', 'tell', tell);",
+    Constant: "const EVENT = 'afterCreate'; %.addHook(EVENT, tell);",
+    Looped: "for (const event of ['afterCreate']) %.addHook(event, async () => { await fetch('/tell'); });",
+    Foreign: '%.afterCreate(syncToCrm);',
+    Made: '%.afterCreate(makeHook());',
+    Plain: '',
+  };
+  const models = Object.entries(registrations).map(([name, code]) =>
+    code.startsWith('{')
+      ? `const ${name} = db.define('${name}', {}, { hooks: ${code} });`
+      : `const ${name} = db.define('${name}', {});\n${code.replace('%', name)}`,
+  );
+  const names = Object.keys(registrations);
+  const source = `${queues}
+import { Sequelize } from 'sequelize';
+import { makeHook, syncToCrm } from 'acme';
+export const db = new Sequelize('postgres://');
+const tell = async () => { await fetch('/tell'); };
+${models.join('\n')}
+${toFunctions(Object.fromEntries(names.map((name) => [`add${name}`, [`await ${name}.create({});`]])))}`;
+  const stated = await protectionsOf(
+    { 'package.json': manifest('sequelize', 'sequelize-cli'), 'src/loans.ts': source },
+    [],
+  );
+  expect(stated).toEqual({ ...Object.fromEntries(names.map((name) => [`add${name}`, 'gap'])), addPlain: 'all-writes' });
+});
+
 it("follows a helper's event into a listener that only publishes, and a wrapper's transaction into a related query", async () => {
   const related = (trx) => `const loan = await Loan.query().findById(id);
 await together(undefined, async (trx) => { await loan.$relatedQuery('book'${trx}).patch({}); });`;

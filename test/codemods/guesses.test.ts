@@ -46,11 +46,14 @@ it('prints each guess that a protection rests on, and has a gap if that guess is
   const preview = (name: string) => library.run('rewrite', name, '--to', 'dual-publish');
   const config = JSON.parse(library.read('outboxify.json'));
 
+  expect(listGuesses(await library.run('explain', 'guesses'))).toEqual(guessIds);
   const plain = await preview('known');
   expect(JSON.stringify(plain)).toContain('all-writes');
   expect(listGuesses(plain)).toEqual([]);
   for (const [at, id] of guessIds.entries()) {
-    expect(listGuesses(await preview(`lend${at}`))).toEqual([id]);
+    const output = await preview(`lend${at}`);
+    expect(listGuesses(output)).toEqual([id]);
+    expect(JSON.stringify(output)).toContain(`about '${calls[id].replace(/^await |;$/g, '')}' (src/loans.js:`);
     library.write('outboxify.json', JSON.stringify({ ...config, disabledHeuristics: [id] }));
     expect((await preview(`lend${at}`)).questions).toMatchObject([{ id: expect.stringMatching(/^gap:/) }]);
     expect(readFileSync('docs/reference.md', 'utf8')).toContain(`| \`${id}\` |`);
@@ -114,4 +117,23 @@ it.each([
   const prepared = await shop.rewrite('Subject.run', 'dual-publish', { answers });
 
   expect([prepared.protection, listGuesses(prepared.followUps)]).toEqual([protection, ids]);
+});
+
+it.each([
+  ['Order', 'gap'],
+  ['Photo', 'all-writes'],
+])("counts the request of a postLoad listener of %s for that entity's reads", async (entity, protection) => {
+  const listener = String.raw`<?php
+namespace App\Listener;
+#[\Doctrine\Bundle\DoctrineBundle\Attribute\AsEntityListener(event: 'postLoad', entity: \App\Entity${'\\'}${entity}::class)]
+class Signer
+{
+    public function __construct(private \Symfony\Contracts\HttpClient\HttpClientInterface $http) {}
+    public function postLoad(object $row): void { $this->http->request('POST', '/sign'); }
+}`;
+  const body = `${FLUSH} $this->em->find(Order::class, 1); ${SEND}`;
+  const shop = open({ name: '', outcome: '', body, files: { 'src/Listener/Signer.php': listener } }, 'dual-publish');
+  const answers = { 'gap:src/Service/Subject.php:Subject.run': 'as-is' };
+
+  expect((await shop.rewrite('Subject.run', 'dual-publish', { answers })).protection).toBe(protection);
 });

@@ -12,7 +12,15 @@ import { projectFacts } from '../facts.js';
 import type { ExplainOptions } from '../options.js';
 import { createUi } from '../ui.js';
 import { createPreview, type PreviewOf } from './preview.js';
-import { findMessageId, findQuestionKind, findRule, otherMeanings, ruleIds, type ExplainedRule } from './rules.js';
+import {
+  findMessageId,
+  findQuestionKind,
+  findRule,
+  otherMeanings,
+  ruleIds,
+  ALL_GUESSES,
+  type ExplainedRule,
+} from './rules.js';
 import { findSubject, unknownSubject, type Subject } from './subject.js';
 import { findingText, ruleText, safeText, subscriberText } from './text.js';
 import { findProof } from '../rewrite/proof.js';
@@ -21,7 +29,10 @@ import { withLibrary } from '../../workspace/bus-names.js';
 
 /** `outboxify explain <finding|handler|subscriber|rule>` */
 export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
-  const kind = findQuestionKind(options.subject) ?? findMessageId(options.subject);
+  const kind =
+    options.subject === ALL_GUESSES.id
+      ? ALL_GUESSES
+      : (findQuestionKind(options.subject) ?? findMessageId(options.subject));
   // No function has a dash in its name. The id may be that of an error in the configuration, which is not read yet.
   const rule = findRule(options.subject) ?? (options.subject.includes('-') ? kind : null);
   if (rule) return printRule({ out: createUi(options) }, options, rule);

@@ -117,6 +117,15 @@ function explainHeuristic(id: HeuristicId): ExplainedRule {
   return { id, group: 'heuristic', text: assumptions[id], pain: null, cure: adviseTurningOff(id), details: [where] };
 }
 
+export const ALL_GUESSES: ExplainedRule = {
+  id: 'guesses',
+  group: 'guess of a rewrite',
+  text: 'Where no code or package shows a fact, a rewrite may go by a name. It prints each guess that a protection rests on.',
+  pain: null,
+  cure: 'To turn one off, add its id to "disabledHeuristics" in outboxify.json.',
+  details: Object.entries(guesses).map(([id, text]) => `${id}: ${text}`),
+};
+
 function adviseTurningOff(id: string): string {
   return `If that is wrong in your project, add "${id}" to "disabledHeuristics" in outboxify.json.`;
 }

@@ -6,6 +6,7 @@ import { note, type Note } from '../../core/note.js';
 import type { CodemodResult, Protection, Protections } from '../../core/outcome.js';
 import { weakestOf } from '../../core/protection.js';
 import type { CodemodContext } from './codemod.js';
+import { kindOf } from './questions/kinds.js';
 
 /** The guesses that have matched in any handler. What a call is, is cached for all of them. */
 const matchedIn = oncePerObject((_: Analysis) => new Set<GuessId>());
@@ -30,8 +31,11 @@ export function noteGuesses(
 ): readonly Note[] {
   const all = [stated.protection, ...Object.values(stated.protections ?? {})];
   if (all.every((each) => each === undefined || each === 'gap')) return [];
+  const causes = new Map<GuessId, string>();
   const restsOn = (ids: readonly GuessId[]): boolean => {
     const result = plan({ ...context, disabledGuesses: [...(context.disabledGuesses ?? []), ...ids] });
+    const cause = findQuotedCode(result);
+    if (cause !== undefined) for (const id of ids) causes.set(id, ` about ${cause}`);
     return isWeaker('protection' in result ? result : {}, stated);
   };
   const candidates = guessIds.filter((id) => matchedIn(context.analysis).has(id));
@@ -41,9 +45,16 @@ export function noteGuesses(
   return (needed.length > 0 ? needed : candidates).map((id) =>
     note(
       'guess',
-      `The protection rests on a guess by name: ${guesses[id]} If that is wrong here, add "${id}" to "disabledHeuristics" in outboxify.json.`,
+      `The protection rests on a guess by name${causes.get(id) ?? ''}: ${guesses[id]} If that is wrong here, add "${id}" to "disabledHeuristics" in outboxify.json.`,
     ),
   );
+}
+
+/** Returns the first code that a blocked plan quotes, with its file and line. */
+function findQuotedCode(result: CodemodResult): string | undefined {
+  if (result.kind !== 'blocked') return undefined;
+  const text = result.reasons[0]?.message ?? result.questions.find(({ id }) => kindOf(id) === 'gap')?.text;
+  return /'.+?' \([^()]+:\d+\)/.exec(text ?? '')?.[0];
 }
 
 function isWeaker(other: Stated, { protection, protections = {} }: Stated): boolean {

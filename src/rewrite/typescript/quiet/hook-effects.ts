@@ -25,7 +25,7 @@ import { findCacheChangesIn } from '../shared/rules/cache-changes.js';
 import { mayWrite } from '../shared/rules/hook-owners.js';
 import { hookNames, findCommitHooks, stepsOf, isCommitHook } from '../shared/rules/hooks.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
-import { describeHook, listNestedHooks, listReadHooks, listWriteHooks } from './triggered-hooks.js';
+import { describeHook, listNestedHooks, listReadHooks, listWriteHooks, findUnreadHook } from './triggered-hooks.js';
 
 /** A call or a write in a hook. */
 export interface HookEffect {
@@ -49,6 +49,8 @@ export function describeObservableHook(state: PlanState, writes: readonly QueryS
     !isSingleWrite || (!hasOrmTransaction(first) && (isAfterHook(hook) || !direct.includes(hook)));
   const effect = describeFirstEffect(code, [...direct, ...nested].filter(followsCommit));
   if (effect !== null) return effect;
+  const [unread] = writes.flatMap((write) => findUnreadHook(code, write) ?? []);
+  if (unread !== undefined) return `the hook ${describe(unread)}, whose code cannot be read`;
   const opensTransaction = steps.some((step) => isQuery(step) && step.action === 'transaction');
   const commitHook = findCommitHooks(code, null).find(
     ({ text }) => opensTransaction || text === 'afterTransactionCommit',

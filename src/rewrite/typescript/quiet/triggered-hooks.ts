@@ -10,7 +10,15 @@ import { isUnresolved } from '../shared/queries/inferred-queries.js';
 import { findModelOfHook, nameOfModel } from '../shared/queries/model-definitions.js';
 import { findReach, mentionsRelations, type Reach } from '../shared/queries/model-reach.js';
 import { isOfOtherOperation, isOfOtherSchema, mayWrite, narrowHooks } from '../shared/rules/hook-owners.js';
-import { findHooks, hookNames, listHooks, stepsOf } from '../shared/rules/hooks.js';
+import {
+  findHooks,
+  hookNames,
+  listHooks,
+  stepsOf,
+  listRegistrations,
+  namesAt,
+  resolveHook,
+} from '../shared/rules/hooks.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
 import { injectionsOf } from '../shared/values/constants.js';
 import { endsOf } from '../shared/values/origins.js';
@@ -20,9 +28,31 @@ const IS_RAW = /^(?:[\w$.]+\.)?(?:query|raw)\(\s*['"`]/;
 
 const listAll = oncePerView((code, names: RegExp | undefined) => (names === undefined ? [] : listHooks(code, names)));
 
+const listPlaces = oncePerView((code, names: RegExp | undefined) =>
+  (names === undefined ? [] : listRegistrations(code, names)).map((node) => ({
+    node,
+    functions: resolveHook(code, node),
+    model: findModelOfHook(code, node),
+  })),
+);
+
+/** One function may be registered on several models. */
 function reachOf(code: Code, query: QueryStep, hook: FunctionNode): Reach {
-  const model = findModelOfHook(code, hook);
-  return model === null ? 'unknown' : findReach(code, query, model);
+  const reaches = [...listPlaces(code, query.orm.hooks), ...listPlaces(code, query.orm.readHooks)]
+    .filter(({ functions }) => functions.includes(hook))
+    .map(({ model }) => (model === null ? 'unknown' : findReach(code, query, model)));
+  return (['own', 'possible', 'unknown'] as const).find((each) => reaches.includes(each)) ?? 'none';
+}
+
+/** Returns a hook that runs after a write, and whose code is not in the project. Like any unknown call, it may reach outside. */
+export function findUnreadHook(code: Code, write: QueryStep): ts.Node | undefined {
+  return listPlaces(code, write.orm.hooks).find(({ node, functions, model }) => {
+    if (functions.length > 0 || model === null || findReach(code, write, model) === 'none') return false;
+    const names = namesAt(node);
+    return (
+      names.some((name) => name.startsWith('after')) && !isOfOtherOperation(findOperation(code, write.node), names)
+    );
+  })?.node;
 }
 
 /** Returns the hooks that a write may run itself. */

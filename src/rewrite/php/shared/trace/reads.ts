@@ -28,7 +28,9 @@ export function reachOf(read: TraceStep): 'row' | 'search' | 'set' {
 }
 
 /** Normalizes a word to the key by which tables are compared, so that `OrderRepository` matches `Order`. */
-const keyOf = oncePerText((word) => toTableKey(shortName(word).replace(/^Doctrine|Repository(?:Interface)?$/g, '')));
+export const keyOf = oncePerText((word) =>
+  toTableKey(shortName(word).replace(/^Doctrine|Repository(?:Interface)?$/g, '')),
+);
 
 /** Returns each word of a read that may name its table, as a table's key. */
 export function tablesReadBy(code: PhpCode, read: TraceStep): ReadonlySet<string> {

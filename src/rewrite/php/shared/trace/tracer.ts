@@ -14,6 +14,7 @@ import { calleesOf, flushListeners, isHandedDown, isOnThis, listenersOf, locateA
 import type { PhpCode } from './code.js';
 import { assignedProperty, mayBeManaged } from './entity-changes.js';
 import { flagsOf, isSwitchedOff } from './flags.js';
+import { listLoadListeners } from './load-listeners.js';
 import { messageClass } from './message-class.js';
 import { isOnFlushingBus, mayLeave } from './routing.js';
 import { feedsPublish, levelsOf, rootOf, type TraceFrame, type Level, type TraceStep, type StepKind } from './steps.js';
@@ -124,6 +125,7 @@ class Tracer {
     if (effect === 'flush-and-listeners') return this.flush(site);
     if (effect === 'assign' || effect === 'assign-or-unlock') return this.assign(site, effect !== 'assign');
     this.add(effect, site);
+    if (effect === 'read' && this.writes > 0) this.runLoadListeners(site);
     if (effect === 'begin') this.transactions = [...this.transactions, level];
     const ends = effect === 'commit' || (effect === 'rollback' && this.isBesideBegin(level));
     if (ends) this.transactions = this.transactions.slice(0, -1);
@@ -177,6 +179,18 @@ class Tracer {
     const listeners = flushListeners(this.code, 'postFlush');
     const isListener = ({ frame }: Level): boolean => nameOf(frame.file, frame.fn) === 'postFlush';
     if (listeners.length > 0 && !levelsOf(site.level).some(isListener)) this.enterAll(listeners, site, []);
+  }
+
+  /** Adds the outside calls of the listeners of the last read. What they set on the loaded entity is no change to save. */
+  private runLoadListeners(site: Site): void {
+    const { unflushed, writes, steps } = this;
+    const read = steps.at(-1);
+    if (read === undefined) return;
+    this.enterAll(listLoadListeners(this.code, read), site, []);
+    for (const step of steps.splice(read.index + 1))
+      if (step.kind === 'external') steps.push({ ...step, index: steps.length });
+    this.unflushed = unflushed;
+    this.writes = writes;
   }
 
   /** Traces the listeners that a dispatch runs at once, and adds a publish if its message may go to a broker. */

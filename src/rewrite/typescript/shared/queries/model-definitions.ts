@@ -3,7 +3,7 @@
  * of Sequelize's `define`, so the names of variables and imports do not matter. Null always means "not known".
  */
 import { ts } from '../../../../core/typescript.js';
-import { decoratorNames, unwrap, type FunctionNode } from '../../../../editing/ast.js';
+import { decoratorNames, unwrap, isFunctionNode, type FunctionNode } from '../../../../editing/ast.js';
 import { oncePerView, type Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { injectionsOf } from '../values/constants.js';
@@ -61,14 +61,15 @@ export const withBaseClasses = oncePerView((code, model: Model): readonly Model[
 });
 
 /** Returns the model of a hook that is its method, or that is written in its options or in `Order.afterCreate(…)`. */
-export const findModelOfHook = oncePerView((code, hook: FunctionNode): Model | null => {
-  if (ts.isClassLike(hook.parent)) {
+export const findModelOfHook = oncePerView((code, hook: FunctionNode | ts.Expression): Model | null => {
+  if (isFunctionNode(hook) && ts.isClassLike(hook.parent)) {
     // Any other method is registered by reference, perhaps on another model.
     const names = [hook.name?.getText() ?? '', ...decoratorNames(hook)];
     if (!names.some((name) => /^\$?(?:before|after|on)/i.test(name))) return null;
     return findModel(code, findListenedEntity(hook.parent) ?? hook.parent);
   }
-  const isOption = (node: ts.Node): boolean => ts.isObjectLiteralExpression(node) || ts.isPropertyAssignment(node);
+  const isOption = (node: ts.Node): boolean =>
+    ts.isObjectLiteralExpression(node) || ts.isObjectLiteralElement(node) || ts.isArrayLiteralExpression(node);
   const call = ts.findAncestor(hook.parent, (node) => !isOption(node));
   if (call === undefined || !ts.isCallExpression(call)) return null;
   return methodOf(call) === 'define' ? call : findModelOfReceiver(code, call);

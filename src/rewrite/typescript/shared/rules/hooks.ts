@@ -17,6 +17,7 @@ import type { TraceStep } from '../code/steps.js';
 import { useOf } from '../code/uses.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import { Tracer } from '../trace/tracer.js';
+import { makersOf } from '../values/makers.js';
 import { calleeFunctions, endsOf, packageExportOf } from '../values/origins.js';
 import type { PlanState } from './plan-state.js';
 
@@ -39,34 +40,49 @@ export function listHooks(
   hooks: RegExp,
   mayConcern: (source: Source) => boolean = () => true,
 ): readonly FunctionNode[] {
+  return listRegistrations(code, hooks, mayConcern).flatMap((node) => resolveHook(code, node));
+}
+
+/** Returns the places at which hooks are registered: each is a function, or an expression that gives one. */
+export function listRegistrations(
+  code: Code,
+  hooks: RegExp,
+  mayConcern: (source: Source) => boolean = () => true,
+): readonly (FunctionNode | ts.Expression)[] {
   return sourcesWithHooks(code, hooks)
     .filter(mayConcern)
     .flatMap(({ file }) => {
       const source = code.project.source(file);
       if (source === null) return [];
       return hooksIn(source, hooks);
-    })
-    .flatMap((node) => resolveHook(code, node));
+    });
 }
 
 /** The names under which a function is registered elsewhere, as in `Order.afterCreate(forget)`. */
 const referenceNames = new WeakMap<FunctionNode, readonly string[]>();
 
-function resolveHook(code: Code, node: FunctionNode | ts.Expression): readonly FunctionNode[] {
+/** Returns the functions of a registration. None if they are not in the project. */
+export function resolveHook(code: Code, node: FunctionNode | ts.Expression): readonly FunctionNode[] {
   if (isFunctionNode(node)) return [node];
-  const functions = endsOf(code, node).filter(isFunctionNode);
+  const values = ts.isCallExpression(node)
+    ? makersOf(code, { node, frame: null }).map((each): ts.Node => each.node)
+    : endsOf(code, node);
+  const functions = values.filter(isFunctionNode);
   for (const fn of functions) referenceNames.set(fn, [...new Set([...hookNames(fn), ...namesAt(node)])]);
   return functions;
 }
 
-/**
- * True for a name that may refer to a hook: an argument, or the value of a property, as in `{ afterCreate: forget }`.
- */
+/** True for what may give a hook: the last argument, or the value of a property, as in `{ afterCreate: [forget] }`. */
 function isPassedReference(node: ts.Node): node is ts.Expression {
-  if (!ts.isIdentifier(node) && !ts.isPropertyAccessExpression(node)) return false;
-  const { parent } = node;
-  if (ts.isCallExpression(parent)) return parent.arguments.includes(node);
-  return ts.isPropertyAssignment(parent) && parent.initializer === node;
+  if (!ts.isIdentifier(node) && !ts.isPropertyAccessExpression(node) && !ts.isCallExpression(node)) return false;
+  const value = withList(node);
+  const { parent } = value;
+  if (ts.isCallExpression(parent)) return parent.arguments.at(-1) === value;
+  return ts.isShorthandPropertyAssignment(parent) || (ts.isPropertyAssignment(parent) && parent.initializer === value);
+}
+
+function withList(node: ts.Node): ts.Node {
+  return ts.isArrayLiteralExpression(node.parent) ? node.parent : node;
 }
 
 const hooksIn = oncePerPair((source: ts.SourceFile, names: RegExp): readonly (FunctionNode | ts.Expression)[] => {
@@ -145,6 +161,9 @@ const BEFORE_EVENT = String.raw`(?:<[^(]*>)?\([\s[]*(?:['"\x60]|\/[\^(?:]*)?`;
 function listEvents(call: ts.CallExpression, argument: ts.Expression): readonly string[] {
   if (ts.isStringLiteralLike(argument)) return [argument.text];
   if (ts.isArrayLiteralExpression(argument)) return argument.elements.flatMap((each) => listEvents(call, each));
+  // A computed event of Sequelize may be any that the file names.
+  if (methodOf(call) === 'addHook' && argument === call.arguments[0])
+    return call.getSourceFile().text.match(/\b(?:after|before)[A-Z]\w+/g) ?? [];
   if (!/schema\W*\.\w+$/i.test(call.expression.getText())) return [];
   if (isFunctionNode(argument)) return [];
   return ['any'];
@@ -169,8 +188,9 @@ export function hookNames(fn: FunctionNode): readonly string[] {
   return referenceNames.get(fn) ?? namesAt(fn);
 }
 
-function namesAt(fn: FunctionNode | ts.Expression): readonly string[] {
-  const { parent } = fn;
+export function namesAt(fn: FunctionNode | ts.Expression): readonly string[] {
+  const { parent } = withList(fn);
+  if (ts.isShorthandPropertyAssignment(parent)) return [parent.name.text];
   const registered = ts.isCallExpression(parent) ? listRegisteredNames(parent) : [];
   const named = ts.isPropertyAssignment(parent) || ts.isPropertyDeclaration(parent) ? parent : fn;
   if (ts.isExpression(named) && !isFunctionNode(named)) return registered;
