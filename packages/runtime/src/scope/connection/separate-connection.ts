@@ -34,6 +34,8 @@ export function findOpenPools(mayConnect = false): readonly Pool[] {
 
 /** Returns the pool for a scope that has sent no statement. A unit test must not be the first to connect. */
 export function findProcessPool(): Pool | null {
+  const isReplaced = known.used !== null && !open.has(known.used) && known.joined !== null && open.has(known.joined);
+  if (isReplaced && !isTestRun) return known.joined;
   return known.used ?? (isTestRun ? null : known.joined);
 }
 

@@ -111,11 +111,24 @@ function outlivesCall(target: ts.Node | null, fn: FunctionNode): boolean {
   return declaration === null || !isInside(declaration, fn);
 }
 
-/** Whether only one of two places runs: they are the branches of one condition, or assign one variable. */
+/** Returns the variables and fields that get a pool, directly or by `pool = fresh`. A variable is its declaration. */
+function findHolders(at: ts.Node): readonly (ts.Node | string)[] {
+  const target = findAssignmentTarget(valueAround(at));
+  if (target === null || ts.isPropertyAssignment(target.parent)) return [];
+  const fn = enclosingFunction(at);
+  const isHandedOn = (node: ts.Node): boolean =>
+    ts.isBinaryExpression(node) && isAssignment(node) && node.right.getText() === target.getText();
+  const handover = fn !== null && ts.isVariableDeclaration(target.parent) ? findIn(fn, isHandedOn) : undefined;
+  const targets = handover !== undefined && ts.isBinaryExpression(handover) ? [target, handover.left] : [target];
+  return targets.map((each) => {
+    const name = ts.isPropertyDeclaration(each.parent) ? `this.${each.getText()}` : each.getText();
+    const owner = ts.findAncestor(each, ts.isClassLike)?.name?.text ?? 'this';
+    return findVariable(each, name) ?? name.replace(/^this\b/, () => owner);
+  });
+}
+
+/** Whether only one of two pools is in use at a time: they are made in the branches of one condition, or for one variable. */
 export function areAlternatives(one: ts.Node, other: ts.Node): boolean {
-  const [oneTarget, otherTarget] = [one, other]
-    .map(valueAround)
-    .map(({ parent }) => (ts.isBinaryExpression(parent) ? parent.left.getText() : null));
   if (fileOf(one) !== fileOf(other)) return false;
   // An application calls either `forRoot` or `forRootAsync` of a Nest module, never both. The same goes for `register`.
   const methods = [one, other].map((node) => ts.findAncestor(node, ts.isMethodDeclaration)?.name.getText()).sort();
@@ -129,5 +142,7 @@ export function areAlternatives(one: ts.Node, other: ts.Node): boolean {
     const [first, second] = [one, other].map((place) => branchesOf(node).findIndex((each) => isInside(place, each)));
     return first !== -1 && second !== -1 && first !== second;
   };
-  return ts.findAncestor(one, separates) !== undefined || (oneTarget !== null && oneTarget === otherTarget);
+  if (ts.findAncestor(one, separates) !== undefined) return true;
+  const holders = findHolders(one);
+  return findHolders(other).some((each) => holders.includes(each));
 }

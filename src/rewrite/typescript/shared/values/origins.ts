@@ -171,6 +171,7 @@ export function packageExportOf(
     return { module: object.module, name: node.name.text };
   }
   if (isRequire(node)) return { module: node.arguments[0]?.getText().slice(1, -1) ?? '', name: 'default' };
+  if (ts.isConditionalExpression(node)) return findPackageOfBranches(code, node);
   if (!ts.isIdentifier(node)) return null;
   const imported = importOf(code, node.getSourceFile(), node.text);
   if (imported !== null && 'package' in imported)
@@ -179,14 +180,28 @@ export function packageExportOf(
   if (declaration !== null && ts.isBindingElement(declaration) && ts.isObjectBindingPattern(declaration.parent)) {
     // An ES module takes a CommonJS package apart: `const { Pool } = pg`.
     const whole = declaration.parent.parent.initializer;
-    const from =
-      whole !== undefined && ts.isIdentifier(whole) ? importOf(code, node.getSourceFile(), whole.text) : null;
-    const isWholePackage = from !== null && 'package' in from && ['default', '*'].includes(from.exported ?? from.name);
-    if (isWholePackage) return { module: from.package, name: declaration.propertyName?.getText() ?? node.text };
+    const from = whole === undefined ? null : findWholePackage(code, whole);
+    if (from !== null) return { module: from, name: declaration.propertyName?.getText() ?? node.text };
   }
   const alias = declaration !== null && ts.isVariableDeclaration(declaration) ? declaration.initializer : undefined;
   if (alias !== undefined && alias.end < node.pos) return packageExportOf(code, alias);
   return null;
+}
+
+/** Returns the package that an expression stands for as a whole, or null. */
+function findWholePackage(code: Code, node: ts.Expression): string | null {
+  const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  const isEarlier = declaration === null || declaration.end <= node.pos;
+  const found = ts.isIdentifier(node) && isEarlier ? packageExportOf(code, node) : null;
+  return found?.name === 'default' ? found.module : null;
+}
+
+/** Reads `isBundled ? load('pg') : require('pg')`, whose branches name the same package. */
+function findPackageOfBranches(code: Code, node: ts.ConditionalExpression): ReturnType<typeof packageExportOf> {
+  const calls = [node.whenTrue, node.whenFalse].map(unwrap).filter(ts.isCallExpression);
+  const [one, other] = calls.map((call) => call.arguments[0]?.getText());
+  const required = calls.find(isRequire);
+  return required !== undefined && one === other ? packageExportOf(code, required) : null;
 }
 
 /** Resolves a name as seen from the node `at`: to a function or class, an import, or the values of a variable. */
