@@ -24,7 +24,7 @@ export const ormPackages: Readonly<Record<OrmId, readonly string[]>> = {
   drizzle: ['drizzle-orm'],
   kysely: ['kysely'],
   knex: ['knex', 'objection', 'nest-knexjs'],
-  pg: ['pg'],
+  pg: ['pg', 'pg-promise'],
   mysql2: ['mysql2', 'mysql'],
   mongoose: ['mongoose', '@nestjs/mongoose', '@typegoose/typegoose'],
   mongodb: ['mongodb'],

@@ -66,6 +66,7 @@ const drivers: Readonly<Record<string, Database>> = {
   '@mikro-orm/mysql': 'mysql',
   '@mikro-orm/mariadb': 'mariadb',
   pg: 'postgresql',
+  'pg-promise': 'postgresql',
   mysql2: 'mysql',
   mysql: 'mysql',
   mariadb: 'mariadb',

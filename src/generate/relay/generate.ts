@@ -199,8 +199,8 @@ export async function generateRelay(
     ...transports.flatMap((name) => publishers[name].packages),
     ...findPeers(workspace, service, transports),
     ...(driver === null ? [] : [driver]),
-    // The relay opens Kysely on pg, also where the service has Postgres.js.
-    ...(service.orm === 'kysely' && service.database === 'postgresql' ? ['pg'] : []),
+    // The relay opens Kysely on pg, also where the service has Postgres.js. A service on pg-promise may not list pg.
+    ...((service.orm === 'kysely' || service.orm === 'pg') && service.database === 'postgresql' ? ['pg'] : []),
   ];
   return {
     files: files.filter(

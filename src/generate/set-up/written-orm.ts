@@ -25,8 +25,8 @@ export function withWrittenOrms(
     if (!hasOpenOrm(workspace, config, service)) return service;
     const own = findings.filter((each) => isForOutbox(each) && serviceOf(services, each.handler.file) === service);
     const countHandlers = (orm: ServiceConfig['orm']): number => {
-      const rewriter = ormRewriters.find(({ id }) => id === orm);
-      const names = [orm, ...(rewriter?.modules ?? [])].map((name) => name?.replace(/2$/, ''));
+      const modules = ormRewriters.filter(({ id }) => id === orm).flatMap((each) => each.modules);
+      const names = [orm, ...modules].map((name) => name?.replace(/2$/, ''));
       const writing = own.filter(({ writes }) => writes.some((write) => names.includes(write.orm)));
       return new Set(writing.map(({ handler }) => `${handler.file}:${handler.line}`)).size;
     };

@@ -19,6 +19,7 @@ import { rangeOf, type ExternalStep } from '../shared/code/steps.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
 import { checkMovable } from '../shared/edits/wrap.js';
 import { findWaitingPromise } from '../shared/queries/query-callbacks.js';
+import { isTask } from '../shared/queries/tasks.js';
 import {
   anchorsOf,
   covers,
@@ -235,8 +236,19 @@ function chooseRegion(
     ),
   );
   if (inner !== null && !opensInside) return inner;
-  const anchors = [...anchorsOf(fn, findings), ...openersOf(code, fn, findings)];
+  const anchors = [...anchorsOf(fn, findings), ...openersOf(code, fn, findings), ...findTasks(code, fn, findings)];
   return regionAround(code, fn, [...anchors, ...anchors.map((anchor) => findPassingOf(fn, anchor, anchors))]);
+}
+
+/** Returns the handler's tasks around its writes. The scope has to lend them their connection. */
+function findTasks(code: Code, fn: FunctionNode, findings: readonly Finding[]): readonly ts.Node[] {
+  if (code.context.service.orm !== 'pg') return [];
+  return anchorsOf(
+    fn,
+    findings.filter(({ writes }) => writes.length > 0),
+  )
+    .flatMap((anchor) => ts.findAncestor(anchor.parent, (node) => isTask(code, node)) ?? [])
+    .filter((task) => isInside(task, fn));
 }
 
 /**

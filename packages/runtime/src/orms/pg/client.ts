@@ -50,13 +50,31 @@ export const client: Client<Raw> = {
     return { query };
   },
   standIn: (raw, route, lease) =>
-    overlay(raw, {
-      query: (...args: unknown[]) => send(route, raw, args),
-      release: (error?: unknown) => lease.release(Boolean(error)),
-      end: () => Promise.resolve(lease.release(true)),
-      getTransactionStatus: () => ((lease.isInTransaction ?? raw.getTransactionStatus?.() !== 'I') ? 'T' : 'I'),
-    }),
+    overlay(
+      raw,
+      {
+        query: (...args: unknown[]) => send(route, raw, args),
+        release: (error?: unknown) => lease.release(Boolean(error)),
+        end: () => Promise.resolve(lease.release(true)),
+        getTransactionStatus: () => ((lease.isInTransaction ?? raw.getTransactionStatus?.() !== 'I') ? 'T' : 'I'),
+      },
+      shareMarks(raw),
+    ),
 };
+
+/**
+ * pg-promise marks a client. Its error listener reads `$ctx` from the real one, and would end the process without it.
+ * It sets up a client that has no `$useCount`. That mark stays on the proxy, since the settings end with the loan.
+ */
+function shareMarks(raw: Raw): ProxyHandler<Raw> {
+  return {
+    has: (target, name) => name in target || (name === '$useCount' && name in raw),
+    defineProperty(target, name, descriptor) {
+      if (name === '$ctx') Reflect.defineProperty(raw, name, descriptor);
+      return Reflect.defineProperty(target, name, descriptor);
+    },
+  };
+}
 
 function textOf(config: unknown): string {
   const text = typeof config === 'string' ? config : propertyOf(config, 'text');

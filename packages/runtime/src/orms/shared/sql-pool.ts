@@ -303,10 +303,11 @@ export function bindCallback(args: unknown[]): unknown[] {
 }
 
 /** Returns an object with some members of its own, and all others from a real connection. */
-export function overlay<Raw extends object>(raw: Raw, members: object): Raw {
+export function overlay<Raw extends object>(raw: Raw, members: object, traps: ProxyHandler<Raw> = {}): Raw {
   const own = Object.assign(Object.create(Object.getPrototypeOf(raw) as object | null) as Raw, members);
   const isOwn = (name: PropertyKey): boolean => Object.prototype.hasOwnProperty.call(own, name);
   const standIn: Raw = new Proxy(own, {
+    ...traps,
     get(_, name) {
       const member: unknown = Reflect.get(isOwn(name) ? own : raw, name);
       if (isOwn(name) || typeof member !== 'function' || name === 'constructor') return member;

@@ -73,6 +73,7 @@ function searchesRows({ node, method }: Link): boolean {
 
 /** True for `rows.forEach(…)`, which is not a query. On a cursor or a builder, the same method does run the query. */
 function iteratesRows(orm: OrmRewriter, { method, type }: Link): boolean {
+  if (orm.reads?.test(method) === true) return false;
   return (
     /^(?:forEach|map|flatMap|filter)$/.test(method) && orm.lazy?.test(type ?? '') !== true && !/Cursor/.test(type ?? '')
   );

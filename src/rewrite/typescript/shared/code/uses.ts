@@ -34,6 +34,13 @@ const CATCHERS = /^(?:(?:ResultAsync\.)?fromPromise|to|tryCatch|safeAwait|catchE
 const READERS = /^(?:then|subscribe|tap|spread)$/;
 const OBSERVABLE_TO_PROMISE = /^(?:lastValueFrom|firstValueFrom)$/;
 
+/** True for `t.batch(…)` in `db.tx((t) => …)`, which is pg-promise's `Promise.all`. */
+function isBatchOfTask(call: ts.CallExpression): boolean {
+  const name = /^([\w$]+)\.batch$/.exec(call.expression.getText())?.[1];
+  const host = name === undefined ? undefined : findVariable(call, name)?.parent.parent;
+  return host !== undefined && ts.isCallExpression(host) && /\.(?:tx|task)(?:If)?$/.test(host.expression.getText());
+}
+
 /** Follows a promise outwards, through casts, continuations, `Promise.all` and one variable. */
 export const useOf = oncePerObject((start: ts.Node): Use => {
   const swallowers: ts.CallExpression[] = [];
@@ -63,7 +70,8 @@ export const useOf = oncePerObject((start: ts.Node): Use => {
       if (callee === 'resolve') return use('returned', parent);
       const laterListUse = callee.endsWith('.push') ? pushedInto(parent) : null;
       const catches = CATCHERS.test(callee) && parent.arguments[0] === node && ts.isAwaitExpression(parent.parent);
-      const carriesPromise = catches || COMBINATORS.test(callee) || OBSERVABLE_TO_PROMISE.test(callee);
+      const carriesPromise =
+        catches || COMBINATORS.test(callee) || isBatchOfTask(parent) || OBSERVABLE_TO_PROMISE.test(callee);
       if (laterListUse === null && !carriesPromise) return use('value', node);
       if (catches || callee.endsWith('allSettled')) swallowers.push(parent);
       isStarted = true;

@@ -17,7 +17,7 @@ import type { Code } from '../code/code.js';
 import { findInSources, isImported } from '../code/sources.js';
 import { fileOf } from '../code/steps.js';
 import { toPattern } from '../values/constants.js';
-import { keyOf, packageExportOf } from '../values/origins.js';
+import { endsOf, keyOf, packageExportOf } from '../values/origins.js';
 import { baseOf, isRedundantDataSource } from './pools.js';
 
 /** The injection token under which Nest provides a pool. */
@@ -98,7 +98,7 @@ const makersByOrm: Readonly<Partial<Record<OrmId, PoolPatterns>>> = {
     ],
   },
   kysely: drivers,
-  pg: drivers,
+  pg: { mention: /Pool|postgres|pg-?p/i, value: new RegExp(`${DRIVERS.source}|^pg-promise:Database$`) },
   mysql2: drivers,
 };
 
@@ -163,11 +163,23 @@ export function nameOf(code: Code, node: Maker): string {
   // Prisma's client can be generated into any folder, and is often not committed, so its package is left empty.
   if (/(?:^|\.)PrismaClient$/.test(callee.getText())) return ':PrismaClient';
   if (ts.isIdentifier(callee) && prismaAliasesIn(node.getSourceFile()).includes(callee.text)) return ':PrismaClient';
+  if (findPgPromiseSetUp(code, node) !== undefined) return 'pg-promise:Database';
   const isMember = ts.isPropertyAccessExpression(callee) && ts.isCallOrNewExpression(callee.expression);
   const isMethodOfResult = isMember && !/^require\(|^joinPool\(\w+\)$/.test(callee.expression.getText());
   const found = isMethodOfResult ? null : packageExportOf(code, callee);
   if (found === null || isRequire(node)) return '';
   return `${found.module}:${found.name}`;
+}
+
+/** For `pgp(url)`, which makes a pool, returns the call that has made `pgp`: `require('pg-promise')(options)`. */
+export function findPgPromiseSetUp(code: Code, node: Maker): ts.CallExpression | undefined {
+  if (code.context.service.orm !== 'pg' || !ts.isCallExpression(node)) return undefined;
+  return endsOf(code, node.expression)
+    .filter(ts.isCallExpression)
+    .find(({ expression }) => {
+      const found = packageExportOf(code, expression);
+      return found?.module === 'pg-promise' && found.name === 'default';
+    });
 }
 
 /**

@@ -21,6 +21,7 @@ import { isContinuation, useOf } from '../code/uses.js';
 import { functionsOf } from '../values/function-values.js';
 import { endsOf, propertiesOf } from '../values/origins.js';
 import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
+import { isTask, mayBeTaskConnection } from './tasks.js';
 import { hasTransactionOptions } from './transaction-options.js';
 
 /**
@@ -50,7 +51,8 @@ export function readQuery(
 ): Omit<QueryStep, 'frame'> | null {
   const { node, orm, links, receiver } = chain;
   const type = links[0].type ?? '';
-  const isSession = orm.sessions?.test(type) === true;
+  const isSession =
+    orm.tasks === undefined ? orm.sessions?.test(type) === true : mayBeTaskConnection(code, receiver, frame);
   const isLazy = isLazyChain(chain);
   const unsupported = findUnsupportedLink(code, chain);
   const action = isRawFragment(code, chain) ? null : classifyChain(chain, isSession, isLazy);
@@ -60,7 +62,7 @@ export function readQuery(
   }
   if (action === null) return null;
   if (action === 'transaction') checkTransactionOptions(code, chain, frame, verdict);
-  else if (reportsToCallback(chain, action) && !isCallbackWaitedFor(code, chain, frame))
+  else if (!isTask(code, node) && reportsToCallback(chain, action) && !isCallbackWaitedFor(code, chain, frame))
     verdict.refuse('write-in-closure', {
       cause: `${describe(node)} reports its result to a callback.`,
       advice: 'Await its promise instead.',
@@ -127,7 +129,10 @@ function checkTransactionOptions(code: Code, { node, links }: Chain, frame: Trac
     hasTransactionOptions(code, method, argumentsOf(call), frame);
   const passesFunctionByName = ({ node: call }: Link): boolean =>
     argumentsOf(call).some((each) => !isFunctionNode(unwrap(each)) && functionsOf(code, each, frame).length > 0);
-  if (!links.some(hasOptions)) return;
+  // pg-promise's other options only name the transaction.
+  const hasMode = ({ method, node: call }: Link): boolean =>
+    /^tx(?:If)?$/.test(method) && argumentsOf(call).some((each) => propertiesOf(code, each, 'mode').length > 0);
+  if (!links.some(hasOptions) && !links.some(hasMode)) return;
   if (!code.isJoined && links.some(passesFunctionByName))
     verdict.refuse('transaction-shape', {
       cause: `${describe(node)} is given a function by name, whose queries join the scope only on a joined pool.`,
@@ -215,6 +220,8 @@ function classifyChain({ node, orm, links }: Chain, isSession: boolean, isLazy: 
   // A query runner's `connect()` sends no statement.
   if (isSession && /^connect$/.test(method)) return null;
   if (orm.opensSession?.test(method) === true) return 'session';
+  // pg-promise's `batch` only waits for the queries that it is given.
+  if (orm.tasks !== undefined && method === 'batch') return null;
   if (links.some(({ call, type }) => type !== null && call?.effects.transaction === true)) return 'transaction';
   if (links.some(({ call }) => call?.effects.write === true)) return 'write';
   const { kind, isStarted } = useOf(node);
@@ -228,7 +235,8 @@ function classifyChain({ node, orm, links }: Chain, isSession: boolean, isLazy: 
 /** True if a call runs raw SQL that matches `NOT_IN_TRANSACTION`, and that the runtime cannot make harmless. */
 const hasUnsupportedSql = oncePerView((code: Code, { node, method }: Link): boolean => {
   const [statement] = argumentsOf(node);
-  const isSql = /query|raw|exec/i.test(method) || ts.isTaggedTemplateExpression(node);
+  const isSql =
+    /query|raw|exec|^(?:none|one|many|any|result|multi)/i.test(method) || ts.isTaggedTemplateExpression(node);
   const texts = isSql && statement !== undefined ? sqlOf(code, statement) : [];
   const unsupported = texts
     .map((text) => (code.isJoined ? text.replace(HARMLESS_IF_JOINED, '') : text))

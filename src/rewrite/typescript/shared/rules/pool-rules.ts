@@ -8,6 +8,7 @@
  */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside } from '../../../../editing/ast.js';
+import { readGenerated } from '../../../../workspace/generated.js';
 import { findUnjoinedRouter } from '../../../../workspace/joins.js';
 import { applicationRoots } from '../../../../workspace/services.js';
 import { sharedPoolOf } from '../../../../workspace/shared-pools.js';
@@ -21,9 +22,10 @@ import { isInSources, oncePerService } from '../code/sources.js';
 import { describe, fileOf, type QueryStep } from '../code/steps.js';
 import { choosePool, isPassedToJoin, namesReplica } from '../pools/pool-choice.js';
 import type { PoolInstance } from '../pools/pool-instances.js';
+import { findPgPromiseSetUp } from '../pools/pool-makers.js';
 import { findTenantDatabases } from '../pools/tenant-pools.js';
 import { findScopes, pathsTo } from '../region/other-scopes.js';
-import { originOf } from '../values/origins.js';
+import { originOf, propertiesOf } from '../values/origins.js';
 import { rootOf } from './client-rules.js';
 import type { PlanState } from './plan-state.js';
 
@@ -134,6 +136,21 @@ export function checkTenants({ code, verdict }: PlanState): void {
   const tables = findUnqualifiedTables(code.context.workspace, code.context.service);
   if (tables?.keepsPublic === true) verdict.notes.add(`${tables.message} ${tables.fix}`);
   else if (tables !== null) verdict.refuse('no-outbox', `${tables.message} ${tables.fix}`);
+}
+
+/** pg-promise sets its `schema` only on connections that it has used, so recovery could look for the outbox in another. */
+export function checkSearchPath({ code, verdict }: PlanState): void {
+  const { workspace, service } = code.context;
+  if (service.orm !== 'pg' || readGenerated(workspace, service)?.tables.schema !== null) return;
+  const schema = choosePool(code)
+    .chosen.flatMap(({ maker }) => findPgPromiseSetUp(code, maker)?.arguments[0] ?? [])
+    .flatMap((options) => propertiesOf(code, options, 'schema'))
+    .find((value) => !/^\W+public\W+$/.test(value.getText()));
+  if (schema !== undefined)
+    verdict.refuse(
+      'no-outbox',
+      `${describe(schema.parent)} sets the search path only for pg-promise's own queries, and the outbox is named without a schema. Set 'tables.schema' in outboxify.json to the schema that holds it, and run 'outboxify update --write'.`,
+    );
 }
 
 /** Refuses a Drizzle `withReplicas(…)` client that is not joined: its reads would miss the transaction's writes. */

@@ -28,6 +28,7 @@ import {
   areOnJoinedPool,
   checkForeignScopes,
   checkReplicas,
+  checkSearchPath,
   checkSharedLibrary,
   checkTenants,
   pointsToOtherPool,
@@ -38,6 +39,7 @@ export function checkDatabase(initial: PlanState): { readonly state: PlanState; 
   checkForeignScopes(initial);
   checkSharedLibrary(initial);
   checkTenants(initial);
+  checkSearchPath(initial);
   checkReplicas(initial);
   checkIndirectWrites(initial);
   const state = withPoolLibrary(initial);

@@ -181,6 +181,17 @@ const pg: OrmRewriter = {
   pool: /\bnew (?:pg\.)?Pool\(/g,
 };
 
+/** pg-promise runs on a pool of pg. `enlist` takes none of its objects, so its queries need a joined pool. */
+const pgPromise: OrmRewriter = {
+  ...pg,
+  modules: ['pg-promise'],
+  opensSession: /^(?:connect|task|taskIf)$/,
+  tasks: /^task(?:If)?$/,
+  reads: /^(?:query|none|one|oneOrNone|many|manyOrNone|any|result|multi|multiResult|map|each|func)$/,
+  local: /^(?:done|insert|update|concat|sets|values|format)$/,
+  unsupported: /^(?:end|stream|proc|sequence|page)$/,
+};
+
 const mysql2: OrmRewriter = {
   id: 'mysql2',
   modules: ['mysql2', 'mysql'],
@@ -207,6 +218,7 @@ export const ormRewriters: readonly OrmRewriter[] = [
   mongoose,
   mongodb,
   pg,
+  pgPromise,
   mysql2,
 ];
 

@@ -16,6 +16,8 @@ export interface OrmRewriter {
   readonly sessions?: RegExp;
   /** Methods that return a session. */
   readonly opensSession?: RegExp;
+  /** Those of them that pass the session to a callback, and wait for that. */
+  readonly tasks?: RegExp;
   /** Types of queries that run only when they are awaited. */
   readonly lazy?: RegExp;
   /** Methods that query, besides those that the adapter knows. */

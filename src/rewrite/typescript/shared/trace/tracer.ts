@@ -51,6 +51,7 @@ import { inferQuery } from '../queries/inferred-queries.js';
 import { isHandedQuery } from '../queries/library-reads.js';
 import { readQuery } from '../queries/queries.js';
 import { callbackOfQuery, settlesPromise } from '../queries/query-callbacks.js';
+import { isTask } from '../queries/tasks.js';
 import { ormRewriters } from '../stacks/orms.js';
 import { isRuledOut } from '../values/dead-branches.js';
 import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from '../values/function-values.js';
@@ -348,6 +349,10 @@ export class Tracer {
     if (queryCallback !== null && frame.chain === chain.node) return;
     if (queryCallback !== null && settlesPromise(queryCallback, frame))
       return this.visitSettling(queryCallback, chain.node, frame);
+    if (isTask(this.code, chain.node)) {
+      const callbacks = given.flatMap((each) => this.callbacksOf(each, frame));
+      return callbacks.forEach((callback) => this.enter(callback, chain.node, frame, 'then'));
+    }
     if (isBatch) {
       const callbacks = given.flatMap((each) => this.callbacksOf(each, frame));
       for (const callback of callbacks) this.enter(callback, chain.node, frame, 'transaction');
