@@ -1,7 +1,7 @@
 import { childrenOf, hasKind, kindsIn, type Node, type WriteEffect } from '../domain/effects.js';
 import type { Occurrence } from '../domain/occurrences.js';
 import { changesRow } from '../models/bus/relays.js';
-import { merge, type State } from './path-state.js';
+import { merge, withMemories, type State } from './path-state.js';
 import { mayThrow, type Context } from './walk-context.js';
 
 /** States in which a publish failed. */
@@ -24,7 +24,7 @@ export function isOfFailure(write: Occurrence<WriteEffect>): boolean {
 /** A publish may fail here. Gives the state. */
 export function publishMayFail(state: State, context: Context): State {
   if (context.thrown !== null && context.thrown.at(-1) !== state) {
-    const failed = { ...state };
+    const failed = withMemories(state, state.writes);
     ofPublishes.add(failed);
     mayThrow(failed, context);
   }
@@ -35,7 +35,7 @@ export function publishMayFail(state: State, context: Context): State {
 export function failedIn(thrown: readonly State[], start: State): readonly State[] {
   const ofPublish = merge(thrown.filter((state) => ofPublishes.has(state)));
   const others = merge(thrown.filter((state) => !ofPublishes.has(state)));
-  const failed = [ofPublish, others].flatMap((state) => (state === null ? [] : withoutNew(state, start)));
+  const failed = [ofPublish, others].filter((state) => state !== null).map((state) => withoutNew(state, start));
   if (ofPublish !== null) ofPublishes.add(failed[0] as State);
   return failed;
 }
@@ -49,7 +49,7 @@ export function caughtOf(thrown: readonly State[], start: State): State | null {
 
 /** The state without what was written since `start`. */
 function withoutNew(state: State, start: State): State {
-  return { ...state, writes: onlyOf(start.writes, state.writes), doubts: start.doubts };
+  return withMemories(state, onlyOf(start.writes, state.writes), start.doubts);
 }
 
 /** The writes that were there before; where nothing else has become of them, just these: then there is nothing to merge. */

@@ -19,7 +19,7 @@ export class Memory<K extends Remembered, V = null> {
 
   /** With one more, which is not there yet. */
   with(key: K, value: V): Memory<K, V> {
-    return fewest([...this.keys, key], [...this.values, value]);
+    return fewest(this.keys.concat([key]), this.values.concat([value]));
   }
 
   /** With what becomes of each; itself, where nothing does. */
@@ -47,9 +47,11 @@ export class Memory<K extends Remembered, V = null> {
   }
 
   /** With what others remember; of what is there already, what is more. Most paths that meet have done the same: then it is itself. */
-  merge(others: Iterable<Memory<K, V>>, isMore: (value: V, known: V) => boolean = () => false): Memory<K, V> {
-    let [keys, values] = [this.keys as K[], this.values as V[]];
-    for (const other of new Set(others)) {
+  merge(others: readonly Memory<K, V>[], isMore: (value: V, known: V) => boolean = () => false): Memory<K, V> {
+    if (others.every((other) => other === this)) return this;
+    let keys = this.keys as K[];
+    let values = this.values as V[];
+    for (const other of others.length > 1 ? new Set(others) : others) {
       if (other === this) continue;
       let next = 0;
       for (let index = 0; index < other.keys.length; index += 1) {

@@ -31,7 +31,14 @@ export const NOTHING_YET: State = {
   doubts: new Memory(),
   open: new Set(),
   ended: new Set(),
+  unflushed: undefined,
 };
+
+/** Returns a copy with other writes and doubts. It avoids a spread for speed, as `deriveContext` does. */
+export function withMemories(state: State, writes: State['writes'], doubts = state.doubts): State {
+  const { publishes, open, ended, unflushed } = state;
+  return { writes, publishes, doubts, open, ended, unflushed };
+}
 
 const outer = new WeakMap<Transaction, Transaction>();
 
@@ -100,7 +107,7 @@ export function waitFor(state: State, until: string | null): State {
       ? { kind: 'committed', by: status.by }
       : status,
   );
-  return writes === state.writes ? state : { ...state, writes };
+  return writes === state.writes ? state : withMemories(state, writes);
 }
 
 /** What was done since `before` was only started: the code goes on before it is done. */
@@ -112,23 +119,21 @@ export function notWaitedFor(state: State, { writes: before }: State, until: str
       before.values[before.keys.indexOf(write)]?.kind !== 'committed';
     return isNew ? { kind: 'started', until, by: status.by } : status;
   });
-  return { ...state, writes };
+  return withMemories(state, writes);
 }
 
 const RANK = { committed: 2, pending: 1, started: 0 } as const;
 
 /** The state where paths meet: whatever happened on some path. Null when none gets there. */
 export function merge(ends: readonly (State | null)[]): State | null {
-  const states = ends.filter((state) => state !== null);
-  const first = states[0];
+  const first = ends.find((state) => state !== null);
   if (first === undefined) return null;
-  if (states.every((state) => state === first)) return first;
-  const rest = [...new Set(states)].slice(1);
+  const rest = ends.filter((state): state is State => state !== null && state !== first);
+  if (rest.length === 0) return first;
   return {
-    unflushed: states.find(({ unflushed }) => unflushed !== undefined)?.unflushed,
     writes: first.writes.merge(
       rest.map(({ writes }) => writes),
-      (status, known) => RANK[status.kind] > RANK[known.kind],
+      isFurther,
     ),
     publishes: first.publishes.merge(rest.map(({ publishes }) => publishes)),
     doubts: first.doubts.merge(rest.map(({ doubts }) => doubts)),
@@ -140,7 +145,12 @@ export function merge(ends: readonly (State | null)[]): State | null {
       first.ended,
       rest.map(({ ended }) => ended),
     ),
+    unflushed: first.unflushed ?? rest.find(({ unflushed }) => unflushed !== undefined)?.unflushed,
   };
+}
+
+function isFurther(status: Status, known: Status): boolean {
+  return RANK[status.kind] > RANK[known.kind];
 }
 
 function mergeSets<T>(first: ReadonlySet<T>, rest: readonly ReadonlySet<T>[]): ReadonlySet<T> {

@@ -45,6 +45,50 @@ export interface Context {
   readonly leaving: { readonly states: State[]; readonly by: Pick<Context, 'returned' | 'thrown' | 'breaks'> } | null;
 }
 
+/** Like `{ ...outer, ...changes }`. V8 spreads a copy of a copy many times more slowly, and a scan makes millions. */
+export function deriveContext(outer: Context, changes: Partial<Context>): Context {
+  const {
+    stack = outer.stack,
+    steps = outer.steps,
+    ambient = outer.ambient,
+    flushes = outer.flushes,
+    isInTransaction = outer.isInTransaction,
+    captures = outer.captures,
+    begun = outer.begun,
+    rows = outer.rows,
+    reads = outer.reads,
+    beforeFailure = outer.beforeFailure,
+    isTakenBack = outer.isTakenBack,
+    isDelivered = outer.isDelivered,
+    thrown = outer.thrown,
+    returned = outer.returned,
+    breaks = outer.breaks,
+    continues = outer.continues,
+    labels = outer.labels,
+    leaving = outer.leaving,
+  } = changes;
+  return {
+    stack,
+    steps,
+    ambient,
+    flushes,
+    isInTransaction,
+    captures,
+    begun,
+    rows,
+    reads,
+    beforeFailure,
+    isTakenBack,
+    isDelivered,
+    thrown,
+    returned,
+    breaks,
+    continues,
+    labels,
+    leaving,
+  };
+}
+
 /** Something may throw here: the state counts for whoever catches it. Gives the state. */
 export function mayThrow(state: State, context: Context): State {
   const last = context.thrown?.at(-1);

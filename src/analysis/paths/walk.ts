@@ -29,12 +29,13 @@ import {
   notWaitedFor,
   settle,
   waitFor,
+  withMemories,
   type State,
   type Status,
 } from './path-state.js';
 import { besideWrites, relatedPairs } from './related-pairs.js';
 import { findCommittedBefore, findSplitDepth } from './separate-writes.js';
-import { isBeforeRead, isWithinItself, mayThrow, transactionOf, type Context } from './walk-context.js';
+import { deriveContext, isBeforeRead, isWithinItself, mayThrow, transactionOf, type Context } from './walk-context.js';
 import type { Walk } from './walk-result.js';
 
 const EXITS = { return: 'returned', throw: 'thrown', break: 'breaks' } as const;
@@ -148,7 +149,7 @@ class Walker {
     const last = nodes.at(-1);
     const beforeFailure =
       last?.kind !== 'exit' ? outer.beforeFailure : last.by === 'throw' ? (outer.beforeFailure ?? start.writes) : null;
-    const context = beforeFailure === outer.beforeFailure ? outer : { ...outer, beforeFailure };
+    const context = beforeFailure === outer.beforeFailure ? outer : deriveContext(outer, { beforeFailure });
     let state: State | null = start;
     for (const node of nodes) {
       this.visited += 1;
@@ -209,7 +210,7 @@ class Walker {
       case 'scope':
         return this.scope(node, state, context);
       case 'outside':
-        return this.run(node.body, state, { ...context, ambient: null });
+        return this.run(node.body, state, deriveContext(context, { ambient: null }));
       case 'deferred':
         return isStoredAtOnce(node.body, context)
           ? this.run(node.body, state, context)
@@ -218,7 +219,11 @@ class Walker {
         return node.isOwnBus === true ? this.heard([node], state, context) : this.call(node, state, context);
       case 'inline': {
         const returned: State[] = [];
-        const end = this.run(node.body, state, { ...context, returned, breaks: null, continues: null, leaving: null });
+        const end = this.run(
+          node.body,
+          state,
+          deriveContext(context, { returned, breaks: null, continues: null, leaving: null }),
+        );
         // Whoever was given a function need not run it, nor now: `setTimeout(() => { throw new Error('too slow'); }, 30_000)`.
         return (node.isApart === true ? null : merge([...returned, end])) ?? state;
       }
@@ -226,10 +231,10 @@ class Walker {
         const breaks: State[] = [];
         const inner =
           node.isSwitch === true
-            ? { ...context, breaks }
+            ? deriveContext(context, { breaks })
             : node.label === undefined
               ? context
-              : { ...context, labels: [...context.labels, { name: node.label, breaks, continues: [] }] };
+              : deriveContext(context, { labels: [...context.labels, { name: node.label, breaks, continues: [] }] });
         return merge(node.arms.map((arm) => this.run(arm, state, inner)).concat(breaks));
       }
       case 'loop':
@@ -239,7 +244,7 @@ class Walker {
       case 'chain':
         return this.chain(node, state, context);
       case 'unawaited': {
-        const end = this.run(node.body, state, { ...context, thrown: null });
+        const end = this.run(node.body, state, deriveContext(context, { thrown: null }));
         return end === null ? null : notWaitedFor(end, state, node.until);
       }
       case 'settled':
@@ -278,19 +283,18 @@ class Walker {
     const inside =
       node.label === undefined
         ? outer
-        : { ...outer, labels: [...outer.labels, { name: node.label, breaks, continues }] };
+        : deriveContext(outer, { labels: [...outer.labels, { name: node.label, breaks, continues }] });
     const context =
       node.rows === null
         ? inside
-        : {
-            ...inside,
+        : deriveContext(inside, {
             rows: [...outer.rows, node.rows],
             reads:
               node.readAt === undefined
                 ? outer.reads
                 : [...outer.reads, { rows: node.rows, at: node.readAt, depth: outer.stack.length }],
-          };
-    const end = this.run(node.body, state, { ...context, breaks, continues, leaving: null });
+          });
+    const end = this.run(node.body, state, deriveContext(context, { breaks, continues, leaving: null }));
     const round = merge([end, ...continues]);
     const kinds = kindsIn(node.body);
     if (round !== null && outer.leaving === null && hasKind(kinds, 'write') && hasKind(kinds, 'publish'))
@@ -304,7 +308,7 @@ class Walker {
     Object.assign(this, { pairs: [], publishes: [], told: new Set() });
     const by = { returned: [] as State[], thrown: [] as State[], breaks: [] as State[] };
     const [states, continues]: [State[], State[]] = [[], []];
-    const end = this.run(body, start, { ...context, ...by, continues, leaving: { states, by } });
+    const end = this.run(body, start, deriveContext(context, { ...by, continues, leaving: { states, by } }));
     const isLast = ({ publish }: Pair): boolean =>
       states.some((left) => left.publishes.has(publish)) &&
       ![end, ...continues].some((state) => state?.publishes.has(publish) === true);
@@ -375,7 +379,8 @@ class Walker {
           ? { kind: 'committed' as const, by: null }
           : { kind: 'started' as const, until: null, by: null };
     const unflushed = effect.operation === 'flush' || effect.isStaged === true ? undefined : state.unflushed;
-    return { ...state, unflushed, writes: state.writes.with(occurrence, status) };
+    const { publishes, doubts, open, ended } = state;
+    return { writes: state.writes.with(occurrence, status), publishes, doubts, open, ended, unflushed };
   }
 
   /** Without a mark in an outbox, it is a loop that changes the rows that it publishes. */
@@ -391,7 +396,7 @@ class Walker {
       for (const publish of state.publishes.keys) this.doubted.set(publish, occurrence);
       for (const other of others) this.unclear.add(other);
     } else if (effect.isTold || state.writes.keys.length > 0 || others.length > 0) this.unclear.add(occurrence);
-    return { ...state, doubts: state.doubts.with(occurrence, null) };
+    return withMemories(state, state.writes, state.doubts.with(occurrence, null));
   }
 
   private publish(published: PublishEffect, state: State, context: Context): State | null {
@@ -460,7 +465,7 @@ class Walker {
     const { unflushed } = state;
     const publishes = state.publishes.with(publish, null);
     if (publish.effect.flushes !== true || unflushed === undefined) return { ...state, publishes };
-    const atChange = { ...context, stack: unflushed.stack };
+    const atChange = deriveContext(context, { stack: unflushed.stack });
     if (publish.effect.joins === undefined) return this.write(unflushed.effect, { ...state, publishes }, atChange);
     // A message for the same database commits with that flush.
     if (state.writes.keys.length === 0) this.stored.add(publish);
@@ -484,7 +489,7 @@ class Walker {
   private heard(all: readonly CallNode[], state: State, context: Context): State {
     const calls = all.filter(({ body }) => this.around.passesOn(body));
     const written = this.writes.length;
-    const inner: Context = { ...context, isDelivered: true, thrown: null };
+    const inner: Context = deriveContext(context, { isDelivered: true, thrown: null });
     const start =
       calls.length === 0 || state.writes.keys.length > 0
         ? state
@@ -513,7 +518,7 @@ class Walker {
 
   /** A command is a call of its handler, or of one of several that the code doesn't tell apart. */
   private dispatched(effect: PublishEffect, calls: readonly CallNode[], state: State, context: Context): State | null {
-    const inner = effect.awaited ? context : { ...context, thrown: null };
+    const inner = effect.awaited ? context : deriveContext(context, { thrown: null });
     const end = merge(calls.flatMap((call) => this.call(call, state, inner) ?? []));
     return end === null || effect.awaited ? end : notWaitedFor(end, state, null);
   }
@@ -522,7 +527,7 @@ class Walker {
     const context = insideScope(node, outer);
     if (node.isOfConnection === true && (outermostTransaction(state) !== null || node.capture?.classes === 'call')) {
       const returned: State[] = [];
-      return merge([this.run(node.body, state, { ...context, returned }), ...returned]);
+      return merge([this.run(node.body, state, deriveContext(context, { returned })), ...returned]);
     }
     const ambient =
       node.ambient === 'no'
@@ -534,7 +539,7 @@ class Walker {
     const thrown: State[] = [];
     const returned: State[] = [];
     const opened = begin(state, node.transaction, isWithinItself(node.transaction, context));
-    const end = this.run(node.body, opened, { ...context, ambient, thrown, returned });
+    const end = this.run(node.body, opened, deriveContext(context, { ambient, thrown, returned }));
     for (const each of thrown) context.thrown?.push(settle(each, node.transaction, null));
     const done = merge([...returned, end]);
     if (done === null) return null;
@@ -571,7 +576,7 @@ class Walker {
   private runDeferred(transaction: Transaction, committed: State, context: Context): State | null {
     let state: State | null = committed;
     for (const { body, stack } of this.waiting.get(transaction) ?? [])
-      state = state === null ? null : this.run(body, state, { ...context, stack });
+      state = state === null ? null : this.run(body, state, deriveContext(context, { stack }));
     this.waiting.delete(transaction);
     return state;
   }
@@ -580,10 +585,9 @@ class Walker {
     const returned: State[] = [];
     const thrown = context.thrown === null ? null : [];
     const steps = this.isShared ? (this.visited + context.steps) / 2 : context.steps;
-    const inner: Context = {
-      ...context,
+    const inner: Context = deriveContext(context, {
       steps,
-      stack: context.stack.concat(node),
+      stack: context.stack.concat([node]),
       beforeFailure: null,
       isTakenBack: context.isTakenBack && !node.detached,
       thrown,
@@ -591,17 +595,17 @@ class Walker {
       breaks: null,
       continues: null,
       leaving: null,
-    };
+    });
     const end = this.run(this.around.condensed(this.around.bodyToFollow(node, state, context)), state, inner);
     if (thrown !== null && thrown.length > 0) context.thrown?.push(...failedIn(thrown, state));
     this.ends.keep(node, returned, end);
-    return merge([...returned, end]);
+    return returned.length === 0 ? end : merge([...returned, end]);
   }
 
   /** `first.then(fulfilled, rejected).finally(settled)`: what follows runs when the first is done, whoever waits for the chain. */
   private chain(node: Extract<Node, { kind: 'chain' }>, state: State, context: Context): State | null {
     const thrown: State[] = [];
-    const first = this.run(node.first, state, { ...context, thrown });
+    const first = this.run(node.first, state, deriveContext(context, { thrown }));
     const fulfilled = first === null ? null : this.run(node.fulfilled, waitFor(first, null), context);
     const caught = caughtOf(thrown, state);
     const rejected = node.rejected === null || caught === null ? null : this.run(node.rejected, caught, context);
@@ -612,8 +616,12 @@ class Walker {
   private tryBlock(node: Extract<Node, { kind: 'try' }>, state: State, outer: Context): State | null {
     const thrown: State[] = [];
     const isFinished = node.finalizer.length > 0;
-    const context = isFinished ? { ...outer, returned: [] } : outer;
-    const end = this.run(node.block, state, { ...context, thrown, isTakenBack: isTakenBack(node.handler, context) });
+    const context = isFinished ? deriveContext(outer, { returned: [] }) : outer;
+    const end = this.run(
+      node.block,
+      state,
+      deriveContext(context, { thrown, isTakenBack: isTakenBack(node.handler, context) }),
+    );
     const caught = node.handler === null ? null : caughtOf(thrown, state);
     const written = this.writes.length;
     const handled = node.handler === null || caught === null ? null : this.run(node.handler, caught, context);
