@@ -1,3 +1,4 @@
+import { oncePerFileText } from '../core/memo.js';
 import { parseLooseJson, toObject } from '../workspace/json.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
 import { filesIn, type Workspace } from '../workspace/workspace.js';
@@ -12,6 +13,7 @@ type ImportCount = Readonly<Record<'js' | 'ts' | 'none' | 'single' | 'double', n
 
 const sampleSize = 60;
 const importPattern = /(?:^\s*(?:import|export|\}).*?\bfrom\s+|= require\()(['"])([^'"\n]+)\1/gm;
+const matchImports = oncePerFileText((text) => [...text.matchAll(importPattern)]);
 
 /** Returns how most of a package's sources write their imports. Its configuration decides if there are none. */
 export function importStyleOf(
@@ -35,7 +37,7 @@ export function importStyleOf(
 function countImports(workspace: Workspace, files: readonly string[]): ImportCount {
   const count = { js: 0, ts: 0, none: 0, single: 0, double: 0 };
   for (const file of files.slice(0, sampleSize)) {
-    for (const [, quote, specifier = ''] of (workspace.read(file) ?? '').matchAll(importPattern)) {
+    for (const [, quote, specifier = ''] of matchImports(file, workspace.read(file) ?? '')) {
       count[quote === '"' ? 'double' : 'single'] += 1;
       if (!specifier.startsWith('.')) continue;
       if (/\.[cm]?js$/.test(specifier)) count.js += 1;

@@ -20,8 +20,13 @@ export function isOfTests(file: string): boolean {
   return /(?:^|\/)(?:tests?|e2e|__tests__)\/|\.(?:test|spec|e2e-spec)\./.test(file);
 }
 
+/** Matches a path with a segment that is empty, `.` or `..`. */
+const NOT_NORMAL = /(?:^|\/)\.{0,2}(?:\/|$)/;
+
 /** Joins relative paths with `/` and takes `.` and `..` out; the root itself is `.`. */
 export function joinPath(...parts: readonly string[]): string {
+  const plain = parts.join('/');
+  if (!NOT_NORMAL.test(plain)) return plain;
   const joined = path.posix.join(...parts);
   return joined.length > 1 && joined.endsWith('/') ? joined.slice(0, -1) : joined;
 }

@@ -190,9 +190,13 @@ function canAwaitAt({ frame, node }: Level): boolean {
 
 /** True if a commit can stand in a helper with other callers. Such a helper is edited only where that closes a gap. */
 function canCommitInHelper({ code }: PlanState, place: Level): boolean {
-  const { workspace, service } = code.context;
-  return canAwaitAt(place) && reachesOutbox(code, fileOf(place.node)) && supports(workspace, service, 'oneOutcome');
+  return canAwaitAt(place) && canCommitInFile(code, fileOf(place.node));
 }
+
+const canCommitInFile = oncePerView(
+  (code, file: string) =>
+    reachesOutbox(code, file) && supports(code.context.workspace, code.context.service, 'oneOutcome'),
+);
 
 /** True if the function of a place writes again after the barrier. */
 function precedesOwnWrite({ steps }: PlanState, barrier: TraceStep, place: Level): boolean {

@@ -1,4 +1,5 @@
 /** Lists the ORM hooks that a query runs. A hook belongs to its model; where either model is unknown, it may run. */
+import { getOrMake, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, lineOf, walk, type FunctionNode } from '../../../editing/ast.js';
 import { mayGuess } from '../../engine/guesses.js';
@@ -36,6 +37,13 @@ const listPlaces = oncePerView((code, names: RegExp | undefined) =>
   })),
 );
 
+const listCandidates = oncePerPair((state: PlanState, orm: QueryStep['orm']) =>
+  narrowHooks(state, findHooks(state, orm), hookNames),
+);
+
+/** For a hook, the result of `namesOtherModel` by the node of the read. */
+const knownOtherModels = oncePerView((_code, _hook: FunctionNode) => new Map<ts.Node, boolean>());
+
 /** One function may be registered on several models. */
 function reachOf(code: Code, query: QueryStep, hook: FunctionNode): Reach {
   const reaches = [...listPlaces(code, query.orm.hooks), ...listPlaces(code, query.orm.readHooks)]
@@ -60,7 +68,7 @@ export function listWriteHooks(state: PlanState, write: QueryStep): readonly Fun
   const { code } = state;
   const hooks = listAll(code, write.orm.hooks);
   if (hooks.length === 0) return [];
-  const candidates = narrowHooks(state, findHooks(state, write.orm), hookNames);
+  const candidates = listCandidates(state, write.orm);
   const operation = findOperation(code, write.node);
   return hooks.filter((hook) => {
     if (IS_RAW.test(write.node.getText()) && findModelOfHook(code, hook) !== null) return false;
@@ -88,7 +96,7 @@ export function listNestedHooks(
     stepsOf(state.code, hook).flatMap((step) => {
       if (isQuery(step)) return mayWrite(step) ? listWriteHooks(state, step) : listReadHooks(state.code, step);
       const mayBeQuery = step.kind === 'external' && isUnresolved(state.code.resolved(step.node));
-      const others = mayBeQuery ? narrowHooks(state, findHooks(state, orm), hookNames) : [];
+      const others = mayBeQuery ? listCandidates(state, orm) : [];
       return others.filter((each) => !hooks.includes(each));
     });
   const nested = new Set(hooks.flatMap(listInner));
@@ -102,7 +110,8 @@ export function listReadHooks(code: Code, read: QueryStep): readonly FunctionNod
   if (hooks.length === 0 || read.action !== 'read' || IS_RAW.test(read.node.getText())) return [];
   return hooks.filter((hook) => {
     const reach = reachOf(code, read, hook);
-    return reach === 'unknown' ? !namesOtherModel(code, hook, read) : reach !== 'none';
+    if (reach !== 'unknown') return reach !== 'none';
+    return !getOrMake(knownOtherModels(code, hook), read.node, () => namesOtherModel(code, hook, read));
   });
 }
 

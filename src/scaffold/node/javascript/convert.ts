@@ -9,6 +9,7 @@ import { stripTypes } from './strip-types.js';
 const withoutTypes = oncePerText(stripTypes);
 const inOldSyntax = oncePerText(lowerSyntax);
 const asCommonJs = oncePerText(toCommonJs);
+const withJsNames = oncePerText((text) => text.replace(/(?<=[a-z])\.ts\b/g, '.js'));
 
 /** Returns generated TypeScript files in the project's language. JavaScript leaves out those that only declare types. */
 export function inLanguage(files: readonly NewFile[], style: CodeStyle): NewFile[] {
@@ -31,5 +32,5 @@ export function inLanguage(files: readonly NewFile[], style: CodeStyle): NewFile
 
 /** Returns a template whose comments and messages name the generated files with the project's extension. */
 export function withFileNames(text: string, { language = 'ts' }: Pick<CodeStyle, 'language'>): string {
-  return language === 'ts' ? text : text.replace(/(?<=[a-z])\.ts\b/g, '.js');
+  return language === 'ts' ? text : withJsNames(text);
 }

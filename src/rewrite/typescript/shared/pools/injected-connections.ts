@@ -4,9 +4,10 @@
  *     @InjectEntityManager('reports') manager
  *     @Inject(MANAGER) manager   // { provide: MANAGER, useExisting: getEntityManagerToken('reports') }
  */
+import { getOrMake } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn } from '../../../../editing/ast.js';
-import type { Code } from '../code/code.js';
+import { oncePerView, type Code } from '../code/code.js';
 import { findInSources, oncePerService } from '../code/sources.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import { injectionsOf } from '../values/constants.js';
@@ -18,6 +19,12 @@ const TOKEN_GETTER = /\bget(\w+)Token\b/;
 
 /** Returns 'default', the source text of a name, or undefined if no injection shows the connection of a query's root. */
 export function findInjectedConnection(code: Code, orm: OrmRewriter, root: ts.Node): string | undefined {
+  return getOrMake(knownConnections(code, orm), root, () => readConnection(code, orm, root) ?? null) ?? undefined;
+}
+
+const knownConnections = oncePerView((_code, _orm: OrmRewriter) => new Map<ts.Node, string | null>());
+
+function readConnection(code: Code, orm: OrmRewriter, root: ts.Node): string | undefined {
   const connectionOf = (node: ts.Node): string | undefined => {
     if (!ts.isCallExpression(node)) return undefined;
     const index = orm.injectors?.[node.expression.getText().replace(TOKEN_GETTER, 'Inject$1')];

@@ -8,6 +8,7 @@
  * root has to be wrapped: `enlist(db)`.
  */
 import { CALLBACK_PARAMETER } from '../../../../analysis/heuristics/control-flow.js';
+import { getOrMake } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, findNode, isFunctionNode, isInside, unwrap } from '../../../../editing/ast.js';
 import { findVariable, isReference } from '../../../../editing/scope.js';
@@ -43,50 +44,50 @@ const TRANSACTION_CONTROL = /^[\s`'"]*(BEGIN|START TRANSACTION|COMMIT|ROLLBACK)\
  * Returns the query step for a chain, or null if it only builds something. Refuses the rewrite if the query cannot run
  * in the transaction.
  */
-export function readQuery(
-  code: Code,
-  chain: Chain,
-  frame: TraceFrame,
-  verdict: Verdict,
-): Omit<QueryStep, 'frame'> | null {
+export function readQuery(code: Code, chain: Chain, frame: TraceFrame, verdict: Verdict): QueryStep | null {
   const { node, orm, links, receiver } = chain;
   const type = links[0].type ?? '';
   const isSession =
     orm.tasks === undefined ? orm.sessions?.test(type) === true : mayBeTaskConnection(code, receiver, frame);
-  const isLazy = isLazyChain(chain);
-  const unsupported = findUnsupportedLink(code, chain);
-  const action = isRawFragment(code, chain) ? null : classifyChain(chain, isSession, isLazy);
-  if (unsupported !== undefined || (action !== null && breaksTransaction(code, chain))) {
-    refuseUnsupported(verdict, node, unsupported);
+  const query = getOrMake(knownQueries(code, isSession), chain, () => classifyQuery(code, chain, isSession));
+  if (query === 'unsupported') {
+    refuseUnsupported(verdict, node, findUnsupportedLink(code, chain));
     return null;
   }
-  if (action === null) return null;
+  if (query === null) return null;
+  const { action, root, isLazy, locksTable, enlistment } = query;
   if (action === 'transaction') checkTransactionOptions(code, chain, frame, verdict);
   else if (!isTask(code, node) && reportsToCallback(chain, action) && !isCallbackWaitedFor(code, chain, frame))
     verdict.refuse('write-in-closure', {
       cause: `${describe(node)} reports its result to a callback.`,
       advice: 'Await its promise instead.',
     });
-  const root = rootOf(chain) ?? receiver;
-  const step = {
-    kind: 'query',
-    node,
-    orm,
-    action,
-    root,
-    isLazy,
-    locksTable: links.some((link) => locksTable(code, link)),
-  } as const;
-  if (isSession) return { ...step, enlistment: 'session' };
-  if (code.generatedName(unwrap(root)) === 'enlist') return { ...step, enlistment: 'present' };
-  if (isTransactionHandle(code, root)) return { ...step, enlistment: 'handle' };
-  if (rootOf(chain) === null && code.isJoined) return { ...step, enlistment: 'pool' };
-  if (rootOf(chain) === null)
+  if (enlistment === 'needed' && rootOf(chain) === null)
     verdict.refuse('receiver-unknown', {
       cause: `${describe(node)} does not start from an object that can join a transaction.`,
       advice: 'Write the whole query in one expression, starting from the client, repository or model.',
     });
-  return { ...step, enlistment: 'needed' };
+  return { kind: 'query', node, orm, action, root, isLazy, locksTable, enlistment, frame };
+}
+
+type Query = Pick<QueryStep, 'action' | 'root' | 'isLazy' | 'locksTable' | 'enlistment'>;
+
+const knownQueries = oncePerView((_code, _isSession: boolean) => new Map<Chain, Query | 'unsupported' | null>());
+
+/** Returns what holds for a chain on every call path. Null if it only builds something. */
+function classifyQuery(code: Code, chain: Chain, isSession: boolean): Query | 'unsupported' | null {
+  const { links, receiver } = chain;
+  const isLazy = isLazyChain(chain);
+  if (findUnsupportedLink(code, chain) !== undefined) return 'unsupported';
+  const action = isRawFragment(code, chain) ? null : classifyChain(chain, isSession, isLazy);
+  if (action === null) return null;
+  if (breaksTransaction(code, chain)) return 'unsupported';
+  const root = rootOf(chain) ?? receiver;
+  const query = { action, root, isLazy, locksTable: links.some((link) => locksTable(code, link)) };
+  if (isSession) return { ...query, enlistment: 'session' };
+  if (code.generatedName(unwrap(root)) === 'enlist') return { ...query, enlistment: 'present' };
+  if (isTransactionHandle(code, root)) return { ...query, enlistment: 'handle' };
+  return { ...query, enlistment: rootOf(chain) === null && code.isJoined ? 'pool' : 'needed' };
 }
 
 /** True for a builder that runs only when it is awaited. A last call such as `exec()` has started it already. */

@@ -16,7 +16,7 @@ import type { EditSet } from '../../../../editing/edits.js';
 import { findVariable, freeName, identifiersIn } from '../../../../editing/scope.js';
 import { indentAt, quoted, type TextStyle } from '../../../../editing/style.js';
 import type { Code } from '../code/code.js';
-import { findInSources } from '../code/sources.js';
+import { findInSources, oncePerService } from '../code/sources.js';
 import { fileOf, levelsOf, type Level } from '../code/steps.js';
 import { usesThis, type Recipe } from './recipe.js';
 
@@ -114,15 +114,19 @@ function nameOf(owner: ts.Node): string | null {
  */
 export function mayBeMadeLate(code: Code, home: Home): home is ts.ClassLikeDeclaration {
   if ('self' in home || home.name === undefined || decoratorsOf(home).length > 0) return false;
-  const name = home.name.text;
-  const makers = findInSources(code, new RegExp(`new ${name.replaceAll('$', '\\$')}\\b`), ts.isNewExpression)
-    .filter(({ expression }) => expression.getText() === name)
-    .map(enclosingFunction);
+  const makers = findMakers(code, home.name.text);
   const isOfRequest = (fn: (typeof makers)[number]): boolean =>
     fn?.name?.getText() === 'getInstance' ||
     fn?.parameters.some(({ name: each }) => /^_?(?:req|request|ctx|event|job)$/.test(each.getText())) === true;
   return makers.length > 0 && makers.every(isOfRequest);
 }
+
+/** Returns the function around each `new` of a class. */
+const findMakers = oncePerService((code, name: string) =>
+  findInSources(code, new RegExp(`new ${name.replaceAll('$', '\\$')}\\b`), ts.isNewExpression)
+    .filter(({ expression }) => expression.getText() === name)
+    .map(enclosingFunction),
+);
 
 /** True if the home is in a function on the way to a publish. A restarted process would reach it only by publishing. */
 export function runsInRequest(home: Home, publish: Level): boolean {

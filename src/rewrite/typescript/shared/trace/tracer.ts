@@ -340,7 +340,7 @@ export class Tracer {
     const isBatch = query?.action === 'transaction';
     this.visit(chain.receiver, frame);
     if (!isBatch) for (const argument of given) this.visit(argument, frame);
-    if (query !== null) this.steps.push({ ...query, frame });
+    if (query !== null) this.steps.push(query);
     if (isBatch) for (const argument of given) this.visit(argument, frame);
     const before = this.steps.length;
     const queryCallback = callbackOfQuery(this.code, chain);
@@ -365,7 +365,7 @@ export class Tracer {
       this.refuseCallback(chain.node);
     // MikroORM flushes at the end of a transaction's callback.
     const flushes = isBatch && chain.orm.id === 'mikro-orm' && this.code.resolved(chain.node)?.effects.write === true;
-    if (flushes && !this.steps.slice(before).some(isWrite)) this.steps.push({ ...query, action: 'write', frame });
+    if (flushes && !this.steps.slice(before).some(isWrite)) this.steps.push({ ...query, action: 'write' });
     // Any other callback of a query only builds a part of it, unless it is async.
     const isEffect = (step: TraceStep): boolean =>
       isPublish(step) || isWrite(step) || (step.kind === 'external' && isAsync(step.frame.fn));
@@ -460,6 +460,7 @@ export class Tracer {
 
   /** Merges the steps from index `before` on into one, if they are only outside calls. See collapse.ts. */
   private collapse(before: number, node: ts.CallExpression, frame: TraceFrame): void {
+    if (this.steps.length === before) return;
     for (const step of collapseSteps(this.code, this.steps.splice(before), node, frame)) this.steps.push(step);
   }
 
@@ -487,7 +488,7 @@ export class Tracer {
     const { isTransactional, decorator } = readDecorators(fn);
     // With a joined pool, a `@Transactional()` without options becomes a savepoint in the scope's transaction.
     const isAmbient = this.code.isJoined && isTransactional;
-    const frame = { parent, fn, site, kind: isAmbient ? 'transaction' : kind, ...(argument && { argument }) };
+    const frame = { parent, fn, site, kind: isAmbient ? 'transaction' : kind, argument, isRecursive: false };
     const startsLater = this.code.isJoined && asyncOptionOf(this.code, frame) !== null;
     if (kind === 'then' || kind === 'catch' || startsLater) this.steps.push({ kind: 'await', node: fn.body, frame });
     for (const { initializer } of fn.parameters) if (initializer !== undefined) this.visit(initializer, frame);

@@ -20,9 +20,14 @@ type Class = ts.ClassLikeDeclaration;
 
 const MAX_DEPTH = 8;
 
-const findAllClasses = oncePerService((code: Code, _key: null): readonly Class[] =>
-  findInSources(code, /\bclass /, ts.isClassDeclaration),
+const findDerivedClasses = oncePerService((code: Code, _key: null): readonly Class[] =>
+  findInSources(code, [/\bclass /, /\bextends\b/], ts.isClassDeclaration),
 );
+
+const findClassesNamed = oncePerService((code: Code, name: string): readonly Class[] => {
+  const heading = new RegExp(String.raw`\bclass\s+${name.replace(/\W/g, '\\$&')}`);
+  return findInSources(code, heading, ts.isClassDeclaration).filter((each) => each.name?.text === name);
+});
 
 /**
  * Returns the `@Inject` token of a field, once per possible class of the receiver. Follows the field through
@@ -186,7 +191,7 @@ export function lineageOf(code: Code, node: Class, depth = 0): readonly Class[] 
 
 /** Returns the direct and indirect subclasses in the service's sources. */
 export const subclassesOf = oncePerView((code, base: Class): readonly Class[] =>
-  findAllClasses(code, null).filter((each) => each !== base && lineageOf(code, each).includes(base)),
+  findDerivedClasses(code, null).filter((each) => each !== base && lineageOf(code, each).includes(base)),
 );
 
 /** Resolves an identifier to a class. Behind a barrel file, this works only if the class name is unique. */
@@ -199,7 +204,7 @@ export function classNamed(code: Code, name: ts.Node): Class | undefined {
   const exported = imported.exported === undefined || imported.exported === 'default' ? name.text : imported.exported;
   const direct = 'file' in imported ? declaredIn(code.project.source(imported.file), exported) : undefined;
   if (direct !== undefined) return direct;
-  const [only, namesake] = findAllClasses(code, null).filter((each) => each.name?.text === exported);
+  const [only, namesake] = findClassesNamed(code, exported);
   if (namesake !== undefined) return undefined;
   return only;
 }

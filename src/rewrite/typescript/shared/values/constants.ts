@@ -5,6 +5,7 @@
  *     const send = (topic) => producer.send({ topic });   // `topic` resolves to 'orders'
  *     send(Topics.Orders);                                // with enum Topics { Orders = 'orders' }
  */
+import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { unwrap } from '../../../../editing/ast.js';
 import { assignedNames, findVariable } from '../../../../editing/scope.js';
@@ -110,7 +111,7 @@ function resolveVariable(code: Code, name: ts.Identifier, frame: TraceFrame | nu
 }
 
 /** For `this.x`: the decorators of the constructor parameter or field, such as `@Inject(TOKEN)`. */
-export function injectionsOf(expression: ts.Expression): readonly ts.CallExpression[] {
+export const injectionsOf = oncePerObject((expression: ts.Expression): readonly ts.CallExpression[] => {
   const node = unwrap(expression);
   const owner = ts.findAncestor(node, ts.isClassLike);
   if (owner === undefined || !ts.isPropertyAccessExpression(node) || node.expression.getText() !== 'this') return [];
@@ -122,4 +123,4 @@ export function injectionsOf(expression: ts.Expression): readonly ts.CallExpress
     .flatMap((member) => (ts.canHaveDecorators(member) ? (ts.getDecorators(member) ?? []) : []))
     .map((decorator) => decorator.expression)
     .filter(ts.isCallExpression);
-}
+});

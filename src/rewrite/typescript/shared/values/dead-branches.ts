@@ -11,11 +11,11 @@
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode } from '../../../../editing/ast.js';
-import type { Code } from '../code/code.js';
+import { oncePerView, type Code } from '../code/code.js';
 import type { TraceFrame } from '../code/steps.js';
 import { alwaysExits } from './exits.js';
 import { listGuards } from './guards.js';
-import { evaluate, isTruthy } from './known-values.js';
+import { evaluate, isNeverKnown, isTruthy } from './known-values.js';
 
 /** The value that a `switch` tests, and the labels by which a run can enter one of its cases. */
 interface Cases {
@@ -29,6 +29,7 @@ interface Cases {
  */
 export function isRuledOut(code: Code, node: ts.Node, frame: TraceFrame): boolean {
   if (frame.parent === null) return false;
+  const { guards, cases } = listDecidable(code, node);
   const isMissed = ({ test, labels }: Cases): boolean => {
     const tested = evaluate(code, test, frame);
     return labels.every((each) => {
@@ -36,11 +37,14 @@ export function isRuledOut(code: Code, node: ts.Node, frame: TraceFrame): boolea
       return tested?.kind === 'constant' && label?.kind === 'constant' && label.value !== tested.value;
     });
   };
-  return (
-    listGuards(node).some(({ test, holds }) => isTruthy(evaluate(code, test, frame)) === !holds) ||
-    listCases(node).some(isMissed)
-  );
+  return guards.some(({ test, holds }) => isTruthy(evaluate(code, test, frame)) === !holds) || cases.some(isMissed);
 }
+
+/** Returns the conditions around a node that the arguments of some call may decide. */
+const listDecidable = oncePerView((code, node: ts.Node) => ({
+  guards: listGuards(node).filter(({ test }) => !isNeverKnown(code, test)),
+  cases: listCases(node).filter(({ test }) => !isNeverKnown(code, test)),
+}));
 
 /** Returns the cases around a node, within its function. */
 const listCases: (node: ts.Node) => readonly Cases[] = oncePerObject((node: ts.Node) =>

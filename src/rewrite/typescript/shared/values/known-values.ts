@@ -5,14 +5,14 @@
  *     db.transaction((trx) => save(order, { trx }));   // in `save`, `options.trx` is an object
  *     save(order);                                     // in `save`, `options?.trx` is undefined
  */
-import { oncePerPair } from '../../../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, enclosingFunction, isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { assignmentsOf } from '../../../../editing/outline.js';
 import { assignedNames, findVariable } from '../../../../editing/scope.js';
 import { mayGuess } from '../../../engine/guesses.js';
 import { findChain } from '../code/chains.js';
-import type { Code } from '../code/code.js';
+import { oncePerView, type Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { levelsOf, type TraceFrame } from '../code/steps.js';
 import { follow } from './constants.js';
@@ -40,6 +40,7 @@ export function isTruthy(known: Known): boolean | null {
 
 /** Evaluates literals, variables, `!`, `?.`, `?:`, logical operators and comparisons. */
 export function evaluate(code: Code, written: ts.Expression, frame: TraceFrame): Known {
+  if (isNeverKnown(code, written)) return null;
   const node = unwrap(written);
   const result = resultOf(frame, node);
   if (result.known === undefined) {
@@ -51,6 +52,26 @@ export function evaluate(code: Code, written: ts.Expression, frame: TraceFrame):
 }
 
 const resultOf = oncePerPair((_frame: TraceFrame, _node: ts.Node): { known?: Known } => ({}));
+
+/** True for the common expressions that are unknown on every call stack, such as `order.isPaid`. */
+export const isNeverKnown: (code: Code, node: ts.Expression) => boolean = oncePerView((code, written) => {
+  const node = unwrap(written);
+  if (endsInTransactionName(node)) return false;
+  if (ts.isPropertyAccessExpression(node)) return !ts.isOptionalChain(node) || isNeverKnown(code, node.expression);
+  if (ts.isAwaitExpression(node)) return !opensTransaction(code, unwrap(node.expression));
+  if (ts.isCallExpression(node)) return !opensTransaction(code, node);
+  if (ts.isPrefixUnaryExpression(node)) return isNeverKnown(code, node.operand);
+  if (ts.isBinaryExpression(node)) {
+    const mayTakeRight = /^(?:\|\||\?\?)$/.test(node.operatorToken.getText());
+    return isNeverKnown(code, node.left) && (!mayTakeRight || isNeverKnown(code, node.right));
+  }
+  const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  if (declaration === null || !ts.isVariableDeclaration(declaration)) return false;
+  // Following only earlier declarations rules out a cycle.
+  return (
+    declaration.end <= node.pos && declaration.initializer !== undefined && isNeverKnown(code, declaration.initializer)
+  );
+});
 
 function toConstant(value: string | boolean | null): Known {
   return { kind: 'constant', value };
@@ -116,10 +137,12 @@ function opensTransaction(code: Code, node: ts.Expression): boolean {
 }
 
 function namesTransaction(code: Code, node: ts.Expression): boolean {
-  return (
-    TRANSACTION_NAME.test(/[\w$]*$/.exec(unwrap(node).getText())?.[0] ?? '') && mayGuess(code.context, 'database-name')
-  );
+  return endsInTransactionName(node) && mayGuess(code.context, 'database-name');
 }
+
+const endsInTransactionName = oncePerObject((node: ts.Expression) =>
+  TRANSACTION_NAME.test(/[\w$]*$/.exec(unwrap(node).getText())?.[0] ?? ''),
+);
 
 /** True for a node that runs only if no transaction is given, as in `trx ? work(trx) : db.transaction(work)`. */
 export function runsWithoutGivenTransaction(code: Code, node: ts.Node): boolean {
