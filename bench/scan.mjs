@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Times scans as text and as JSON: cold, after an edit, and with nothing changed. It works on a copy of the folder.
 //   npm run build && node bench/scan.mjs <folder> [rounds] [--against <build>] [--cold] [--rewrite '<arguments>']
-//   --against <build>  a built checkout of another version, whose cold scan is timed in the same run
+//   --against <build>  a built checkout of another version, whose cold scans are timed in the same run
 //   --cold             only the cold text scan
 //   --rewrite '<arguments>'  also `rewrite <arguments>` and `rewrite --all`, cold and after a scan. The folder needs its outbox table already.
 //                      The copy has no node_modules, so there is no type check.
@@ -39,6 +39,14 @@ const run = (command) => measure(command, folder);
 const json = [...scan, '--format', 'json'];
 const emptyCache = () => rmSync(path.join(temporary, 'outboxify'), { recursive: true, force: true });
 
+const cold = { name: 'cold', command: scan, before: emptyCache };
+const coldJson = { name: 'JSON, cold', command: json, before: emptyCache };
+const [otherCold, otherJson] = (against === undefined ? [] : [cold, coldJson]).map(({ name, command, before }) => ({
+  name: `other build, ${name}`,
+  command: [...scanWith(against), ...command.slice(scan.length)],
+  before,
+}));
+
 /** Pairs of one rewrite and of all, with the cache of a scan and with none. */
 const rewrites = (rewrite === undefined || isColdOnly ? [] : [['', undefined], [', cold', emptyCache]]).map(([state, before]) => [
   { name: `one rewrite${state}`, command: [...scan.slice(0, -1), 'rewrite', ...rewrite.split(' ')], before, after: expectDiff },
@@ -61,7 +69,8 @@ function laterCommands() {
   });
   const beforePublish = (code) => original.split('\n').toSpliced(line - 1, 0, code).join('\n');
   return [
-    { name: 'JSON, cold', command: json, before: emptyCache },
+    ...(against === undefined ? [] : [otherJson]),
+    coldJson,
     { name: 'JSON, nothing changed', command: json },
     { name: 'nothing changed', command: scan },
     ...rewrites.flat(),
@@ -73,9 +82,8 @@ function expectDiff({ stdout }) {
   if (!/^@@ /m.test(stdout)) fail(`'rewrite ${rewrite}' shows no change. Run it in '${given}' to see why.`);
 }
 
-const cold = { name: 'cold', command: scan, before: emptyCache };
 const scans = [
-  ...(against === undefined ? [] : [{ name: 'other build, cold', command: scanWith(against), before: emptyCache }]),
+  ...(against === undefined ? [] : [otherCold]),
   cold,
   ...(isColdOnly ? [] : laterCommands()),
 ];
@@ -101,6 +109,10 @@ const withRatio = (each, field) => [median(each, field).toFixed(2), (median(each
 const printRow = (name, ...cells) => console.log(name.padEnd(26) + cells.map((cell) => String(cell).padStart(9)).join(''));
 printRow('', 'wall s', 'ratio', 'CPU s', 'ratio', 'peak MB');
 for (const each of scans) printRow(each.name, ...withRatio(each, 'seconds'), ...withRatio(each, 'cpu'), median(each, 'megabytes'));
+for (const [own, other] of [[cold, otherCold], [coldJson, otherJson]]) {
+  const ratio = (field) => (median(own, field) / median(other, field)).toFixed(2);
+  if (results.has(other)) console.log(`${own.name}: ${ratio('seconds')} times the wall time of the other build, and ${ratio('cpu')} times its CPU`);
+}
 for (const [one, all] of rewrites) console.log(`${all.name}: ${(median(all, 'cpu') / median(one, 'cpu')).toFixed(2)} times the CPU of one`);
 for (const each of searches) {
   if (results.get(each).includes(null)) console.log(`${each.name}: not installed`);
