@@ -3,7 +3,7 @@ import type { ProjectView, Rewrite } from './session.js';
 
 /** Moves rewrites from a view's steps to its refusals. A view only plans them, so their verification can still fail. */
 export function withRefusals(view: ProjectView, refusals: readonly Rewrite[]): ProjectView {
-  // Reading `view.refused` plans every rewrite.
+  // Reading `view.refused` plans more rewrites.
   if (refusals.length === 0) return view;
   const refused = [...view.refused];
   const steps: NextStep[] = [];

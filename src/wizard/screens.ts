@@ -78,7 +78,7 @@ export function listSome(names: readonly string[]): string {
 }
 
 export function showNext({ print, style, flags }: Session, view: ProjectView): void {
-  const { steps, refused, inFlight, facts } = view;
+  const { steps, refused, unplanned, inFlight, facts } = view;
   const step = steps.find(({ id }) => id !== 'plan');
   const waitingFor = facts.handlers
     .filter((handler) => handler.stage === 'dual-publish' && !isAtRest(handler, facts))
@@ -104,6 +104,11 @@ export function showNext({ print, style, flags }: Session, view: ProjectView): v
       : [
           `${count(refused.length, 'handler or subscriber needs', 'handlers or subscribers need')} a change by hand. '${invocation} explain <name>' says why.`,
         ]),
+    ...(unplanned > 0
+      ? [
+          `${count(unplanned, 'handler or subscriber is', 'handlers or subscribers are')} not checked yet. '${invocation} plan' checks all.`,
+        ]
+      : []),
     ...countMails(facts.mails),
   ];
   const resume = `Run '${commandLine({ args: [...flags, ...facts.subscriberArgs] })}' to resume.`;

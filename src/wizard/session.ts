@@ -11,8 +11,8 @@ export interface Session {
   readonly asker: Asker;
   readonly style: TextStyle;
   print(text: string): void;
-  /** Reads the project as it is now. */
-  read(): Promise<ProjectView>;
+  /** Reads the project as it is now. Without `plansAll`, only the first rewrites of a large one are planned. */
+  read(options?: { readonly plansAll?: boolean }): Promise<ProjectView>;
   /** Runs a command line, without the program's name. Returns whether it succeeded; it prints its own errors. */
   run(args: readonly string[]): Promise<boolean>;
   /** Runs `args` on the files that the command `change` writes, and then takes those back. Returns whether both succeeded. */
@@ -62,6 +62,8 @@ export interface ProjectView {
   readonly steps: readonly NextStep[];
   /** Handlers and subscribers that have to be changed by hand. */
   readonly refused: readonly Rewrite[];
+  /** How many handlers and subscribers are not planned, and so may be missing from `refused`. */
+  readonly unplanned: number;
   /** `ask`: the project shows no CI provider, or both. `cannot-run`: a runner could not install outboxify. */
   readonly ci: 'present' | 'cannot-run' | 'github' | 'gitlab' | 'ask';
   /** Null without a Node service. */

@@ -40,6 +40,7 @@ export async function runSession(session: Session): Promise<void> {
       tried.add(answer);
       // Reading a large project takes a while.
       if (session.done.length > changes) view = await session.read();
+      else if (answer === PLAN_ALL) view = await session.read({ plansAll: true });
       view = withRefusals(view, session.refused);
     }
   } catch (error) {
@@ -52,6 +53,7 @@ export async function runSession(session: Session): Promise<void> {
   showNext(session, view);
 }
 
+const PLAN_ALL = 'plan-all';
 const FINISH: Choice = { value: 'finish', label: 'Finish' };
 
 async function confirmWorkTree({ git, print, style, asker }: Session): Promise<boolean> {
@@ -87,7 +89,9 @@ function actionsOf(session: Session, view: ProjectView, tried: ReadonlySet<strin
       .filter((step) => !isSetUp(step) && step.id !== 'plan')
       .flatMap((step) => stepActions(session, view, { step, tried })),
     // Before the set-up, the first reason for every refusal is the missing table.
-    ...(setUpStep === undefined || tried.has('set-up') ? refusalActions(session, view) : []),
+    ...(setUpStep === undefined || tried.has('set-up')
+      ? [...refusalActions(session, view), ...planningActions(view)]
+      : []),
   ];
 }
 
@@ -145,6 +149,13 @@ function refusalActions(session: Session, view: ProjectView): readonly Action[] 
   return refused.length === 0
     ? []
     : [{ value: 'refused', label, about: 'Shows the reasons and the code to write.', run }];
+}
+
+/** The work of this action is to read the project again, which `runSession` does. */
+function planningActions({ unplanned }: ProjectView): readonly Action[] {
+  const label = `Check the remaining handlers and subscribers (${unplanned})`;
+  const about = 'Finds out which of them can be rewritten. Changes nothing.';
+  return unplanned > 0 ? [{ value: PLAN_ALL, label, about, run: () => Promise.resolve() }] : [];
 }
 
 function alwaysOffered(session: Session, view: ProjectView): readonly Action[] {

@@ -120,3 +120,38 @@ test('a command that names only the next step plans no later one', async () => {
   expect(await plans()).toBe(0);
   expect(await plans('--format', 'json')).toBeGreaterThan(0);
 });
+
+test('many handlers are listed before all are planned, and the others are planned on request', async () => {
+  const handler = (index: number): string => `
+export async function lend${index}(id: string) {
+  await db('loans').insert({ id });
+  await queue.add('lent', { id });
+}`;
+  const cwd = await withOutbox({
+    'package.json': JSON.stringify({ name: 'loans', dependencies: { knex: '^3', pg: '^8', bullmq: '^5' } }),
+    'src/loans.ts': `import { Queue } from 'bullmq';
+import knex from 'knex';
+const db = knex({ client: 'pg' });
+const queue = new Queue('loans');
+${Array.from({ length: 23 }, (_, index) => handler(index)).join('\n')}\n`,
+  });
+  const run = async (...answers: string[]): Promise<{ plans: number; listed: number; unchecked: number }> => {
+    const labels: string[] = [];
+    vi.spyOn(terminalAsker, 'choose').mockImplementation(({ message, choices }) => {
+      if (message !== 'What next?') labels.push(...choices.slice(0, -1).map(({ label }) => label));
+      expect(choices.map(({ value }) => value)).toContain(answers[0]);
+      return Promise.resolve(answers.shift() ?? '');
+    });
+    pretendSlowTerminal();
+    const { code, stderr } = await outboxify(['--no-color'], { cwd });
+    expect(code, stderr).toBe(0);
+    const unchecked = labels.filter((label) => label.endsWith('not checked yet')).length;
+    // `workIn` leaves out the first plan.
+    return { plans: workIn(stderr).plans + 1, listed: labels.length, unchecked };
+  };
+  await outboxify(['init'], { cwd });
+  await outboxify(['check', '--update-baseline'], { cwd });
+  const list = ['dual-publish, another', 'back', 'finish'];
+  expect(await run(...list)).toEqual({ plans: 20, listed: 23, unchecked: 3 });
+  expect(await run('plan-all', ...list)).toEqual({ plans: 23, listed: 23, unchecked: 0 });
+});

@@ -46,7 +46,7 @@ export async function runWizard(options: WizardOptions): Promise<ExitCode> {
     style: out.style,
     print: out.print,
     // Opened anew each time: the command before may have changed the files.
-    read: async () => readView(await openContext(options)),
+    read: async ({ plansAll = false } = {}) => readView(await openContext(options), plansAll),
     run: runCommand,
     runOnTrial: (change, args) => runOnTrial(context, change, args),
     runSetUp: (request) => runSetUp(() => openContext(options), request),

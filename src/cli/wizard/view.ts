@@ -35,19 +35,21 @@ import { progressPrinter } from '../progress-line.js';
 import { observedLines } from '../../plan/proof-text.js';
 import { isProvable, subjectAfter } from '../rewrite/proof.js';
 import { prepareInboxOnce, prepareRewriteOnce } from '../rewrite/prepare.js';
+import { limitPlanning, PLANNED_AT_FIRST, type LimitedProgress } from './plan-limit.js';
 
 /** Reads what the wizard shows and offers. */
-export async function readView(context: CommandContext): Promise<ProjectView> {
+export async function readView(context: CommandContext, plansAll = false): Promise<ProjectView> {
   const { workspace, out } = context;
   const project = await readProject(context);
   const { analysis, facts } = project;
   out.progress('Looking for the next steps…');
-  const progress = await readProgress(context, project);
+  const progress = limitPlanning(await readProgress(context, project), plansAll ? Infinity : PLANNED_AT_FIRST);
   const branches = (await findPendingBranches(context.cwd)).filter(({ rewrites }) => rewrites.length > 0);
   const pending = branches.flatMap(({ rewrites }) => rewrites);
   const { rewriteOf } = await previewsOf(context, analysis);
   const steps = nextSteps(progress)
     .flatMap((step) => withoutPending(step, facts, pending))
+    .map((step) => markUnplanned(step, progress))
     .map((step) => (step.id === 'dual-publish' ? orderRewrites(step, facts, rewriteOf) : step));
   out.progress(null);
   const figures = countFigures(analysis.result);
@@ -56,9 +58,13 @@ export async function readView(context: CommandContext): Promise<ProjectView> {
     summary: `${figuresSentence(figures)} ${statsSentence(analysis.result)}`,
     facts,
     steps,
-    // It takes a plan of every handler and subscriber, and the menu does not show it before the set-up.
+    // It takes more plans, and the menu does not show it before the set-up.
     get refused() {
       return findRefused(progress);
+    },
+    get unplanned() {
+      findRefused(progress);
+      return progress.unplanned.size;
     },
     ci: ciOf(context),
     chooseRuntime: () =>
@@ -111,9 +117,20 @@ function withoutPending(step: NextStep, facts: ProjectFacts, pending: readonly P
   return first === undefined ? [] : [{ ...step, targets: [first, ...rest] }];
 }
 
-/** Puts first the handlers whose rewrite asks nothing, and last those with a gap. */
+const NOT_CHECKED = 'not checked yet';
+
+function markUnplanned(step: NextStep, { facts, unplanned }: LimitedProgress): NextStep {
+  if (!['dual-publish', 'inbox', 'outbox-only'].includes(step.id) || unplanned.size === 0) return step;
+  const mark = (target: Target): Target =>
+    unplanned.has(subjectOf(facts, step.id, target)) ? { ...target, remark: NOT_CHECKED } : target;
+  const [first, ...rest] = step.targets;
+  return { ...step, targets: [mark(first), ...rest.map(mark)] };
+}
+
+/** Puts first the handlers whose rewrite asks nothing, and last those with a gap and those that are not planned. */
 function orderRewrites(step: NextStep, facts: ProjectFacts, rewriteOf: Previews['rewriteOf']): NextStep {
   const ranked = step.targets.map((target) => {
+    if (target.remark === NOT_CHECKED) return { rank: 3, target };
     const handler = facts.handlers.find(({ subject }) => subject === target.name);
     if (handler !== undefined && findProtection(handler, rewriteOf) === 'gap')
       return { rank: 2, target: { ...target, remark: `has a gap, so ${OUTAGE_ONLY}` } };
