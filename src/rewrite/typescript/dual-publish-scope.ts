@@ -16,6 +16,7 @@ import { publishFirstQuestion } from '../engine/questions/sends.js';
 import { guarded } from '../engine/refusal.js';
 import { questionId } from '../engine/verdict.js';
 import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
+import { guardAbsentWrites } from './quiet/absent-writes.js';
 import { withCallbacksAhead } from './quiet/after-commit.js';
 import { findCatchWithEffects } from './quiet/compensation.js';
 import { planQuietly } from './quiet/quiet-scope.js';
@@ -39,6 +40,7 @@ function chooseScope(findings: HandlerFindings, context: CodemodContext): Codemo
   const code = new Code(context, true);
   const fn = code.functionAt(findings[0].handler.span);
   if (fn === null || !hasQuietScopes(code)) return withNote(planOneTransaction(findings, context), adviseUpdate(code));
+  guardAbsentWrites(code, fn, findings);
   const inOneTransaction = (): CodemodResult =>
     planOneTransaction(findings, context, isCompensated(code, fn, findings));
   if (publishesFirst(code, fn, findings)) return askForOrder(inOneTransaction(), findings, context);

@@ -20,7 +20,7 @@ import { findReleasedScopes, planReleasedScopes } from './quiet/released-scopes.
 import { Code } from './shared/code/code.js';
 import { renderSnippet } from './shared/edits/snippet.js';
 import { findStages } from './shared/edits/stages.js';
-import { guardBus } from './shared/rules/unfit-handlers.js';
+import { guardBus, guardStores } from './shared/rules/unfit-handlers.js';
 import { hasExplicitCodemod } from './shared/stacks/supported.js';
 import { runsInScope } from './undo/other-scopes.js';
 
@@ -29,6 +29,7 @@ const REFUSALS_OF_BOTH_FORMS: ReadonlySet<string> = new Set([
   'no-outbox',
   'already-there',
   'nothing-to-rewrite',
+  'nothing-to-protect',
   'gate-not-met',
 ]);
 
@@ -40,6 +41,7 @@ export function planNodeRewrite(findings: HandlerFindings, to: RewriteStage, con
   const reason = findRefusal(() => {
     findings.forEach(guardBus);
     guardStage(findings, to);
+    if (to === 'dual-publish') guardStores(findings);
   });
   if (reason !== null) return { codemod: null, result: withSnippet(reason, findings, context) };
   if (to === 'outbox-only') return planExplicit(findings, () => outboxOnly, context);

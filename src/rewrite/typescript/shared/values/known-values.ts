@@ -7,7 +7,7 @@
  */
 import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
-import { decoratorsOf, enclosingFunction, isFunctionNode, unwrap } from '../../../../editing/ast.js';
+import { decoratorsOf, enclosingFunction, findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { assignmentsOf } from '../../../../editing/outline.js';
 import { assignedNames, findVariable } from '../../../../editing/scope.js';
 import { mayGuess } from '../../../engine/guesses.js';
@@ -99,7 +99,8 @@ function evaluateOnce(code: Code, node: ts.Expression, frame: TraceFrame): Known
   if (!ts.isPropertyAccessExpression(node)) return null;
   const holder = evaluate(code, node.expression, frame);
   if (isNullish(holder)) return ts.isOptionalChain(node) ? UNDEFINED : null;
-  return readTransaction(code, holder, node.name.text, frame);
+  const owner = ts.isIdentifier(node.expression) ? findVariable(node, node.expression.text) : null;
+  return readTransaction(code, holder, node.name.text, frame) ?? readOption(code, holder, node.name.text, owner, frame);
 }
 
 function isNullish(known: Known): boolean {
@@ -189,6 +190,36 @@ function readTransaction(code: Code, holder: Known, name: string, frame: TraceFr
   return UNDEFINED;
 }
 
+/** Returns a property of options that nothing can have changed: the call spells them out, and its function only reads them. */
+function readOption(code: Code, holder: Known, name: string, owner: ts.Node | null, frame: TraceFrame): Known {
+  if (holder?.kind !== 'literal' || owner === null || !ts.isParameter(owner) || owner.parent !== frame.fn) return null;
+  const { parent, properties } = holder.node;
+  if ((parent !== frame.site && parent !== owner) || !/^\w+$/.test(name) || name in {}) return null;
+  const isPlain = (each: ts.ObjectLiteralElementLike): boolean =>
+    ts.isShorthandPropertyAssignment(each) || (ts.isPropertyAssignment(each) && ts.isIdentifier(each.name));
+  if (!properties.every(isPlain) || !isOnlyRead(owner)) return null;
+  const property = properties.findLast((each) => each.name?.getText() === name);
+  if (property === undefined) return UNDEFINED;
+  const value = ts.isPropertyAssignment(property) ? evaluate(code, property.initializer, holder.frame) : null;
+  return value?.kind === 'constant' ? value : null;
+}
+
+/** True if a parameter is destructured, or if each use only tests or copies one of its properties. */
+const isOnlyRead = oncePerObject(({ name, parent: fn }: ts.ParameterDeclaration): boolean => {
+  const isRead = ({ parent: member }: ts.Node): boolean => {
+    if (!ts.isPropertyAccessExpression(member)) return false;
+    const { parent } = member;
+    if (ts.isPrefixUnaryExpression(parent)) return parent.operator === ts.SyntaxKind.ExclamationToken;
+    if (ts.isBinaryExpression(parent)) return /^(?:&&|\|\||\?\?|[=!]==?)$/.test(parent.operatorToken.getText());
+    if (ts.isCallExpression(parent)) return parent.expression !== member;
+    return ts.isIfStatement(parent) || ts.isConditionalExpression(parent) || ts.isVariableDeclaration(parent);
+  };
+  const names = [name.getText(), 'arguments'];
+  const mayChangeIt = (node: ts.Node): boolean =>
+    ts.isIdentifier(node) && node !== name && names.includes(node.text) && !isRead(node);
+  return findIn(fn, mayChangeIt) === undefined;
+});
+
 function mayHave({ properties }: ts.ObjectLiteralExpression, name: string): boolean {
   return properties.some((each) => each.name === undefined || !ts.isIdentifier(each.name) || each.name.text === name);
 }
@@ -230,12 +261,9 @@ function evaluateDeclaration(code: Code, declaration: ts.Node, frame: TraceFrame
 function evaluateElement(code: Code, element: ts.BindingElement, frame: TraceFrame): Known {
   const { parent: pattern, propertyName, name } = element;
   if (!ts.isObjectBindingPattern(pattern)) return null;
-  return readTransaction(
-    code,
-    evaluateDeclaration(code, pattern.parent, frame),
-    (propertyName ?? name).getText(),
-    frame,
-  );
+  const holder = evaluateDeclaration(code, pattern.parent, frame);
+  const key = (propertyName ?? name).getText();
+  return readTransaction(code, holder, key, frame) ?? readOption(code, holder, key, pattern.parent, frame);
 }
 
 /** Returns what is passed for a parameter. Only a direct call is certain to pass its arguments unchanged. */
