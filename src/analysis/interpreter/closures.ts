@@ -36,6 +36,7 @@ export function handOver({ handedOver }: InterpreterState, escaping: Iterable<Va
     for (const value of values) {
       if (value.kind === 'union') visit(value.of, depth);
       if (value.kind === 'object' && depth < 2) visit(value.fields.values(), depth + 1);
+      if (value.kind === 'array' && depth < 2) visit(value.items, depth + 1);
       if (value.kind !== 'function' || value.scope === null) continue;
       const key = closureKey(value, (scopeKeys ??= noScopeKeys()));
       const known = handedOver.get(key);

@@ -110,7 +110,7 @@ function planRegions(
   const hosts = listHosts();
   const scopes = hosts.flatMap(({ fn: host, anchors, own }) => {
     const found = inner ?? findRegion(code, host, anchors);
-    const region = found === null ? findExpressionRegion(host, anchors) : toSyncRegion(code, found, anchors);
+    const region = found === null ? findExpressionRegion(code, host, anchors) : toSyncRegion(code, found, anchors);
     if (region === null) return [];
     if ('list' in region) {
       noteLateError(region, verdict);

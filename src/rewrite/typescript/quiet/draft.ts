@@ -261,7 +261,7 @@ function regionAround(
   anchors: readonly ts.Node[],
 ): StatementRegion | ExpressionRegion | null {
   const found = findRegion(code, fn, anchors);
-  if (found === null) return findExpressionRegion(fn, anchors);
+  if (found === null) return findExpressionRegion(code, fn, anchors);
   const { parent } = found.fn;
   const isCallback = found.fn !== fn && !isAsync(found.fn) && ts.isCallExpression(parent) && !anchors.includes(parent);
   if (isCallback && isAsync(fn)) return regionAround(code, fn, [...anchors, parent]);

@@ -17,6 +17,7 @@ import { rangeOf, isStoredCall, type PublishStep } from '../code/steps.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { isOfPackage } from '../stacks/supported.js';
 import { follow } from '../values/constants.js';
+import { findPassedPublisher } from '../values/passed-publishers.js';
 import { findPublishWrapper, repeatedClientOf, type TraceQuietly } from './repeated-calls.js';
 
 /**
@@ -86,6 +87,9 @@ export function isPlainFunction({ client, call }: PublishStep): boolean {
 
 /** Returns the destination stored in the call's outbox rows, such as `EventPublisher.publish`. */
 export function callName(code: Code, step: PublishStep): string {
+  // Parameters of one name may stand for different publishers.
+  const passed = findPassedPublisher(code, step)?.name.text;
+  if (passed !== undefined) return passed === step.method ? passed : `${passed}.${step.method}`;
   if (isPlainFunction(step)) return step.method;
   const object = calledObject(code, step);
   const { node } = follow(code, { node: object, frame: null });

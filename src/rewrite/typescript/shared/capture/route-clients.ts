@@ -25,6 +25,7 @@ import { callBusRewriter } from '../stacks/buses.js';
 import { findClientSource } from '../values/client-source.js';
 import { findTokens } from '../values/client-tokens.js';
 import { follow, injectionsOf, isFixedPattern, toPattern, type Bound } from '../values/constants.js';
+import { findPassedPublisher } from '../values/passed-publishers.js';
 import { resolveTopLevel } from '../values/top-level.js';
 import { askForConnection } from './broker-connections.js';
 import { unwrapCapture } from './event-types.js';
@@ -65,6 +66,7 @@ function locateCalledObject(state: PlanState, step: PublishStep, origin: ts.Expr
     if (isFunction) return { findClient: { ...source, text: `({ ${step.method} })` } };
     return { findClient: source };
   }
+  if (findPassedPublisher(code, step) !== null) return askForClient(state, step, object);
   if (isLongLived(origin) && (!isFunction || isStoredCall(step))) return askForClient(state, step, object);
   verdict.refuse(
     'client-unknown',

@@ -32,6 +32,7 @@ import {
 import { hasExit } from '../code/uses.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { follow, toPattern } from '../values/constants.js';
+import { findPassedPublisher } from '../values/passed-publishers.js';
 
 /** Source text that gets a client (`before`), names it (`client`), and closes it (`after`). */
 export interface Recipe {
@@ -79,6 +80,12 @@ const HARMLESS = /^(?:flush|waitFor\w+|setTimeout|catch|then)$/;
 export function findRecipe(code: Code, steps: readonly TraceStep[], step: PublishStep): Recipe | null {
   const client = unwrap(step.client);
   if (client.kind === ts.SyntaxKind.SuperKeyword) return null;
+  const passed = findPassedPublisher(code, step);
+  if (passed !== null) {
+    const { fn, name } = passed;
+    const member = name.text === step.method ? name.text : `${step.method}: ${name.text}`;
+    return { before: [], client: `{ ${member} }`, after: [], fn, nodes: [] };
+  }
   const isFunction = step.bus === callBusRewriter && isPlainFunction(step);
   const search = { code, steps, step };
   const renderClient = (text: string): string => {

@@ -19,6 +19,7 @@ import { methodOf } from '../code/method-name.js';
 import type { TraceFrame } from '../code/steps.js';
 import { callbackOfQuery } from '../queries/query-callbacks.js';
 import { findExits } from '../values/exits.js';
+import { calleeFunctions } from '../values/origins.js';
 import { hasNext, type Region, type StatementRegion } from './region.js';
 
 /** Code that reports its result to a callback, once on every path. */
@@ -55,10 +56,18 @@ export interface ExpressionRegion extends Region {
 }
 
 /** In `(order) => save(order).then(publish).catch(report)`, returns the calls up to the last write or publish. */
-export function findExpressionRegion(fn: FunctionNode, anchors: readonly ts.Node[]): ExpressionRegion | null {
+export function findExpressionRegion(
+  code: Code,
+  fn: FunctionNode,
+  anchors: readonly ts.Node[],
+): ExpressionRegion | null {
   if (fn.body === undefined || ts.isBlock(fn.body) || anchors.length === 0) return null;
   const link = linksAround(fn.body, anchors).at(-1);
-  if (link === undefined && !isAsync(fn) && !isPromise(fn.body)) return null;
+  const callees = calleeFunctions(code, fn.body);
+  const callsAsync =
+    callees.length > 0 &&
+    callees.every((each) => isFunctionNode(each) && isAsync(each) && each.asteriskToken === undefined);
+  if (link === undefined && !isAsync(fn) && !isPromise(fn.body) && !callsAsync) return null;
   const chain = link ?? fn.body;
   return { fn, statements: [chain], isReturned: true, chain };
 }
