@@ -50,6 +50,8 @@ export interface Draft {
   readonly traced: Verdict;
   /** The ids of the answers by which a call in the region is harmless. */
   readonly harmlessIds: readonly string[];
+  /** The work that it lets commit by itself (see earlier-work.ts). */
+  readonly separateWork: readonly ts.Node[];
   readonly sends: readonly Send[];
   readonly commits: Commits;
   readonly coverage: Coverage;
@@ -83,7 +85,12 @@ const getDraftCache = oncePerPair((_code: Code, _fn: FunctionNode): DraftCache =
  * Drafts the scope for `findings`, which list only the writes that it is to hold. Returns null if those writes and the
  * publishes are not statements of one function. Throws a `Refusal` if the region is too large to analyse.
  */
-export function draftScope(code: Code, fn: FunctionNode, findings: HandlerFindings): Draft | null {
+export function draftScope(
+  code: Code,
+  fn: FunctionNode,
+  findings: HandlerFindings,
+  allowsSeparateWork = false,
+): Draft | null {
   const region = chooseRegion(code, fn, findings);
   if (region === null) return null;
   if (!holdsWrites(findings)) return toDraft(traceOnce(code, fn, region, findings), findings);
@@ -92,7 +99,9 @@ export function draftScope(code: Code, fn: FunctionNode, findings: HandlerFindin
   const inner = tooLarge.find((each) => each.region.statements.every((statement) => covers(region, statement)));
   if (inner !== undefined) throw inner.refusal;
   try {
-    const reading = traceOnce(code, fn, region, findings);
+    const reading = allowsSeparateWork
+      ? traceNewRegion(code, fn, region, findings, true)
+      : traceOnce(code, fn, region, findings);
     checkHeldSteps(reading.state.steps);
     return toDraft(reading, findings);
   } catch (error) {
@@ -149,12 +158,13 @@ function traceNewRegion(
   fn: FunctionNode,
   region: Draft['region'],
   findings: HandlerFindings,
+  allowsSeparateWork = false,
 ): TracedRegion {
   const { answers } = code.context;
   const [traced, verdict] = [new Verdict(answers), new Verdict(answers)];
   const tracers: Tracer[] = [];
   const steps = traceRegion(() => {
-    const tracer = new Tracer(code, findings, traced).withBridgesOfHelpers();
+    const tracer = new Tracer(code, findings, traced).withBridgesOfHelpers().allowingSeparateWork(allowsSeparateWork);
     tracers.push(tracer);
     return tracer;
   }, region);
@@ -211,7 +221,20 @@ function toDraft(reading: TracedRegion, findings: HandlerFindings): Draft {
     notice === null ? fullState : { ...fullState, steps: fullState.steps.filter((step) => step !== notice) };
   const { commits, coverage } = notice === null ? plan : planFor(state, sends);
   const obstacle = hasWrites ? findObstacle(state, traced, commits, moveVerdict) : null;
-  return { state, region, traced, harmlessIds, sends, commits, coverage, isInOuterTransaction, notice, obstacle };
+  const separateWork = reading.tracers.flatMap((tracer) => tracer.separateWork);
+  return {
+    state,
+    region,
+    traced,
+    harmlessIds,
+    separateWork,
+    sends,
+    commits,
+    coverage,
+    isInOuterTransaction,
+    notice,
+    obstacle,
+  };
 }
 
 /**

@@ -22,6 +22,7 @@ import { rangeOf, type PublishStep } from '../shared/code/steps.js';
 import { anchorsOf, covers, findPassingOf } from '../shared/region/region.js';
 import { checkDatabase } from '../shared/rules/service-rules.js';
 import { draftScope, type Draft } from './draft.js';
+import { draftAfterSeparateWork } from './earlier-work.js';
 import { explainGaps, type Gap } from './gaps.js';
 import type { MessageCoverage } from './protection.js';
 
@@ -136,6 +137,9 @@ function holdLastWrites(code: Code, fn: FunctionNode, findings: HandlerFindings)
   let blocked: Draft | null = null;
   for (const start of new Set([...starts.slice(0, MAX_STARTS), ...starts.slice(-1)])) {
     const tried = tryFrom(code, fn, findings, start);
+    const separated = tried.draft && trySeparating(code, fn, tried.draft);
+    if (separated !== null)
+      return { part: toPart(findings, separated, 'later-ones', null), blocked: null, obstacle: null };
     obstacle = tried.obstacle;
     blocked = tried.draft;
     // Nothing waits for these writes, but it may for an earlier one.
@@ -147,6 +151,19 @@ function holdLastWrites(code: Code, fn: FunctionNode, findings: HandlerFindings)
     if (best.coverage.hasLastWrites) break;
   }
   return { part: best && toPart(findings, best, 'later-ones', obstacle), blocked, obstacle };
+}
+
+/** Returns a better draft for one that has an obstacle or several databases, or null. */
+function trySeparating(code: Code, fn: FunctionNode, draft: Draft): Draft | null {
+  const [held] = toList(draft.state.findings);
+  if (held === undefined || draft.coverage.protection === 'gap') return null;
+  if (draft.obstacle === null && isOnOneDatabase(draft)) return null;
+  try {
+    return draftAfterSeparateWork(code, fn, held, draft);
+  } catch (error) {
+    if (isTooLarge(error)) return null;
+    throw error;
+  }
 }
 
 export function withoutWrites(findings: HandlerFindings): HandlerFindings {

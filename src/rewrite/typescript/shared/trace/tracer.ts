@@ -62,6 +62,7 @@ import { findBridgeListeners, findBridgesOfHelper } from './bridges.js';
 import { awaitedCallback, callbackKind, continuesPromise, fillsLocalList } from './callbacks.js';
 import { collapseSteps } from './collapse.js';
 import { findMissedEffect } from './missed-effects.js';
+import { isOtherStore, usesOtherPool } from './separate-work.js';
 import { findCallbackAhead } from './stored-ahead.js';
 
 /** The call limit for a trace with `isBounded: false`, which stops there instead of refusing. */
@@ -75,6 +76,9 @@ type FindingsTest = (findings: readonly Finding[]) => boolean;
 export class Tracer {
   /** A subscriber's writes to a database other than the service's. They are recorded as `external` steps. */
   readonly otherWrites: ts.Node[] = [];
+  /** What `allowingSeparateWork` has let pass. */
+  readonly separateWork: ts.Node[] = [];
+  private allowsSeparateWork = false;
   private steps: TraceStep[] = [];
   private calls = 0;
   private actions = 0;
@@ -115,6 +119,12 @@ export class Tracer {
   /** Makes the trace follow a helper's event into listeners that only publish. It would otherwise be an outside call. */
   withBridgesOfHelpers(): this {
     this.entersBridgesOfHelpers = true;
+    return this;
+  }
+
+  /** Makes a query on another pool an outside call, and lets a transaction have options. See quiet/earlier-work.ts. */
+  allowingSeparateWork(isAllowed: boolean): this {
+    this.allowsSeparateWork = isAllowed;
     return this;
   }
 
@@ -309,6 +319,7 @@ export class Tracer {
       return this.visit(ahead.body, { parent: frame, fn: ahead, site: node, kind: 'call', isAhead: true });
     const { chain, generated, call, operands, isRejected } = readCall(this.code, node);
     if (chain !== null) {
+      if (this.allowsSeparateWork && usesOtherPool(this.code, chain)) return this.visitOtherPool(chain, frame);
       const isElsewhere = this.isSubscriber && isForOtherDatabase(chain.orm, this.code.context.service);
       return isElsewhere ? this.visitOtherDatabase(chain, frame) : this.visitQuery(chain, frame);
     }
@@ -336,7 +347,7 @@ export class Tracer {
     // The generated runtime defers Sequelize's hook until the real commit.
     const isCommitHook = this.code.isJoined && chain.links[0].method === 'afterCommit';
     if (isCommitHook && this.testFindings((findings) => isIndependentOfEvents(chain.node, findings))) return;
-    const query = readQuery(this.code, chain, frame, this.verdict);
+    const query = this.readSeparateTransaction(chain, frame) ?? readQuery(this.code, chain, frame, this.verdict);
     const isBatch = query?.action === 'transaction';
     this.visit(chain.receiver, frame);
     if (!isBatch) for (const argument of given) this.visit(argument, frame);
@@ -401,6 +412,27 @@ export class Tracer {
       else this.visit(argument, frame);
     }
     if (links.some(({ call }) => call?.effects.write === true)) this.addOtherWrite(node, frame);
+  }
+
+  /** One that takes a callback, or that runs later, stays a query, so that the checks of the database see it. */
+  private visitOtherPool(chain: Chain, frame: TraceFrame): void {
+    const { node, receiver, links } = chain;
+    const given = links.flatMap((link) => argumentsOf(link.node));
+    const isPlain = given.every((each) => this.callbacksOf(each, frame).length === 0);
+    if (!isPlain || !/^(?:awaited|returned)$/.test(useOf(node).kind)) return this.visitQuery(chain, frame);
+    for (const operand of [receiver, ...given]) this.visit(operand, frame);
+    this.separateWork.push(node);
+    this.steps.push({ kind: 'external', role: 'other', node, frame });
+  }
+
+  /** Returns a transaction whose only fault is its options. A quiet scope keeps those on a pool of a SQL driver. */
+  private readSeparateTransaction(chain: Chain, frame: TraceFrame): ReturnType<typeof readQuery> {
+    if (!this.allowsSeparateWork || /^(?:prisma|mongo)/.test(chain.orm.id)) return null;
+    const verdict = new Verdict({});
+    const query = readQuery(this.code, chain, frame, verdict);
+    if (verdict.reasons.map(({ code }) => code).join() !== 'transaction-shape') return null;
+    this.separateWork.push(chain.node);
+    return query;
   }
 
   private addOtherWrite(node: ts.Expression, frame: TraceFrame): void {
@@ -652,6 +684,8 @@ export class Tracer {
     if (call === undefined || call.callee.kind === 'project' || this.verdict.reasons.length > 0) return;
     const missed = findMissedEffect(this.code, call, node, this.steps.slice(before));
     if (missed === null || [...this.pushedCallbacks.values()].includes(node)) return;
+    const isInOtherStore = missed === 'query' && call.callee.kind === 'external' && isOtherStore(call.callee.module);
+    if (this.allowsSeparateWork && isInOtherStore) return void this.separateWork.push(node);
     const isAtCall = ({ publish, writes }: Finding): boolean =>
       [publish, ...writes].some(({ span }) => isSameSpan(span, rangeOf(node)));
     if (this.testFindings((findings) => findings.some(isAtCall))) return;
