@@ -19,6 +19,7 @@ import { resolveTopLevel } from '../shared/values/top-level.js';
 /** The ORMs whose rows are instances of classes, or hold an `ObjectId`. */
 const RETURNS_INSTANCES = /^(?:sequelize|typeorm|mongoose|mongodb|mikro-orm)$/;
 const CONTEXT_PACKAGES = /async_hooks|\bcls\b|continuation-local-storage|(?:http|request)-context|^next\/headers$/;
+const KEEPS_ELEMENTS = /^(?:filter|slice|concat|flat|sort|reverse)$/;
 const PLAIN_PROTOTYPES: readonly object[] = [String, Number, Array, Date, Buffer].map(({ prototype }) => prototype);
 
 export function hasPlainArguments(code: Code, call: ts.CallExpression, fn: FunctionNode): boolean {
@@ -49,12 +50,17 @@ function hasBehaviour(code: Code, written: ts.Node, seen: Set<ts.Node>): boolean
     const isObjectId = node.name.text === '_id' && code.context.service.database === 'mongodb';
     return isObjectId || any(valuesOf(code, node).filter((each) => !ts.isGetAccessor(each)));
   }
-  if (ts.isCallExpression(node)) return returnsInstances(code, node) || any(listReturned(code, node));
+  if (ts.isSpreadElement(node)) return any([node.expression]);
+  if (ts.isCallExpression(node)) return returnsInstances(code, node) || any(listSources(code, node));
   if (!ts.isIdentifier(node)) return false;
   const variable = findVariable(node, node.text);
   if (variable !== null && ts.isParameter(variable)) return any([variable, variable.type]);
   const loop = variable?.parent.parent;
-  return any(loop !== undefined && ts.isForOfStatement(loop) ? [loop.expression] : valuesOf(code, node));
+  if (loop !== undefined && ts.isForOfStatement(loop)) return any([loop.expression]);
+  const pushes = callsIn(enclosingFunction(node) ?? node).filter(
+    (call) => call.expression.getText() === `${node.text}.push`,
+  );
+  return any([...valuesOf(code, node), ...pushes.flatMap((call) => [...call.arguments])]);
 }
 
 function returnsInstances(code: Code, call: ts.CallExpression): boolean {
@@ -67,13 +73,19 @@ function returnsInstances(code: Code, call: ts.CallExpression): boolean {
   );
 }
 
-function listReturned(code: Code, call: ts.CallExpression): readonly (ts.Node | undefined)[] {
-  return calleeFunctions(code, call)
-    .filter(isFunctionNode)
-    .flatMap((fn) => {
-      if (fn.body === undefined || !ts.isBlock(fn.body)) return [fn.body];
-      return findExits(fn, [fn.body]).map((exit) => (ts.isReturnStatement(exit) ? exit.expression : undefined));
-    });
+/** Lists what the result of a call is made of: what its function or its mapping returns, or the lists that it draws on. */
+function listSources(code: Code, call: ts.CallExpression): readonly (ts.Node | undefined)[] {
+  const method = methodOf(call);
+  if (call.expression.getText() === 'Promise.all') return call.arguments;
+  if (ts.isPropertyAccessExpression(call.expression) && KEEPS_ELEMENTS.test(method))
+    return [call.expression.expression, ...(method === 'concat' ? call.arguments : [])];
+  const mappings = /^(?:map|flatMap)$/.test(method)
+    ? call.arguments.flatMap((each) => [each, ...valuesOf(code, each)])
+    : [];
+  return [...calleeFunctions(code, call), ...mappings].filter(isFunctionNode).flatMap((fn) => {
+    if (fn.body === undefined || !ts.isBlock(fn.body)) return [fn.body];
+    return findExits(fn, [fn.body]).map((exit) => (ts.isReturnStatement(exit) ? exit.expression : undefined));
+  });
 }
 
 /** True for the type `Order` if that is a class or comes from a package, but not for `Order['id']`. */
