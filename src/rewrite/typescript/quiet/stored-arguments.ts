@@ -126,7 +126,7 @@ export function readsRequest(code: Code, start: FunctionNode): boolean {
       // The callbacks that other callers pass to a helper do not run here.
       const isCallback = (each: ts.Node): boolean =>
         ts.isCallExpression(each.parent) && enclosingFunction(each) !== null;
-      for (const callee of calleeFunctions(code, call)) if (!isCallback(callee)) functions.add(callee);
+      for (const callee of calleeFunctions(code, call).filter((each) => !isCallback(each))) functions.add(callee);
     }
   }
   return false;
