@@ -27,7 +27,7 @@ const isSharing = picomatch([
   'test/services/{generated-code-compiles,history,mongodb,mongodb-operations,mongodb-typeorm,mongoose-5}.test.ts',
   'test/services/{older-compilers,publish-shapes,recovery-clients,recovery-offers,repeated-calls}.test.ts',
   'test/services/relay-{back-pressure,fifo,parts,purge,standalone,start}.test.ts',
-  'test/services/{passed-publishers,pg-promise,replaced-pool,road,runtime-package,several-messages,stored-ahead,tests-for-users,two-connections,type-stripping}.test.ts',
+  'test/services/{earlier-work,passed-publishers,pg-promise,replaced-pool,road,runtime-package,several-messages,stored-ahead,tests-for-users,two-connections,type-stripping}.test.ts',
   'test/services/{typeorm-transactional,unawaited-work,wizard}.test.ts',
 ]);
 

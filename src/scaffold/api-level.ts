@@ -23,6 +23,7 @@ const FEATURES = {
   withdrawnSends: 7,
   claims: 8,
   exactCopies: 8,
+  pgPromise: 8,
   phpScope: 8,
   repeatOnRequest: 8,
   storedCalls: 8,

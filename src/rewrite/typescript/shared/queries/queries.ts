@@ -55,6 +55,11 @@ export function readQuery(code: Code, chain: Chain, frame: TraceFrame, verdict: 
     return null;
   }
   if (query === null) return null;
+  if (orm.tasks !== undefined && code.isJoined && !supports(code.context.workspace, code.context.service, 'pgPromise'))
+    verdict.refuseHiddenWork('query-unsupported', {
+      cause: `The code in '${code.context.service.outbox}' is too old for pg-promise.`,
+      advice: "Run 'outboxify update --write'.",
+    });
   const { action, root, isLazy, locksTable, enlistment } = query;
   if (action === 'transaction') checkTransactionOptions(code, chain, frame, verdict);
   else if (!isTask(code, node) && reportsToCallback(chain, action) && !isCallbackWaitedFor(code, chain, frame))
