@@ -36,8 +36,12 @@ it.skipIf(!redis.available || !database.available)("pg-promise's writes commit w
   const { rewrite, execute } = await createService('pg-promise', createFiles('public'), urls);
   const names = Object.keys(handlers).sort();
   for (const name of [...names, 'slow'])
-    expect.soft(JSON.stringify(await rewrite(name)), name).toMatch(/"outcome":"written".*Protection: (?:all-writes|last-write)/);
-  expect.soft(JSON.stringify(await rewrite('inGivenTask'))).toContain('a connection that the handler shares or is given');
+    expect
+      .soft(JSON.stringify(await rewrite(name)), name)
+      .toMatch(/"outcome":"written".*Protection: (?:all-writes|last-write)/);
+  expect
+    .soft(JSON.stringify(await rewrite('inGivenTask')))
+    .toContain('a connection that the handler shares or is given');
 
   const failures = await execute(`const { db } = require('./src/db');
     await migrate();
