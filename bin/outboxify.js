@@ -23,7 +23,7 @@ enableCompileCache?.();
 const { setFlagsFromString } = await import('node:v8');
 const checksTypes = ['rewrite', 'inbox'].includes(process.argv[2]);
 // The syntax trees of a type check all stay alive, so frequent collections would free nothing.
-setFlagsFromString(`--heap-growing-percent=${checksTypes ? 300 : 100}`);
+setFlagsFromString(`--heap-growing-percent=${checksTypes ? 300 : 40}`);
 // A command runs for too short a time to repay eager optimization. V8 renames these flags, and prints an error for
 // one that it does not know, so each is set only on the versions that have it.
 if (major <= 22) setFlagsFromString('--no-turbo-inlining --semi-space-growth-factor=16');
