@@ -53,11 +53,15 @@ export function evaluate(code: Code, written: ts.Expression, frame: TraceFrame):
 
 const resultOf = oncePerPair((_frame: TraceFrame, _node: ts.Node): { known?: Known } => ({}));
 
-/** True for the common expressions that are unknown on every call stack, such as `order.isPaid`. */
+/** True for the common expressions that are unknown on every call stack, such as `this.isOpen`. Keep it in step with `evaluateOnce`. */
 export const isNeverKnown: (code: Code, node: ts.Expression) => boolean = oncePerView((code, written) => {
   const node = unwrap(written);
   if (endsInTransactionName(node)) return false;
-  if (ts.isPropertyAccessExpression(node)) return !ts.isOptionalChain(node) || isNeverKnown(code, node.expression);
+  if (ts.isPropertyAccessExpression(node)) {
+    const owner = ts.isIdentifier(node.expression) ? findVariable(node, node.expression.text) : null;
+    const mayBeOption = owner !== null && ts.isParameter(owner) && isOnlyRead(owner);
+    return !mayBeOption && (!ts.isOptionalChain(node) || isNeverKnown(code, node.expression));
+  }
   if (ts.isAwaitExpression(node)) return !opensTransaction(code, unwrap(node.expression));
   if (ts.isCallExpression(node)) return !opensTransaction(code, node);
   if (ts.isPrefixUnaryExpression(node)) return isNeverKnown(code, node.operand);
