@@ -168,6 +168,7 @@ ${toFunctions({ lend: ['await source.getRepository(Loan).insert({ id });'] })}`,
 const LoanSchema = new mongoose.Schema({});
 const BookSchema = new mongoose.Schema({});
 ${owner}Schema.post('save', async () => { await fetch('/'); });
+LoanSchema.post('save', (loan, next) => { next(); });
 const Loan = mongoose.model('Loan', LoanSchema);
 export const Book = mongoose.model('Book', BookSchema);
 mongoose.connect('mongodb://localhost/?replicaSet=library');

@@ -13,6 +13,7 @@ class Desk {
   async tell(id) { ${lookUp} ${send} }
 }
 async function tell(id) { ${lookUp} ${send} }
+const notify = async (id) => { ${lookUp} ${send} };
 async function mail(id) { await fetch('/mail', { method: 'POST' }); ${send} }
 async function replace(id) { const old = await queue.getJob(id); await old.remove(); ${send} }
 async function useMethod(loan) { const id = loan.toKey(); ${lookUp} ${send} }
@@ -21,6 +22,7 @@ async function useContext() { const id = context.getStore(); ${lookUp} ${send} }
 it('offers a stored call only where a row can repeat it, and recommends it only where that is harmless', async () => {
   const cases = {
     plain: ['entry yes', 'await tell({ id, at: new Date() });'],
+    arrow: ['entry yes', 'await notify(id);'],
     withEffect: ['entry', 'await mail(id);'],
     withRemoval: ['entry undo', 'await replace(id);'],
     instance: ['gap as-is', 'await tell({ loan: new Loan() });'],

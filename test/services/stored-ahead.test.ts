@@ -39,6 +39,7 @@ module.exports = { queue, tell, quote };
 const { tell, quote } = require('./events');
 async function lend(unit, id) {
   await unit.trx('loans').insert({ id });
+  await Promise.all([1, 2].map((copy) => unit.trx('loans').insert({ id: id + copy })));
   unit.onCommit(() => tell(id));
   unit.onCommit(() => quote(id));
 }

@@ -21,7 +21,7 @@ import { withCallbacksAhead } from './quiet/after-commit.js';
 import { findCatchWithEffects } from './quiet/compensation.js';
 import { planQuietly } from './quiet/quiet-scope.js';
 import { isEarlier } from './quiet/regions.js';
-import { planWithStoredCalls, countProtected } from './quiet/stored-calls.js';
+import { countProtected, isRefused, planWithStoredCalls } from './quiet/stored-calls.js';
 import { Code } from './shared/code/code.js';
 import { checkPublishCount } from './shared/code/limits.js';
 import { anchorsOf } from './shared/region/region.js';
@@ -57,6 +57,8 @@ function planWithCallbacks(code: Code, fn: FunctionNode, findings: HandlerFindin
   const ahead = count < findings.length ? withCallbacksAhead(code, findings) : null;
   if (ahead === null) return usual;
   const result = guarded(() => planQuietly(ahead.code, fn, ahead.findings, gapId));
+  // The usual plan does not enter these callbacks, so it cannot say what is in the way.
+  if (isRefused(usual) && isRefused(result)) return result;
   return countProtected(result, findings) > count ? result : usual;
 }
 

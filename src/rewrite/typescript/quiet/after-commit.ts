@@ -33,11 +33,11 @@ export function withCallbacksAhead(
     const calls = listCalls(code, finding.publish);
     const callback = calls.map(enclosingFunction).find((fn) => fn !== null && runsAfterCommit(code, fn)) ?? null;
     if (callback === null) return finding;
-    const hosts = [...calls, callback.parent].map(enclosingFunction);
+    const hosts = [...calls, callback.parent].map(hostOf);
     const isOpen = (write: Write): boolean =>
       transactionsOf(write).some((site) => site !== null) &&
       listCalls(code, write).some(
-        (call) => hosts.includes(enclosingFunction(call)) && code.resolved(call)?.effects.transaction !== true,
+        (call) => hosts.includes(hostOf(call)) && code.resolved(call)?.effects.transaction !== true,
       );
     if (!finding.writes.every(isOpen)) return finding;
     callbacks.push(callback);
@@ -50,6 +50,12 @@ export function withCallbacksAhead(
   const findings: HandlerFindings = [moveAhead(first), ...rest.map(moveAhead)];
   if (callbacks.length === 0) return null;
   return { code: new Code({ ...code.context, storedAhead: callbacks.map(rangeOf) }, true), findings };
+}
+
+/** Returns the function around a node, leaving out the callbacks of `map`. */
+function hostOf(node: ts.Node): FunctionNode | null {
+  const fn = enclosingFunction(node);
+  return fn !== null && ts.isCallExpression(fn.parent) && methodOf(fn.parent) === 'map' ? hostOf(fn.parent) : fn;
 }
 
 function listCalls(code: Code, effect: Finding['publish'] | Write): readonly ts.CallExpression[] {

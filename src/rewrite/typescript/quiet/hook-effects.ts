@@ -4,7 +4,7 @@
  * If a scope held the write, an outside call in its hook would run before the commit, and no longer after it. A hook
  * that writes matters for the protection: the handler then has more than one write.
  */
-import type { ts } from '../../../core/typescript.js';
+import { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { mayGuess } from '../../engine/guesses.js';
@@ -80,10 +80,20 @@ export function isAfterHook(hook: FunctionNode): boolean {
 const findEffectsOfHook = oncePerView((code, hook: FunctionNode): readonly ts.Node[] => {
   const effects = stepsOf(code, hook)
     .filter((step) => isPublish(step) || (step.kind === 'external' && !isCallOnLocalValue(code, step)))
-    .filter((step) => !runsOnlySql(code, step))
+    .filter((step) => !runsOnlySql(code, step) && !isContinuation(hook, step))
     .filter((step) => !levelsOf(step).some(({ node }) => isCommitHook(node)));
   return [...effects.map(({ node }) => node), ...findCacheChangesIn(code, hook)];
 });
+
+/** True for `next()` in a Mongoose hook, which is passed no other function. */
+function isContinuation(hook: FunctionNode, step: TraceStep): boolean {
+  const { node } = step;
+  if (step.kind !== 'external' || step.parts?.some((part) => part !== node) === true) return false;
+  if (!ts.isCallExpression(node) || !ts.isIdentifier(node.expression)) return false;
+  const variable = findVariable(node, node.expression.text);
+  const isParameter = hook.parameters.some((each) => each === variable && ts.isIdentifier(each.name));
+  return isParameter && hookNames(hook).some((name) => /^(?:pre|post):/.test(name));
+}
 
 /** Returns the writes in the hooks that a query may run. Outside a transaction, each commits apart from that query. */
 export function listHookWrites(

@@ -95,7 +95,7 @@ function isMove(result: CodemodResult): boolean {
   return result.kind === 'edits' && result.isMoveOnly === true;
 }
 
-function isRefused(result: CodemodResult): boolean {
+export function isRefused(result: CodemodResult): boolean {
   return result.kind !== 'edits' && (result.kind !== 'blocked' || result.reasons.length > 0);
 }
 

@@ -9,7 +9,7 @@
  * - `connection`: the name of one of the relay's own connections.
  */
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, findIn, unwrap } from '../../../../editing/ast.js';
+import { enclosingFunction, findIn, unwrap, isFunctionNode } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { readRecovery } from '../../../../scaffold/node/recovery.js';
 import type { NewRoute } from '../../../../scaffold/node/route-file.js';
@@ -124,6 +124,7 @@ function askAboutPro({ code, verdict }: PlanState, { bus }: PublishStep): void {
  */
 function isLongLived(client: ts.Expression): boolean {
   if (/^[\w$]+(?:[?!]?\.[\w$]+)+$/.test(client.getText())) return true;
+  if (isFunctionNode(client)) return enclosingFunction(client.parent) === null;
   const isGlobal = (name: ts.Identifier): boolean =>
     enclosingFunction(findVariable(name, name.text) ?? name.getSourceFile()) === null;
   return identifiersIn(unwrap(client)).every(isGlobal) && findIn(client, ts.isElementAccessExpression) === undefined;
