@@ -14,6 +14,11 @@ class Desk {
 }
 async function tell(id) { ${lookUp} ${send} }
 const notify = async (id) => { ${lookUp} ${send} };
+const seen = new Set();
+async function unlessQueued(id) { const old = await queue.getJob(id); if (old) return; ${lookUp} ${send} }
+async function unlessSeen(id) { if (seen.has(id)) return; seen.add(id); ${lookUp} ${send} }
+async function count(id) { id.count++; ${lookUp} ${send} }
+async function orPing(id) { ${lookUp} try { ${send} } catch { await fetch('/ping'); } }
 async function mail(id) { await fetch('/mail', { method: 'POST' }); ${send} }
 async function replace(id) { const old = await queue.getJob(id); await old.remove(); ${send} }
 async function useMethod(loan) { const id = loan.toKey(); ${lookUp} ${send} }
@@ -35,6 +40,9 @@ it('offers a stored call only where a row can repeat it, and recommends it only 
     asyncContext: ['gap as-is', 'await useContext();'],
     objectOfRequest: ['gap as-is', 'const desk = new Desk(flag); await desk.tell(id);'],
     closure: ['gap as-is', `async function own() { ${lookUp} ${send} } await own();`],
+    skipsQueued: ['gap as-is', 'await unlessQueued(id);'],
+    skipsSeen: ['gap as-is', 'await unlessSeen(id);'],
+    changesArgument: ['gap as-is', 'await count({ count: 0 });'],
     otherGap: ['gap as-is', `${lookUp} await tell(id);`],
   };
   const mapCases = (pick) => Object.fromEntries(Object.entries(cases).map(([name, each]) => [name, each[pick]]));
@@ -66,6 +74,15 @@ it('asks once for each publisher, and keeps an answer for the gap', async () => 
   const stated = (await run('scan')).findings.map(({ stage, rewrite }) => `${stage} ${rewrite.protection}`);
   expect(stated).toEqual(['gap', 'all-writes', 'all-writes', 'gap'].map((each) => `dual-publish ${each}`));
   expect(JSON.parse(read('outboxify.json')).answers).toMatchObject({ 'entry:src/loans.js:tell': 'yes' });
+});
+
+it('promises no later event where a publisher makes another call after a failed send', async () => {
+  const { agree } = await project(script(head, { lend: 'await orPing(id);' }), ['bullmq']);
+
+  const report = await agree('lend');
+
+  expect(report).toContain('handles a failed send itself');
+  expect(report).not.toContain('recovery sends the event later');
 });
 
 it('stores the call of a private method, moves it to outbox-only, and undoes both', async () => {

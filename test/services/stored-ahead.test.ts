@@ -47,6 +47,12 @@ async function cancel(unit, id) {
   await unit.trx('loans').where({ id }).del();
   unit.onUndo(() => tell(id));
 }
+async function renew(unit, loan) {
+  await unit.trx('loans').insert(loan);
+  unit.onCommit(() => tell(loan.id));
+  loan.id += 1;
+}
+exports.renew = (id) => inUnit((unit) => renew(unit, { id }));
 exports.cancel = (id) => inUnit((unit) => cancel(unit, id));
 exports.run = (id) =>
   inUnit(async (unit) => {
@@ -93,7 +99,9 @@ it.skipIf(!redis.available || !database.available)(
 
     expect(await agree('lend')).toMatch(/"outcome":"written".*Protection: all-writes/);
     await agree('cancel');
+    await agree('renew');
 
+    expect(read('src/loans.js')).toContain('unit.onCommit(() => tell(loan.id));');
     expect(read('src/loans.js')).toContain('unit.onUndo(() => tell(id));');
     expect(await run(requests)).toEqual(original);
     const duringOutage = (await run(['outage'])).filter((each) => each !== 'price');

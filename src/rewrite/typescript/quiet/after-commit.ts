@@ -11,13 +11,13 @@ import { enclosingFunction, findIn, isFunctionNode, type FunctionNode } from '..
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Code } from '../shared/code/code.js';
 import { methodOf } from '../shared/code/method-name.js';
-import { describe, isInFrame, isPublish, rangeOf } from '../shared/code/steps.js';
+import { describe, isInFrame, isPublish, rangeOf, levelsOf } from '../shared/code/steps.js';
 import { useOf } from '../shared/code/uses.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { seesOtherValues } from '../shared/rules/changed-values.js';
 import { readsChangingVariable } from '../shared/rules/deferral.js';
 import { isInFinally } from '../shared/rules/lock-shapes.js';
-import { findCatchWithEffects } from './compensation.js';
+import { findCatchWithEffects, levelAt } from './compensation.js';
 import type { Send } from './sends.js';
 
 /** How Sequelize and typeorm-transactional register such a callback. */
@@ -89,6 +89,7 @@ export function writeStoreAhead(state: ScopeState, { step, parts, ahead, isSynch
   const mayChange =
     readsChangingVariable({ frame, node: fn }) ||
     seesOtherValues(state, { frame, node: fn }) ||
+    levelsOf({ frame, node: fn }).some(({ node }) => seesOtherValues(state, levelAt(node))) ||
     findIn(fn, readsField) !== undefined;
   if (inside[0] !== step || inside.filter(isPublish).length > 1 || isSynchronous || mayChange)
     verdict.refuse('publish-in-closure', `${describe(fn)} cannot begin before the commit.`);
@@ -97,6 +98,6 @@ export function writeStoreAhead(state: ScopeState, { step, parts, ahead, isSynch
   verdict.notes.addAbout(
     describe(fn),
     (callbacks) =>
-      `The message of ${callbacks} is now built and stored inside the transaction. It is still sent after the commit.`,
+      `The message of ${callbacks} is now built and stored inside the transaction. It is still sent after the commit. Check that no caller changes its values before then.`,
   );
 }

@@ -68,7 +68,7 @@ export function findCatchWithEffects(code: Code, call: ts.Node): ts.Node | null 
 }
 
 /** Returns a node as a level whose frame is the whole enclosing function, with no callers. */
-function levelAt(node: ts.Node): Level {
+export function levelAt(node: ts.Node): Level {
   const fn = enclosingFunction(node);
   if (fn === null) throw new Error('a scope is in a function');
   return { frame: { parent: null, site: null, kind: 'root', fn }, node };

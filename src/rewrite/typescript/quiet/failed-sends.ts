@@ -37,6 +37,7 @@ import { catchesAt, isLogOnly, passesOn } from './catches.js';
 import { findCompensation, isDropped, isEffect, isSameSend } from './compensation.js';
 import { describeEarlyConnect } from './early-connects.js';
 import { readsStoredResult, returnsValue, type Send } from './sends.js';
+import { describeFallbacks } from './stored-call-edits.js';
 import { separatePaths } from './withdrawn-paths.js';
 
 /** The option that a scope gets. With `withdraw`, `cause` says why the code has to get the error. */
@@ -75,9 +76,8 @@ export function planFailedSends(state: ScopeState, sends: readonly Send[]): Fail
       `The row of a failed send of ${calls} is deleted, and your code gets its error, as today: ${cause ?? ''}`,
     );
   }
-  verdict.notes.add(
-    hasRecovery(state) ? (describeEarlyConnect(state, sends) ?? OUTAGE_FAILS_NO_REQUEST) : WITHOUT_RECOVERY,
-  );
+  const outage = describeEarlyConnect(state, sends) ?? describeFallbacks(state, sends) ?? OUTAGE_FAILS_NO_REQUEST;
+  verdict.notes.add(hasRecovery(state) ? outage : WITHOUT_RECOVERY);
   return { option: 'recover: true' };
 }
 

@@ -3,7 +3,16 @@
  * of the message, and recovery then calls the function again. That is a stored call.
  */
 import { ts } from '../../../core/typescript.js';
-import { isAsync, isFunctionNode, unwrap, findIn, type FunctionNode } from '../../../editing/ast.js';
+import {
+  isAsync,
+  isFunctionNode,
+  unwrap,
+  findIn,
+  enclosingFunction,
+  isInside,
+  type FunctionNode,
+} from '../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { Verdict } from '../../engine/verdict.js';
 import { findBuffer } from '../shared/calls/buffers.js';
 import { testsClientState } from '../shared/calls/client-publish.js';
@@ -20,6 +29,7 @@ import {
   type TraceStep,
 } from '../shared/code/steps.js';
 import { useOf } from '../shared/code/uses.js';
+import { changedBy, changesArgument } from '../shared/rules/changed-values.js';
 import { isBrokerModule } from '../shared/stacks/buses.js';
 import { readDecorators, readForeignCall } from '../shared/trace/actions.js';
 import { flowOf } from '../shared/trace/flow.js';
@@ -75,7 +85,7 @@ function hasPlainCallee(call: ts.CallExpression): boolean {
 const readPublisher = oncePerView((code, fn: FunctionNode): Publisher | null => {
   if (fn.body === undefined || fn.asteriskToken !== undefined || readDecorators(fn).decorator !== undefined)
     return null;
-  if (readsRequest(code, fn)) return null;
+  if (readsRequest(code, fn) || changesArgument(code, fn)) return null;
   const verdict = new Verdict({});
   const root = { parent: null, site: null, kind: 'root', fn, statements: [fn.body] } as const;
   const steps = new Tracer(code, [], verdict).trace(root, { isBounded: false });
@@ -87,13 +97,20 @@ const readPublisher = oncePerView((code, fn: FunctionNode): Publisher | null => 
   // Its caller counts on the job's end, and would go on without it during a backlog.
   if (work.some(({ node }) => waitsForJob(node))) return null;
   const regular = sends.filter((send) => !isInFailurePath(send));
+  if (regular.some((send) => maySkipRepeat(send, work))) return null;
+  const fallbackCall = steps
+    .filter((step) => step.kind === 'external' && step.role !== 'timer' && isInFailurePath(step))
+    .filter((step) => regular.some((send) => isInHidingCatch(code, step, send)))
+    .flatMap((step) => listWork(code, step))
+    .find(({ kind }) => kind === 'read');
   const isRepeated = (send: PublishStep): boolean =>
     regular.some((each) => each !== send && mayPrecede(steps, each, send)) || isInLoopOfMessages(send);
   return {
     fn,
     sends,
     work,
-    fallback: regular.map((send) => findReaction(code, send)).find((found) => found !== null) ?? null,
+    fallback:
+      regular.map((send) => findReaction(code, send)).find((found) => found !== null) ?? fallbackCall?.node ?? null,
     hidesFailure: regular.some((send) => mayHideFailure(code, send)),
     alwaysSends: regular.some(
       (send) => !isInLoopOfMessages(send) && listConditions(send).every((each) => testsClientState(code, send, each)),
@@ -111,6 +128,35 @@ function beginsInCall(send: PublishStep): boolean {
 /** True if the publisher may put the message on a list of its own, to send it later. Recovery would send it too. */
 function mayKeepMessage(send: PublishStep): boolean {
   return levelsOf(send).some(({ frame }) => findIn(frame.fn, addsToOuterList) !== undefined);
+}
+
+/** True if a send depends on what a first run may change, as in `if (seen.has(id)) return`. A repeat would send nothing. */
+function maySkipRepeat(send: PublishStep, work: readonly Work[]): boolean {
+  const isChanged = (object: ts.Node): boolean => {
+    const changes = (each: ts.Node): boolean => changedBy(each)?.getText().split('[')[0] === object.getText();
+    return levelsOf(send).some(({ frame }) => findIn(frame.fn, changes) !== undefined);
+  };
+  const readsOwnChange = (node: ts.Node): boolean => {
+    if (ts.isElementAccessExpression(node)) return isChanged(node.expression);
+    if (!ts.isCallExpression(node) || node.arguments.length === 0 || node === send.call) return false;
+    if (work.some((each) => each.node === node && /^(?:effect|removal)$/.test(each.kind))) return true;
+    return ts.isPropertyAccessExpression(node.expression) && isChanged(node.expression.expression);
+  };
+  const tested = new Set(listConditions(send));
+  for (const node of tested) for (const value of listLocalValues(node)) tested.add(value);
+  return [...tested].some((node) => findIn(node, readsOwnChange) !== undefined);
+}
+
+/** Returns the initial values of the local variables that an expression reads. */
+function listLocalValues(node: ts.Node): readonly ts.Node[] {
+  return identifiersIn(node)
+    .flatMap((name) => findVariable(name, name.text) ?? [])
+    .flatMap((variable) => (enclosingFunction(variable) === null ? [] : (variable.initializer ?? [])));
+}
+
+function isInHidingCatch(code: Code, step: TraceStep, send: PublishStep): boolean {
+  const hiding = catchesAround(send).filter((each) => !passesOn(code, each));
+  return hiding.some(({ body }) => levelsOf(step).some(({ node }) => isInside(node, body)));
 }
 
 function waitsForJob(node: ts.Node): boolean {

@@ -4,6 +4,7 @@
  *
  *   await capture(storedCall('reminders.plan'), this.reminders).plan(id, dueAt);
  */
+import { note, type Note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction } from '../../../editing/ast.js';
 import { quoted } from '../../../editing/style.js';
@@ -14,7 +15,7 @@ import { callName, isPlainFunction } from '../shared/calls/package-publish.js';
 import { wrapCall } from '../shared/capture/capture-package.js';
 import { writeCaptures } from '../shared/capture/publish-rules.js';
 import { methodOf } from '../shared/code/method-name.js';
-import { describe, fileOf, levelsOf, type PublishStep } from '../shared/code/steps.js';
+import { describe, fileOf, levelsOf, isStoredCall, type PublishStep } from '../shared/code/steps.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { findHome, mayBeMadeLate, runsInRequest } from '../shared/recovery/offer.js';
 import { findRecipe } from '../shared/recovery/recipe.js';
@@ -62,6 +63,19 @@ export function writeStoredCall(state: ScopeState, step: PublishStep): void {
   edits.needNewer(call, 'storedCalls', 'storedCall');
   edits.need(call, 'storedCall', 'buses/call');
   writeCaptures(state, new Map(sends.map((send) => [send, null])));
+}
+
+/** Returns what an outage does if a stored call has a fallback. Otherwise null. */
+export function describeFallbacks({ code }: ScopeState, sends: readonly { readonly step: PublishStep }[]): Note | null {
+  const calls = sends
+    .filter(({ step }) => isStoredCall(step) && (findPublisher(code, step.call)?.fallback ?? null) !== null)
+    .map(({ step }) => describe(step.call));
+  if (calls.length === 0) return null;
+  const others = calls.length < sends.length ? ' Recovery sends the other events later.' : '';
+  return note(
+    'outage',
+    `If the send of ${calls.join(' or ')} fails, its own fallback runs, as today, and no event follows.${others}`,
+  );
 }
 
 /** True if a restarted process has the function, and its object, without a request. */

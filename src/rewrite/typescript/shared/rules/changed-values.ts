@@ -5,8 +5,16 @@
  *   order.status = 'paid';
  */
 import { ts } from '../../../../core/typescript.js';
-import { findIn, isInside, isFunctionNode, callsIn, enclosingFunction, isAssignment } from '../../../../editing/ast.js';
-import { findVariable, identifiersIn } from '../../../../editing/scope.js';
+import {
+  findIn,
+  isInside,
+  isFunctionNode,
+  callsIn,
+  enclosingFunction,
+  isAssignment,
+  type FunctionNode,
+} from '../../../../editing/ast.js';
+import { findVariable, identifiersIn, bindingNames } from '../../../../editing/scope.js';
 import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { ancestorsOf, type Level, levelsOf } from '../code/steps.js';
@@ -76,6 +84,17 @@ function changedByHelper(code: Code, node: ts.Node): ts.Node | null {
     return name !== undefined && findIn(fn, (each) => changesObject(each, name)) !== undefined;
   };
   return node.arguments.find((_, at) => calleeFunctions(code, node).some((fn) => changes(fn, at))) ?? null;
+}
+
+/** True if a function, or a helper that it calls, mutates an object that it is passed. */
+export function changesArgument(code: Code, fn: FunctionNode): boolean {
+  const names = fn.parameters.flatMap(({ name }) => bindingNames(name));
+  const changes = (node: ts.Node): boolean => {
+    const target = changedBy(node) ?? changedByHelper(code, node);
+    if (target === null || (ts.isIdentifier(target) && !ts.isCallExpression(node))) return false;
+    return names.includes(/^[\w$]*/.exec(target.getText())?.[0] ?? '');
+  };
+  return findIn(fn, changes) !== undefined;
 }
 
 function changesObject(node: ts.Node, name: string): boolean {
