@@ -69,8 +69,7 @@ describe.skipIf(!postgres.available)('the oracle of hazards', { timeout: 600_000
     const { failures, refusals, covered } = await runBatch({ ...batch, programs });
     expect({ failures, refusals }).toEqual({ failures: [], refusals: [] });
     expect(covered.filter((each) => /^(?:all-writes|last-write|gap)$/.test(each))).toEqual([
-      ...Array(3).fill('all-writes'),
-      'gap',
+      ...Array(4).fill('all-writes'),
       'gap',
       'last-write',
       'last-write',

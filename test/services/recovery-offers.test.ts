@@ -52,11 +52,12 @@ const defineTask = () => ({
 });
 const task = defineTask();`;
   const handlers = { lend: 'await task.submit();', renew: 'await task.submit();' };
-  const { cwd, agree, read, write } = await project(script(task, handlers), ['kafkajs']);
-  await agree('lend');
+  const { cwd, run, read, write } = await project(script(task, handlers), ['kafkajs']);
+  const keepGap = (name) => run('rewrite', name, '--to', 'dual-publish', '--write', '--answer', 'gap=as-is');
+  await keepGap('lend');
   expect(await runOffers(cwd)).toBe('send 1');
   write('src/loans.js', await format(read('src/loans.js'), { parser: 'babel', arrowParens: 'avoid', printWidth: 40 }));
-  expect(await agree('renew')).toContain('"outcome":"written"');
+  expect(await keepGap('renew')).toMatchObject({ outcome: 'written' });
   expect(await runOffers(cwd)).toBe('send 1');
 });
 

@@ -55,7 +55,7 @@ export function addAhead(quiet: Quiet, message: QuietMessage, called: Promise<vo
   const reject = (error: unknown): void => void (next = () => caller?.reject(error));
   quiet.add({ ...message, isAhead: true, isDeferred: true, run, caller: { ...caller, resolve, reject } });
   void called
-    .then(() => quiet.flush())
+    .then(() => quiet.flush?.())
     .then(() => {
       hasGoneOn = true;
       return next();

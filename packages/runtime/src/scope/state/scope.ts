@@ -236,8 +236,8 @@ export interface Quiet {
   nextCommit(): Promise<void>;
   /** Commits and sends. It rejects with an error that the code has not seen yet. */
   commitSoFar(): Promise<void>;
-  /** Like `commitSoFar`, but leaves any error for the code. */
-  flush(): Promise<void>;
+  /** Like `commitSoFar`, but leaves any error for the code. Scopes of older releases lack it. */
+  flush?(): Promise<void>;
   /** Like `commitSoFar`. Unless `mustCommit`, writes without a message stay open for the level around. */
   endLevel(mustCommit: boolean): Promise<void>;
 }
