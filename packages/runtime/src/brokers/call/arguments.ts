@@ -1,7 +1,7 @@
 // Converts the arguments of a stored call to JSON and back. A value that would come back as another one is refused.
 import { pack } from '../../message/snapshot.js';
+import { unpack } from '../../message/unpack.js';
 import { cannotStore } from '../shared/captured-message.js';
-import { unpack } from '../shared/stored-message.js';
 
 /** Returns JSON for plain data: primitives, dates, buffers, arrays and objects without a class. Throws for anything else. */
 export function packArguments(name: string, args: readonly unknown[]): unknown {

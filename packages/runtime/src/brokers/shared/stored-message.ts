@@ -1,9 +1,10 @@
 // Decodes the body, headers and options of an outbox row, for the relay and for recovery. It reverses
 // `captured-message`.
 
-import type { Delivery, Escaped } from '../../message/delivery.js';
+import type { Delivery } from '../../message/delivery.js';
 import { restoreText } from '../../message/key-order.js';
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
+import { unpack } from '../../message/unpack.js';
 import { compactJson } from './compact-json.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -58,32 +59,4 @@ export function jobOptionsOf(delivery: Delivery): Fields {
 
 export function without(fields: Fields, omitted: string): Fields {
   return Object.fromEntries(Object.entries(fields).filter(([name]) => name !== omitted));
-}
-
-export function unpack(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map(unpack);
-  // Only the arguments of a stored call keep this value.
-  if ((value as Fields)['@'] === 'undefined') return undefined;
-  if ('@' in value) return restore(value as Escaped);
-  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, unpack(field)]));
-}
-
-function restore(escaped: Escaped): unknown {
-  switch (escaped['@']) {
-    case 'bytes':
-      return Buffer.from(escaped.value, 'base64');
-    case 'utf16':
-      return Buffer.from(escaped.value, 'base64').toString('utf16le');
-    case 'date':
-      return new Date(Number(escaped.value));
-    case 'number':
-      return Number(escaped.value);
-    case 'bigint':
-      return BigInt(escaped.value);
-    case 'entries':
-      return Object.fromEntries(unpack(escaped.value) as [string, unknown][]);
-    default:
-      throw new TypeError(`its delivery has a value of an unknown kind: ${JSON.stringify(escaped)}`);
-  }
 }
