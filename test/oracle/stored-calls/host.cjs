@@ -44,7 +44,7 @@ globalThis.fetch = async (url) => {
   if (fault === 'before') throw refused();
   const isCommitted = (await db.raw('TABLE loans')).rows.some((row) => row.id === id);
   calls.push({ id, kind, isCommitted });
-  return asStep(Promise.resolve(new Response('9')));
+  return asStep(Promise.resolve(new globalThis.Response('9')));
 };
 
 async function drain() {
