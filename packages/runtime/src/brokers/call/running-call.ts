@@ -21,6 +21,8 @@ export interface Attempt {
 
 interface Shared {
   readonly running: AsyncLocalStorage<RunningCall>;
+  /** The ids of the latest calls whose send has failed. */
+  readonly unsent: Set<string>;
   /** Set by `capture`, so that the sends of a shared library find it. */
   enter?: <T>(work: () => T) => T;
 }
@@ -28,7 +30,12 @@ interface Shared {
 /** One for the process: a relay and a shared library have their own copies of this file. */
 const sharedKey = Symbol.for('outboxify.stored-calls.v1');
 const globals = globalThis as unknown as { [sharedKey]?: Shared };
-export const storedCalls: Shared = (globals[sharedKey] ??= { running: new AsyncLocalStorage<RunningCall>() });
+export const storedCalls: Shared = (globals[sharedKey] ??= {
+  running: new AsyncLocalStorage<RunningCall>(),
+  unsent: new Set<string>(),
+});
+
+const maxUnsent = 10_000;
 
 /** A timer or a socket keeps its context after the call has ended, and its sends are no part of that call. */
 export function findRunningCall(): RunningCall | null {
@@ -97,11 +104,21 @@ export class RunningCall {
     const { hasFallback = false, mustSend = false, sendsSeveral = false } = this.options;
     if (hasFallback && this.thrown === null) return { kind: 'sent' };
     const failure = Array.from(this.attempts.values()).find((each) => each?.kind === 'unsent');
-    if (failure) return failure;
     const hasSent = this.attempts.size > 0;
+    if (hasSent) noteAttempt(this.id, failure === undefined);
+    if (failure) return failure;
     if (this.thrown !== null && (sendsSeveral || !hasSent)) return this.thrown;
-    return { kind: mustSend && !hasSent ? 'unsent' : 'sent' };
+    if (mustSend && !hasSent) return { kind: 'unsent' };
+    // The function may remember its first run, and take the message for sent.
+    if (!storedCalls.unsent.has(this.id)) return { kind: 'sent' };
+    return { kind: 'thrown', error: new Error('the function has skipped the message that it failed to send before') };
   }
+}
+
+function noteAttempt(id: string, isSent: boolean): void {
+  const { unsent } = storedCalls;
+  if (isSent) unsent.delete(id);
+  else if (unsent.add(id).size > maxUnsent) unsent.delete(String(unsent.values().next().value));
 }
 
 /** The only message of a call has the row's id. Any other gets one that each run derives alike, in its last ten digits. */
