@@ -1,3 +1,4 @@
+import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { closedProject, kafka, nest, nestHead, nestPackages, project, script } from './publish-kit.js';
 import { findMissingClients } from '../../src/generate/relay/missing-clients.js';
@@ -315,4 +316,20 @@ exports.feed = new AMQPPubSub({});
   expect(await agree('lend')).toContain('"outcome":"written"');
   expect(await agree('renew')).toContain('"outcome":"written"');
   expect(await stages()).toEqual(['lend dual-publish', 'renew dual-publish']);
+});
+
+test("recovery's own client gets an error listener if the handler's has one", async () => {
+  const lend = `const client = createClient();
+  client.on('error', (error) => console.error(id, error));
+  await client.connect();
+  await client.xAdd('loans', '*', { id });
+  await client.quit();`;
+  const { agree, read } = await project(script("const { createClient } = require('redis');", { lend }), ['redis']);
+  await agree('lend');
+  const createClient = () => Object.assign(new EventEmitter(), { connect() {}, quit() {} });
+  const offers = [];
+  const exported = { createClient, recoverWith: (_, open) => offers.push(open) };
+  new Function('require', 'exports', read('src/loans.js'))(() => exported, {});
+
+  await expect(offers[0]((client) => client.emit('error', new Error('lost')))).resolves.toBeUndefined();
 });

@@ -33,6 +33,7 @@ import { hasExit } from '../code/uses.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { follow, toPattern } from '../values/constants.js';
 import { findPassedPublisher } from '../values/passed-publishers.js';
+import { findErrorEmitter, renderIdleListener } from './error-listeners.js';
 
 /** Source text that gets a client (`before`), names it (`client`), and closes it (`after`). */
 export interface Recipe {
@@ -126,11 +127,15 @@ function climb(search: Search, site: Site, build: (values: readonly string[]) =>
   const { frame, values } = site;
   const slice = sliceOf(search, site);
   if (slice === null) return null;
-  const nodes = [...slice.before, ...values, ...slice.after];
+  const nodes = [...slice.before.filter((each) => findErrorEmitter(each) === null), ...values, ...slice.after];
   const compose = (render: (node: ts.Node) => string): Body => {
     const inner = build(values.map(render));
     return {
-      before: [...slice.constants, ...slice.before.map(render), ...inner.before],
+      before: [
+        ...slice.constants,
+        ...slice.before.map((each) => renderIdleListener(each) ?? render(each)),
+        ...inner.before,
+      ],
       client: inner.client,
       after: [...inner.after, ...slice.after.map(render)],
     };
@@ -225,6 +230,9 @@ function sliceOf(search: Search, { frame, call, values }: Site): Slice | null {
   for (const statement of earlier.filter((each) => !kept.has(each))) {
     const isGuard = ts.isIfStatement(statement) && testsClientState(search.code, search.step, statement.expression);
     const isSetUp = !ts.isVariableStatement(statement) && isUpkeep(search, frame, statement);
+    const emitter = findErrorEmitter(statement);
+    if (emitter !== null && localsIn(emitter, frame).some((each) => needed.has(each) && isMadeHere(each)))
+      kept.add(statement);
     // Without its guard, a later statement may use a client that is not there.
     if (isSetUp && isSelfContained(statement) && !hasPassedGuard) kept.add(statement);
     else hasPassedGuard ||= isGuard;
