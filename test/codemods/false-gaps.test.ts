@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { project } from './publish-kit.js';
+import { nest, nestPackages, project } from './publish-kit.js';
 
 // Each shape that looks like a gap and is none stands beside one that looks the same and is.
 
@@ -407,4 +407,21 @@ async function both(id: number) { ${add} await end(id); }`;
   expect(read('src/loans.ts')).toMatch(
     /sendAs\('withdrawn', \(\) => end\(id\)\)(?![^]*withdraw: true)[^]*[dD]ualPublish\(/,
   );
+});
+
+it("names no callback of another object's constructor in a gap", async () => {
+  const batcher = `class Batcher {
+  constructor(private work: (id: number) => Promise<unknown>) {}
+  async add(id: number) { await this.flush(id); }
+  async flush(id: number) { await this.work(id); }
+}`;
+  const through = (work: string) =>
+    `const batcher = new Batcher(${work}); await batcher.add(id); this.bus.emit('lent', id);`;
+  const handlers = {
+    reads: through("async (each) => { await db('loans').where({ each }); }"),
+    mails: through("async () => { await fetch('/mail', { method: 'POST' }); }"),
+  };
+  const { obstacles } = await project(nest("@Inject('BUS') private bus: ClientProxy", handlers, batcher), nestPackages);
+
+  expect(await obstacles()).toEqual({ reads: '', mails: 'gap' });
 });

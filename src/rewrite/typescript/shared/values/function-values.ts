@@ -17,6 +17,7 @@ import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { fileOf, type TraceFrame } from '../code/steps.js';
 import { follow } from './constants.js';
+import { findConstructorArgument } from './constructor-arguments.js';
 import { makersOf } from './makers.js';
 import { calleeFunctions, endsOf } from './origins.js';
 
@@ -71,6 +72,9 @@ export function calleesOf(
     const bound = functionsOf(code, expression, frame);
     if (bound.length > 0 || isOmitted(code, expression, frame)) return bound;
   }
+  const given = listed.length > 1 ? findConstructorArgument(code, expression, frame) : null;
+  const callback = given && follow(code, given).node;
+  if (callback !== null && isFunctionNode(callback)) return [callback];
   const reachable = listed.filter((fn) => mayBePassedOnStack(fn, frame));
   return reachable.length < listed.length && comesFromCaller(code, expression, frame) ? reachable : listed;
 }
