@@ -56,10 +56,10 @@ export function readQuery(code: Code, chain: Chain, frame: TraceFrame, verdict: 
   }
   if (query === null) return null;
   if (orm.tasks !== undefined && code.isJoined && !supports(code.context.workspace, code.context.service, 'pgPromise'))
-    verdict.refuseHiddenWork('query-unsupported', {
-      cause: `The code in '${code.context.service.outbox}' is too old for pg-promise.`,
-      advice: "Run 'outboxify update --write'.",
-    });
+    verdict.refuseHiddenWork(
+      'query-unsupported',
+      `The code in '${code.context.service.outbox}' is too old for pg-promise: run 'outboxify update --write' first.`,
+    );
   const { action, root, isLazy, locksTable, enlistment } = query;
   if (action === 'transaction') checkTransactionOptions(code, chain, frame, verdict);
   else if (!isTask(code, node) && reportsToCallback(chain, action) && !isCallbackWaitedFor(code, chain, frame))
@@ -67,7 +67,13 @@ export function readQuery(code: Code, chain: Chain, frame: TraceFrame, verdict: 
       cause: `${describe(node)} reports its result to a callback.`,
       advice: 'Await its promise instead.',
     });
-  if (enlistment === 'needed' && rootOf(chain) === null)
+  if (orm.tasks !== undefined && !code.isJoined && enlistment === 'needed')
+    verdict.refuse('receiver-unknown', {
+      cause: "pg-promise's queries can be part of a scope only if their pool is joined.",
+      advice:
+        "Run 'outboxify migration outbox --write' if there is no outbox yet, and otherwise 'outboxify update --join --write'.",
+    });
+  else if (enlistment === 'needed' && rootOf(chain) === null)
     verdict.refuse('receiver-unknown', {
       cause: `${describe(node)} does not start from an object that can join a transaction.`,
       advice: 'Write the whole query in one expression, starting from the client, repository or model.',
@@ -146,7 +152,7 @@ function checkTransactionOptions(code: Code, { node, links }: Chain, frame: Trac
     });
   else
     verdict.refuse('transaction-shape', {
-      cause: `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have.`,
+      cause: `${describe(node)} sets options, such as an isolation level, so a scope cannot take it over.`,
       advice: "Call 'store' inside this transaction by hand.",
     });
 }
