@@ -41,7 +41,14 @@ function callsJoin(workspace: Workspace, service: Service): boolean {
 /** For a workspace that stands for the project after its set-up. */
 export function assumeJoined(workspace: Workspace, service: Service): void {
   knownOf(workspace).set(`${service.root} ${service.outbox}`, true);
+  assumedIn(workspace).add(service.outbox);
 }
+
+export function isJoinAssumed(workspace: Workspace, service: Service): boolean {
+  return assumedIn(workspace).has(service.outbox);
+}
+
+const assumedIn = oncePerObject((_: Workspace) => new Set<string>());
 
 export function hasJoinCode(workspace: Pick<Workspace, 'read'>, service: Pick<Service, 'outbox' | 'runtime'>): boolean {
   const files = ['join.ts', 'join.js'].flatMap((name) => [name, toSourcePath(name)]);

@@ -1,5 +1,8 @@
 import { expect, it } from 'vitest';
 import { packArguments, unpackArguments } from '../../packages/runtime/src/brokers/call/arguments.js';
+import { RunningCall } from '../../packages/runtime/src/brokers/call/running-call.js';
+import { outboxify } from '../cli/in-process.js';
+import { temporaryProject } from '../project.js';
 import { nest, nestPackages, project, script } from './publish-kit.js';
 
 const send = "await queue.add('lent', { id });";
@@ -109,4 +112,49 @@ it('restores plain arguments exactly, and names one that it cannot store', () =>
   expect(unpackArguments(JSON.parse(JSON.stringify(packArguments('tell', args))))).toStrictEqual(args);
   for (const loan of [new Map(), new (class {})(), () => 1, circular])
     expect(() => packArguments('tell', [1, { loan }])).toThrow(/argument 2\.loan\S* of 'tell' is/);
+});
+
+it('does not mark a call as sent if its repeat skips a send that has failed', async () => {
+  const run = async (id, work) => {
+    const running = new RunningCall(id, {});
+    await running.run(() => work(running));
+    return (await running.findOutcome()).kind;
+  };
+  const skip = () => undefined;
+
+  const outcomes = [
+    await run('first', (running) => running.begin('').onSent.fail(new Error('down'))),
+    await run('first', skip),
+    await run('other', skip),
+    await run('first', (running) => running.begin('').onSent()),
+  ];
+
+  expect(outcomes).toEqual(['unsent', 'thrown', 'sent', 'sent']);
+});
+
+it('judges arguments by their types before set-up, and warns of those that are stored whole', async () => {
+  const source = `import { Queue } from 'bullmq';
+import knex from 'knex';
+import { Loan, Slip } from '@/types';
+const db = knex({ client: 'pg' });
+const queue = new Queue('loans');
+export class Desk {
+  async withClass(loan: Loan) { await db('loans').insert({}); await this.tell(loan); }
+  async withData(slip: Slip) { await db('loans').insert({}); await this.tell(slip); }
+  async tell({ id }: { id: number }) { ${lookUp} ${send} }
+}`;
+  const files = {
+    'package.json': JSON.stringify({ name: 'library', dependencies: { knex: '*', pg: '*', bullmq: '*' } }),
+    'tsconfig.json': '{ "compilerOptions": { "baseUrl": ".", "paths": { "@/*": ["src/*"] } } }',
+    'src/types.ts': 'export class Loan { id = 0; }\nexport interface Slip { id: number }\n',
+    'src/desk.ts': source,
+    'src/main.ts': "import { Desk } from './desk';\nconst desk = new Desk();\n",
+  };
+
+  const { stdout } = await outboxify(['scan', '--format', 'json'], { cwd: temporaryProject(files) });
+  const { agree } = await project(files, []);
+
+  const asked = JSON.parse(stdout).findings.map(({ rewrite }) => rewrite.questions.map(({ id }) => id.split(':')[0]));
+  expect(asked).toEqual([['gap'], ['entry']]);
+  expect(await agree('Desk.withData')).toContain("The fields of 'slip'");
 });

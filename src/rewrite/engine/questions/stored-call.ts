@@ -24,7 +24,7 @@ export function storedCallQuestion(id: string, facts: StoredCallFacts): Decision
   const rest = work.length - MAX_LISTED_CALLS;
   const listed = `${work.slice(0, MAX_LISTED_CALLS).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`;
   const sentences = [
-    `The call of '${name}' can be stored with the write, and repeated after a crash or an outage.`,
+    `The call of '${name}' can be stored with the write, so that recovery can repeat it.`,
     work.length > 0 ? `Besides its send, it runs ${listed}.` : '',
     removals.length > 0 ? 'It removes or replaces something, so a late run can undo a later request.' : '',
     'Are its arguments plain data, and may it run twice, late, and outside the request?',

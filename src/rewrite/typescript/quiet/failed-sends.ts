@@ -92,6 +92,7 @@ function findCause(state: ScopeState, send: Send, stop: ts.Node | null): string 
   const buffer = findBuffer(send);
   if (buffer !== undefined) return `${describe(buffer)} may keep the message and send it later.`;
   const reader = findReader(state, send, stop);
+  if (reader === send.step.call) return `it uses the result of ${describe(reader)}.`;
   if (reader !== undefined) return `${describe(reader)} uses the result of ${describe(send.step.call)}.`;
   const consumer = stop === null ? findErrorConsumer(state.code, send) : undefined;
   if (consumer === undefined) return null;

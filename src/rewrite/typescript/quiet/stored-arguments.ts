@@ -14,7 +14,6 @@ import { fileOf } from '../shared/code/steps.js';
 import { importOf } from '../shared/values/client-source.js';
 import { findExits } from '../shared/values/exits.js';
 import { bare, calleeFunctions, valuesOf } from '../shared/values/origins.js';
-import { resolveTopLevel } from '../shared/values/top-level.js';
 
 /** The ORMs whose rows are instances of classes, or hold an `ObjectId`. */
 const RETURNS_INSTANCES = /^(?:sequelize|typeorm|mongoose|mongodb|mikro-orm)$/;
@@ -93,11 +92,15 @@ function namesClass(code: Code, type: ts.Node): boolean {
   if (ts.isFunctionTypeNode(type)) return true;
   if (!ts.isTypeReferenceNode(type) || ts.isIndexedAccessTypeNode(type.parent)) return false;
   const [name = ''] = type.typeName.getText().split('.');
-  const declaration = resolveTopLevel(code, fileOf(type), name);
-  if (declaration !== null) return ts.isClassDeclaration(declaration);
   const imported = importOf(code, type.getSourceFile(), name);
-  if (imported === null) return /^(?:Map|Set|Error|URL)$/.test(name);
-  return 'package' in imported && imported.package !== '@prisma/client';
+  const declaration = new RegExp(String.raw`\bclass ${name.replaceAll('$', '\\$')}\b`);
+  if (imported === null) return /^(?:Map|Set|Error|URL)$/.test(name) || declaration.test(type.getSourceFile().text);
+  const file = 'file' in imported ? imported.file : code.project.resolve(imported.package, fileOf(type));
+  if (file === null) return !('package' in imported && imported.package === '@prisma/client');
+  // That file may only export it again.
+  return code.project
+    .filesMentioning(`class ${name}`, '.')
+    .some((each) => declaration.test(code.project.text(each) ?? ''));
 }
 
 /** True if a function, or one that it passes the parameter to, calls it or a method that plain data lacks. */

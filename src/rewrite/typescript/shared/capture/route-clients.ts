@@ -13,6 +13,7 @@ import { enclosingFunction, findIn, unwrap, isFunctionNode } from '../../../../e
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { readRecovery } from '../../../../scaffold/node/recovery.js';
 import type { NewRoute } from '../../../../scaffold/node/route-file.js';
+import { isJoinAssumed } from '../../../../workspace/joins.js';
 import { bullmqProQuestion, clientQuestion } from '../../../engine/questions/messages.js';
 import { questionId } from '../../../engine/verdict.js';
 import { calledObject, isPlainFunction } from '../calls/package-publish.js';
@@ -133,7 +134,8 @@ function isLongLived(client: ts.Expression): boolean {
 /** Whether the service hands this client to recovery, and has no relay process that would have to find it. */
 function isServedByRecovery({ code, steps }: PlanState, step: PublishStep): boolean {
   const { workspace, service, recovery } = code.context;
-  const relay = readRecovery(workspace, service)?.relay;
+  // The set-up that makes the join also adds recovery.
+  const relay = isJoinAssumed(workspace, service) ? 'none' : readRecovery(workspace, service)?.relay;
   if (recovery === 'none' || relay === undefined || relay === 'process') return false;
   // Recovery needs the statements that get the client (the recipe), and a place outside a request for them (the home).
   const recipe = findRecipe(code, steps, step);

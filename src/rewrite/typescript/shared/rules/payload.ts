@@ -6,6 +6,7 @@
  */
 import { findEventName, type Finding, type Publish } from '../../../../core/finding.js';
 import { listSubjects, note, type GivenNote, type Note } from '../../../../core/note.js';
+import { isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, findNode, isInside, unwrap } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
@@ -46,10 +47,12 @@ interface Part {
   readonly isWhole: boolean;
 }
 
-/** Returns the message as the handler writes it, or else the arguments of the publish. */
+/** Returns the message as the handler writes it, or else the arguments of the publish or of its stored call. */
 function partsOf(code: Code, publish: Publish): readonly Part[] {
   const source = publish.message === null ? null : code.project.source(publish.message.span.file);
   const message = source === null || publish.message === null ? null : findNode(source, publish.message.span);
+  const isStored = ({ span }: Pick<Publish, 'span'>): boolean =>
+    code.context.storedCalls?.some((each) => isSameSpan(each, span)) === true;
   let frame: TraceFrame | null = null;
   let site: ts.CallExpression | null = null;
   for (const { span } of [...publish.path, publish]) {
@@ -59,7 +62,9 @@ function partsOf(code: Code, publish: Publish): readonly Part[] {
     if (fn === null) continue;
     frame = { parent: frame, site, fn, kind: site === null ? 'root' : 'call' };
     site = call;
-    if (message !== null && isInside(message, fn)) return [{ node: message, frame, isWhole: true }];
+    if (isStored({ span })) break;
+    if (message !== null && isInside(message, fn) && !publish.path.some(isStored))
+      return [{ node: message, frame, isWhole: true }];
   }
   return (site?.arguments ?? []).map((node) => ({ node, frame, isWhole: false }));
 }
