@@ -61,24 +61,10 @@ const layouts: Record<string, (code: string) => readonly [string, string]> = {
   'in the helper that makes the last write': (code) => [`${code}\n${write}`, `await helper(id);\n${publish}`],
 };
 
-/** A scope around the helper would hold the writes of this code too, and no commit can be placed behind them. */
-const GAPS_IN_LAST_HELPER = [
-  'outsideCallInExpression',
-  'timer',
-  'callback',
-  'generator',
-  'lock',
-  'race',
-  'apply',
-  'stream',
-  'truncate',
-  'largeHelper',
-];
-
-it.each(Object.entries(layouts))('awkward code before the last write, %s', async (place, layOut) => {
+it.each(Object.entries(layouts))('awkward code before the last write, %s', async (_, layOut) => {
   const outcomes = await listUnprotected(Object.keys(awkward), layOut);
 
-  expect(outcomes).toEqual(place.endsWith('last write') ? GAPS_IN_LAST_HELPER.map((name) => `${name}: gap`) : []);
+  expect(outcomes).toEqual([]);
 });
 
 it.each([

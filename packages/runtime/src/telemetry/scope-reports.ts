@@ -23,7 +23,7 @@ const plannedReasons = {
   'earlier-message': "an earlier message committed it; list that one in 'defer'",
   'outside-call': "it called 'commitSoFar', as it does before an outside call",
   'scope-end': 'the scope had ended; await the work that publishes',
-  'not-held': "its option 'holds' let the write commit by itself",
+  'not-held': "its option 'holds' or 'holdsOnly' let the write commit by itself",
   transaction: 'it then began a transaction that wrote nothing',
 } as const;
 

@@ -10,7 +10,7 @@ export const earlyCommits: Readonly<Record<string, string>> = {
   length: "The scope's transaction had too many reads after its write.",
   lock: "The work used a lock of the database's session.",
   'not-held':
-    "The scope let the write commit by itself, as its option 'holds' or 'hold' asks, or for a flush listener.",
+    "The scope let the write commit by itself, as its option 'holds', 'holdsOnly' or 'hold' asks, or for a flush listener.",
   'outside-call': "The work called 'commitSoFar', as it does before an outside call, and no write followed.",
   'scope-end': 'The message was published after the scope of its write had ended. Await the work that publishes it.',
   session: 'A stream, cursor or LISTEN needed a connection of its own.',

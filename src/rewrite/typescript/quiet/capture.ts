@@ -31,6 +31,7 @@ import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import { isPrivate } from './commit-places.js';
 import type { Draft } from './draft.js';
 import { planFailedSends, type FailedSend } from './failed-sends.js';
+import { writeMarks } from './marked-writes.js';
 import { writeParallelCall } from './parallel-sends.js';
 import type { Part } from './regions.js';
 import type { Send } from './sends.js';
@@ -103,6 +104,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   if (part.protection !== 'all-writes') fields.push(`protection: ${renderProtection(state, part, events)}`);
   const omitsHolds = commits.holds === 'all' || (commits.holds === 'none' && !hasQueries);
   if (!omitsHolds) fields.push(`holds: ${quoted(style, commits.holds)}`);
+  if (draft.marks !== undefined) fields.push(writeMarks(state, draft.marks));
   if (sendsFirst) fields.push('sendFirst: true');
   if (deferredTypes.length > 0) {
     const types = `[${deferredTypes.map((type) => quoted(style, type)).join(', ')}]`;

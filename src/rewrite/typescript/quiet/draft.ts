@@ -33,8 +33,10 @@ import { findExpressionRegion, toSyncRegion, type ExpressionRegion } from '../sh
 import { withoutHarmlessCalls } from '../shared/rules/harmless-calls.js';
 import { traceRegion } from '../shared/trace/trace-region.js';
 import { Tracer } from '../shared/trace/tracer.js';
+import type { WritePath } from '../shared/trace/write-path.js';
 import { planCommits, type Commits } from './commits.js';
 import { planSends } from './deferral.js';
+import type { Marks } from './marked-writes.js';
 import { findMovableNotice } from './moves.js';
 import { withNamedQueriesInPlace } from './named-queries.js';
 import { findObstacle } from './obstacles.js';
@@ -52,6 +54,9 @@ export interface Draft {
   readonly harmlessIds: readonly string[];
   /** The work that it lets commit by itself (see earlier-work.ts). */
   readonly separateWork: readonly ts.Node[];
+  /** The code before its marks, and those marks (see marked-writes.ts). */
+  readonly untraced: readonly ts.Node[];
+  readonly marks?: Marks;
   readonly sends: readonly Send[];
   readonly commits: Commits;
   readonly coverage: Coverage;
@@ -61,6 +66,12 @@ export interface Draft {
   readonly notice: ExternalStep | null;
   /** Why the scope cannot hold these writes, or null. */
   readonly obstacle: string | null;
+}
+
+/** How a trace treats the work before the last write. */
+interface EarlierWork {
+  readonly isSeparate?: boolean;
+  readonly from?: WritePath;
 }
 
 /** What a region does. Drafts share it if they differ only in the writes that they hold. */
@@ -89,18 +100,19 @@ export function draftScope(
   code: Code,
   fn: FunctionNode,
   findings: HandlerFindings,
-  allowsSeparateWork = false,
+  earlier?: EarlierWork,
 ): Draft | null {
   const region = chooseRegion(code, fn, findings);
   if (region === null) return null;
   if (!holdsWrites(findings)) return toDraft(traceOnce(code, fn, region, findings), findings);
-  const { tooLarge } = getDraftCache(code, fn);
+  // A trace that leaves code out may be small enough.
+  const tooLarge = earlier?.from === undefined ? getDraftCache(code, fn).tooLarge : [];
   // A region that contains one that was too large is too large as well.
   const inner = tooLarge.find((each) => each.region.statements.every((statement) => covers(region, statement)));
   if (inner !== undefined) throw inner.refusal;
   try {
-    const reading = allowsSeparateWork
-      ? traceNewRegion(code, fn, region, findings, true)
+    const reading = earlier
+      ? traceNewRegion(code, fn, region, findings, earlier)
       : traceOnce(code, fn, region, findings);
     checkHeldSteps(reading.state.steps);
     return toDraft(reading, findings);
@@ -158,13 +170,16 @@ function traceNewRegion(
   fn: FunctionNode,
   region: Draft['region'],
   findings: HandlerFindings,
-  allowsSeparateWork = false,
+  { isSeparate = false, from = [] }: EarlierWork = {},
 ): TracedRegion {
   const { answers } = code.context;
   const [traced, verdict] = [new Verdict(answers), new Verdict(answers)];
   const tracers: Tracer[] = [];
   const steps = traceRegion(() => {
-    const tracer = new Tracer(code, findings, traced).withBridgesOfHelpers().allowingSeparateWork(allowsSeparateWork);
+    const tracer = new Tracer(code, findings, traced)
+      .withBridgesOfHelpers()
+      .allowingSeparateWork(isSeparate)
+      .startingAt(from);
     tracers.push(tracer);
     return tracer;
   }, region);
@@ -220,7 +235,8 @@ function toDraft(reading: TracedRegion, findings: HandlerFindings): Draft {
   const state =
     notice === null ? fullState : { ...fullState, steps: fullState.steps.filter((step) => step !== notice) };
   const { commits, coverage } = notice === null ? plan : planFor(state, sends);
-  const obstacle = hasWrites ? findObstacle(state, traced, commits, moveVerdict) : null;
+  const untraced = reading.tracers.flatMap((tracer) => tracer.untraced);
+  const obstacle = hasWrites ? findObstacle({ state, traced, commits, untraced }, moveVerdict) : null;
   const separateWork = reading.tracers.flatMap((tracer) => tracer.separateWork);
   return {
     state,
@@ -228,6 +244,7 @@ function toDraft(reading: TracedRegion, findings: HandlerFindings): Draft {
     traced,
     harmlessIds,
     separateWork,
+    untraced,
     sends,
     commits,
     coverage,

@@ -40,7 +40,7 @@ export function draftAfterSeparateWork(
     writes: finding.writes.filter((write) => !isSeparate(write)),
   });
   const [first, ...rest] = findings;
-  const draft = draftScope(code, fn, [narrow(first), ...rest.map(narrow)], true);
+  const draft = draftScope(code, fn, [narrow(first), ...rest.map(narrow)], { isSeparate: true });
   if (draft?.obstacle !== null || draft.isInOuterTransaction) return null;
   if (!draft.coverage.hasLastWrites || draft.coverage.protection === 'gap') return null;
   const spans = [...separateWrites.map(({ span }) => span), ...draft.separateWork.map(rangeOf)];

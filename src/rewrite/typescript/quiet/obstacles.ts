@@ -5,7 +5,7 @@
  * An obstacle is no refusal: the scope then begins later, and those writes commit by themselves, as before.
  */
 import { ts } from '../../../core/typescript.js';
-import { findIn } from '../../../editing/ast.js';
+import { callsIn, isInside } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { Verdict } from '../../engine/verdict.js';
 import { findChain, isInvocation } from '../shared/code/chains.js';
@@ -17,15 +17,13 @@ import type { PlanState } from '../shared/rules/plan-state.js';
 import { withPoolLibrary } from '../shared/rules/service-rules.js';
 import { framesOf, indexOf } from '../shared/trace/step-index.js';
 import { calleeFunctions } from '../shared/values/origins.js';
-import type { Commits } from './commits.js';
+import type { Draft } from './draft.js';
 import { describeObservableHook } from './hook-effects.js';
 import { mayPrecede } from './order.js';
 
 /** Returns the first obstacle as a sentence, or null. `traced` has what the tracer could not follow, and `moved` what cannot move into a callback. */
 export function findObstacle(
-  state: PlanState,
-  traced: Verdict,
-  { stuck, writes }: Commits,
+  { state, traced, commits: { stuck, writes }, untraced }: Pick<Draft, 'state' | 'traced' | 'commits' | 'untraced'>,
   moved: Verdict,
 ): string | null {
   const { externals, publishes, writes: allWrites } = indexOf(state.steps);
@@ -44,7 +42,7 @@ export function findObstacle(
   if (background !== undefined) return `Nothing waits for ${describe(background.node)}.`;
   const unawaited = writes.some(leadsToSend) ? undefined : allWrites.all.find(leadsToSend);
   if (unawaited !== undefined) return `Nothing waits for ${describe(unawaited.node)}.`;
-  const race = findRace(state);
+  const race = findRace(state, untraced);
   if (race !== undefined) return `A query that ${describe(race)} stops waiting for would still hold up the message.`;
   const hook = describeObservableHook(withPoolLibrary(state), writes);
   if (hook !== null) return `The write may run ${hook}.`;
@@ -54,13 +52,15 @@ export function findObstacle(
   return `No commit fits between the write and ${describe(barrier.node)}, which others can observe.`;
 }
 
-function findRace({ code, steps }: PlanState): ts.Node | undefined {
+function findRace({ code, steps }: PlanState, untraced: readonly ts.Node[]): ts.Node | undefined {
   const roots = [...framesOf(steps)].flatMap(({ fn, statements = [fn] }) => statements);
-  return roots.map((root) => findRaceIn(code, root)).find((found) => found !== null);
+  return roots
+    .flatMap((root) => listRacesIn(code, root))
+    .find((race) => !untraced.some((each) => isInside(race, each)));
 }
 
-/** Returns a `Promise.race` with a query among its arguments, or a call of a helper such as `withTimeout`. */
-const findRaceIn = oncePerView((code, root: ts.Node): ts.Node | null => {
+/** Returns each `Promise.race` with a query among its arguments, and each call of a helper such as `withTimeout`. */
+const listRacesIn = oncePerView((code, root: ts.Node): readonly ts.Node[] => {
   const hasRace = (text: string): boolean => /\bPromise\.(?:race|any)\b/.test(text);
   const isRacingCall = (call: ts.CallExpression): boolean => {
     const callee = call.expression.getText();
@@ -77,11 +77,9 @@ const findRaceIn = oncePerView((code, root: ts.Node): ts.Node | null => {
     const isBuilder = isInvocation(value) && findChain(code, value) !== null;
     return isBuilder || effects?.read === true || effects?.write === true;
   };
-  const racesQuery = (node: ts.Node): boolean =>
-    ts.isCallExpression(node) &&
+  const racesQuery = (node: ts.CallExpression): boolean =>
     node.arguments
       .flatMap((each) => (ts.isArrayLiteralExpression(each) ? [...each.elements] : each))
-      .some(isQueryValue) &&
-    isRacingCall(node);
-  return findIn(root, racesQuery) ?? null;
+      .some(isQueryValue) && isRacingCall(node);
+  return callsIn(root).filter(racesQuery);
 });

@@ -24,6 +24,7 @@ import { checkDatabase } from '../shared/rules/service-rules.js';
 import { draftScope, type Draft } from './draft.js';
 import { draftAfterSeparateWork } from './earlier-work.js';
 import { explainGaps, type Gap } from './gaps.js';
+import { draftWithMarks } from './marked-writes.js';
 import type { MessageCoverage } from './protection.js';
 
 /** A scope of the handler. */
@@ -137,7 +138,7 @@ function holdLastWrites(code: Code, fn: FunctionNode, findings: HandlerFindings)
   let blocked: Draft | null = null;
   for (const start of new Set([...starts.slice(0, MAX_STARTS), ...starts.slice(-1)])) {
     const tried = tryFrom(code, fn, findings, start);
-    const separated = tried.draft && trySeparating(code, fn, tried.draft);
+    const separated = (tried.draft && trySeparating(code, fn, tried.draft)) ?? tryMarking(code, fn, tried);
     if (separated !== null)
       return { part: toPart(findings, separated, 'later-ones', null), blocked: null, obstacle: null };
     obstacle = tried.obstacle;
@@ -166,6 +167,13 @@ function trySeparating(code: Code, fn: FunctionNode, draft: Draft): Draft | null
   }
 }
 
+/** Like `trySeparating`, for any other work that a helper does before the last write. */
+function tryMarking(code: Code, fn: FunctionNode, { held, draft, obstacle }: Attempt): Draft | null {
+  if (draft !== null && obstacle === null && isOnOneDatabase(draft)) return null;
+  const marked = draftWithMarks(code, fn, held);
+  return marked !== null && (obstacle !== null || isOnOneDatabase(marked)) ? marked : null;
+}
+
 export function withoutWrites(findings: HandlerFindings): HandlerFindings {
   return withWrites(findings, () => false);
 }
@@ -178,24 +186,27 @@ function holdsAll(code: Code, fn: FunctionNode, finding: Finding, draft: Draft |
   ).every((node) => draft !== null && covers(draft.region, node));
 }
 
+interface Attempt {
+  /** The findings, with only the writes to hold. */
+  readonly held: HandlerFindings;
+  readonly draft: Draft | null;
+  readonly obstacle: string | null;
+}
+
 /** Drafts a scope that holds the writes from the offset `start` on. */
-function tryFrom(
-  code: Code,
-  fn: FunctionNode,
-  findings: HandlerFindings,
-  start: number,
-): { readonly draft: Draft | null; readonly obstacle: string | null } {
+function tryFrom(code: Code, fn: FunctionNode, findings: HandlerFindings, start: number): Attempt {
+  const held = withWrites(
+    findings,
+    (write, finding) => isEarlier(code, fn, write, finding) && startOf(fn, write, finding) >= start,
+  );
   try {
-    const held = withWrites(
-      findings,
-      (write, finding) => isEarlier(code, fn, write, finding) && startOf(fn, write, finding) >= start,
-    );
     const draft = draftScope(code, fn, held);
-    if (draft === null) return { draft, obstacle: 'The write and the publish are not statements of one function.' };
-    return { draft, obstacle: draft.obstacle };
+    if (draft === null)
+      return { held, draft, obstacle: 'The write and the publish are not statements of one function.' };
+    return { held, draft, obstacle: draft.obstacle };
   } catch (error) {
     if (!isTooLarge(error)) throw error;
-    return { draft: null, obstacle: 'Too much code runs between the write and the publish to follow it.' };
+    return { held, draft: null, obstacle: 'Too much code runs between the write and the publish to follow it.' };
   }
 }
 

@@ -97,9 +97,11 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     return this.hasBegun && this.messageCount === 0;
   }
 
-  /** False where the option `holds` lets the caller's statements run as they would without a scope. */
+  /** False where the option `holds` or `holdsOnly` lets the caller's statements run as they would without a scope. */
   private get holdsWrites(): boolean {
-    const holds = openFrame()?.options.holds;
+    const frame = openFrame();
+    if (frame?.options.holdsOnly !== undefined && frame.isMarked !== true) return false;
+    const holds = frame?.options.holds;
     return holds === undefined || (holds === 'until-send' && this.messageCount === 0);
   }
 

@@ -48,6 +48,8 @@ export interface QuietOptions {
    * `none`. By default, every write does.
    */
   readonly holds?: 'until-send' | 'none';
+  /** Delays only the commit of writes inside a `holdWrites` of this name. */
+  readonly holdsOnly?: string;
   /** At `dual-publish`: sends each message before it is stored, so that no later call overtakes it. */
   readonly sendFirst?: boolean;
   /** The types whose sends wait for the next send or commit, so that their rows are stored together. `true` means all types. */

@@ -110,6 +110,8 @@ export interface Frame {
   readonly group?: object;
   /** Set where a publisher's own code has to get the error of a send that recovery takes over. */
   readonly publisherCall?: PublisherCall;
+  /** Set inside the `holdWrites` that the option `holdsOnly` names. */
+  readonly isMarked?: boolean;
   /** Set in the callback of `storeAhead`. `called` resolves when the code calls it, and is null from then on. */
   readonly ahead?: { readonly called: Promise<void> | null };
 }

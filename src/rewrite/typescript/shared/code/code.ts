@@ -28,6 +28,7 @@ const API_MODULES = [
   'capture',
   'store',
   'store-ahead',
+  'hold-writes',
   'inbox',
   'with-inbox',
   'skip-duplicates',

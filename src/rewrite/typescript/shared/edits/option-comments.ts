@@ -23,6 +23,8 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['recover', 'Recovery sends the event if the broker is down.'],
   ['holds=none', 'No write commits together with the event.'],
   ['holds=until-send', 'Writes after the first send commit by themselves.'],
+  ['holdsOnly', 'Writes outside holdWrites commit by themselves.'],
+  ['holdWrites', "Runs in the transaction that stores the caller's event."],
   ['send', 'No caller gets the error of this send, so it is logged.'],
   ['defer', 'These sends wait, so that all events commit with the write.'],
   ['sendFirst', 'The event is sent first, and stored afterwards.'],
@@ -31,7 +33,7 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['inTransaction=false', 'The sends do not wait for the open transaction.'],
   ['notesSend', 'noteSend records on the stored event that it was sent.'],
   ['isGuarded', 'The event is stored even while the client is missing.'],
-  ['storedCall', 'This call is stored, and repeated after a crash or an outage.'],
+  ['storedCall', 'This call is stored with its arguments, and may be repeated.'],
   ['storeAhead', 'The event is stored now, and sent when the callback is called.'],
   ['events=[]', 'The code that this calls stores its own events.'],
   ['savepoints', 'A caught query error does not abort the transaction.'],
@@ -84,7 +86,8 @@ interface Option {
 
 function findOptions(file: string, text: string): readonly Option[] {
   const found: Option[] = [];
-  if (!/[dD]ualPublish\(|[wW]ithOutbox\(|captureCall\(|sendAs\(|storedCall\(|storeAhead\(/.test(text)) return found;
+  if (!/[dD]ualPublish\(|[wW]ithOutbox\(|captureCall\(|sendAs\(|storedCall\(|storeAhead\(|holdWrites\(/.test(text))
+    return found;
   walk(parse(file, text), (node) => {
     if (ts.isCallExpression(node)) found.push(...listOptions(node));
   });
@@ -99,7 +102,7 @@ function listOptions(call: ts.CallExpression): readonly Option[] {
     if (meaning === undefined) return [];
     return [{ option, call, meaning }];
   };
-  if (/^(?:sendAs|storedCall|storeAhead)$/.test(call.expression.text))
+  if (/^(?:sendAs|storedCall|storeAhead|holdWrites)$/.test(call.expression.text))
     return explain(call, call.expression.text, call.arguments[0]);
   if (!/^(?:[dD]ualPublish|[wW]ithOutbox|captureCall)$/.test(call.expression.text)) return [];
   const [first] = call.arguments;

@@ -68,6 +68,7 @@ const EXPORTED_BY = {
   captureCall: 'capture',
   sendAs: 'capture',
   storeAhead: 'store-ahead',
+  holdWrites: 'hold-writes',
   noteSend: 'legacy-send',
   recoverWith: 'recover-with',
 } as const;
@@ -285,7 +286,8 @@ export class ScopeEdits implements RegionEdits {
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
     // A library's folder can provide all names but the scopes, `sendAs` and the routes.
     const isForwarded =
-      ![...SCOPE_NAMES, 'sendAs', 'storeAhead', 'skipDuplicates'].includes(name) && !stem.startsWith('routes/');
+      ![...SCOPE_NAMES, 'sendAs', 'storeAhead', 'holdWrites', 'skipDuplicates'].includes(name) &&
+      !stem.startsWith('routes/');
     const { workspace, service } = this.code.context;
     if (!isForwarded && sharedPoolOf(workspace, service) !== null) this.load(at, 'join-shared');
     const owner = this.ownerOf(fileOf(at), isForwarded);

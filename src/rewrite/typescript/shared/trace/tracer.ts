@@ -64,6 +64,7 @@ import { collapseSteps } from './collapse.js';
 import { findMissedEffect } from './missed-effects.js';
 import { isOtherStore, usesOtherPool } from './separate-work.js';
 import { findCallbackAhead } from './stored-ahead.js';
+import { precedesPath, type WritePath } from './write-path.js';
 
 /** The call limit for a trace with `isBounded: false`, which stops there instead of refusing. */
 const MAX_UNBOUNDED_CALLS = 50_000;
@@ -78,6 +79,9 @@ export class Tracer {
   readonly otherWrites: ts.Node[] = [];
   /** What `allowingSeparateWork` has let pass. */
   readonly separateWork: ts.Node[] = [];
+  /** What `startingAt` has left out. */
+  readonly untraced: ts.Node[] = [];
+  private start: WritePath = [];
   private allowsSeparateWork = false;
   private steps: TraceStep[] = [];
   private calls = 0;
@@ -125,6 +129,12 @@ export class Tracer {
   /** Makes a query on another pool an outside call, and lets a transaction have options. See quiet/earlier-work.ts. */
   allowingSeparateWork(isAllowed: boolean): this {
     this.allowsSeparateWork = isAllowed;
+    return this;
+  }
+
+  /** Leaves out the code that precedes a write in a helper. See quiet/marked-writes.ts. */
+  startingAt(path: WritePath): this {
+    this.start = path;
     return this;
   }
 
@@ -194,6 +204,7 @@ export class Tracer {
   }
 
   private visitAction(node: ts.Node, frame: TraceFrame): void {
+    if (precedesPath(this.start, { frame, node })) return void this.untraced.push(node);
     if (this.isBounded) checkActionCount((this.actions += 1), frame);
     if (this.skipsDeadBranch(node, frame)) return;
     if (isInvocation(node)) return this.visitMaybeBackground(node, frame);
@@ -263,7 +274,9 @@ export class Tracer {
         advice: 'Build and await it in one expression.',
       });
     const isFromThisFrame =
-      origin !== undefined && (frame.statements ?? [frame.fn]).some((each) => isInside(origin, each));
+      origin !== undefined &&
+      !precedesPath(this.start, { frame, node: origin }) &&
+      (frame.statements ?? [frame.fn]).some((each) => isInside(origin, each));
     if (
       !isFromThisFrame &&
       !followArgument(this.code, node, frame) &&
@@ -446,7 +459,8 @@ export class Tracer {
     if (name === 'afterCommit' || name === 'commitSoFar') return;
     for (const argument of node.arguments) this.visit(argument, frame);
     if (OUTBOX_SCOPE_NAMES.includes(name) && callback !== undefined) this.enter(callback, node, frame, 'scope');
-    if (name === 'sendAs' && callback !== undefined) this.enter(callback, node, frame, 'call');
+    if ((name === 'sendAs' || name === 'holdWrites') && callback !== undefined)
+      this.enter(callback, node, frame, 'call');
     if (name === 'captureCall' && callback !== undefined)
       findIn(callback, (each) => ts.isCallExpression(each) && this.visitPublish(each, node, frame));
     // A subscriber's scope can hold a transaction in which a handler calls `store`.
