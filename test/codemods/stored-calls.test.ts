@@ -158,3 +158,33 @@ export class Desk {
   expect(asked).toEqual([['gap'], ['entry']]);
   expect(await agree('Desk.withData')).toContain("The fields of 'slip'");
 });
+
+it("offers no stored call for a Decimal in one of Prisma's rows", async () => {
+  const cases = {
+    row: ['gap', 'fine.create({})', 'row'],
+    copy: ['gap', 'fine.create({})', '{ ...row }'],
+    field: ['gap', 'fine.create({})', 'row.amount'],
+    included: ['gap', 'member.create({ include: { fines: true } })', 'row'],
+    otherField: ['entry', 'fine.create({})', 'row.id'],
+    selected: ['entry', 'fine.create({ select: { id: true } })', 'row'],
+    otherModel: ['entry', 'member.create({})', 'row'],
+  };
+  const handlers = Object.entries(cases).map(
+    ([name, [, write, value]]) =>
+      `exports.${name} = async function ${name}() { const row = await db.${write}; await tell(${value}); };`,
+  );
+  const files = {
+    'package.json': JSON.stringify({ name: 'library', dependencies: { '@prisma/client': '6', bullmq: '*' } }),
+    'prisma/schema.prisma': `datasource db {\n provider = "postgresql"\n url = env("DATABASE_URL")\n}
+model Fine {\n id Int @id\n amount Decimal?\n}\nmodel Member {\n id Int @id\n fines Fine[]\n}\n`,
+    'src/loans.js': [
+      "const { PrismaClient } = require('@prisma/client');\nconst db = new PrismaClient();",
+      head,
+      ...handlers,
+    ].join('\n'),
+  };
+
+  const { obstacles } = await project(files, []);
+
+  expect(await obstacles()).toEqual(Object.fromEntries(Object.entries(cases).map(([name, [kind]]) => [name, kind])));
+});

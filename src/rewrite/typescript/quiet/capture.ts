@@ -36,7 +36,7 @@ import { writeParallelCall } from './parallel-sends.js';
 import type { Part } from './regions.js';
 import type { Send } from './sends.js';
 import { spellScope, type Spelling } from './spelling.js';
-import { writeStoredCall } from './stored-call-edits.js';
+import { writeStoredCall, hasFallback } from './stored-call-edits.js';
 
 export interface QuietScope extends Spelling {
   readonly events: readonly ScopeEvent[];
@@ -154,6 +154,8 @@ function checkSend(state: ScopeState, send: Send): void {
   if (!send.isInTransaction) return checkCatch(state, send);
   checkCallback(state, step);
   askAboutCompensation(state, step);
+  if (hasFallback(state.code, step))
+    return verdict.notes.add(`${describe(step.call)} ran inside a transaction, and now follows the commit.`);
   verdict.notes.addAbout(
     describe(step.call),
     (calls) =>

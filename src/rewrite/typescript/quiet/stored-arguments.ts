@@ -14,6 +14,7 @@ import { fileOf } from '../shared/code/steps.js';
 import { importOf } from '../shared/values/client-source.js';
 import { findExits } from '../shared/values/exits.js';
 import { bare, calleeFunctions, valuesOf } from '../shared/values/origins.js';
+import { isDecimalField, isDecimalModel, returnsDecimal } from './decimals.js';
 
 /** The ORMs whose rows are instances of classes, or hold an `ObjectId`. */
 const RETURNS_INSTANCES = /^(?:sequelize|typeorm|mongoose|mongodb|mikro-orm)$/;
@@ -47,8 +48,11 @@ function hasBehaviour(code: Code, written: ts.Node, seen: Set<ts.Node>): boolean
     return /^(?:\?\?|\|\|)$/.test(node.operatorToken.getText()) && any([node.left, node.right]);
   if (ts.isPropertyAccessExpression(node)) {
     const isObjectId = node.name.text === '_id' && code.context.service.database === 'mongodb';
+    if (isDecimalField(code, node.name.text) && any([node.expression])) return true;
     return isObjectId || any(valuesOf(code, node).filter((each) => !ts.isGetAccessor(each)));
   }
+  // A copy loses the class of its original, but keeps the decimals of Prisma.
+  if (ts.isSpreadAssignment(node)) return code.context.service.orm === 'prisma' && any([node.expression]);
   if (ts.isSpreadElement(node)) return any([node.expression]);
   if (ts.isCallExpression(node)) return returnsInstances(code, node) || any(listSources(code, node));
   if (!ts.isIdentifier(node)) return false;
@@ -67,6 +71,7 @@ function returnsInstances(code: Code, call: ts.CallExpression): boolean {
   if (orm === undefined || /^(?:count\w*|exists|query|toJSON|toString)$/.test(methodOf(call))) return false;
   return (
     RETURNS_INSTANCES.test(orm) ||
+    (orm === 'prisma' && returnsDecimal(code, call)) ||
     findPackage(code, call) === 'objection' ||
     /^(?:transaction|connect)$/.test(methodOf(call))
   );
@@ -92,6 +97,7 @@ function namesClass(code: Code, type: ts.Node): boolean {
   if (ts.isFunctionTypeNode(type)) return true;
   if (!ts.isTypeReferenceNode(type) || ts.isIndexedAccessTypeNode(type.parent)) return false;
   const [name = ''] = type.typeName.getText().split('.');
+  if (isDecimalModel(code, name)) return true;
   const imported = importOf(code, type.getSourceFile(), name);
   const declaration = new RegExp(String.raw`\bclass ${name.replaceAll('$', '\\$')}\b`);
   if (imported === null) return /^(?:Map|Set|Error|URL)$/.test(name) || declaration.test(type.getSourceFile().text);

@@ -14,6 +14,7 @@ import { questionId } from '../../engine/verdict.js';
 import { callName, isPlainFunction } from '../shared/calls/package-publish.js';
 import { wrapCall } from '../shared/capture/capture-package.js';
 import { writeCaptures } from '../shared/capture/publish-rules.js';
+import type { Code } from '../shared/code/code.js';
 import { methodOf } from '../shared/code/method-name.js';
 import { describe, fileOf, levelsOf, isStoredCall, type PublishStep } from '../shared/code/steps.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
@@ -65,11 +66,13 @@ export function writeStoredCall(state: ScopeState, step: PublishStep): void {
   writeCaptures(state, new Map(sends.map((send) => [send, null])));
 }
 
+export function hasFallback(code: Code, step: PublishStep): boolean {
+  return isStoredCall(step) && (findPublisher(code, step.call)?.fallback ?? null) !== null;
+}
+
 /** Returns what an outage does if a stored call has a fallback. Otherwise null. */
 export function describeFallbacks({ code }: ScopeState, sends: readonly { readonly step: PublishStep }[]): Note | null {
-  const calls = sends
-    .filter(({ step }) => isStoredCall(step) && (findPublisher(code, step.call)?.fallback ?? null) !== null)
-    .map(({ step }) => describe(step.call));
+  const calls = sends.filter(({ step }) => hasFallback(code, step)).map(({ step }) => describe(step.call));
   if (calls.length === 0) return null;
   const others = calls.length < sends.length ? ' Recovery sends the other events later.' : '';
   return note(

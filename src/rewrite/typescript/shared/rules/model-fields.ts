@@ -110,19 +110,25 @@ const findModel = oncePerService((code, stem: string): Model | null => {
   return found.find(({ name, fields }) => toStem(name) === stem && fields.length > 0) ?? null;
 });
 
-/** Reads the models and their scalar fields from the service's `.prisma` files, or else from the workspace's. */
-const prismaModels = oncePerService(({ context: { workspace, service } }, _: null): readonly Model[] => {
-  const isSchema = (file: string): boolean => file.endsWith('.prisma');
-  const inService = filesIn(workspace, service.root).filter(isSchema);
-  const files = inService.length > 0 || service.orm !== 'prisma' ? inService : workspace.files().filter(isSchema);
-  return files
-    .flatMap((file) => [...(workspace.read(file) ?? '').matchAll(/^\s*model\s+(\w+)\s*\{([^]*?)^\s*\}/gm)])
-    .map(([, name = '', body = '']) => ({
-      name,
-      // A relation is not loaded with the row.
-      fields: body.match(/(?<=^\s*)\w+(?=[ \t]+(?:String|Bytes|Json|Int|BigInt)\b)/gm) ?? [],
-    }));
-});
+/** Reads the text of each model from the service's `.prisma` files, or else from the workspace's. */
+export const readPrismaModels = oncePerService(
+  ({ context: { workspace, service } }, _: null): readonly { readonly name: string; readonly body: string }[] => {
+    const isSchema = (file: string): boolean => file.endsWith('.prisma');
+    const inService = filesIn(workspace, service.root).filter(isSchema);
+    const files = inService.length > 0 || service.orm !== 'prisma' ? inService : workspace.files().filter(isSchema);
+    return files
+      .flatMap((file) => [...(workspace.read(file) ?? '').matchAll(/^\s*model\s+(\w+)\s*\{([^]*?)^\s*\}/gm)])
+      .map(([, name = '', body = '']) => ({ name, body }));
+  },
+);
+
+const prismaModels = oncePerService((code, _: null): readonly Model[] =>
+  readPrismaModels(code, null).map(({ name, body }) => ({
+    name,
+    // A relation is not loaded with the row.
+    fields: body.match(/(?<=^\s*)\w+(?=[ \t]+(?:String|Bytes|Json|Int|BigInt)\b)/gm) ?? [],
+  })),
+);
 
 function toModel(code: Code, node: ts.ClassDeclaration | ts.CallExpression, stem: string): Model | null {
   const name = ts.isClassDeclaration(node) ? node.name?.text : definedNameOf(node);

@@ -116,7 +116,7 @@ export function checkSharedLibrary({ code, verdict }: PlanState): void {
   );
   if (runners.length < 2) return;
   const names = runners.map(({ context }) => `'${context.service.name}'`).join(', ');
-  const needs = `Each database in which '${service.name}' writes needs the tables, and a relay of '${service.name}' for its events.`;
+  const needs = `Each database in which '${service.name}' writes needs the tables, and the recovery or a relay of '${service.name}' for its events.`;
   const pool = sharedPoolOf(workspace, service);
   // A library that has both the pool and the schema gives every application the tables.
   const isSchema = (file: string): boolean =>
