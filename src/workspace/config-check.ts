@@ -33,6 +33,11 @@ const identifier: Reader<string> = (value, at) =>
     ? value
     : fail(at, 'a name of letters, digits and _', value);
 
+/** Also takes Prisma 1's `service$stage`. One `$` before a letter is neither a parameter nor a dollar quote. */
+export function isSchemaName(value: unknown): value is string {
+  return typeof value === 'string' && value.length <= 63 && /^[A-Za-z_]\w*(?:\$[A-Za-z]\w*)?$/.test(value);
+}
+
 /** A folder in the project. */
 const folder: Reader<string> = (value, at) => {
   const clean = text(value, at)
@@ -168,7 +173,7 @@ const storage: Reader<StorageParameters> = (value, at) => {
 const tables = object<Partial<TablesConfig>>({
   outbox: identifier,
   inbox: identifier,
-  schema: (value, at) => (value === null ? null : identifier(value, at)),
+  schema: (value, at) => (value === null || isSchemaName(value) ? value : identifier(value, at)),
   outboxKey: identifier,
   outboxIndex: identifier,
   inboxKey: identifier,

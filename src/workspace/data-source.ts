@@ -40,13 +40,16 @@ const layoutOf = oncePerObject((workspace: Workspace) => ({
 
 /** Returns the data sources outside a service that it can use: those of its libraries and of the repository's root. */
 export function readSharedDataSourceTexts(workspace: Workspace, root: string): readonly DataSourceText[] {
-  const { texts, deepestFirst, applications } = layoutOf(workspace);
+  return layoutOf(workspace).texts.filter(({ file }) => isSharedWith(workspace, root, file));
+}
+
+/** True for a file outside a service that is in one of its libraries, or belongs to the repository's root. */
+export function isSharedWith(workspace: Workspace, root: string, file: string): boolean {
+  const { deepestFirst, applications } = layoutOf(workspace);
   const own = deepestFirst.find((manifest) => isInFolder(root, manifest.root));
-  return texts.filter(({ file }) => {
-    if (isInFolder(file, root) || applications.some((application) => isInFolder(file, application.root))) return false;
-    const owner = deepestFirst.find((manifest) => isInFolder(file, manifest.root));
-    return owner === undefined || owner.root === '.' || owner === own || own?.dependencies.has(owner.name ?? '');
-  });
+  if (isInFolder(file, root) || applications.some((application) => isInFolder(file, application.root))) return false;
+  const owner = deepestFirst.find((manifest) => isInFolder(file, manifest.root));
+  return owner === undefined || owner.root === '.' || owner === own || own?.dependencies.has(owner.name ?? '') === true;
 }
 
 /** What speaks SQL. */

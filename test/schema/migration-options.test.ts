@@ -404,4 +404,20 @@ describe("the ORM's schema", () => {
     expect(read('src/outbox/runtime-settings.ts')).toContain(`schema: '${schema}'`);
     expect(/CREATE TABLE (?:IF NOT EXISTS )?(?:"(\w+)"\.)?"outbox"/.exec(text)?.[1] ?? '').toBe(schema);
   });
+
+  it.each([
+    ["{ schema: 'apiary' }", {}, 'apiary', false],
+    ['{ disposeExternalPool: true }', {}, '', false],
+    ['{ schema: process.env.SCHEMA }', {}, 'public', true],
+    ['options', { schema: 'apiary' }, 'apiary', false],
+  ])("is followed for Prisma's adapter: %s", async (options, flags, schema, isAsked) => {
+    const files = {
+      'prisma/schema.prisma': 'datasource db {\n  provider = "postgresql"\n}\n',
+      'src/database.ts': `new PrismaClient({ adapter: new PrismaPg(pool, ${options}) });`,
+      'tsconfig.json': '{}',
+    };
+    const { read, outcome } = await migration(project(['@prisma/client'], files), flags);
+    expect(read('src/outbox/runtime-settings.ts')).toContain(`schema: '${schema}'`);
+    expect(outcome.reasons.some(({ message }) => message.includes('computes its schema'))).toBe(isAsked);
+  });
 });

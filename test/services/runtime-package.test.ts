@@ -35,6 +35,8 @@ interface Stack {
   readonly packages: readonly string[];
   /** Declares `db`. */
   readonly open: string;
+  /** The ORM's schema, which is not on the connection's search path. */
+  readonly schema?: string;
   readonly start?: string;
   /** Inserts a row with `title` into `notes`. */
   readonly insert: string;
@@ -64,7 +66,9 @@ const stacks: readonly Stack[] = [
       packages: ['prisma', '@prisma/client', '@prisma/adapter-pg', '@prisma/client-runtime-utils', 'pg', '@types/pg'],
       open: `import { PrismaPg } from '@prisma/adapter-pg';
 import { PrismaClient } from '../generated/prisma';
-const db = new PrismaClient({ adapter: new PrismaPg({ connectionString: process.env.DATABASE_URL }) });`,
+const adapter = new PrismaPg({ connectionString: process.env.DATABASE_URL }, { schema: 'notes$live' });
+const db = new PrismaClient({ adapter });`,
+      schema: 'notes$live',
       insert: 'db.notes.create({ data: { title } })',
       files: {
         'prisma/schema.prisma': `${readFileSync('fixtures/apps/tickets/prisma/schema.prisma', 'utf8')}model notes {\n  title String @id\n}\n`,
@@ -395,7 +399,9 @@ for (const stack of stacks) {
         dialect === 'mysql' ? 'relay --repeat --write' : 'relay --repeat --with wake-up --write',
       ])
         await runOk(root, command.split(' '));
-      await database.execute('CREATE TABLE notes (title text)');
+      const prefix = stack.schema === undefined ? '' : `${stack.schema}.`;
+      if (stack.schema !== undefined) await database.execute(`CREATE SCHEMA ${stack.schema}`);
+      await database.execute(`CREATE TABLE ${prefix}notes (title text)`);
       for (const file of globSync('**/*.sql', { cwd: root, absolute: true }))
         await database.execute(readFileSync(file, 'utf8'));
 
@@ -434,9 +440,9 @@ for (const stack of stacks) {
         onTestFinished(() => void child.kill('SIGKILL'));
       }
       // The handler and the relay each send the event once.
-      const look = async () => ({ log, duplicates: await database.column('inbox', 'duplicates') });
+      const look = async () => ({ log, duplicates: await database.column(`${prefix}inbox`, 'duplicates') });
       await eventually(look, ({ duplicates }) => Number(duplicates) === 1, 60_000);
-      expect((await database.column('notes', 'title')).sort()).toEqual(['copy of first', 'first']);
+      expect((await database.column(`${prefix}notes`, 'title')).sort()).toEqual(['copy of first', 'first']);
     },
   );
 }

@@ -4,11 +4,13 @@ import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
 import { ts } from '../../core/typescript.js';
 import { walk } from '../../editing/ast.js';
+import { isSchemaName } from '../../workspace/config-check.js';
 import { readDataSourceTexts, readSharedDataSourceTexts } from '../../workspace/data-source.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { isOfTests } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
+import { readAdapterSchemas } from '../migrations/prisma/adapter.js';
 import { settingOf } from '../migrations/settings.js';
 import type { MigrationSource } from '../migrations/tool.js';
 import type { Project } from '../project.js';
@@ -25,7 +27,7 @@ interface SchemaPlan {
   readonly followUps: readonly Reason[];
 }
 
-/** By ORM: the text of a file with its options, and the options that stand beside the schema. Prisma's connection resolves plain names. */
+/** By ORM: the text of a file with its options, and the options that stand beside the schema. */
 const CONNECTIONS: Readonly<Record<string, { readonly file?: RegExp; readonly beside: RegExp }>> = {
   typeorm: { beside: /^(?:type|entities|migrations|autoLoadEntities|synchronize|host|url)$/ },
   'mikro-orm': { file: /mikro-?orm/i, beside: /^(?:entities|entitiesTs|dbName|clientUrl|driver)$/ },
@@ -57,6 +59,7 @@ function findOrmSchema(workspace: Workspace, { orm, root, database }: ServiceCon
   const connection = CONNECTIONS[orm ?? ''];
   if (database !== 'postgresql') return null;
   if (orm === 'drizzle') return findDrizzleSchema(readSources(workspace, root, /\bpg(?:Schema|Table)/));
+  if (orm === 'prisma') return findPrismaSchema(workspace, root);
   if (connection === undefined) return null;
   const sources =
     connection.file === undefined
@@ -73,7 +76,7 @@ function findOrmSchema(workspace: Workspace, { orm, root, database }: ServiceCon
 
 /** Without an entity, a plain name means the same table to the migration and to the runtime. */
 function hasEntity(orm: ServiceConfig['orm']): boolean {
-  return orm === 'typeorm' || orm === 'mikro-orm';
+  return orm === 'typeorm' || orm === 'mikro-orm' || orm === 'prisma';
 }
 
 function readSources(workspace: Workspace, root: string, pattern: RegExp): readonly MigrationSource[] {
@@ -102,6 +105,16 @@ function readSchemas({ file, text }: MigrationSource, key: string, beside: RegEx
     }
   });
   return found;
+}
+
+/** Without a driver adapter, Prisma's connection resolves plain names. */
+function findPrismaSchema(workspace: Workspace, root: string): OrmSchema | null {
+  const all = readAdapterSchemas(workspace, root);
+  const first = all.find(({ name }) => name !== 'public');
+  if (first === undefined) return null;
+  const { file, name } = first;
+  const isKnown = name !== null && isSchemaName(name) && all.every((each) => each.name === name);
+  return { file, name: isKnown ? name : 'public', isComputed: !isKnown };
 }
 
 /** Drizzle has no default schema. One counts if all tables are in it. */

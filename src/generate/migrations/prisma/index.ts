@@ -12,6 +12,7 @@ import { nextName, toWords } from '../names.js';
 import { sourcesIn } from '../script.js';
 import { statements, undoComment } from '../sql-files.js';
 import type { FoundTool, MigrationTool, ModelPlan, NewColumn, NewMigration, ToolProject } from '../tool.js';
+import { readAdapterSchemas } from './adapter.js';
 import { asPrismaHasIt, modelText, namingOf, typeOf, type ModelNaming } from './model.js';
 import { dialectsOf, readSchemas, type PrismaSchema } from './schema.js';
 
@@ -60,7 +61,9 @@ export const prismaTool: MigrationTool = {
   model({ table }, { files }, project) {
     const [schema, other] = readSchemas(project);
     const refusal =
-      schema === undefined || other !== undefined ? notOne(project, [schema, other]) : cannotSay(schema, table);
+      schema === undefined || other !== undefined
+        ? notOne(project, [schema, other])
+        : cannotSay(schema, table, project);
     if (schema === undefined || refusal !== null)
       return { refusals: refusal === null ? [] : [refusal], changes: [], followUps: [] };
     // Without a list of schemas, a model cannot name one.
@@ -143,6 +146,7 @@ function notOne({ root }: ToolProject, schemas: readonly (PrismaSchema | undefin
 function cannotSay(
   { main, provider, schemas, models }: PrismaSchema,
   { options: { dialect, schema, name, partitions } }: NewTable,
+  project: ToolProject,
 ): Reason | null {
   const known = models.find(({ table }) => table === name);
   if (!dialectsOf(provider).includes(dialect))
@@ -166,7 +170,7 @@ function cannotSay(
       code: 'no-schemas',
       message: `Prisma knows no schemas on ${dialect}: take 'tables.schema' out of outboxify.json.`,
     };
-  if (schema !== null && !(schemas ?? ['public']).includes(schema))
+  if (schema !== null && !(schemas?.includes(schema) ?? mayBeDefault(schema, project)))
     return {
       code: 'schema-not-listed',
       message: `Prisma leaves the schema '${schema}' alone until the datasource of '${main.file}' lists it: schemas = ["public", "${schema}"].`,
@@ -177,6 +181,13 @@ function cannotSay(
       message: `The datasource of '${main.file}' lists schemas, so each model names its own: give that of the tables as 'tables.schema' in outboxify.json.`,
     };
   return null;
+}
+
+/** True if the models of a datasource that lists no schemas may be in this one. */
+function mayBeDefault(schema: string, { workspace, root }: ToolProject): boolean {
+  return (
+    schema === 'public' || readAdapterSchemas(workspace, root).some(({ name }) => name === null || name === schema)
+  );
 }
 
 function addModel(schema: PrismaSchema, table: NewTable, hasMigrations: boolean): ModelPlan {
