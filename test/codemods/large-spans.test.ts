@@ -1,7 +1,9 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 import { createPreview } from '../../src/cli/explain/preview.js';
 import { projectOf } from '../../src/editing/project.js';
+import { countComparisons, getOrCompare } from '../../src/rewrite/typescript/shared/code/limits.js';
+import { rootFrame } from '../../src/rewrite/typescript/shared/region/sync-region.js';
 import { codeStyleOf } from '../../src/scaffold/node/code-style.js';
 import { completeConfig, defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace, overlay } from '../../src/workspace/workspace.js';
@@ -49,6 +51,19 @@ test.each([
   const message = expect.stringMatching(new RegExp(String.raw`\(src/index.ts:\d+\) ${fault}.* Split it`));
   for (const name of ['book', 'rebook']) expect(plan(name).reasons).toEqual([{ code: 'span-too-large', message }]);
   expect(plan('hold').possible).toBe(true);
+});
+
+test('comparisons that are reused are made once, and count towards the limit each time', () => {
+  const [fn] = projectOf(memoryWorkspace({ 'book.ts': 'function book() {}' })).source('book.ts').statements;
+  const [frame, known] = [rootFrame(fn, []), new Map()];
+  const compare = vi.fn(() => {
+    countComparisons(frame, 200_000);
+    return false;
+  });
+  const ask = () => getOrCompare(known, 'key', frame, compare);
+  expect([ask(), ask()]).toEqual([false, false]);
+  expect(ask).toThrow(/too many branches/);
+  expect(compare).toHaveBeenCalledOnce();
 });
 
 test('a query that is built from itself many times is still read', async () => {

@@ -1,5 +1,5 @@
 import { findSpecifiers, isRelative } from '../../core/import-specifiers.js';
-import { getOrMake, oncePerText } from '../../core/memo.js';
+import { oncePerText } from '../../core/memo.js';
 import path from 'node:path';
 import { ts } from '../../core/typescript.js';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
@@ -54,17 +54,13 @@ export function renderOutboxFiles(
   return [...renderWithImports({ service, tables, style }, names), ...renderRuntimeNotes(service)];
 }
 
-/** The plans of all handlers of a service ask for the same files. */
-const rendered = new Map<string, readonly NewFile[]>();
-const MOST_RENDERED = 100;
-
 /** Returns templates and all that they import, in the service's language and layout. */
 export function renderWithImports(surroundings: Surroundings, names: readonly string[]): NewFile[] {
-  const { service, tables, style, has, hasUnsplit } = surroundings;
-  const render = (): NewFile[] => inLayout(service, inLanguage(placeWithImports(surroundings, names), style), style);
-  if (has !== undefined || hasUnsplit !== undefined) return render();
-  if (rendered.size > MOST_RENDERED) rendered.clear();
-  return [...getOrMake(rendered, JSON.stringify([service, tables, style, names]), render)];
+  return inLayout(
+    surroundings.service,
+    inLanguage(placeWithImports(surroundings, names), surroundings.style),
+    surroundings.style,
+  );
 }
 
 /** Places templates, named as in the outbox folder, and all that they import. The result is TypeScript. */

@@ -15,6 +15,7 @@ import { isEmitStatement } from '../shared/calls/listeners.js';
 import { eventsOf } from '../shared/capture/event-types.js';
 import { findResultUses } from '../shared/capture/result-rules.js';
 import { callbackOf } from '../shared/capture/send-callbacks.js';
+import { getOrCompare, type Compared } from '../shared/code/limits.js';
 import { methodOf } from '../shared/code/method-name.js';
 import {
   isInFailurePath,
@@ -110,9 +111,12 @@ export function findCommitBetween(
   // This settles most pairs of a long handler without a look at all of its writes.
   const ownWrite = findOwnWrite(steps, second);
   if (ownWrite !== null && isBetween(ownWrite)) return null;
-  const between = indexOf(steps).writes.all.filter(isBetween);
-  // The later message has a write of its own to commit with.
-  if (between.some((write) => runsWith(write, second, between))) return null;
+  const hasOwnWrite = getOrCompare(ownWritesSince(steps, second), isSameRound ? first : loop, second.frame, () => {
+    const { writes } = indexOf(steps);
+    const between = (isSameRound ? writes.after(first) : writes.before(second)).filter(isBetween);
+    return between.some((write) => runsWith(write, second, between));
+  });
+  if (hasOwnWrite) return null;
   const isFlushedLater = (flush: Level): boolean => {
     if (isSameRound) return flush.node === later.flushAfter?.node;
     return loop !== undefined && isUnder(loop, flush);
@@ -131,6 +135,11 @@ export function findCommitBetween(
     yieldsToEventLoop(pause);
   return pausesOnStack(steps, second).find(separatesSends) ?? null;
 }
+
+/** Whether a publish has a write of its own to commit with, since an earlier publish or the start of a loop's round. */
+const ownWritesSince = oncePerPair(
+  (_steps: readonly TraceStep[], _publish: TraceStep) => new Map<Level | undefined, Compared<boolean>>(),
+);
 
 /** True if a statement ends only after a message is published. */
 function waitsFor(statement: Level, { step, lateWork }: Send): boolean {

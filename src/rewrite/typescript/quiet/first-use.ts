@@ -8,7 +8,7 @@
  * does wait, the runtime commits.
  */
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isFunctionNode, unwrap, walk } from '../../../editing/ast.js';
+import { enclosingFunction, isFunctionNode, unwrap, walk } from '../../../editing/ast.js';
 import { assignmentsOf } from '../../../editing/outline.js';
 import { findVariable } from '../../../editing/scope.js';
 import { effectsOf, findPackage } from '../shared/calls/outside-effects.js';
@@ -143,11 +143,18 @@ function setsForGood(roots: readonly ts.Node[], flag: string): boolean {
 }
 
 /** True if a set-up calls the package of a publish, or assigns the client itself. */
-function usesPackageOf(code: Code, { roots }: SetUp, { call, client }: PublishStep): boolean {
-  if (roots.some((root) => findIn(root, (node) => node === call) !== undefined)) return false;
+function usesPackageOf(code: Code, setUp: SetUp, { call, client }: PublishStep): boolean {
+  const { calls, assigned, packages } = readSetUp(code, setUp);
+  if (calls.has(call)) return false;
   const name = findPackage(code, call);
-  return (
-    roots.flatMap(assignmentsOf).some(({ left }) => left.getText() === client.getText()) ||
-    (name !== undefined && roots.flatMap(listCalls).some((each) => findPackage(code, each) === name))
-  );
+  return assigned.has(client.getText()) || (name !== undefined && packages.has(name));
 }
+
+const readSetUp = oncePerView((code, { roots }: SetUp) => {
+  const calls = roots.flatMap(listCalls);
+  return {
+    calls: new Set(calls),
+    assigned: new Set(roots.flatMap(assignmentsOf).map(({ left }) => left.getText())),
+    packages: new Set(calls.map((call) => findPackage(code, call))),
+  };
+});

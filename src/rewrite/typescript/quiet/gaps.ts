@@ -11,8 +11,9 @@
 import type { ts } from '../../../core/typescript.js';
 import type { DeclarableCall } from '../../engine/questions/protection.js';
 import { findChain, isInvocation } from '../shared/code/chains.js';
-import { describe, isQuery, levelsOf, type Level } from '../shared/code/steps.js';
+import { describe, isQuery, levelsOf, type Level, type TraceStep } from '../shared/code/steps.js';
 import { listDeclarableCalls } from '../shared/rules/harmless-calls.js';
+import { indexOf } from '../shared/trace/step-index.js';
 import { opensCursorOnWrite } from './cursors.js';
 import type { Draft } from './draft.js';
 import { describeObservableReadHook } from './hook-effects.js';
@@ -42,21 +43,27 @@ export function explainGaps(draft: Draft, gaps: readonly Level[]): readonly Gap[
 
 /** True for a gap of early-connects.ts. No answer can make it harmless, and no publish can move before it. */
 export function isWaitingConnect({ state, commits }: Draft, gap: Level): boolean {
-  const step = state.steps.find((each) => each === gap);
+  const step = findStep(state.steps, gap);
   return step?.kind === 'external' && step.role === 'broker' && !commits.barriers.includes(step);
+}
+
+/** Returns a gap as a step, if it is one. */
+function findStep(steps: readonly TraceStep[], gap: Level): TraceStep | undefined {
+  return steps[indexOf(steps).positionOf(gap as TraceStep)];
 }
 
 function explainCause(draft: Draft, gap: Level): string | null {
   const { sends, state } = draft;
   const { code, steps } = state;
-  const call = steps.filter((step) => step.kind === 'external').find((step) => step === gap);
+  const own = findStep(steps, gap);
+  const call = own?.kind === 'external' ? own : undefined;
   if (isWaitingConnect(draft, gap))
     return `The write commits whenever ${describe(gap.node)} has to wait for a connection. To close the gap, move that before the write.`;
   const hook = call?.read === undefined ? null : describeObservableReadHook(state, call.read);
   if (hook !== null) return `The write has to commit before ${describe(gap.node)}. That read may run ${hook}.`;
   if (call?.read !== undefined && opensCursorOnWrite(code, steps, call.read))
     return `The write has to commit before ${describe(gap.node)}, whose cursor runs outside the transaction and could miss it.`;
-  if (steps.some((step) => step === gap && isQuery(step) && step.action === 'transaction'))
+  if (own !== undefined && isQuery(own) && own.action === 'transaction')
     return `The write has to commit before ${describe(gap.node)}, which begins a transaction of its own.`;
   if (isInvocation(gap.node) && findChain(code, gap.node) !== null && mayTimeOut(code, gap))
     return `The write has to commit before ${describe(gap.node)}, because the client may time that read out, by its own option or the pool's.`;

@@ -8,8 +8,10 @@
 import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside, type FunctionNode } from '../../../editing/ast.js';
+import { getOrCompare, type Compared } from '../shared/code/limits.js';
 import {
   ancestorsOf,
+  callerOf,
   isInFrame,
   isUnder,
   levelsOf,
@@ -41,15 +43,15 @@ export function leadsTo(steps: readonly TraceStep[], first: TraceStep, second: T
 }
 
 /** Returns the loops around a step, innermost first. A callback of `map` or `forEach` counts as one. */
-export function loopsAround(step: Level): readonly Level[] {
-  return levelsOf(step).flatMap((level) => {
+export const loopsAround = oncePerObject((step: Level): readonly Level[] =>
+  levelsOf(step).flatMap((level) => {
     const { frame } = level;
     const statements = ancestorsOf(level).filter((node) => ts.isIterationStatement(node, false));
     const isRepeated = /^(?:map|for-each|retry)$/.test(frame.kind) || frame.isRecursive === true;
     const loops: readonly ts.Node[] = isRepeated ? [...statements, frame.fn] : statements;
     return loops.map((node) => ({ frame, node }));
-  });
-}
+  }),
+);
 
 /** `loop` comes from `loopsAround`: a loop statement, or a function that runs repeatedly as a whole. */
 export function isInLoop(step: Level, loop: Level): boolean {
@@ -65,7 +67,7 @@ const ALWAYS_ENTERED: ReadonlySet<FrameKind> = new Set(['call', 'then', 'executo
  */
 function everyGuard(step: Level, other: Level, test: (guard: Level) => boolean): boolean {
   const [stepInCommon, otherInCommon] = commonFrameOf(step, other) ?? [];
-  for (const level of levelsOf(step)) {
+  for (let level: Level | null = step; level !== null; level = callerOf(level)) {
     const { frame } = level;
     const isCommonFrame = frame === stepInCommon?.frame;
     for (const node of optionalNodesAround(frame, level.node)) {
@@ -112,12 +114,20 @@ export function runsWith(step: Level, other: Level, alternatives: readonly Level
 
 /** True if the other branch always runs one of the alternatives. */
 function isCoveredByOtherBranch({ frame, node }: Level, alternatives: readonly Level[]): boolean {
+  if (alternatives.length === 0) return false;
   const otherBranch = listBranches(node.parent).find((each) => each !== node);
   if (otherBranch === undefined) return false;
-  const branch = { frame, node: otherBranch };
-  const inner = alternatives.filter((each) => isUnder(each, branch));
-  return inner.some((each) => runsWith(each, branch, inner));
+  return getOrCompare(coveredBranches(alternatives, frame), otherBranch, frame, () => {
+    const branch = { frame, node: otherBranch };
+    const inner = alternatives.filter((each) => isUnder(each, branch));
+    return inner.some((each) => runsWith(each, branch, inner));
+  });
 }
+
+/** All steps of a branch ask about the other one. A list of alternatives must therefore never change. */
+const coveredBranches = oncePerPair(
+  (_steps: readonly Level[], _frame: TraceFrame) => new Map<ts.Node, Compared<boolean>>(),
+);
 
 /** Returns both branches of an `if` or a conditional expression. */
 function listBranches(node: ts.Node): readonly (ts.Node | undefined)[] {

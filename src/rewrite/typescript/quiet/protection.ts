@@ -7,8 +7,10 @@
  *
  * A barrier between the last write and its publish is the usual cause of a gap.
  */
+import { oncePerObject } from '../../../core/memo.js';
 import type { Protection } from '../../../core/outcome.js';
 import { SEVERAL_WRITES, weakestOf } from '../../../core/protection.js';
+import { getOrCompare, type Compared } from '../shared/code/limits.js';
 import {
   isInFailurePath,
   isQuery,
@@ -89,15 +91,27 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
 /** Goes back from a send until it has a write for every path. */
 function listLastWrites(state: ScopeState, writes: readonly QueryStep[], send: Send): readonly QueryStep[] {
   const { step } = send;
-  const found: QueryStep[] = [];
+  let found = noWritesOf(state.steps);
   for (const write of writes.toReversed()) {
     if (!precedes(state.steps, write, step) && !mayOvertake(state, write, send)) continue;
-    const isReplaced = found.some((later) => precedes(state.steps, write, later) && runsWith(later, write, found));
-    if (!isReplaced) found.push(write);
+    found = withEarlierWrite(state.steps, found, write);
     if (runsWith(write, step, found)) break;
   }
   return found;
 }
+
+/** Adds a write, unless later ones follow it on every path. Sends that go back over the same writes share the lists. */
+function withEarlierWrite(steps: readonly TraceStep[], found: Writes, write: QueryStep): Writes {
+  return getOrCompare(extensionsOf(found), write, write.frame, () => {
+    const isReplaced = found.some((later) => precedes(steps, write, later) && runsWith(later, write, found));
+    return isReplaced ? found : [...found, write];
+  });
+}
+
+type Writes = readonly QueryStep[];
+
+const noWritesOf = oncePerObject((_: readonly TraceStep[]): Writes => []);
+const extensionsOf = oncePerObject((_: Writes) => new Map<QueryStep, Compared<Writes>>());
 
 /** True if every write before a barrier has committed with a message. */
 function followsSend({ steps }: ScopeState, sends: readonly Send[], barrier: TraceStep): boolean {
@@ -159,10 +173,14 @@ function followsOneWrite(state: ScopeState, sends: readonly Send[], { step }: Se
   const { steps } = state;
   // Messages with no write between them announce the same writes.
   const before = indexOf(steps).writes.all.filter((write) => precedes(steps, write, step) && !isInFailurePath(write));
+  const announced = indexOf(steps).listOf(before);
   const earlierSends = sends.filter(
-    (each) => precedes(steps, each.step, step) && before.some((write) => precedes(steps, each.step, write)),
+    (each) =>
+      precedes(steps, each.step, step) && announced.after(each.step).some((write) => precedes(steps, each.step, write)),
   );
-  const isStoredEarlier = (write: TraceStep): boolean => earlierSends.some((each) => precedes(steps, write, each.step));
+  const stores = indexOf(steps).listOf(earlierSends.map((each) => each.step));
+  const isStoredEarlier = (write: TraceStep): boolean =>
+    stores.after(write).some((each) => precedes(steps, write, each));
   const writes = before.filter((write) => !isStoredEarlier(write));
   const autocommitted = writes.filter((write) => !isUndoneWith(state, write, write));
   const commitsEachRound = (write: QueryStep, loop: Level): boolean =>
@@ -182,15 +200,19 @@ function followsOneWrite(state: ScopeState, sends: readonly Send[], { step }: Se
 export function listLaterHookWrites(state: ScopeState, write: QueryStep, publish: TraceStep): readonly HookEffect[] {
   const { steps } = state;
   const ofWrite = isUndoneWith(state, write, write) ? [] : listHookWrites(state, write, isAfterHook);
-  const ofReads = indexOf(steps)
-    .queries.after(write)
-    .flatMap((read) => {
-      const found = read.action === 'read' ? listHookWrites(state, read) : [];
-      const isBetween = found.length > 0 && precedes(steps, write, read) && precedes(steps, read, publish);
-      return isBetween && !isUndoneWith(state, write, read) ? found : [];
-    });
+  const ofReads = listWritingReads(state).flatMap((read) => {
+    const isBetween = precedes(steps, write, read) && precedes(steps, read, publish);
+    return isBetween && !isUndoneWith(state, write, read) ? listHookWrites(state, read) : [];
+  });
   return [...ofWrite, ...ofReads];
 }
+
+/** Returns the reads after the first write whose hooks write. */
+const listWritingReads = oncePerObject((state: ScopeState): readonly QueryStep[] => {
+  const { queries, writes } = indexOf(state.steps);
+  const later = writes.all[0] === undefined ? [] : queries.after(writes.all[0]);
+  return later.filter((query) => query.action === 'read' && listHookWrites(state, query).length > 0);
+});
 
 /** A transaction is begun by a call, or by the decorator of a function around the write. */
 function beginsTransactionIn(steps: readonly TraceStep[], write: TraceStep, loop: Level): boolean {

@@ -11,8 +11,8 @@
 import { oncePerPair } from '../../../core/memo.js';
 import { isInFrame, isUnder, levelsOf, type Level, type TraceStep } from '../shared/code/steps.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
-import { indexOf } from '../shared/trace/step-index.js';
-import { precedes, runsWith } from './order.js';
+import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
+import { loopsAround, precedes, runsWith } from './order.js';
 import { pausesFirst, runsBeside, type Send } from './sends.js';
 
 /** True if a step that follows a send in the trace may run first, after the write that the message announces. */
@@ -22,7 +22,7 @@ export function mayOvertake(state: ScopeState, step: TraceStep, send: Send): boo
   const isDropped = ({ frame, node }: Level): boolean =>
     send.lateWork.some((work) => work.frame === frame && work.node === node);
   const isInOtherRound = (call: Level): boolean =>
-    levelsOf(send.step).some(
+    loopsAround(send.step).some(
       ({ frame }) => frame.site === call.node && /^(?:map|for-each)$/.test(frame.kind) && isInFrame(step, frame),
     );
   return waitingCalls.some((call) =>
@@ -33,7 +33,10 @@ export function mayOvertake(state: ScopeState, step: TraceStep, send: Send): boo
 /** Returns the calls on the way to a send that wait for something before they publish, and have no write of their own. */
 const listWaitingCalls = oncePerPair((state: ScopeState, { step, parts }: Send): readonly Level[] => {
   const writes = indexOf(state.steps).writes.before(step);
-  const hasOwnWrite = (call: Level): boolean => writes.some((write) => isUnder(write, call) && runsWith(write, step));
+  const hasOwnWrite = (call: Level): boolean =>
+    indexOf(stepsUnder(state.steps, call))
+      .writes.before(step)
+      .some((write) => runsWith(write, step));
   if (writes.length === 0) return [];
   return levelsOf(step).filter((call) => call !== step && !hasOwnWrite(call) && pausesFirst(state, step, call, parts));
 });

@@ -26,6 +26,7 @@ import {
   isQuery,
   isUnder,
   levelsOf,
+  nodeIn,
   isStoredCall,
   type Level,
   type PublishStep,
@@ -150,9 +151,9 @@ export function isAwaitedBy({ isAnswered, flow, step }: Send, later: Level): boo
 /** True if a level and a later step run concurrently, as in `Promise.all([publish(), notify()])`. */
 export function runsBeside({ frame, node }: Level, later: Level): boolean {
   const use = useOf(node);
-  const isSameList = (each: Level): boolean =>
-    each.frame === frame && !isInside(each.node, node) && !isInside(node, each.node) && each.node.end <= use.node.end;
-  return ts.isExpression(node) && levelsOf(later).some(isSameList);
+  const other = nodeIn(later, frame);
+  if (other === null || !ts.isExpression(node)) return false;
+  return !isInside(other, node) && !isInside(node, other) && other.end <= use.node.end;
 }
 
 /**

@@ -38,12 +38,13 @@ import { testsClientState } from '../calls/client-publish.js';
 import { onlyObserves } from '../calls/observing-calls.js';
 import { isOnKnownClient } from '../calls/outside-effects.js';
 import type { Code } from '../code/code.js';
-import { fileOf, isPublish, isQuery, isUnder, receiverOf, type PublishStep, type TraceStep } from '../code/steps.js';
+import { fileOf, isPublish, isQuery, receiverOf, type PublishStep, type TraceStep } from '../code/steps.js';
 import { hasExit, isTail, useOf } from '../code/uses.js';
 import type { ScopeState } from '../edits/scope-edits.js';
 import { isNoteSend } from '../edits/send-notes.js';
 import { toBlock } from '../edits/wrap.js';
 import { readForeignCall } from '../trace/actions.js';
+import { stepsUnder } from '../trace/step-index.js';
 
 /** The statements that talk to the broker for one publish. They move into the callback of `captureCall`. */
 export interface SendBlock {
@@ -113,7 +114,7 @@ function isLog(code: Code, statement: ts.Statement): boolean {
 }
 
 function stepsIn({ steps }: ScopeState, { frame }: PublishStep, node: ts.Node): readonly TraceStep[] {
-  return steps.filter((each) => isUnder(each, { frame, node }));
+  return stepsUnder(steps, { frame, node });
 }
 
 /** Whether a statement checks the client or talks to the broker, and neither queries nor publishes. */

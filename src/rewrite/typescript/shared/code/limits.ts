@@ -1,7 +1,7 @@
 /**
  * Limits the work that checking one handler may take. Past a limit, the rewrite is refused as 'span-too-large'.
  *
- * Only work that no cache can skip is counted, so a handler gets the same result whichever was planned before it.
+ * No cache that handlers share changes a count, so a handler gets the same result whichever was planned before it.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { Refusal } from '../../../../editing/refusal.js';
@@ -21,7 +21,10 @@ const MAX_HELD_STEPS = 3_000;
 /** Pairs of steps (queries, publishes, calls) checked for whether one can follow the other. */
 const MAX_COMPARISONS = 500_000;
 
-const countersOf = oncePerObject((_root: TraceFrame) => ({ comparisons: 0 }));
+/** All frames of a trace share one. */
+const counterOf = oncePerObject(({ parent }: TraceFrame): { comparisons: number } =>
+  parent === null ? { comparisons: 0 } : counterOf(parent),
+);
 
 export function checkPublishCount(findings: HandlerFindings): void {
   if (findings.length <= MAX_PUBLISHES) return;
@@ -45,16 +48,40 @@ export function isTooLarge(error: unknown): error is Refusal {
   return error instanceof Refusal && error.reason.code === 'span-too-large';
 }
 
-/** Counts one comparison of two steps against the trace that `frame` belongs to, and refuses past the limit. */
-export function countComparison(frame: TraceFrame): void {
-  const root = rootOf(frame);
-  if ((countersOf(root).comparisons += 1) > MAX_COMPARISONS)
-    refuseRegion(root, 'has too many branches with queries and calls');
+/** Counts comparisons of two steps against the trace that `frame` belongs to, and refuses past the limit. */
+export function countComparisons(frame: TraceFrame, count: number): void {
+  if ((counterOf(frame).comparisons += count) > MAX_COMPARISONS)
+    refuseRegion(rootOf(frame), 'has too many branches with queries and calls');
+}
+
+/** A cached value, with the comparisons that it took. */
+export interface Compared<Value> {
+  readonly value: Value;
+  readonly comparisons: number;
+}
+
+/** Like `getOrMake`, for work that compares steps. Each reuse counts them again, so that the cache decides no refusal. */
+export function getOrCompare<Key, Value>(
+  table: Map<Key, Compared<Value>>,
+  key: Key,
+  frame: TraceFrame,
+  compare: () => Value,
+): Value {
+  const known = table.get(key);
+  if (known !== undefined) {
+    if (known.comparisons > 0) countComparisons(frame, known.comparisons);
+    return known.value;
+  }
+  const counter = counterOf(frame);
+  const before = counter.comparisons;
+  const value = compare();
+  table.set(key, { value, comparisons: counter.comparisons - before });
+  return value;
 }
 
 /** Restarts the count when a cached trace is reused, so that each plan gets the whole limit. */
 export function resetComparisons(frame: TraceFrame): void {
-  countersOf(rootOf(frame)).comparisons = 0;
+  counterOf(frame).comparisons = 0;
 }
 
 function rootOf(frame: TraceFrame): TraceFrame {

@@ -153,6 +153,11 @@ export function levelsOf(step: Level): readonly Level[] {
   return levels;
 }
 
+/** Returns the call that runs a step's function, or null in the root frame. */
+export function callerOf({ frame: { parent, site } }: Level): Level | null {
+  return parent === null || site === null ? null : { frame: parent, node: site };
+}
+
 /** Returns the nodes around a level's node, innermost first, up to its function or the region. */
 export function ancestorsOf({ frame: { fn, statements }, node }: Level): readonly ts.Node[] {
   if (statements === undefined) return ancestorsInFunction(fn, node);

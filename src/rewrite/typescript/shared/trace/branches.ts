@@ -8,7 +8,7 @@
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
-import { countComparison } from '../code/limits.js';
+import { countComparisons } from '../code/limits.js';
 import { ancestorsOf, levelsOf, sharesLoop, type TraceFrame, type Level } from '../code/steps.js';
 import { hasExit, useOf } from '../code/uses.js';
 import { targetOf } from '../values/exits.js';
@@ -19,15 +19,22 @@ import { haveOppositeGuards } from '../values/guards.js';
  */
 export function commonFrameOf(first: Level, second: Level): readonly [Level, Level] | null {
   // Throws a refusal once a handler has needed too many comparisons.
-  countComparison(first.frame);
+  countComparisons(first.frame, 1);
   let { frame: one, node: inOne } = first;
   let { frame: other, node: inOther } = second;
   // Move the deeper of the two up to its caller, until both are in one frame.
   for (let deeper = depthOf(one) - depthOf(other); one !== other;) {
     const { parent, site } = deeper > 0 ? one : other;
     if (parent === null || site === null) return null;
-    if (deeper > 0) [one, inOne, deeper] = [parent, site, deeper - 1];
-    else [other, inOther, deeper] = [parent, site, deeper + 1];
+    if (deeper > 0) {
+      one = parent;
+      inOne = site;
+      deeper -= 1;
+    } else {
+      other = parent;
+      inOther = site;
+      deeper += 1;
+    }
   }
   return [
     { frame: one, node: inOne },

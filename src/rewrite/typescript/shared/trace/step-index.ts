@@ -53,6 +53,8 @@ export const indexOf = oncePerObject((steps: readonly TraceStep[]) => {
   const queries = steps.filter(isQuery);
   return {
     positionOf,
+    /** Indexes some steps of the trace, which must be in its order. */
+    listOf: (some: readonly TraceStep[]) => new StepList(some, positionOf),
     queries: new StepList(queries, positionOf),
     writes: new StepList(queries.filter(isWrite), positionOf),
     publishes: new StepList(steps.filter(isPublish), positionOf),
