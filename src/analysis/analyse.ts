@@ -7,6 +7,7 @@ import { applies } from '../core/heuristic.js';
 import { findOtherLanguages } from '../core/not-read.js';
 import type { Place } from '../core/place.js';
 import { phaseCounter, type OnProgress } from '../core/progress.js';
+import { withoutRecordedFiles } from '../workspace/generated.js';
 import { brokenManifests } from '../workspace/manifests.js';
 import { isPrismaClientFile } from '../workspace/prisma.js';
 import { runtimeFileTest } from '../workspace/shared-runtimes.js';
@@ -41,7 +42,7 @@ let sharedCatalog: Catalog | undefined;
 /** Analyses a project: facts of every file, linked and interpreted from every entry. Runs none of the project's code. */
 export function analyse(project: Workspace, config: Config, options: AnalyseOptions = {}): Analysis {
   const started = performance.now();
-  const php = analysePhp(readingOnce(project), config, options.onProgress);
+  const php = analysePhp(readingOnce(withoutRecordedFiles(project)), config, options.onProgress);
   const ofScripts = (wrappers: Config['writers']): Config['writers'] => wrappers.filter((each) => !isPhpWrapper(each));
   const scripts = analyseScripts(
     project,
@@ -104,7 +105,7 @@ function withPhp(scripts: Analysis, php: PhpAnalysis, isWanted: (file: string) =
 /** Analyses TypeScript and JavaScript. */
 function analyseScripts(project: Workspace, config: Config, options: AnalyseOptions): Analysis {
   const started = performance.now();
-  const workspace = readingOnce(project);
+  const workspace = readingOnce(withoutRecordedFiles(project));
   const files = workspace.files();
   const { frontend, models } = typescript;
   const links = frontend.linkModules(workspace);

@@ -1,4 +1,5 @@
 import { serialize } from 'node:v8';
+import type { Config } from '../core/config.js';
 import type { SkippedFile } from '../core/report.js';
 import { isScript } from '../frontends/typescript/parse.js';
 import { FEWEST_FILES } from '../workspace/cache.js';
@@ -7,7 +8,7 @@ import type { RereadWorkspace, Workspace } from '../workspace/workspace.js';
 
 /** What the work depends on besides the files that it reads itself. */
 interface Inputs {
-  readonly config: unknown;
+  readonly config: Config;
   /** Scripts whose facts it is given. The texts of other scripts only decide which these are. */
   readonly scripts: ReadonlySet<string>;
   readonly skipped: readonly SkippedFile[];
@@ -15,7 +16,7 @@ interface Inputs {
   readonly slot?: 'analysis' | 'phpAnalysis';
 }
 
-/** Returns the cached result if no input file has changed. The result must be plain data. */
+/** Returns the cached result if every input file is as in the last analysis, or as the last verified change left it. The result must be plain data. */
 export function withAnalysisCache<T>(
   workspace: RereadWorkspace,
   { config, scripts, skipped, slot = 'analysis' }: Inputs,
@@ -23,9 +24,17 @@ export function withAnalysisCache<T>(
 ): T {
   const cache = workspace.caches?.[slot];
   if (cache === undefined || workspace.texts.size < FEWEST_FILES) return work(workspace);
-  const key = cacheKey(workspace, [config, [...scripts], skipped]);
+  // A rewrite adds its answers to the configuration, and only planning reads them.
+  const key = cacheKey(workspace, [{ ...config, answers: undefined }, [...scripts], skipped]);
   const cached = restore<Recorded<T>>(cache.get(key));
   if (cached !== null && isCurrent(workspace, cached)) return cached.found;
+  const bytes = workspace.caches?.[slot === 'analysis' ? 'proposed' : 'phpProposed']?.get(key) ?? null;
+  const proposed = restore<Recorded<T>>(bytes);
+  if (bytes !== null && proposed !== null && isCurrent(workspace, proposed)) {
+    // The next change that is tried overwrites the proposed one.
+    cache.replace(new Map([[key, bytes]]));
+    return proposed.found;
+  }
   const looked = new Set(scripts);
   const read = (file: string): string | null => {
     looked.add(file);

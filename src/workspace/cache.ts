@@ -36,7 +36,8 @@ const cleaned = new Set<string>();
 /** One of the caches of a project: in its `node_modules`, or else where the user's caches are. One that is broken counts as empty; one that can't be written is done without. */
 export function openCache(
   root: string,
-  name: 'facts' | 'php-facts' | 'analysis' | 'php-analysis' | 'result' | 'plans' | 'refusals',
+  name:
+    'facts' | 'php-facts' | 'analysis' | 'php-analysis' | 'proposed' | 'php-proposed' | 'result' | 'plans' | 'refusals',
 ): Cache {
   const own = path.join(root, 'node_modules');
   const folder = existsSync(own) ? path.join(own, '.cache', 'outboxify') : path.join(userFolder(), 'outboxify');

@@ -47,6 +47,8 @@ export function openWorkspace(root: string, config: Pick<Config, 'exclude'>, { i
             phpFacts: openCache(realRoot, 'php-facts'),
             analysis: openCache(realRoot, 'analysis'),
             phpAnalysis: openCache(realRoot, 'php-analysis'),
+            proposed: openCache(realRoot, 'proposed'),
+            phpProposed: openCache(realRoot, 'php-proposed'),
             result: openCache(realRoot, 'result'),
             plans: openCache(realRoot, 'plans'),
             refusals: openCache(realRoot, 'refusals'),

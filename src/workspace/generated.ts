@@ -68,6 +68,15 @@ export function hasGeneratedCode(workspace: Pick<Workspace, 'read'>, service: Pl
   return service.runtime === undefined || workspace.read(generatedFile(service)) !== null;
 }
 
+/** The same workspace, with records that list no files. Saving a rewrite adds to these lists after its verification. */
+export function withoutRecordedFiles(workspace: Workspace): Workspace {
+  const read = (file: string): string | null => {
+    const text = workspace.read(file);
+    return text !== null && file.endsWith(`/${recordName}`) ? text.replace(/"files": \{[^{}]*\}/, '"files": {}') : text;
+  };
+  return { ...workspace, read };
+}
+
 /** Returns the recorded API level, without unpacking the record's files. */
 export function readApiLevel(workspace: Pick<Workspace, 'read'>, service: Pick<Placed, 'outbox'>): number | undefined {
   const { apiLevel } = toObject(parseLooseJson(workspace.read(generatedFile(service)) ?? '{}'));

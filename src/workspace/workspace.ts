@@ -34,6 +34,9 @@ export interface Workspace {
     readonly phpFacts?: Cache;
     readonly analysis: Cache;
     readonly phpAnalysis?: Cache;
+    /** The interpreter's results for the last change that was tried in memory. */
+    readonly proposed?: Cache;
+    readonly phpProposed?: Cache;
     readonly result?: Cache;
     readonly plans?: Cache;
     readonly refusals?: Cache;
@@ -69,18 +72,35 @@ export function overlay(workspace: Workspace, changes: ReadonlyMap<string, strin
     links: () => workspace.links(),
     surroundings: workspace.surroundings,
     skipped: () => workspace.skipped(),
-    // What is tried out is not what the next run will find.
-    caches: workspace.caches && {
-      facts: readOnly(workspace.caches.facts),
-      phpFacts: workspace.caches.phpFacts && readOnly(workspace.caches.phpFacts),
-      analysis: readOnly(workspace.caches.analysis),
-      phpAnalysis: workspace.caches.phpAnalysis && readOnly(workspace.caches.phpAnalysis),
-    },
+    caches: workspace.caches && toOverlayCaches(workspace.caches),
   };
 }
 
-function readOnly(cache: Cache): Cache {
-  return { ...cache, replace: () => undefined };
+/** The same workspace for a thread that may be ended at any time, and so must write nothing. */
+export function withReadOnlyCaches({ caches, ...workspace }: Workspace): Workspace {
+  return {
+    ...workspace,
+    caches: caches && toOverlayCaches({ ...caches, proposed: undefined, phpProposed: undefined }),
+  };
+}
+
+type Caches = NonNullable<Workspace['caches']>;
+
+/** The next run finds the project with the change or without it, so the analyses of both are kept. */
+function toOverlayCaches({ facts, phpFacts, analysis, phpAnalysis, proposed, phpProposed }: Caches): Caches {
+  return {
+    facts: readOnly(facts),
+    phpFacts: phpFacts && readOnly(phpFacts),
+    analysis: readOnly(analysis, proposed),
+    phpAnalysis: phpAnalysis && readOnly(phpAnalysis, phpProposed),
+    proposed,
+    phpProposed,
+  };
+}
+
+/** New entries go to `other`, if there is one. */
+function readOnly(cache: Cache, other?: Cache): Cache {
+  return { ...cache, replace: (entries) => other?.replace(entries) };
 }
 
 /** The same workspace as it is now, for work that looks at files again and again. */

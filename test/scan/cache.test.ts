@@ -9,7 +9,7 @@ import { readFacts } from '../../src/frontends/typescript/facts.js';
 import type { Cache } from '../../src/workspace/cache.js';
 import type { Config } from '../../src/core/config.js';
 import { defaultConfig } from '../../src/workspace/config.js';
-import { memoryWorkspace, type Workspace } from '../../src/workspace/workspace.js';
+import { memoryWorkspace, overlay, type Workspace } from '../../src/workspace/workspace.js';
 
 vi.mock(import('../../src/frontends/typescript/facts.js'), async (original) => {
   const actual = await original();
@@ -164,4 +164,26 @@ test('a file that can not be parsed is no reason to write the cache again', () =
   const replace = vi.spyOn(caches.facts, 'replace');
   scan(texts, caches);
   expect(replace).not.toHaveBeenCalled();
+});
+
+test('a change that was verified is not analysed again, before or after it is written', () => {
+  const caches = { facts: memoryCache(), analysis: memoryCache(), proposed: memoryCache() };
+  const inMemory = overlay({ ...memoryWorkspace(files), caches }, new Map()).caches;
+  const at = (event: string, recorded = {}): Readonly<Record<string, string>> => ({
+    ...files,
+    [changed]: (files[changed] as string).replaceAll('order.placed', event),
+    'services/orders/src/outbox/.generated.json': JSON.stringify({ schemaVersion: 2, files: recorded }, null, 2),
+  });
+  const before = scan(at('order.placed'), caches).said;
+  const after = scan(at('order.taken'), inMemory).said;
+  expect(after).not.toEqual(before);
+  expect(scan(at('order.placed'), caches)).toMatchObject({ isRun: false, said: before });
+  expect(scan(at('order.taken'), inMemory)).toMatchObject({ isRun: false, said: after });
+
+  // Saving also records the new files and the answers.
+  const written = at('order.taken', { 'routes/order-taken.ts': 'packed' });
+  const answered = { ...defaultConfig, answers: { gap: 'accept' } };
+  expect(scan(written, caches, answered)).toMatchObject({ isRun: false, said: after });
+  expect(scan(at('order.lost'), inMemory).isRun).toBe(true);
+  expect(scan(written, caches)).toMatchObject({ isRun: false, said: after });
 });
