@@ -5,7 +5,7 @@ const modules = Object.keys(sources).filter((name) => name in entryPoints || /\.
 
 export default {
   entry: [
-    'src/{index,cli/main,frontends/parse-worker,workspace/eslint-process}.ts!',
+    'src/{index,cli/main,cli/scan/plan-worker,frontends/parse-worker,workspace/eslint-process}.ts!',
     'src/**/*.d.ts!',
     'codemods/*/index.ts!',
     'templates/**/*.ts!',

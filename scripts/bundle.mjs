@@ -12,6 +12,7 @@ export async function bundle() {
       main: 'dist/src/cli/main.js',
       // These are started by their file names.
       'parse-worker': 'dist/src/frontends/parse-worker.js',
+      'plan-worker': 'dist/src/cli/scan/plan-worker.js',
       'eslint-process': 'dist/src/workspace/eslint-process.js',
     },
     platform: 'node',

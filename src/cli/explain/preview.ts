@@ -74,7 +74,8 @@ export async function createPreview(
   const known = new Map<string, HandlerPreview>();
   const previewOf = (finding: Finding): HandlerPreview => {
     const service = serviceOf(services, finding.handler.file);
-    expectJoin(service);
+    // A handler outside all services is planned for the first one.
+    expectJoin(service ?? services[0] ?? null);
     const { needsNoOutbox = false, ...planned } = previewRewrite(
       { analysis, workspace: withOutbox, config: complete },
       finding,

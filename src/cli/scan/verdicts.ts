@@ -1,3 +1,4 @@
+import type { Analysis } from '../../analysis/analysis.js';
 import { phaseCounter } from '../../core/progress.js';
 import type { ScanResult } from '../../core/report.js';
 import type { RewriteVerdict } from '../../plan/checklist.js';
@@ -5,12 +6,12 @@ import { readKeptAnswers } from '../../workspace/answers.js';
 import { withResultCache } from '../../workspace/result-cache.js';
 import type { CommandContext } from '../context.js';
 import { progressPrinter } from '../progress-line.js';
+import { groupByHandler, plannersFor, startPlanning, toVerdicts, type Verdicts } from './plan-pool.js';
 import { scanProject } from './run.js';
 
 export interface PlannedScan {
   readonly result: ScanResult;
-  /** By the id of the finding. */
-  readonly verdicts: ReadonlyMap<string, RewriteVerdict>;
+  readonly verdicts: Verdicts;
 }
 
 /** Scans the project and plans the rewrite of each finding. Both are cached until a file that either has read changes. */
@@ -20,18 +21,28 @@ export function scanAndPlan(context: CommandContext, paths: readonly string[]): 
   return withResultCache(context.workspace, { name: 'plans', inputs }, async (workspace) => {
     const recorded = { ...context, workspace };
     const { result, analysis } = await scanProject(recorded, paths);
-    const verdicts = new Map<string, RewriteVerdict>();
-    if (result.findings.length === 0) return { result, verdicts };
-    const { createPreview } = await import('../explain/preview.js');
-    const analysed = await analysis();
-    const count = phaseCounter(progressPrinter(context), 'planning', () => result.findings.length);
-    let previewOf;
-    for (const finding of analysed.result.findings) {
-      count(finding.handler.file);
-      previewOf ??= await createPreview(analysed, recorded);
-      const { possible, reasons, questions, protection } = previewOf(finding);
-      verdicts.set(finding.id, { possible, reasons, questions, protection });
-    }
-    return { result, verdicts };
+    if (result.findings.length === 0) return { result, verdicts: new Map() };
+    return { result, verdicts: await planAll(recorded, paths, await analysis()) };
   });
+}
+
+async function planAll(context: CommandContext, paths: readonly string[], analysis: Analysis): Promise<Verdicts> {
+  const { workspace, config } = context;
+  const { findings } = analysis.result;
+  const handlers = groupByHandler(findings);
+  const pool = startPlanning(workspace, { config, paths, handlers }, plannersFor(workspace, handlers.length));
+  try {
+    const { createPreview } = await import('../explain/preview.js');
+    const count = phaseCounter(progressPrinter(context), 'planning', () => findings.length);
+    const verdicts = new Map<string, RewriteVerdict>();
+    let previewOf;
+    for (const [index, own] of handlers.entries()) {
+      for (const { handler } of own) count(handler.file);
+      previewOf ??= await createPreview(analysis, context);
+      for (const [id, verdict] of pool.take(index) ?? toVerdicts(own, previewOf)) verdicts.set(id, verdict);
+    }
+    return verdicts;
+  } finally {
+    pool.close();
+  }
 }
