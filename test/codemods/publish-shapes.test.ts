@@ -333,3 +333,20 @@ test("recovery's own client gets an error listener if the handler's has one", as
 
   await expect(offers[0]((client) => client.emit('error', new Error('lost')))).resolves.toBeUndefined();
 });
+
+test("an undo leaves recovery's client to the other handlers, and the last one removes it", async () => {
+  const add = "await queue.add('lent', { id });";
+  const files = script("const queue = new (require('bullmq').Queue)('loans');", { lend: add, renew: add, fine: add });
+  const { rewrite, run, read } = await project(files, ['bullmq']);
+  const names = ['lend', 'renew', 'fine'];
+  for (const name of names) await rewrite(name);
+
+  const offers = [];
+  for (const name of names) {
+    await run('rewrite', name, '--undo', '--write');
+    offers.push(read('src/loans.js').includes('recoverWith('));
+  }
+
+  expect(offers).toEqual([true, true, false]);
+  expect(read('src/loans.js')).toBe(files['src/loans.js']);
+});

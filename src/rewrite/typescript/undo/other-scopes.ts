@@ -14,6 +14,7 @@ import { projectOf } from '../../../editing/project.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { contextFor } from '../../engine/context.js';
+import type { Hunk } from '../../engine/hunks.js';
 import { keptStage, type UndoRecord } from '../../engine/undo-records.js';
 import { Verdict } from '../../engine/verdict.js';
 import { Code } from '../shared/code/code.js';
@@ -35,6 +36,31 @@ export function placesInScopes(
   const input = { workspace, config, analysis: analyseState('current', workspace, config) };
   return new Set(
     callbacks.flatMap((callback) => [...reachedFrom(callback, contextFor(input, fileOf(callback), {}))]).map(placeOf),
+  );
+}
+
+/** True if a hunk has a `recoverWith` for the client of a route that a remaining scope names. */
+export function offersClientOfScope(
+  workspace: Workspace,
+  { from }: Hunk,
+  isUndone: (scope: ts.Node) => boolean,
+): boolean {
+  const clients = [...from.join('').matchAll(/\brecoverWith\(\s*['"]([^'"]+)/g)].map(([, name]) => name);
+  if (clients.length === 0) return false;
+  const project = projectOf(workspace);
+  const routes = project
+    .filesMentioning('recoverRoute(')
+    .flatMap((file) => [
+      ...(project.text(file) ?? '').matchAll(/^recoverRoute\(\s*([\w$]+),[^]*?\bclient: ['"]([^'"]+)/gm),
+    ])
+    .flatMap(([, route = '', client]) => (clients.includes(client) ? route : []));
+  return findScopes(workspace).some(
+    (scope) =>
+      !isUndone(scope) &&
+      scope
+        .getText()
+        .split(/[^\w$]+/)
+        .some((word) => routes.includes(word)),
   );
 }
 

@@ -17,7 +17,7 @@ import { isSource, projectOf } from '../../../editing/project.js';
 import { importsFile, undoEntry } from './entry.js';
 import { isWhole, locate, revert, toFileUndo, type FileUndo, type PlacedHunk } from './file-undo.js';
 import { applyHunks, type Hunk } from '../../engine/hunks.js';
-import { placesInScopes, placesOfNotedSends } from './other-scopes.js';
+import { placesInScopes, placesOfNotedSends, offersClientOfScope } from './other-scopes.js';
 import { placeOf } from './places.js';
 import { findStore, leftover } from './undo-leftovers.js';
 import {
@@ -86,8 +86,11 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
   const keepsCapture = undos.some(({ parts }) =>
     parts.some(({ place, hunk }) => neededPlaces.has(place) && removes(hunk, CAPTURE)),
   );
+  const isOfferNeeded = (hunk: Hunk): boolean =>
+    !keepsItsScope && offersClientOfScope(workspace, hunk, (scope) => removesScopeAt(placeOf(scope), undos));
   const choose: PartChoice = (part, { file }) => {
-    if (keepsCapture && removes(part.hunk, OFFER) && !subjectPlaces.has(part.place)) return null;
+    if ((keepsCapture || isOfferNeeded(part.hunk)) && removes(part.hunk, OFFER) && !subjectPlaces.has(part.place))
+      return null;
     if (!neededPlaces.has(part.place)) return part.hunk;
     if (!subjectPlaces.has(part.place)) return null;
     return keepingWraps(part.hunk) ?? refuseWraps(file);
@@ -301,7 +304,7 @@ function takeRemainder(workspace: Workspace, record: UndoRecord, neededPlaces: R
   const keepsCapture = editedFiles(record).some(({ parts }) => parts.some(({ place }) => neededPlaces.has(place)));
   const choose: PartChoice = ({ place, hunk }, undo) => {
     if (neededPlaces.has(place)) return null;
-    if (keepsCapture && removes(hunk, OFFER)) return null;
+    if (removes(hunk, OFFER) && (keepsCapture || offersClientOfScope(workspace, hunk, () => false))) return null;
     if (locate(undo, workspace.read(undo.file) ?? '', [hunk]) === null) return null;
     return hunk;
   };
