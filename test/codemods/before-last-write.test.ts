@@ -19,6 +19,8 @@ const reports = knex({ client: 'pg', connection: process.env.REPORTS_URL });
 const clicks = createClient();
 const Note = mongoose.model('Note', new mongoose.Schema({}));
 async function touch(id) { await db('members').update({ id }); }
+let tail = Promise.resolve();
+function inTurn(work) { const result = tail.then(work); tail = result.catch(() => {}); return result; }
 function* steps(id) { yield db('members').update({ id }); }
 async function level0(id) { await db('members').where({ id }).first(); }
 ${levels.join('\n')}`;
@@ -41,6 +43,8 @@ const awkward = {
   queryCallback: "db('members').update({ id }).asCallback((error) => console.log(error));",
   generator: 'await co(steps(id));',
   lock: "await locks.using('members', () => touch(id));",
+  release: 'const release = await locks.acquire(); try { await touch(id); } finally { release(); }',
+  promiseChain: 'await inTurn(() => touch(id));',
   advisoryLock: "await db.raw('SELECT pg_advisory_xact_lock(1)');",
   race: 'await Promise.race([touch(id), later()]);',
   apply: 'await Reflect.apply(touch, null, [id]);',
@@ -71,7 +75,7 @@ it.each([
   ['after the last write', (code: string) => `${write}\n${code}`],
   ['before a write that may not run', (code: string) => `${code}\nif (id > 1) ${write}`],
 ])('a write that commits by itself is not called protected %s', async (_, toHelper) => {
-  const names = ['otherPool', 'otherOrm', 'otherStore', 'transactionWithOptions'];
+  const names = ['otherPool', 'otherOrm', 'otherStore', 'transactionWithOptions', 'promiseChain'];
 
   const outcomes = await listUnprotected(names, (code) => [toHelper(code), `await helper(id);\n${publish}`]);
 
@@ -80,6 +84,7 @@ it.each([
     'otherOrm: several-data-sources',
     'otherStore: gap',
     'transactionWithOptions: gap',
+    'promiseChain: gap',
   ]);
 });
 

@@ -418,13 +418,13 @@ exports.lend = async function lend(req) {
     expect(await patchOf(shared, registers)).toMatch(/\+ +await commitSoFar\(\{ ifQuiet: true \}\);\n +await axios/);
   });
 
-  it('holds no write if no commit fits after an unresolved call in its helper', async () => {
+  it('holds only the last write if no commit fits after an unresolved call in its helper', async () => {
     const body = 'await attach(card);';
     const attach = `async function attach(card) {\n  await card.addOwner(1);\n  ${post}\n}`;
     const other = 'exports.other = (card) => Promise.all([register(card), attach(card)]);';
     const patch = await patchOf(`${attach}\n${register(body)}\n${other}`, registers);
-    expect(patch).toContain("protection: 'gap'");
-    expect(patch).toMatch(/^ +await register\(.*\n(?:[-\\].*\n)*\+ +\/\/.*\n\+ +await dualPublish/m);
+    expect(patch).toContain("holdsOnly: 'register'");
+    expect(patch.match(/holdWrites\(.*/g)).toEqual(["holdWrites('register', () => Loan.create({}));"]);
   });
 
   it.each([

@@ -12,6 +12,9 @@ const earlier = {
   expression: "const both = [await db('visits').insert({ id }), await fetch(id)];",
   callback:
     'await new Promise((resolve) => setTimeout(() => visit(id).then(resolve), 1));\nawait locks.using(() => visit(id));',
+  chain: "await inTurn(() => db('visits').insert({ id }));",
+  lock: "const release = await locks.acquire();\ntry { await db('visits').insert({ id }); } finally { release(); }",
+  background: "void untilHeld().then(() => db('notes').insert({ id })).then(() => noted());",
   race: 'await Promise.race([visit(id), new Promise(() => {})]);',
   truncate: "await db('visits').truncate();\nawait Reflect.apply(visit, null, [id]);",
 };
@@ -41,6 +44,12 @@ const files = {
     "const { Queue } = require('bullmq');\nexports.queue = new Queue(process.env.QUEUE, { connection: { url: process.env.REDIS_URL } });\n",
   'src/loans.js': `const { db } = require('./db');
 const { queue } = require('./queue');
+let tail = Promise.resolve();
+function inTurn(work) {
+  const result = tail.then(work);
+  tail = result.catch(() => {});
+  return result;
+}
 async function visit(id) {
   await db('visits').insert({ id });
   await fetch(id);
@@ -52,12 +61,23 @@ const main = `const { db } = require('./src/db');
 const { queue } = require('./src/queue');
 const handlers = require('./src/loans');
 const seen = [];
-globalThis.locks = { using: (work) => work() };
+globalThis.locks = { using: (work) => work(), acquire: async () => () => {} };
+// The background write runs to its end while the handler waits for its last write.
+let begin;
+globalThis.untilHeld = () => new Promise((resolve) => (begin = resolve));
+const { query } = db.client;
+db.client.query = async function (connection, statement) {
+  const answer = await query.call(this, connection, statement);
+  if (/^insert into "visits"/.test(statement.sql)) await fetch();
+  if (/^insert into "loans"/.test(statement.sql) && statement.bindings[0] === 'background')
+    await new Promise((resolve) => begin((globalThis.noted = resolve)));
+  return answer;
+};
 // This read has a transaction id only if an earlier write is still held.
 globalThis.fetch = async () => seen.push((await db.raw('SELECT txid_current_if_assigned() AS held')).rows);
 (async () => {
   await db.migrate.latest({ directory: 'migrations' });
-  await db.raw(\`DROP TABLE IF EXISTS loans, visits; TRUNCATE outbox; CREATE TABLE visits (id text);
+  await db.raw(\`DROP TABLE IF EXISTS loans, visits, notes; CREATE TABLE notes (id text); TRUNCATE outbox; CREATE TABLE visits (id text);
     CREATE TABLE loans (id text, tx bigint DEFAULT txid_current());
     ALTER TABLE outbox ADD IF NOT EXISTS tx bigint DEFAULT txid_current()\`);
   await queue.drain();
@@ -70,7 +90,7 @@ globalThis.fetch = async () => seen.push((await db.raw('SELECT txid_current_if_a
 it.skipIf(!redis.available || !database.available)(
   "a helper's last write commits with the event, and its earlier writes commit at once",
   async () => {
-    const { cwd, rewrite, run: outboxify } = await project(files, ['bullmq']);
+    const { cwd, rewrite, read, write, run: outboxify } = await project(files, ['bullmq']);
     linkPackages(cwd, ['test/tools']);
     const env = { DATABASE_URL: database.url, REDIS_URL: redis.url, QUEUE: randomUUID() };
     const run = async () =>
@@ -78,6 +98,8 @@ it.skipIf(!redis.available || !database.available)(
     const original = await run();
 
     for (const name of names) expect(JSON.stringify(await rewrite(name))).toMatch(/"written".*Protection: last-write/);
+    // The wait for the background write must not count as idle.
+    write('src/loans.js', read('src/loans.js').replace("holdsOnly: 'backgroundSave'", '$&, idleMs: 60000'));
 
     expect(await run()).toEqual({ ...original, together: names });
     await outboxify('rewrite', 'race', '--to', 'outbox-only', '--force', 'test', '--write');

@@ -6,7 +6,16 @@ import { openFrame, runIn } from './state/frames.js';
  */
 export function holdWrites<T>(name: string, work: () => T): T {
   const frame = openFrame();
-  if (frame === null || frame.options.holdsOnly !== name) return work();
-  // A query builder runs only when it is awaited.
-  return runIn({ ...frame, isMarked: true, parent: frame }, async () => await work()) as unknown as T;
+  const levels = frame?.scope.quiet;
+  if (frame === null || levels === undefined || frame.options.holdsOnly !== name) return work();
+  const runMarked = async (): Promise<unknown> => {
+    levels.marks = (levels.marks ?? 0) + 1;
+    try {
+      // A query builder runs only when it is awaited.
+      return await work();
+    } finally {
+      levels.marks -= 1;
+    }
+  };
+  return runIn({ ...frame, isMarked: true, parent: frame }, runMarked) as unknown as T;
 }

@@ -195,7 +195,10 @@ function traceNewRegion(
     edits,
   } as const;
   const known = withNamedQueriesInPlace(steps);
-  const { steps: kept, ids: harmlessIds } = withoutHarmlessCalls(code, withSharedState({ ...base, steps: known }));
+  const { steps: kept, ids: harmlessIds } = withoutHarmlessCalls(
+    code,
+    withSharedState({ ...base, steps: known }, from),
+  );
   const state = { ...base, steps: kept };
   const isInOuterTransaction = hasOuterTransaction(region, findings);
   return { state, region, traced, harmlessIds, isInOuterTransaction, tracers, plans: new Map() };

@@ -27,9 +27,11 @@ import type { Code } from '../shared/code/code.js';
 import { isTooLarge } from '../shared/code/limits.js';
 import { methodOf } from '../shared/code/method-name.js';
 import { isInSources } from '../shared/code/sources.js';
-import { fileOf, isQuery, isUnder, levelsOf, rangeOf, type Level } from '../shared/code/steps.js';
+import { fileOf, isQuery, isUnder, levelsOf, rangeOf, nodeIn, type Level } from '../shared/code/steps.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { losesNarrowing } from '../shared/region/narrowing.js';
+import { flowOf } from '../shared/trace/flow.js';
+import { indexOf } from '../shared/trace/step-index.js';
 import { findOnPath, type WritePath } from '../shared/trace/write-path.js';
 import { calleeFunctions } from '../shared/values/origins.js';
 import { draftScope, type Draft } from './draft.js';
@@ -55,6 +57,15 @@ export function draftWithMarks(code: Code, fn: FunctionNode, findings: HandlerFi
     }
   }
   return null;
+}
+
+/** True if each gap of a draft stands before its last write, or if a write that nothing awaits could take that one's place. */
+export function mayGainByMarks({ state, coverage: { gaps } }: Draft): boolean {
+  const writes = indexOf(state.steps).writes.all;
+  const standsBefore = (gap: Level, write: Level): boolean =>
+    levelsOf(gap).some(({ frame, node }) => node.end <= (nodeIn(write, frame)?.pos ?? -1));
+  if (gaps.length > 0) return writes.slice(-1).some((last) => gaps.every((gap) => standsBefore(gap, last)));
+  return writes.some((write) => flowOf(write, true).isUnawaited);
 }
 
 /** Writes the marks, and returns the scope's option. */
@@ -103,7 +114,9 @@ function draftFrom(code: Code, fn: FunctionNode, [first, ...rest]: HandlerFindin
   if (draft?.obstacle !== null || draft.isInOuterTransaction || draft.sends.length === 0) return null;
   if (!draft.coverage.hasLastWrites || draft.coverage.protection === 'gap') return null;
   const marks = planMarks(draft, path);
-  return marks !== null && staysOutOfScope(code, draft.untraced, path) ? { ...draft, marks } : null;
+  return marks !== null && draft.untraced.length > 0 && staysOutOfScope(code, draft.untraced, path)
+    ? { ...draft, marks }
+    : null;
 }
 
 function isBefore(path: WritePath, write: Write): boolean {

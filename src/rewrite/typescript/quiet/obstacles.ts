@@ -20,6 +20,7 @@ import { calleeFunctions } from '../shared/values/origins.js';
 import type { Draft } from './draft.js';
 import { describeObservableHook } from './hook-effects.js';
 import { mayPrecede } from './order.js';
+import { findSharedPromise } from './shared-promises.js';
 
 /** Returns the first obstacle as a sentence, or null. `traced` has what the tracer could not follow, and `moved` what cannot move into a callback. */
 export function findObstacle(
@@ -44,6 +45,8 @@ export function findObstacle(
   if (unawaited !== undefined) return `Nothing waits for ${describe(unawaited.node)}.`;
   const race = findRace(state, untraced);
   if (race !== undefined) return `A query that ${describe(race)} stops waiting for would still hold up the message.`;
+  const shared = findSharedPromise(state.steps, allWrites.all);
+  if (shared !== undefined) return `${describe(shared)} lets other requests wait for it.`;
   const hook = describeObservableHook(withPoolLibrary(state), writes);
   if (hook !== null) return `The write may run ${hook}.`;
   // An outside call that needs a commit before it, where none fits.

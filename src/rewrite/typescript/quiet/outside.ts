@@ -35,6 +35,7 @@ import { findSharedChanges } from '../shared/rules/shared-state.js';
 import type { StateChange } from '../shared/rules/state-sites.js';
 import { commonFrameOf } from '../shared/trace/branches.js';
 import { framesOf, indexOf } from '../shared/trace/step-index.js';
+import { precedesPath, type WritePath } from '../shared/trace/write-path.js';
 import { calleeFunctions, keyOf } from '../shared/values/origins.js';
 import { opensCursorOnWrite } from './cursors.js';
 import { isFirstUse } from './first-use.js';
@@ -45,7 +46,7 @@ import { describeObservableReadHook } from './hook-effects.js';
  * scope that is not quiet. A read becomes an outside call if it goes through another data layer, if its client may time it out,
  * if it opens a MongoDB cursor on the write, or if it runs a hook that reaches outside.
  */
-export function withSharedState(state: PlanState): readonly TraceStep[] {
+export function withSharedState(state: PlanState, start: WritePath = []): readonly TraceStep[] {
   const { code, region, steps } = state;
   const writes = steps.filter(isWrite);
   const { releases, marks } = findSharedChanges(code, region.statements, new Set(writes.map(({ node }) => node)));
@@ -81,7 +82,7 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
     if (step.kind === 'external' && (getsClient(steps, step) || isSetUp(step))) return { ...step, role: 'broker' };
     return step;
   });
-  for (const step of levels.map(toOutsideCall))
+  for (const step of levels.filter((level) => !precedesPath(start, level)).map(toOutsideCall))
     if (!isFirstUse(code, steps, step)) all.splice(findPosition(all, step), 0, step);
   return all;
 }

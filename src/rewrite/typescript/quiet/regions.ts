@@ -24,7 +24,7 @@ import { checkDatabase } from '../shared/rules/service-rules.js';
 import { draftScope, type Draft } from './draft.js';
 import { draftAfterSeparateWork } from './earlier-work.js';
 import { explainGaps, type Gap } from './gaps.js';
-import { draftWithMarks } from './marked-writes.js';
+import { draftWithMarks, mayGainByMarks } from './marked-writes.js';
 import type { MessageCoverage } from './protection.js';
 
 /** A scope of the handler. */
@@ -169,7 +169,7 @@ function trySeparating(code: Code, fn: FunctionNode, draft: Draft): Draft | null
 
 /** Like `trySeparating`, for any other work that a helper does before the last write. */
 function tryMarking(code: Code, fn: FunctionNode, { held, draft, obstacle }: Attempt): Draft | null {
-  if (draft !== null && obstacle === null && isOnOneDatabase(draft)) return null;
+  if (draft !== null && obstacle === null && !mayGainByMarks(draft) && isOnOneDatabase(draft)) return null;
   const marked = draftWithMarks(code, fn, held);
   return marked !== null && (obstacle !== null || isOnOneDatabase(marked)) ? marked : null;
 }

@@ -99,9 +99,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   /** False where the option `holds` or `holdsOnly` lets the caller's statements run as they would without a scope. */
   private get holdsWrites(): boolean {
-    const frame = openFrame();
-    if (frame?.options.holdsOnly !== undefined && frame.isMarked !== true) return false;
-    const holds = frame?.options.holds;
+    if (isUnmarked()) return false;
+    const holds = openFrame()?.options.holds;
     return holds === undefined || (holds === 'until-send' && this.messageCount === 0);
   }
 
@@ -197,6 +196,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   async meet(statement: Statement, pool: Pool, outer: OuterTransaction | null): Promise<void> {
     const { kind } = statement;
     if (kind === 'cancel') return;
+    // The handler is waiting for a marked query, so this is background work, which counts as another request.
+    if (isUnmarked() && (this.scope.quiet?.marks ?? 0) > 0) return;
     this.usesDatabase = true;
     const isEnd = kind === 'commit' || kind === 'rollBack' || kind === 'rollBackTo';
     // The scope's own statement may be waiting for a lock of this connection, so this one cannot wait forever.
@@ -455,6 +456,12 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     await this.finishSends();
     if (this.sends.hasNoted) await yieldToNotes();
   }
+}
+
+/** True outside `holdWrites`, in a scope that has `holdsOnly`. */
+function isUnmarked(): boolean {
+  const frame = openFrame();
+  return frame?.options.holdsOnly !== undefined && frame.isMarked !== true;
 }
 
 /** For Prisma and MongoDB, a connection stands for one transaction. */

@@ -250,6 +250,8 @@ export interface QuietLevels {
   readonly running: (number | undefined)[];
   /** Whether the outermost level has returned. */
   hasReturned: boolean;
+  /** How many calls of `holdWrites` are running. */
+  marks?: number;
   /** Made at the first statement or message. Use `findQuiet` or `quietOf`. */
   transaction: Quiet | null;
 }

@@ -23,7 +23,7 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['recover', 'Recovery sends the event if the broker is down.'],
   ['holds=none', 'No write commits together with the event.'],
   ['holds=until-send', 'Writes after the first send commit by themselves.'],
-  ['holdsOnly', 'Writes outside holdWrites commit by themselves.'],
+  ['holdsOnly', 'The last write and each query after it need holdWrites.'],
   ['holdWrites', "Runs in the transaction that stores the caller's event."],
   ['send', 'No caller gets the error of this send, so it is logged.'],
   ['defer', 'These sends wait, so that all events commit with the write.'],

@@ -1,0 +1,48 @@
+/**
+ * Finds a write whose promise other requests can wait for, as in a mutex that is a chain of promises:
+ *
+ *     const result = tail.then(work);
+ *     tail = result.catch(ignore);
+ *
+ * They would go on while a scope still holds that write.
+ */
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, isFunctionNode } from '../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
+import { isUnder, levelsOf, type Level, type TraceStep } from '../shared/code/steps.js';
+import { changedBy } from '../shared/rules/changed-values.js';
+import { indexOf } from '../shared/trace/step-index.js';
+
+/** Returns the code that keeps such a promise. One that also covers a publish settles after the commit, and does not count. */
+export function findSharedPromise(steps: readonly TraceStep[], writes: readonly TraceStep[]): ts.Node | undefined {
+  const publishes = indexOf(steps).publishes.all;
+  for (const call of writes.flatMap(levelsOf)) {
+    const keeper = findKeeper(call, call.node, new Set());
+    if (keeper !== undefined && !publishes.some((publish) => isUnder(publish, call))) return keeper;
+  }
+  return undefined;
+}
+
+/** Follows a promise through local variables, to an assignment or a call that puts it into shared state. */
+function findKeeper(call: Level, promise: ts.Node, seen: Set<ts.Node>): ts.Node | undefined {
+  const endsPromise = (node: ts.Node): boolean =>
+    ts.isAwaitExpression(node) || ts.isStatement(node) || isFunctionNode(node);
+  for (let node = promise.parent; !endsPromise(node) && !seen.has(node); node = node.parent) {
+    seen.add(node);
+    const target = changedBy(node);
+    if (target !== null && target.end <= promise.pos) return isShared(call, target) ? node : undefined;
+    if (!ts.isVariableDeclaration(node)) continue;
+    const name = node.name.getText();
+    return identifiersIn(call.frame.fn)
+      .filter(({ text }) => text === name)
+      .flatMap((use) => findKeeper(call, use, seen) ?? [])[0];
+  }
+  return undefined;
+}
+
+/** False for a variable of a function that this request is running. */
+function isShared(call: Level, target: ts.Node): boolean {
+  const variable = findVariable(target, /^[\w$]*/.exec(target.getText())?.[0] ?? '');
+  const owner = variable && enclosingFunction(variable);
+  return !levelsOf(call).some(({ frame }) => frame.fn === owner);
+}
