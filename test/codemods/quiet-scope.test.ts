@@ -424,7 +424,7 @@ exports.lend = async function lend(req) {
     const other = 'exports.other = (card) => Promise.all([register(card), attach(card)]);';
     const patch = await patchOf(`${attach}\n${register(body)}\n${other}`, registers);
     expect(patch).toContain("holdsOnly: 'register'");
-    expect(patch.match(/holdWrites\(.*/g)).toEqual(["holdWrites('register', () => Loan.create({}));"]);
+    expect(patch.match(/holdWrites\('.*/g)).toEqual(["holdWrites('register', () => Loan.create({}));"]);
   });
 
   it.each([

@@ -9,18 +9,24 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isFunctionNode } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
-import { isUnder, levelsOf, type Level, type TraceStep } from '../shared/code/steps.js';
+import { isUnder, levelsOf, type Level, type TraceStep, type QueryStep } from '../shared/code/steps.js';
+import { useOf } from '../shared/code/uses.js';
 import { changedBy } from '../shared/rules/changed-values.js';
 import { indexOf } from '../shared/trace/step-index.js';
 
 /** Returns the code that keeps such a promise. One that also covers a publish settles after the commit, and does not count. */
-export function findSharedPromise(steps: readonly TraceStep[], writes: readonly TraceStep[]): ts.Node | undefined {
+export function findSharedPromise(steps: readonly TraceStep[], writes: readonly QueryStep[]): ts.Node | undefined {
   const publishes = indexOf(steps).publishes.all;
-  for (const call of writes.flatMap(levelsOf)) {
+  for (const call of writes.flatMap((write) => levelsOf(write).slice(isOnlyBuilt(write) ? 1 : 0))) {
     const keeper = findKeeper(call, call.node, new Set());
     if (keeper !== undefined && !publishes.some((publish) => isUnder(publish, call))) return keeper;
   }
   return undefined;
+}
+
+/** A query builder, or Knex's raw SQL, is no promise until it is started. */
+function isOnlyBuilt({ isLazy, orm, node }: QueryStep): boolean {
+  return (isLazy || orm.id === 'knex') && !useOf(node).isStarted;
 }
 
 /** Follows a promise through local variables, to an assignment or a call that puts it into shared state. */
