@@ -9,17 +9,18 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isFunctionNode } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
-import { isUnder, levelsOf, type Level, type TraceStep, type QueryStep } from '../shared/code/steps.js';
+import { isUnder, levelsOf, nodeIn, type Level, type TraceStep, type QueryStep } from '../shared/code/steps.js';
 import { useOf } from '../shared/code/uses.js';
 import { changedBy } from '../shared/rules/changed-values.js';
 import { indexOf } from '../shared/trace/step-index.js';
 
-/** Returns the code that keeps such a promise. One that also covers a publish settles after the commit, and does not count. */
+/** Returns the code that keeps such a promise before a publish. One that also covers a publish settles after the commit, and does not count. */
 export function findSharedPromise(steps: readonly TraceStep[], writes: readonly QueryStep[]): ts.Node | undefined {
   const publishes = indexOf(steps).publishes.all;
   for (const call of writes.flatMap((write) => levelsOf(write).slice(isOnlyBuilt(write) ? 1 : 0))) {
     const keeper = findKeeper(call, call.node, new Set());
-    if (keeper !== undefined && !publishes.some((publish) => isUnder(publish, call))) return keeper;
+    if (keeper === undefined || publishes.some((publish) => isUnder(publish, call))) continue;
+    if (publishes.some((publish) => keeper.pos < (nodeIn(publish, call.frame)?.end ?? Infinity))) return keeper;
   }
   return undefined;
 }

@@ -39,13 +39,18 @@ export function placesInScopes(
   );
 }
 
-/** True if a hunk has a `recoverWith` for the client of a route that a remaining scope names. */
+function listOffered(text: string): readonly (string | undefined)[] {
+  return [...text.matchAll(/\brecoverWith\(\s*['"]([^'"]+)/g)].map(([, name]) => name);
+}
+
+/** True if a hunk has a `recoverWith` for the client of a route that a remaining scope names, unless that scope's file has its own. */
 export function offersClientOfScope(
   workspace: Workspace,
+  hunkFile: string,
   { from }: Hunk,
   isUndone: (scope: ts.Node) => boolean,
 ): boolean {
-  const clients = [...from.join('').matchAll(/\brecoverWith\(\s*['"]([^'"]+)/g)].map(([, name]) => name);
+  const clients = listOffered(from.join(''));
   if (clients.length === 0) return false;
   const project = projectOf(workspace);
   const routes = project
@@ -54,9 +59,12 @@ export function offersClientOfScope(
       ...(project.text(file) ?? '').matchAll(/^recoverRoute\(\s*([\w$]+),[^]*?\bclient: ['"]([^'"]+)/gm),
     ])
     .flatMap(([, route = '', client]) => (clients.includes(client) ? route : []));
+  const hasOwnOffer = (scope: ts.Node): boolean =>
+    fileOf(scope) !== hunkFile && clients.every((client) => listOffered(scope.getSourceFile().text).includes(client));
   return findScopes(workspace).some(
     (scope) =>
       !isUndone(scope) &&
+      !hasOwnOffer(scope) &&
       scope
         .getText()
         .split(/[^\w$]+/)

@@ -86,10 +86,10 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
   const keepsCapture = undos.some(({ parts }) =>
     parts.some(({ place, hunk }) => neededPlaces.has(place) && removes(hunk, CAPTURE)),
   );
-  const isOfferNeeded = (hunk: Hunk): boolean =>
-    !keepsItsScope && offersClientOfScope(workspace, hunk, (scope) => removesScopeAt(placeOf(scope), undos));
+  const isOfferNeeded = (file: string, hunk: Hunk): boolean =>
+    !keepsItsScope && offersClientOfScope(workspace, file, hunk, (scope) => removesScopeAt(placeOf(scope), undos));
   const choose: PartChoice = (part, { file }) => {
-    if ((keepsCapture || isOfferNeeded(part.hunk)) && removes(part.hunk, OFFER) && !subjectPlaces.has(part.place))
+    if ((keepsCapture || isOfferNeeded(file, part.hunk)) && removes(part.hunk, OFFER) && !subjectPlaces.has(part.place))
       return null;
     if (!neededPlaces.has(part.place)) return part.hunk;
     if (!subjectPlaces.has(part.place)) return null;
@@ -304,7 +304,8 @@ function takeRemainder(workspace: Workspace, record: UndoRecord, neededPlaces: R
   const keepsCapture = editedFiles(record).some(({ parts }) => parts.some(({ place }) => neededPlaces.has(place)));
   const choose: PartChoice = ({ place, hunk }, undo) => {
     if (neededPlaces.has(place)) return null;
-    if (removes(hunk, OFFER) && (keepsCapture || offersClientOfScope(workspace, hunk, () => false))) return null;
+    if (removes(hunk, OFFER) && (keepsCapture || offersClientOfScope(workspace, undo.file, hunk, () => false)))
+      return null;
     if (locate(undo, workspace.read(undo.file) ?? '', [hunk]) === null) return null;
     return hunk;
   };

@@ -121,8 +121,10 @@ function registersHook(code: Code, name: ts.Identifier): boolean {
 function isOwnName(code: Code, name: ts.Identifier): boolean {
   const { parent } = name;
   const isMember = ts.isObjectLiteralElementLike(parent) || ts.isClassElement(parent);
-  // TypeORM calls this method of a subscriber by its name.
-  if (isMember && parent.name === name) return name.text !== 'afterTransactionCommit';
+  // TypeORM and MikroORM call this method of a subscriber by its name.
+  const { orm } = code.context.service;
+  const hasSubscribers = orm === 'typeorm' || orm === 'mikro-orm';
+  if (isMember && parent.name === name) return !hasSubscribers || name.text !== 'afterTransactionCommit';
   const isDeclared = ts.isVariableDeclaration(parent) || ts.isParameter(parent) || ts.isFunctionDeclaration(parent);
   if (isDeclared && parent.name === name) return true;
   const reference = ts.isPropertyAccessExpression(parent) && parent.name === name ? parent : name;
