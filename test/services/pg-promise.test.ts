@@ -46,7 +46,7 @@ it.skipIf(!redis.available || !database.available)("pg-promise's writes commit w
   const failures = await execute(`const { db } = require('./src/db');
     await migrate();
     for (const table of ['loans', 'outbox']) await rows('ALTER TABLE ' + table + ' ADD made_in bigint DEFAULT txid_current()');
-    const lost = loans.slow('lost').catch((error) => error.code);
+    const lost = loans.slow('lost').catch((error) => error.code ?? error.stack);
     await until(async () => (await rows("SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'")).length > 0);
     db.$pool._clients.forEach((client) => client.connection.stream.destroy(Object.assign(new Error(), { code: 'ECONNRESET' })));
     return [await lost, await loans.inTx('undone').catch((error) => error.message), sent];`);
