@@ -32,6 +32,17 @@ exports.give = (id) => db.task((t) => inGivenTask(t, id));
 exports.slow = async function slow(id) {\nawait db.none('INSERT INTO loans SELECT pg_sleep(60)::text');\n${publish}\n};`,
 });
 
+const loseConnection = `const sleeping = async () => (await rows("SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'")).length;
+  const lose = async (start = () => loans.slow('lost')) => {
+    const lost = start().catch((error) => error.code ?? error.message);
+    await until(async () => (await sleeping()) > 0);
+    db.$pool._clients.forEach((client) => client.connection.stream.destroy(Object.assign(new Error(), { code: 'ECONNRESET' })));
+    const outcome = await lost;
+    await rows("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'");
+    await until(async () => (await sleeping()) === 0);
+    return outcome;
+  };`;
+
 it.skipIf(!redis.available || !database.available)("pg-promise's writes commit with their messages", async () => {
   const { rewrite, execute } = await createService('pg-promise', createFiles('public'), urls);
   const names = Object.keys(handlers).sort();
@@ -46,10 +57,8 @@ it.skipIf(!redis.available || !database.available)("pg-promise's writes commit w
   const failures = await execute(`const { db } = require('./src/db');
     await migrate();
     for (const table of ['loans', 'outbox']) await rows('ALTER TABLE ' + table + ' ADD made_in bigint DEFAULT txid_current()');
-    const lost = loans.slow('lost').catch((error) => error.code ?? error.stack);
-    await until(async () => (await rows("SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'")).length > 0);
-    db.$pool._clients.forEach((client) => client.connection.stream.destroy(Object.assign(new Error(), { code: 'ECONNRESET' })));
-    return [await lost, await loans.inTx('undone').catch((error) => error.message), sent];`);
+    ${loseConnection}
+    return [await lose(), await loans.inTx('undone').catch((error) => error.message), sent];`);
   expect(failures).toEqual(['ECONNRESET', 'undone', []]);
 
   const killed = execute(`for (const name of ${JSON.stringify(names)})
@@ -60,6 +69,16 @@ it.skipIf(!redis.available || !database.available)("pg-promise's writes commit w
   const recovered = await execute(`await drained();
     return [sent.sort(), (await rows('SELECT loans.id FROM loans JOIN outbox USING (made_in)')).map(({ id }) => id).sort()];`);
   expect(recovered).toEqual([names, names]);
+
+  // The one connection has run the runtime's statements in a batch, in a scope and through the pool.
+  const afterMessage = await execute(`const { db } = require('./src/db');
+    ${loseConnection}
+    db.$pool.options.max = 1;
+    await loans.plain('before');
+    await drained();
+    await require('./src/outbox/runtime/store/run').run(db.$pool, 'SELECT $1::int', [1]);
+    return lose(() => db.one('SELECT pg_sleep(60)'));`);
+  expect(afterMessage).toBe('ECONNRESET');
 });
 
 it("refuses an outbox that pg-promise's search path could hide", async () => {

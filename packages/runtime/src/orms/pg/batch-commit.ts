@@ -3,6 +3,7 @@
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { ignore } from '../../scope/connection/pool.js';
 import type { Batched } from '../../scope/connection/pool.js';
+import { asRuntimeValues } from './reset-errors.js';
 
 /** The part of pg's protocol that pg-cursor uses, too. */
 interface Protocol {
@@ -33,7 +34,7 @@ export function sendBatch(client: { query(query: object): unknown }, statements:
         stream.cork?.();
         for (const { text, values } of statements) {
           protocol.parse({ text });
-          protocol.bind({ values });
+          protocol.bind({ values: asRuntimeValues(values) });
           protocol.execute({});
         }
         protocol.sync();

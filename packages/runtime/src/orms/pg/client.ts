@@ -12,6 +12,7 @@ import { beyondLimit } from '../shared/extra-connection.js';
 import { bindCallback, overlay, SqlPool } from '../shared/sql-pool.js';
 import type { Client, Route } from '../shared/sql-pool.js';
 import { sendBatch, takesBatches } from './batch-commit.js';
+import { asRuntimeValues, keepResetErrors } from './reset-errors.js';
 
 /** A client of node-postgres. */
 export interface Raw {
@@ -35,7 +36,7 @@ export const client: Client<Raw> = {
   dialect: 'postgresql',
   async query(raw, statement, values, isPatient) {
     const query = isPatient === true ? { text: statement, query_timeout: longestTimerMs } : statement;
-    const answer = await (raw.query(query, values) as Promise<{
+    const answer = await (raw.query(query, asRuntimeValues(values)) as Promise<{
       rows?: unknown[];
       rowCount?: number;
       command: string;
@@ -44,6 +45,7 @@ export const client: Client<Raw> = {
   },
   batchOf: (raw, plain) => (takesBatches(raw) ? (statements) => sendBatch(plain, statements) : null),
   watch(raw, watch) {
+    keepResetErrors(raw);
     const query = raw.query.bind(raw);
     const route = watch.routeTo({ query });
     raw.query = (...args) => (watch.passes(textOf(args[0])) ? query(...bindCallback(args)) : send(route, raw, args));

@@ -2,6 +2,7 @@
 
 import type { ClientBase, Pool } from 'pg';
 import type { Result } from '../../store/shared/types.js';
+import { asRuntimeValues } from './reset-errors.js';
 
 /** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
 export type Database = Pool;
@@ -26,7 +27,7 @@ export async function run<Row>(
   statement: string,
   values: readonly unknown[] = [],
 ): Promise<Result<Row>> {
-  const { rows, rowCount } = await transaction.query(statement, [...values]);
+  const { rows, rowCount } = await transaction.query(statement, asRuntimeValues(values));
   return { rows: rows as Row[], affected: rowCount ?? 0 };
 }
 
