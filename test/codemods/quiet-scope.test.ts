@@ -305,7 +305,8 @@ it('refuses outbox-only for code that needs the answer of the broker', async () 
 it("asks where each call belongs after 'close', and takes a stored answer about a call for that", async () => {
   const { run, read } = await project(script(head, { gap: bodies.gap }), packages);
   const command = ['rewrite', 'gap', '--to', 'dual-publish'];
-  const { questions } = await run(...command, '--answer', 'gap:src/loans.js:gap=close');
+  const { questions, notes = [] } = await run(...command, '--answer', 'gap:src/loans.js:gap=close');
+  expect(notes.join()).not.toContain('was not used');
   expect(questions.map(({ choices }) => choices.map(({ value }) => value))).toEqual([['after', 'inside']]);
   expect(questions[0].choices[0].text).toContain('If it fails, the messages after it are still sent.');
   await run(...command, '--answer', `${questions[0].id}=after`, '--write');

@@ -4,6 +4,7 @@ import { findingsOfHandler, planInbox, planRewrite } from '../../src/rewrite/pla
 import { completeConfig, defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { contextFor } from '../../src/rewrite/engine/context.js';
+import { inboxProject } from './inbox-kit.js';
 
 const head = `import { Queue, Worker } from 'bullmq';
 import Redis from 'ioredis';
@@ -99,6 +100,40 @@ test.each([
   ['finally of a promise', `const release = await mutex.acquire(); ${write.replace(';', '.finally(release);')}`],
 ])('a lock that is released through %s before the commit is refused', (_, body, more) => {
   expect(plan(throughHelper(body, more)).codes).toContain('lock-in-span');
+});
+
+const chain = `let tail = Promise.resolve();
+function inTurn(work) { const result = tail.then(work); tail = result.catch(() => {}); return result; }`;
+
+test('no transaction outlasts a promise that other requests wait for', async () => {
+  const work = `async () => { ${write} }`;
+  const bodies = {
+    helper: `await inTurn(${work});`,
+    variable: `const mine = tail.then(${work}); tail = mine.catch(() => {}); await mine;`,
+    assignment: `await (tail = tail.then(${work}));`,
+  };
+  const handlers = Object.entries(bodies).map(
+    ([name, body]) => `exports.${name} = async function ${name}(id) { ${body} ${publish} };
+new Worker('${name}', async function ${name}Job(job) { const { id } = job.data; ${body} });`,
+  );
+  const source = `const { Queue, Worker } = require('bullmq');
+const { pool } = require('./db');
+const queue = new Queue('seats');
+${chain}
+${handlers.join('\n')}
+exports.inside = async function inside(id) { await inTurn(async () => { ${write} ${publish} }); };`;
+  const { run } = await inboxProject({ 'src/seats.js': source });
+  await run('migration', 'outbox', '--write');
+  const rewrite = (name, ...flags) => run('rewrite', name, '--to', 'dual-publish', ...flags);
+  const codesOf = ({ reasons = [] }) => reasons.map(({ code }) => code);
+
+  for (const name of Object.keys(bodies)) {
+    expect.soft((await rewrite(name)).questions[0].text, name).toContain('lets other requests wait');
+    expect.soft(codesOf(await rewrite(name, '--answer', 'gap=close')), name).toContain('lock-in-span');
+    expect.soft(codesOf(await run('inbox', `${name}Job`, '--transaction')), name).toContain('lock-in-span');
+    expect.soft((await run('inbox', `${name}Job`)).patch, name).toContain('skipDuplicates(');
+  }
+  expect(codesOf(await rewrite('inside', '--answer', 'gap=close'))).toEqual([]);
 });
 
 test.each([

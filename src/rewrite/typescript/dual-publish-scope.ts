@@ -103,7 +103,8 @@ function withNote(result: CodemodResult, text: string): CodemodResult {
 }
 
 function withAnswer(result: CodemodResult, id: string, value: string): CodemodResult {
-  return result.kind === 'edits' ? { ...result, answers: { ...result.answers, [id]: value } } : result;
+  if (result.kind !== 'edits' && result.kind !== 'blocked') return result;
+  return { ...result, answers: { ...result.answers, [id]: value } };
 }
 
 /**

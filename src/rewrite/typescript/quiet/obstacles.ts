@@ -10,17 +10,17 @@ import { findVariable } from '../../../editing/scope.js';
 import { Verdict } from '../../engine/verdict.js';
 import { findChain, isInvocation } from '../shared/code/chains.js';
 import { oncePerView } from '../shared/code/code.js';
-import { describe, type TraceStep } from '../shared/code/steps.js';
+import { describe, isUnder, nodeIn, type TraceStep } from '../shared/code/steps.js';
 import { checkCollections } from '../shared/rules/mongodb-rules.js';
 import { checkSharedConnection } from '../shared/rules/own-transactions.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
 import { withPoolLibrary } from '../shared/rules/service-rules.js';
+import { listSharedPromises, type SharedPromise } from '../shared/rules/shared-promises.js';
 import { framesOf, indexOf } from '../shared/trace/step-index.js';
 import { calleeFunctions } from '../shared/values/origins.js';
 import type { Draft } from './draft.js';
 import { describeObservableHook } from './hook-effects.js';
 import { mayPrecede } from './order.js';
-import { findSharedPromise } from './shared-promises.js';
 
 /** Returns the first obstacle as a sentence, or null. `traced` has what the tracer could not follow, and `moved` what cannot move into a callback. */
 export function findObstacle(
@@ -37,6 +37,8 @@ export function findObstacle(
   if (cause !== undefined) return cause;
   // The code's own transaction is as open as it was.
   if (state.region.isInTransaction === true) return null;
+  const shared = listSharedPromises(state.steps).find((each) => settlesBeforeCommit(each, publishes.all));
+  if (shared !== undefined) return `${describe(shared.keeper)} lets other requests wait for it.`;
   const leadsToSend = (step: TraceStep): boolean =>
     publishes.all.some((publish) => mayPrecede(state.steps, step, publish));
   const background = externals.all.find((step) => step.role === 'background' && leadsToSend(step));
@@ -45,14 +47,18 @@ export function findObstacle(
   if (unawaited !== undefined) return `Nothing waits for ${describe(unawaited.node)}.`;
   const race = findRace(state, untraced);
   if (race !== undefined) return `A query that ${describe(race)} stops waiting for would still hold up the message.`;
-  const shared = findSharedPromise(state.steps, allWrites.all);
-  if (shared !== undefined) return `${describe(shared)} lets other requests wait for it.`;
   const hook = describeObservableHook(withPoolLibrary(state), writes);
   if (hook !== null) return `The write may run ${hook}.`;
   // An outside call that needs a commit before it, where none fits.
   const [barrier] = stuck;
   if (barrier === undefined) return null;
   return `No commit fits between the write and ${describe(barrier.node)}, which others can observe.`;
+}
+
+/** A quiet scope commits at a publish, so a promise that also covers one settles after the commit. */
+function settlesBeforeCommit({ call, keeper }: SharedPromise, publishes: readonly TraceStep[]): boolean {
+  if (publishes.some((publish) => isUnder(publish, call))) return false;
+  return publishes.some((publish) => keeper.pos < (nodeIn(publish, call.frame)?.end ?? Infinity));
 }
 
 function findRace({ code, steps }: PlanState, untraced: readonly ts.Node[]): ts.Node | undefined {

@@ -30,6 +30,7 @@ import { defer, findLaterWrite, isDeferrable, modeOf, sharesState } from '../rul
 import { checkExpectations } from '../rules/expected-messages.js';
 import { listDeclarableCalls } from '../rules/harmless-calls.js';
 import { callQuestionId, followsWrite, handlerQuestionId, type PlanState } from '../rules/plan-state.js';
+import { listSharedPromises } from '../rules/shared-promises.js';
 import { findSharedChanges, markMessage, releaseMessage } from '../rules/shared-state.js';
 import { backgroundCalls } from '../trace/background.js';
 import { flowOf, isInCatch, type Flow } from '../trace/flow.js';
@@ -210,6 +211,12 @@ function unplaceableMessage({ node, role }: ExternalStep): string {
   return `${describe(node)} can neither run inside the transaction nor wait for the commit. Move it before the write or after the publish.`;
 }
 
+function sharedPromiseMessage(keeper: ts.Node, kind: PlanState['kind']): string {
+  const advice =
+    kind === 'subscriber' ? 'Use a claim, which opens no transaction' : 'Publish inside the work that they wait for';
+  return `${describe(keeper)} lets other requests wait for the write. They would go on before the commit, and not see it. ${advice}.`;
+}
+
 /** Refuses a lock that is released before the commit. Returns the external calls that record progress and so must wait for the commit. */
 function checkSharedState({ code, kind, region, steps, verdict }: PlanState): ReadonlyMap<TraceStep, ts.Node> {
   const { releases, marks, markingCalls } = findSharedChanges(
@@ -219,6 +226,8 @@ function checkSharedState({ code, kind, region, steps, verdict }: PlanState): Re
     backgroundCalls(steps),
   );
   if (releases[0] !== undefined) verdict.refuse('lock-in-span', releaseMessage(releases[0].node));
+  const [shared] = region.isInTransaction === true ? [] : listSharedPromises(steps);
+  if (shared !== undefined) verdict.refuse('lock-in-span', sharedPromiseMessage(shared.keeper, kind));
   const found = new Map<TraceStep, ts.Node>();
   for (const mark of [...marks, ...markingCalls]) {
     const { node, calls } = mark;

@@ -6,23 +6,27 @@
  *
  * They would go on while a scope still holds that write.
  */
-import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, isFunctionNode } from '../../../editing/ast.js';
-import { findVariable, identifiersIn } from '../../../editing/scope.js';
-import { isUnder, levelsOf, nodeIn, type Level, type TraceStep, type QueryStep } from '../shared/code/steps.js';
-import { useOf } from '../shared/code/uses.js';
-import { changedBy } from '../shared/rules/changed-values.js';
-import { indexOf } from '../shared/trace/step-index.js';
+import { ts } from '../../../../core/typescript.js';
+import { enclosingFunction, isFunctionNode } from '../../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../../editing/scope.js';
+import { levelsOf, type Level, type TraceStep, type QueryStep } from '../code/steps.js';
+import { useOf } from '../code/uses.js';
+import { changedBy } from './changed-values.js';
+import { indexOf } from '../trace/step-index.js';
 
-/** Returns the code that keeps such a promise before a publish. One that also covers a publish settles after the commit, and does not count. */
-export function findSharedPromise(steps: readonly TraceStep[], writes: readonly QueryStep[]): ts.Node | undefined {
-  const publishes = indexOf(steps).publishes.all;
-  for (const call of writes.flatMap((write) => levelsOf(write).slice(isOnlyBuilt(write) ? 1 : 0))) {
+export interface SharedPromise {
+  /** The write, or a call that leads to it. */
+  readonly call: Level;
+  /** The code that puts its promise into shared state. */
+  readonly keeper: ts.Node;
+}
+
+export function listSharedPromises(steps: readonly TraceStep[]): readonly SharedPromise[] {
+  const calls = indexOf(steps).writes.all.flatMap((write) => levelsOf(write).slice(isOnlyBuilt(write) ? 1 : 0));
+  return calls.flatMap((call) => {
     const keeper = findKeeper(call, call.node, new Set());
-    if (keeper === undefined || publishes.some((publish) => isUnder(publish, call))) continue;
-    if (publishes.some((publish) => keeper.pos < (nodeIn(publish, call.frame)?.end ?? Infinity))) return keeper;
-  }
-  return undefined;
+    return keeper === undefined ? [] : [{ call, keeper }];
+  });
 }
 
 /** A query builder, or Knex's raw SQL, is no promise until it is started. */
@@ -33,7 +37,7 @@ function isOnlyBuilt({ isLazy, orm, node }: QueryStep): boolean {
 /** Follows a promise through local variables, to an assignment or a call that puts it into shared state. */
 function findKeeper(call: Level, promise: ts.Node, seen: Set<ts.Node>): ts.Node | undefined {
   const endsPromise = (node: ts.Node): boolean =>
-    ts.isAwaitExpression(node) || ts.isStatement(node) || isFunctionNode(node);
+    ts.isAwaitExpression(node) || ts.isYieldExpression(node) || ts.isStatement(node) || isFunctionNode(node);
   for (let node = promise.parent; !endsPromise(node) && !seen.has(node); node = node.parent) {
     seen.add(node);
     const target = changedBy(node);
