@@ -9,7 +9,7 @@ const marker = '<!-- The rest is written by scripts/runtime-api.mjs. -->';
 
 /** The heading of each group, and what the names of its modules match. The first match counts. */
 const groups = {
-  Handlers: /^(?:scope|decorator|capture|store-ahead|hold-writes|join|enlist|delivery)$/,
+  Handlers: /^(?:scope|decorator|capture|store-ahead|harmless|hold-writes|join|enlist|delivery)$/,
   Subscribers: /^(?:skip-duplicates|with-inbox|inbox|message-id)$/,
   'The explicit form': /^(?:store|integration-event|legacy-send|database|route-types)$/,
   Brokers: /^buses\/|\/resend\/|-publisher$/,

@@ -112,6 +112,8 @@ export interface Frame {
   readonly publisherCall?: PublisherCall;
   /** Set inside the `holdWrites` that the option `holdsOnly` names. */
   readonly isMarked?: boolean;
+  /** Set inside `harmless`. A socket that the call has opened keeps this frame after the call has ended. */
+  readonly harmlessCall?: { readonly isRunning: boolean };
   /** Set in the callback of `storeAhead`. `called` resolves when the code calls it, and is null from then on. */
   readonly ahead?: { readonly called: Promise<void> | null };
 }
@@ -252,6 +254,8 @@ export interface QuietLevels {
   hasReturned: boolean;
   /** How many calls of `holdWrites` are running. */
   marks?: number;
+  /** How many calls of `harmless` are running. */
+  harmlessCalls?: number;
   /** Made at the first statement or message. Use `findQuiet` or `quietOf`. */
   transaction: Quiet | null;
 }
