@@ -8,7 +8,8 @@ const committers: Readonly<Record<string, string>> = {
   'earlier-message': 'by an earlier message',
   'outside-call': "by 'commitSoFar'",
   'scope-end': 'at the end of the scope',
-  idle: 'while the handler waited, after its last statement',
+  idle: 'while the handler waited',
+  output: 'while the handler waited for an outside call',
 };
 
 export function findStoredApart(call: TraceRecord, cite: Cite, protection: Protection | undefined): readonly string[] {

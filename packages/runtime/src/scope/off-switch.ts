@@ -27,6 +27,11 @@ function readSetting(): void {
 
 readSetting();
 
+export function areAllSwitchedOff(): boolean {
+  readSetting();
+  return setting.types === null;
+}
+
 /** Returns true, and counts the call, if `OUTBOX_SCOPES` switches off a scope with these events. */
 export function isSwitchedOff(events: readonly { readonly type: string }[]): boolean {
   readSetting();

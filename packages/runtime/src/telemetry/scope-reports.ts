@@ -13,6 +13,8 @@ const earlyReasons = {
   connection: 'it also uses a connection or transaction that is not its own',
   inbox: 'a handler that the subscriber calls commits before its own work has ended',
   idle: "it sent no statement for too long; raise 'idleMs' if it waits for a slow call",
+  output:
+    'it waited for an outside call, whose output must follow the commit; publish before that call, or do not await it',
   timeout: 'a read after its write has a timeout in the client',
   clock: 'a statement reads the time, which stands still in a transaction',
   length: 'its transaction had too many reads',
@@ -47,19 +49,33 @@ export function reportEarlyCommit(scope: string, reason: EarlyReason): void {
   );
 }
 
+interface Sites {
+  readonly publish: string | undefined;
+  /** Of the call that has caused the commit. Empty if it is not known. */
+  readonly cause: string;
+}
+
 /** Reports a message of a quiet scope that is stated to be protected, and was stored after its write had committed. */
-export function reportUnprotected(scope: string, type: string, reason: EarlyReason, site: string | undefined): void {
+export function reportUnprotected(scope: string, type: string, reason: EarlyReason, { publish, cause }: Sites): void {
   countEarlyCommit(scope, reason);
-  if (!isDue(`unprotected ${scope}`, Infinity)) return;
-  const message = site === undefined ? `'${type}'` : `'${type}' (${site})`;
+  const isFirst = isDue(`unprotected ${scope}`, Infinity);
+  const isFirstWithCause = cause !== '' && isDue(`cause ${scope}`, Infinity);
+  if (!isFirst && !isFirstWithCause) return;
+  const message = publish === undefined ? `'${type}'` : `'${type}' (${publish})`;
+  const place = cause === '' ? '' : ` at ${cause}`;
   log.warn(
-    `${message} is stated to be protected, but was stored after its write had committed, so a crash in between would lose it. The scope of '${scope}' committed early (${reason}), because ${reasons[reason]}.`,
+    `${message} is stated to be protected, but was stored after its write had committed, so a crash in between would lose it. The scope of '${scope}' committed early (${reason})${place}, because ${reasons[reason]}.`,
   );
 }
 
 function countEarlyCommit(scope: string, reason: EarlyReason): void {
   const help = 'Commits that left a message without the protection that its scope states.';
   addToCounter('outbox_early_commits_total', help, { scope, reason }, 1);
+}
+
+export function countSlowHold(scope: string): void {
+  const help = 'Writes that stayed uncommitted for so long that the output of other requests stopped waiting for them.';
+  addToCounter('outbox_slow_holds_total', help, { scope }, 1);
 }
 
 function isDue(key: string, pauseMs: number): boolean {

@@ -11,6 +11,8 @@ export const earlyCommits: Readonly<Record<string, string>> = {
   lock: "The work used a lock of the database's session.",
   'not-held':
     "The scope let the write commit by itself, as its option 'holds', 'holdsOnly' or 'hold' asks, or for a flush listener.",
+  output:
+    'The handler waited for an outside call after its write, and that call must follow the commit. Publish before it, or do not await it.',
   'outside-call': "The work called 'commitSoFar', as it does before an outside call, and no write followed.",
   'scope-end': 'The message was published after the scope of its write had ended. Await the work that publishes it.',
   session: 'A stream, cursor or LISTEN needed a connection of its own.',

@@ -4,6 +4,7 @@
 import { AsyncResource } from 'async_hooks';
 import { processWide } from '../../common/process-wide.js';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { isHolding, sendStatement } from '../../output/waits.js';
 import { maskIds } from '../../prove/trace-text.js';
 import { currentTrace, inTrace, noteStatement } from '../../prove/trace.js';
 import { OuterTransaction } from '../../scope/connection/outer-transaction.js';
@@ -160,16 +161,25 @@ function joinMethod(owner: object, name: string, findClient: (receiver: object) 
     const call = { pool, name, args, collection: String(propertyOf(this, 'collectionName') ?? anyCollection) };
     const own = transactionOf(call);
     const twin = own === null ? null : twinOf(own, pool);
-    if (scope === null && twin === null) return original.apply(this, args);
+    if (scope === null && twin === null) return sendCommand(call, () => original.apply(this, args));
     const sendWith = (given: unknown[]): unknown => {
       // MongoDB does not allow `count` in a transaction.
       const isCount = name === 'count' && propertyOf(given[1], 'session') !== undefined;
-      return (isCount ? (propertyOf(this, 'countDocuments') as Method) : original).apply(this, given);
+      const method = isCount ? (propertyOf(this, 'countDocuments') as Method) : original;
+      return sendCommand(call, () => method.apply(this, given));
     };
     if (twin !== null) return runOnTwin(twin, call, sendWith);
     const concern = reads.test(name) ? null : findOwnConcern(args[optionsIndexOf(name)], this, pool.database);
     return scope === null ? undefined : route({ ...call, scope, concern }, sendWith);
   }
+}
+
+/** Tells held output which collection a command is for. A cursor sends its command when it is read. */
+function sendCommand({ name, collection }: Pick<Call, 'name' | 'collection'>, send: () => unknown): unknown {
+  const result = sendStatement(collection, send);
+  if (isHolding() && (name === 'find' || name === 'aggregate') && hasMethod(result, 'toArray'))
+    wrapReads(result as Record<string, Method>, (read, args) => sendStatement(collection, () => read(...args)));
+  return result;
 }
 
 /** The driver calls back in the async context of its socket, which may be the scope of another request. */
@@ -178,16 +188,17 @@ function withBoundCallback(args: unknown[], getsCursor = false): unknown[] {
   if (typeof callback !== 'function') return args;
   const caller = new AsyncResource('OutboxCallback');
   const bound: Method = (...results) => {
-    if (getsCursor && hasMethod(results[1], 'toArray')) bindReads(results[1] as Record<string, Method>);
+    if (getsCursor && hasMethod(results[1], 'toArray'))
+      wrapReads(results[1] as Record<string, Method>, (read, given) => read(...withBoundCallback(given)));
     return caller.runInAsyncScope(callback as Method, undefined, ...results);
   };
   return [...args.slice(0, -1), bound];
 }
 
-function bindReads(cursor: Record<string, Method>): void {
+function wrapReads(cursor: Record<string, Method>, around: (read: Method, args: unknown[]) => unknown): void {
   for (const name of cursorReads) {
     const original = cursor[name]?.bind(cursor);
-    if (original !== undefined) cursor[name] = (...args) => original(...withBoundCallback(args));
+    if (original !== undefined) cursor[name] = (...args) => around(original, args);
   }
 }
 
@@ -278,14 +289,10 @@ function runOnTwin(twin: Twin, call: Omit<Call, 'scope'>, send: (args: unknown[]
 
 /** Passes each read of a cursor through `around`. */
 function aroundReads(given: unknown, around: (read: () => unknown) => unknown): unknown {
-  const cursor = given as Record<string, Method>;
-  for (const name of cursorReads) {
-    const original = cursor[name]?.bind(cursor);
-    if (original === undefined) continue;
-    cursor[name] = (callback) =>
-      typeof callback === 'function' ? callBack(around(original), callback as Method) : around(original);
-  }
-  return cursor;
+  wrapReads(given as Record<string, Method>, (read, [callback]) =>
+    typeof callback === 'function' ? callBack(around(read), callback as Method) : around(read),
+  );
+  return given;
 }
 
 /** Whether a read could miss the write that a quiet scope has not committed. A pipeline can read any collection. */
@@ -330,7 +337,7 @@ function runQuietly(call: Call, send: (args: unknown[]) => unknown): Promise<unk
   if (isRead && scope.hasBegun && !isAffected(call)) return runInScope(call, unaffected, () => send([...args]));
   // A builder cannot be executed a second time, as a write is after a conflict.
   const kind = name.startsWith('execute') ? 'apart' : 'write';
-  const write: Statement = { kind, mayFailAtCommit: !mayWaitForCommit(concern ?? {}) };
+  const write: Statement = { kind, tables: [collection], mayFailAtCommit: !mayWaitForCommit(concern ?? {}) };
   const hasReadConcern = Boolean(propertyOf(args[optionsIndexOf(name)], 'readConcern'));
   const statement: Statement = isRead ? { kind: 'read', mayAbort: hasReadConcern || !isLookup(call) } : write;
   return runInScope(call, statement, (session) => {
@@ -371,13 +378,13 @@ function route(call: Call, send: (args: unknown[]) => unknown): unknown {
 
 /** `send` gets the session if that has a transaction. */
 async function runInScope(
-  { scope, pool }: Pick<Call, 'scope' | 'pool'>,
+  { scope, pool, collection }: Call,
   statement: Statement,
   send: (session: Transaction | null) => unknown,
 ): Promise<unknown> {
   const lease = scope.borrow(pool)?.lease;
   if (lease === undefined) return scope.meet(statement, pool, null).then(() => send(null));
-  const running = lease.run(statement, async ({ handle }) => {
+  const running = lease.run({ ...statement, subject: collection }, async ({ handle }) => {
     sessions.set(scope, handle);
     return await send(handle.inTransaction() ? handle : null);
   });

@@ -119,7 +119,9 @@ export class Twin {
     if (lease === undefined) return session.commitTransaction().then(() => this.end());
     try {
       await lease.run({ kind: 'begin' }, (connection) => Promise.resolve(connection.adopt(session)));
-      await lease.run({ kind: 'write' }, () => Promise.resolve(written.set(scope, collections)));
+      await lease.run({ kind: 'write', tables: Array.from(collections) }, () =>
+        Promise.resolve(written.set(scope, collections)),
+      );
       await lease.run({ kind: 'commit' }, (connection) => connection.commit());
       await this.outer?.run({ kind: 'commit' }, () => Promise.resolve());
     } finally {

@@ -2,6 +2,7 @@
 
 import { EventEmitter } from 'events';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { sendStatement } from '../../output/waits.js';
 import { inTrace } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';
 import { ignore, isAnswer, isJoinable, joined, requireMember } from '../../scope/connection/pool.js';
@@ -54,7 +55,7 @@ export const client: Client<Raw> = {
     for (const name of methods)
       raw[name] = (...args) =>
         watch.passes(textOf(args[0]))
-          ? plain[name]?.(...bindCallback(bindCommand(args)))
+          ? sendStatement(textOf(args[0]), () => plain[name]?.(...bindCallback(bindCommand(args))))
           : send(route, raw, name, args);
     const prepare = raw.prepare?.bind(raw);
     if (prepare !== undefined && !takesPromises(raw))
@@ -133,7 +134,9 @@ function routePrepared(
   return bindToScope((error, given) => {
     const prepared = given as Required<Pick<Raw, 'execute'>> | undefined;
     const execute = (...args: unknown[]): unknown =>
-      passes() ? prepared?.execute(...bindCallback(args)) : connection.execute?.(query, ...args);
+      passes()
+        ? sendStatement(textOf(query), () => prepared?.execute(...bindCallback(args)))
+        : connection.execute?.(query, ...args);
     callback?.(error, prepared && overlay(prepared, { execute }));
   });
 }

@@ -1,6 +1,7 @@
 // Patches a pg pool for `joinPool`, so that a query inside a scope runs on the scope's connection.
 
 import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { sendStatement } from '../../output/waits.js';
 import { inTrace } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';
 import { ignore, isAnswer, isJoinable, joined } from '../../scope/connection/pool.js';
@@ -48,7 +49,10 @@ export const client: Client<Raw> = {
     keepResetErrors(raw);
     const query = raw.query.bind(raw);
     const route = watch.routeTo({ query });
-    raw.query = (...args) => (watch.passes(textOf(args[0])) ? query(...bindCallback(args)) : send(route, raw, args));
+    raw.query = (...args) => {
+      const text = textOf(args[0]);
+      return watch.passes(text) ? sendStatement(text, () => query(...bindCallback(args))) : send(route, raw, args);
+    };
     return { query };
   },
   standIn: (raw, route, lease) =>

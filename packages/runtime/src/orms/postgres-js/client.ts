@@ -3,6 +3,7 @@
 import { readFile } from 'fs';
 import { processWide } from '../../common/process-wide.js';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { isHolding, sendStatement } from '../../output/waits.js';
 import { currentTrace, noteStatement } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';
 import { ignore, isAnswer, requireMember } from '../../scope/connection/pool.js';
@@ -120,7 +121,7 @@ export function joinPostgresJs(sql: Sql): Sql {
     hasMethod(sql, 'reserve') && hasMethod(sql.unsafe(''), 'handler'),
     'reserve() or the handler of a query',
   );
-  const [direct, reserve, begin] = [handlerOf(sql), sql.reserve.bind(sql), sql.begin.bind(sql)];
+  const [direct, reserve, begin] = [directHandlerOf(sql), sql.reserve.bind(sql), sql.begin.bind(sql)];
   const pool = new SqlPool(client, { acquire: reserve, release });
   settleBefore(sql, 'end', pool);
   const handler: Handler = (query) => {
@@ -174,6 +175,12 @@ function traced(query: Query): Query {
 
 function handlerOf(sql: Sql): Handler {
   return sql.unsafe('').handler;
+}
+
+/** Like `handlerOf`, but tells held output which statement it sends. */
+function directHandlerOf(sql: Sql): Handler {
+  const handler = handlerOf(sql);
+  return (query) => (isHolding() ? sendStatement(textOf(query), () => handler(query)) : handler(query));
 }
 
 /** Since version 4, the wait for a connection can be cancelled. The wait for a scope's connection cannot. */
@@ -241,7 +248,7 @@ function dispatch(route: Route<Sql>, query: Query, through = (raw: Sql): Sql => 
   const send = (raw: Sql): Promise<unknown> =>
     new Promise((done, fail) => {
       assertConnected(raw);
-      handlerOf(through(raw))(Object.assign(query, { resolve: done, reject: fail }));
+      directHandlerOf(through(raw))(Object.assign(query, { resolve: done, reject: fail }));
     });
   route(statementOf(query), send).then(
     (result) => resolve(isAnswer(result) ? Object.assign([], { command: result.command, count: null }) : result),
@@ -254,7 +261,7 @@ function watched(sql: Sql, members: Partial<Sql> = {}, watch = watches.get(sql))
   const route = watch.routeTo(sql);
   return intercept(
     sql,
-    (query) => (watch.passes(textOf(query)) ? handlerOf(sql)(query) : dispatch(route, query)),
+    (query) => (watch.passes(textOf(query)) ? directHandlerOf(sql)(query) : dispatch(route, query)),
     members,
   );
 }

@@ -64,9 +64,11 @@ export function throwForModel(error: unknown): never {
 }
 
 export function statementOf({ action, modelName, args }: Request, dialect: 'postgresql' | 'mysql'): Statement {
-  if (/^(?:find|count$|aggregate$|groupBy$)/.test(action)) return { kind: 'read' };
-  if (modelName !== undefined)
-    return action.startsWith('create') ? { kind: 'write' } : { kind: 'write', locks: modelName.toLowerCase() };
+  if (/^(?:find|count$|aggregate$|groupBy$)/.test(action)) return { kind: 'read', subject: modelName ?? '' };
+  if (modelName !== undefined) {
+    const write: Statement = { kind: 'write', subject: modelName, tables: [modelName] };
+    return action.startsWith('create') ? write : { ...write, locks: modelName.toLowerCase() };
+  }
   const text = String(propertyOf(args, 'query'));
   const values = propertyOf(propertyOf(args, 'parameters'), 'values');
   return classify(

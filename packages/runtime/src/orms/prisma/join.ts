@@ -1,6 +1,8 @@
 // `joinPool` for Prisma. It intercepts the client's requests, and runs those inside a scope in the scope's transaction.
 
 import { processWide } from '../../common/process-wide.js';
+import type { Wait } from '../../output/state.js';
+import { findStatementWait, isHolding, sendAfter } from '../../output/waits.js';
 import { currentTrace, traceStatement } from '../../prove/trace.js';
 import { OuterTransaction } from '../../scope/connection/outer-transaction.js';
 import type { Loan, PoolScope } from '../../scope/connection/pool-scope.js';
@@ -67,6 +69,7 @@ class PrismaPool implements Pool<PrismaConnection> {
   private readonly outers = new Map<unknown, OuterTransaction>();
   private readonly depths = new Map<unknown, number>();
   private readonly batches = new Map<unknown, Queued[]>();
+  private readonly batchWaits = new Map<unknown, Wait | null>();
   private count = 0;
 
   private readonly client: Internals;
@@ -76,8 +79,27 @@ class PrismaPool implements Pool<PrismaConnection> {
     this.client = client;
     this.database = database;
     this.dialect = client._activeProvider === 'mysql' ? 'mysql' : 'postgresql';
-    this.send = client._requestHandler.request.bind(client._requestHandler);
+    const send = client._requestHandler.request.bind(client._requestHandler);
+    // Prisma's native engine has sockets of its own, so its requests wait here.
+    this.send = (request) =>
+      sendAfter(
+        () => this.findWait(request),
+        () => send(request),
+      );
     this.control = client._engine.transaction.bind(client._engine);
+  }
+
+  /** The requests of a batch share one transaction only if they start in one tick, so all wait like the first. */
+  private findWait(request: Request): Wait | null {
+    const { transaction } = request;
+    const find = (): Wait | null =>
+      isHolding() ? findStatementWait(statementOf(request, this.dialect).subject ?? '') : null;
+    if (transaction?.kind !== 'batch') return find();
+    if (!this.batchWaits.has(transaction.id)) {
+      this.batchWaits.set(transaction.id, find());
+      process.nextTick(() => this.batchWaits.delete(transaction.id));
+    }
+    return this.batchWaits.get(transaction.id) ?? null;
   }
 
   acquire(): Promise<PrismaConnection> {

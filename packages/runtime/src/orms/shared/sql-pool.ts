@@ -1,6 +1,7 @@
 // The part of `joinPool` that the SQL drivers share. Inside a scope, `SqlPool` hands out proxies of the scope's
 // connection. `Watch` tracks the transactions on all other connections, because a scope may write in one of them.
 
+import { sendStatement } from '../../output/waits.js';
 import { currentTrace, inTrace, traceStatement } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';
 import { OuterTransaction } from '../../scope/connection/outer-transaction.js';
@@ -264,7 +265,9 @@ export class Watch<Raw> {
   /** Returns the route for the other statements. `raw` must not lead back to this watch. */
   routeTo(raw: Raw): Route<Raw> {
     return (statement, send) => {
-      const result = traceStatement(statement, () => this.last.then(() => this.run(statement, () => send(raw))));
+      const result = traceStatement(statement, () =>
+        this.last.then(() => this.run(statement, () => sendStatement(statement.subject ?? '', () => send(raw)))),
+      );
       const done = (): number => (this.running -= 1);
       this.running += 1;
       this.last = result.then(done, done);

@@ -40,7 +40,7 @@ const clock = /\b(?:(?:now|transaction_timestamp) ?\(|current_time(?:stamp)?\b|l
 
 /** Tells what a statement, or several in one string, means for a transaction. In doubt it is `apart`. */
 export function classify(text: string, values: unknown, dialect: Dialect): Statement {
-  const statement = classifyAll(text, values, dialect);
+  const statement = { ...classifyAll(text, values, dialect), subject: text };
   const isTraced = currentTrace() !== undefined && /^(?:read|write|apart)$/.test(statement.kind);
   return isTraced && !/^\s*release\b/i.test(text) ? { ...statement, text: withoutValues(text, dialect) } : statement;
 }
@@ -72,15 +72,22 @@ function classifyAll(text: string, values: unknown, dialect: Dialect): Statement
     .filter((part) => part !== '');
   const parts = statements.map((part) => withClock(classifyOne(part, dialect), part, dialect));
   if (parts.length > 1 && parts.some(({ kind }) => !/^(?:read|write|apart)$/.test(kind))) return script;
-  const statement =
-    parts.find(({ kind }) => kind === 'apart') ?? parts.find(({ kind }) => kind === 'write') ?? parts[0];
-  if (statement === undefined) return { kind: 'read' };
+  const main = parts.find(({ kind }) => kind === 'apart') ?? parts.find(({ kind }) => kind === 'write') ?? parts[0];
+  if (main === undefined) return { kind: 'read' };
+  const statement = main.kind === 'write' ? { ...main, tables: statements.flatMap(listWrittenTables) } : main;
   if (statement.kind !== 'read' && statement.kind !== 'write') return statement;
   if (!statements.some((sql) => /^(?:set|reset|use) |set_config/.test(sql))) return statement;
   if (dialect === 'mysql') return { ...statement, ...findMysqlSettings(statements) };
   const code = text.replace(quoted.postgresql, (found) => (/^(?:'[\w.]+'|"[\w.]+")$/.test(found) ? found : ' '));
   const settings = findPostgresSettings(code, Array.isArray(values) ? values : []);
   return settings === null ? { kind: 'apart', reason: 'setting' } : { ...statement, ...settings };
+}
+
+const writtenTable =
+  /\b(?:into|(?<!\b(?:do|key|for) )update(?: only| ignore)?|delete from(?: only)?) (?:\w+ ?\. ?)?_?(\w+)/g;
+
+function listWrittenTables(sql: string): string[] {
+  return Array.from(sql.matchAll(writtenTable), ([, table = '']) => table);
 }
 
 function withClock(statement: Statement, sql: string, dialect: Dialect): Statement {

@@ -61,6 +61,10 @@ export interface Statement {
     'read' | 'write' | 'begin' | 'level' | 'commit' | 'rollBack' | 'savepoint' | 'rollBackTo' | 'apart' | 'cancel';
   /** Only in a trace: the statement without its values. */
   readonly text?: string;
+  /** Its text, or the name of its model or collection. It waits longer for another scope's write to a table that this names. */
+  readonly subject?: string;
+  /** The tables that it writes, as far as they are known. */
+  readonly tables?: readonly string[];
   /** Of a savepoint. */
   readonly name?: string;
   /** For `begin` and `level`: the modes in lower case, such as 'isolation level serializable'. */
@@ -125,6 +129,8 @@ export const joined = processWide('joined', new WeakSet<object>());
 export const limits = {
   /** A quiet scope commits when this many timers of 1 ms have passed without a statement. */
   idleTicks: 10,
+  /** While its own output waits, it commits after this many turns of the event loop without a statement. */
+  outputTurns: 3,
   /** The most reads after the write that a quiet scope holds. */
   reads: 100,
   /** How long a quiet scope trusts what it has read about a PostgreSQL database. */

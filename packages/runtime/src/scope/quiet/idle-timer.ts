@@ -1,4 +1,4 @@
-import { clearTimeout, setTimeout } from 'timers';
+import { clearTimeout, setImmediate, setTimeout } from '../../common/real-timers.js';
 import { findPreload } from '../../prove/trace.js';
 import { limits } from '../connection/pool.js';
 import { outside } from '../state/frames.js';
@@ -12,9 +12,12 @@ export class Backstop {
   private timer: ReturnType<typeof setTimeout> | null = null;
   private ticksLeft = 0;
 
-  private readonly onIdle: () => void;
+  /** Identifies the running count of `hurry`. */
+  private count: object | null = null;
 
-  constructor(onIdle: () => void) {
+  private readonly onIdle: (reason: 'idle' | 'output') => void;
+
+  constructor(onIdle: (reason: 'idle' | 'output') => void) {
     this.onIdle = onIdle;
   }
 
@@ -25,7 +28,30 @@ export class Backstop {
     if (idleMs !== Infinity) this.timer = outside(() => setTimeout(() => this.tick(), idleMs ?? 1));
   }
 
+  /**
+   * For a handler whose output waits. If it goes on within a few turns of the event loop, it has not awaited that
+   * output.
+   */
+  hurry(): void {
+    if (this.count !== null) return;
+    const count = (this.count = {});
+    const turn = (left: number): void => {
+      if (this.count !== count) return;
+      if (left === 0) this.onIdle('output');
+      else setImmediate(turn, left - 1);
+    };
+    outside(() => turn(limits.outputTurns));
+  }
+
+  /** Waits the usual ticks after all, whatever `idleMs` says. A further `hurry` changes nothing. */
+  relax(): void {
+    const { count } = this;
+    this.restart(undefined);
+    this.count = count;
+  }
+
   stop(): void {
+    this.count = null;
     if (this.timer !== null) clearTimeout(this.timer);
     this.timer = null;
   }
@@ -33,6 +59,6 @@ export class Backstop {
   private tick(): void {
     if (findPreload()?.isLoading() !== true) this.ticksLeft -= 1;
     this.timer = this.ticksLeft > 0 ? setTimeout(() => this.tick(), 1) : null;
-    if (this.timer === null) this.onIdle();
+    if (this.timer === null) this.onIdle('idle');
   }
 }

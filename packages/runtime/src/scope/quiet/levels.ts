@@ -1,5 +1,5 @@
 // Runs the levels of a quiet scope: one for each call of `dualPublish` that is nested in it. This part needs no joined pool.
-import { setImmediate } from 'timers';
+import { nextTurn } from '../../common/real-timers.js';
 import { hasMethod } from '../../common/reflection.js';
 import { log } from '../../telemetry/logger.js';
 import { findQuiet } from '../state/scope.js';
@@ -16,9 +16,7 @@ export async function runLevel<T>({ scope, options, parent }: Frame, work: () =>
     return await work();
   } finally {
     const quietScope = findQuiet(scope);
-    // An emitter may start its listeners in the next turn of the event loop.
-    if (parent === null && quietScope?.hasWriteWithoutMessage === true)
-      await new Promise((resolve) => setImmediate(resolve));
+    if (parent === null && quietScope?.hasWriteWithoutMessage === true) await (quietScope.linger?.() ?? nextTurn());
     // Work that is not awaited may be about to publish. The caller does not wait for it beyond the commit.
     if (parent === null && pending.size > 0 && quietScope?.isUncommitted === true)
       await Promise.race([Promise.allSettled(Array.from(pending)), quietScope.nextCommit()]);

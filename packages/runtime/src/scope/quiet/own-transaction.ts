@@ -18,6 +18,7 @@ export class OwnTransaction<Real extends Connection> {
   /** Published inside it. They are sent after it has ended, unless a rollback has undone what they announce. */
   messages: QuietMessage[] = [];
   hasWritten = false;
+  readonly tables = new Set<string>();
   /** The values from before its local settings. */
   readonly settings = new Map<string, string>();
   /** Lets other scopes, and the messages, follow its savepoints. */
@@ -94,6 +95,7 @@ export class OwnTransaction<Real extends Connection> {
       if (kind === 'level') this.modes += ` ${modes}`;
       if (kind === 'rollBackTo') [this.hasFailed, this.hasConflict] = [false, false];
       this.hasWritten ||= isWrite(statement);
+      statement.tables?.forEach((table) => this.tables.add(table));
       this.hasRead ||= kind === 'read' || statement.isCall === true;
       return result;
     } catch (error) {

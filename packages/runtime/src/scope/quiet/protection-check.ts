@@ -7,6 +7,7 @@ import type { OuterTransaction } from '../connection/outer-transaction.js';
 import { frames } from '../state/frames.js';
 import { nameOf } from '../state/scope.js';
 import type { Frame, QuietMessage, Scope } from '../state/scope.js';
+import { findCause } from './call-lines.js';
 import { isInFailurePath } from './failure-path.js';
 
 /** Why and where a write was committed. */
@@ -16,6 +17,8 @@ export interface Commit {
   readonly site: string;
   /** Set for a write in a transaction of another connection, which may still be open, or roll back. */
   readonly outer?: OuterTransaction | null;
+  /** What the handler did before it, if that was watched. */
+  readonly stacks: readonly Error[];
 }
 
 export class ProtectionCheck {
@@ -47,8 +50,13 @@ export class ProtectionCheck {
     this.commit = null;
   }
 
-  noteCommit(reason: EarlyReason, site = findLastSite(this.scope), outer: OuterTransaction | null = null): void {
-    this.commit = { reason, site, outer };
+  noteCommit(
+    reason: EarlyReason,
+    site = findLastSite(this.scope),
+    outer: OuterTransaction | null = null,
+    stacks: readonly Error[] = [],
+  ): void {
+    this.commit = { reason, site, outer, stacks };
   }
 
   /** Called in the context of the code that publishes. A message that is stored with its write costs no stack. */
@@ -65,13 +73,15 @@ export class ProtectionCheck {
   }
 
   /** Reports the messages that were stored after `commit`, although they are stated to be protected. */
-  check(messages: readonly QuietMessage[], { reason, site }: Commit): void {
+  check(messages: readonly QuietMessage[], { reason, site, stacks }: Commit): void {
     for (const message of messages.filter((each) => this.isStatedProtected(each))) {
       const sites = this.listSites(message);
       if (sites.some(isInFailurePath)) continue;
+      const cause = reason === 'scope-end' ? '' : findCause(this.scope, stacks);
+      const isWait = reason === 'idle' || reason === 'output';
       for (const row of message.rows) {
-        reportUnprotected(nameOf(this.scope), row.type, reason, sites[sites.length - 1]);
-        findTracedRow(row)?.update({ afterEarlyCommit: reason, commitSite: site, sites });
+        reportUnprotected(nameOf(this.scope), row.type, reason, { publish: sites[sites.length - 1], cause });
+        findTracedRow(row)?.update({ afterEarlyCommit: reason, commitSite: isWait ? cause : site, sites });
       }
     }
   }

@@ -2,7 +2,8 @@
 // message can be stored in the same transaction. Joined pools pass it the statements, and `capture` passes it the
 // messages.
 
-import { setImmediate } from 'timers';
+import { nextTurn } from '../../common/real-timers.js';
+import { withoutWaiting } from '../../output/waits.js';
 import { captureStack, findOrigin, listSitesInScope } from '../../prove/trace-text.js';
 import { isTracing, traceEarlyCommit } from '../../prove/trace.js';
 import { isConnectionLost } from '../../store/shared/database-errors.js';
@@ -12,7 +13,7 @@ import { isPlanned, reportStoreFailure } from '../../telemetry/scope-reports.js'
 import type { EarlyReason } from '../../telemetry/scope-reports.js';
 import type { OuterTransaction } from '../connection/outer-transaction.js';
 import type { Borrowed, PoolScope } from '../connection/pool-scope.js';
-import { ignore } from '../connection/pool.js';
+import { ignore, limits } from '../connection/pool.js';
 import type { Connection, Pool, Statement } from '../connection/pool.js';
 import { endsInTime, findProcessPool, notesIn, runAlone, runAloneInTime } from '../connection/separate-connection.js';
 import type { Work } from '../connection/separate-connection.js';
@@ -26,6 +27,7 @@ import { insertCompleted } from '../state/incomplete-rows.js';
 import { nameOf } from '../state/scope.js';
 import type { Frame, Quiet, QuietMessage, Scope } from '../state/scope.js';
 import { isInFailurePath } from './failure-path.js';
+import { HeldOutput } from './held-output.js';
 import { Backstop } from './idle-timer.js';
 import { LastWrite } from './last-write.js';
 import { QuietLease } from './lease.js';
@@ -51,6 +53,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   /** Has a current transaction in the state "outer transaction". */
   private readonly outer = new QuietOuter();
   private readonly lastWrite = new LastWrite();
+  private readonly output: HeldOutput;
 
   // Where the messages are: waiting for the commit, and then being sent.
   private readonly waiting = new WaitingMessages();
@@ -60,7 +63,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   // Who uses the scope's connection.
   private readonly leases = new Set<object>();
   private readonly turns = new Turns(() => this.onFree());
-  private readonly backstop = new Backstop(() => this.onIdle());
+  private readonly backstop = new Backstop((reason) => this.onIdle(reason));
   /** A transaction has begun beside other work, so nothing tells which of the two a message belongs to. */
   private isParallel = false;
 
@@ -71,6 +74,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     this.scope = scope;
     this.findCallerScope = findCallerScope;
     this.protection = new ProtectionCheck(scope);
+    this.output = new HeldOutput(scope, () => this.turns.isFree && this.backstop.hurry());
   }
 
   get isOpen(): boolean {
@@ -115,7 +119,10 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   inTurn<T>(work: () => Promise<T>): Promise<T> {
     this.backstop.stop();
-    return this.turns.take(work);
+    const result = this.turns.take(() => withoutWaiting(work));
+    // Only a statement of the code rejects, and so tells it of a loss.
+    result.catch(() => this.output.forgetLoss());
+    return result;
   }
 
   borrow<Real extends Connection>(pool: Pool<Real>, beforeRelease?: () => void): Borrowed<Real> | null {
@@ -123,6 +130,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const isUnused = this.leases.size === 0 && this.own === null && !this.hasBegun && this.turns.isFree;
     if (this.quietTransaction === null || (isUnused && this.quietTransaction.shared.pool !== pool))
       this.quietTransaction = new QuietTransaction(new SharedConnection<Connection>(pool, this.scope), {
+        output: this.output,
         commit: (reason) => this.commit(reason),
         onWrite: () => this.protection.forgetCommit(),
         onAutocommit: (reason) => this.noteCommit(reason),
@@ -155,6 +163,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   private onFree(): void {
     const delays = this.scope.quiet?.running.filter((idleMs): idleMs is number => idleMs !== undefined) ?? [];
     if (this.isUncommitted) this.backstop.restart(delays.length === 0 ? undefined : Math.max(...delays));
+    if (this.output.hold?.hasOwnOutput === true) this.backstop.hurry();
     if (this.own?.holder === null && !this.isOpen) this.abandon(this.own);
     if (!this.hasBegun && this.own === null && this.leases.size === 0) this.quietTransaction?.shared.release();
   }
@@ -170,8 +179,10 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     this.sends.add(own.messages.splice(0).map(logged), null);
   }
 
-  private onIdle(): void {
-    void this.commitInTurn('idle');
+  private onIdle(reason: 'idle' | 'output'): void {
+    const mayAwaitHarmlessCall = (this.scope.quiet?.harmlessCalls ?? 0) > 0;
+    if (reason === 'output' && mayAwaitHarmlessCall) this.backstop.relax();
+    else void this.commitInTurn(reason);
   }
 
   waitForSends(statement: Statement): Promise<void> | null {
@@ -285,7 +296,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   private requestCommit(isSynchronous = false): void {
     const commit = this.inTurn(async () => {
       if (this.waiting.isEmpty) return;
-      await (isSynchronous ? new Promise<void>((resolve) => setImmediate(resolve)) : Promise.resolve());
+      await (isSynchronous ? nextTurn() : Promise.resolve());
       await this.commit('earlier-message').catch(ignore);
     });
     this.waiting.trackRequest(commit);
@@ -300,21 +311,26 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const messages = this.waiting.takeAll();
     const earlierCommit = this.hasBegun ? null : this.protection.lastCommit;
     if (reason !== null && this.hasBegun)
-      this.noteCommit(reason, site ?? this.protection.findCommitSite(reason, messages));
+      this.noteCommit(reason, site ?? this.protection.findCommitSite(reason, messages), this.output.lines.stacks);
     try {
       // A message must not announce writes that are lost.
       const stored = await this.store(this.lastWrite.loss === null ? messages : []);
       if (stored !== null && earlierCommit !== null) this.protection.check(messages, earlierCommit);
       if (this.lastWrite.loss === null) this.sends.add(messages, stored);
     } finally {
-      for (const { caller } of this.lastWrite.loss === null ? [] : messages) caller?.reject(this.lastWrite.loss?.error);
+      if (this.lastWrite.loss !== null) this.rejectPublishes(messages, this.lastWrite.loss.error);
       this.waiting.announceCommit();
     }
   }
 
-  private noteCommit(reason: EarlyReason, site?: string): void {
+  private rejectPublishes(messages: readonly QuietMessage[], error: unknown): void {
+    for (const { caller } of messages) caller?.reject(error);
+    if (messages.some(({ caller, mode }) => caller !== undefined && mode !== 'unawaited')) this.output.forgetLoss();
+  }
+
+  private noteCommit(reason: EarlyReason, site?: string, stacks?: readonly Error[]): void {
     if (!isPlanned(reason)) traceEarlyCommit(this.scope, reason);
-    this.protection.noteCommit(reason, site);
+    this.protection.noteCommit(reason, site, null, stacks);
   }
 
   private onLoss(error: unknown): void {
@@ -443,8 +459,19 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (this.waiting.requestedCommit !== null || this.sends.made !== null) await this.settle();
     const { queued } = this.sends;
     if (queued !== null) await queued;
+    this.output.forgetLoss();
     this.lastWrite.throwLoss();
     this.sends.throwFailure();
+  }
+
+  async linger(): Promise<void> {
+    const { hold } = this.output;
+    // An emitter may start its listeners in the next turn of the event loop.
+    await nextTurn();
+    while (!this.turns.isFree && this.hasWriteWithoutMessage && this.output.hold === hold && hold?.isSlow === false) {
+      await this.inTurn(() => Promise.resolve());
+      for (let turn = 0; turn < limits.outputTurns && this.turns.isFree; turn += 1) await nextTurn();
+    }
   }
 
   async endLevel(mustCommit: boolean): Promise<void> {

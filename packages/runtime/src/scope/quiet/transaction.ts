@@ -11,10 +11,12 @@ import type { Traits } from '../connection/postgres-traits.js';
 import type { Work } from '../connection/separate-connection.js';
 import type { SharedConnection } from '../connection/shared-connection.js';
 import { nameOf } from '../state/scope.js';
+import type { HeldOutput } from './held-output.js';
 import { lockTimeout, withLockTimeout } from './lock-timeout.js';
 
 /** What a transaction needs of its scope. */
 export interface Committer {
+  readonly output: HeldOutput;
   /** Stores the waiting messages and commits. Null is for the commit before a further write. */
   commit(reason: EarlyReason | null): Promise<void>;
   /** Called before each write. */
@@ -23,6 +25,13 @@ export interface Committer {
   onAutocommit(reason: EarlyReason): void;
   /** Called when the database has lost a write that the code takes for committed. */
   onLoss(error: unknown): void;
+}
+
+/** A transaction of the code's own, at its commit. */
+interface Adopted {
+  readonly isReadCommitted: boolean;
+  readonly hasSnapshot: boolean;
+  readonly tables: ReadonlySet<string>;
 }
 
 const savepoint = 'SAVEPOINT outbox_kept';
@@ -56,17 +65,23 @@ export class QuietTransaction<Real extends Connection> {
 
   /** Runs a statement that the original code would commit by itself. */
   async run<T>(statement: Statement, send: Send<Real, T>): Promise<T> {
-    if (statement.isUnaffected === true) return send(await this.shared.connect());
     const reason = this.isOpen ? this.findReasonToCommit(statement) : 'none';
     if (reason !== 'none') await this.scope.commit(reason === 'write' ? null : reason);
     const connection = await this.shared.connect();
-    if (this.isOpen) return this.read(statement, connection, send);
+    const { output } = this.scope;
+    const { isUnaffected = false } = statement;
+    if (this.isOpen)
+      return output.read(statement, () => (isUnaffected ? send(connection) : this.read(statement, connection, send)));
+    const wait = output.findWait(statement);
+    if (wait !== null) await wait;
     if (isWrite(statement)) return this.write(statement, connection, send);
     return statement.mayTimeOut === true ? this.sendAlone(statement, connection, send) : send(connection);
   }
 
   private findReasonToCommit(statement: Statement): EarlyReason | 'write' | 'none' {
     if (isWrite(statement)) return statement.isCall === true ? 'statement' : 'write';
+    if (this.scope.output.isOverdue) return 'output';
+    if (statement.isUnaffected === true) return 'none';
     if (statement.isLockingRead === true || statement.mayAbort === true) return 'statement';
     if (statement.mayTimeOut === true) return 'timeout';
     if (this.hasSnapshot) return 'isolation';
@@ -142,7 +157,7 @@ export class QuietTransaction<Real extends Connection> {
     await this.begin(statement, connection, traits);
     try {
       const result = await this.sendInTransaction(statement, connection, send);
-      await this.keep(connection, traits?.hasDeferrable === true);
+      await this.keep(connection, traits?.hasDeferrable === true, statement.tables ?? []);
       return result;
     } catch (error) {
       await this.endAfter(statement, error);
@@ -192,11 +207,12 @@ export class QuietTransaction<Real extends Connection> {
     return result;
   }
 
-  private async keep(connection: Real, mustCheck: boolean): Promise<void> {
+  private async keep(connection: Real, mustCheck: boolean, tables: readonly string[]): Promise<void> {
     this.hasSavepoint = false;
     if (mustCheck) await this.setSavepoint(connection, [checkConstraints]);
     this.isOpen = true;
     this.reads = 0;
+    this.scope.output.begin(tables);
   }
 
   private async setSavepoint({ sql }: Real, before: readonly string[] = []): Promise<void> {
@@ -205,8 +221,8 @@ export class QuietTransaction<Real extends Connection> {
   }
 
   /** Takes over a transaction opened by the handler in place of its commit. Rejects if that commit would have failed. */
-  async adopt(own: { readonly isReadCommitted: boolean; readonly hasSnapshot: boolean }): Promise<void> {
-    await this.keep(await this.shared.connect(), this.shared.pool.dialect === 'postgresql');
+  async adopt(own: Adopted): Promise<void> {
+    await this.keep(await this.shared.connect(), this.shared.pool.dialect === 'postgresql', Array.from(own.tables));
     this.isReadCommitted = own.isReadCommitted;
     this.hasSnapshot = own.hasSnapshot;
   }
@@ -230,6 +246,7 @@ export class QuietTransaction<Real extends Connection> {
   private async lose(error: unknown): Promise<unknown> {
     this.isOpen = false;
     this.shared.isBroken = true;
+    this.scope.output.lose();
     await this.shared.rollBack();
     this.scope.onLoss(error);
     return error;
@@ -240,6 +257,7 @@ export class QuietTransaction<Real extends Connection> {
    * write is lost.
    */
   async commit(last: Work | null): Promise<{ readonly error: unknown } | null> {
+    this.scope.output.hold?.renew();
     const failure = last === null ? null : await this.tryLast(last);
     try {
       if (this.shared.hasBegun) await this.shared.commit();
@@ -248,6 +266,7 @@ export class QuietTransaction<Real extends Connection> {
       throw await this.lose(failure?.error ?? error);
     }
     this.isOpen = false;
+    this.scope.output.end();
     return failure;
   }
 

@@ -242,6 +242,8 @@ export interface Quiet {
   commitSoFar(): Promise<void>;
   /** Like `commitSoFar`, but leaves any error for the code. Scopes of older releases lack it. */
   flush?(): Promise<void>;
+  /** Waits while work that the handler has not awaited only reads, since it may be about to publish. Scopes of older releases lack it. */
+  linger?(): Promise<void>;
   /** Like `commitSoFar`. Unless `mustCommit`, writes without a message stay open for the level around. */
   endLevel(mustCommit: boolean): Promise<void>;
 }
