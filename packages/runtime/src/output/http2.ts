@@ -8,25 +8,30 @@ import type { Hook, Method } from './methods.js';
 import type { Stream, Wait } from './state.js';
 import { findWait, isHolding } from './waits.js';
 
-/** Runs the calls of one stream or session in order, each after the holds that were open before it. */
+/** Runs the calls of one stream in order, each after the holds that were open before it. */
 class CallQueue implements Stream {
-  /** Null for a session, and until the request has made its stream. */
-  stream: Http2Stream | null = null;
+  /** Null until the request has made its stream. */
+  stream: Http2Stream | null;
   /** True during a delayed call. What that calls in turn has waited already. */
-  isRunning = false;
+  private isRunning = false;
   private readonly waits = new Set<Wait>();
   private last: Wait | null = null;
+
+  constructor(stream: Http2Stream | null) {
+    this.stream = stream;
+  }
 
   get isEmpty(): boolean {
     return this.isRunning || (this.waits.size === 0 && this.last === null);
   }
 
-  mark(wait = isHolding() && !this.isRunning ? findWait(this) : null): void {
+  /** Records what the caller's output has to wait for. */
+  mark(): void {
+    const wait = this.isRunning ? null : findWait(this);
     if (wait !== null) this.waits.add(wait);
   }
 
-  /** Returns a promise of the call's end. */
-  add(call: () => unknown): Wait {
+  add(call: () => unknown): void {
     const last: Wait = Promise.all([this.last, ...Array.from(this.waits)]).then(() => {
       if (this.last === last) this.last = null;
       this.isRunning = true;
@@ -34,24 +39,23 @@ class CallQueue implements Stream {
       this.isRunning = false;
     });
     this.waits.clear();
-    return (this.last = last);
+    this.last = last;
   }
 
   abort(error: Error): void {
     // Without a listener, the error would end the process.
-    this.stream?.on('error', (): undefined => undefined).destroy(error);
+    this.stream?.on('error', ignore).destroy(error);
   }
 }
 
 /** Node's private symbols: of a stream's native handle, of that handle's stream, and of a session's unsent requests. */
-const [handleName, ownerName, pendingName] = [/\(k?handle\)/i, /\(owner(?:_symbol)?\)/, /\(kPendingRequestCalls\)/];
+const symbols = { handle: /\(k?handle\)/i, owner: /\(owner(?:_symbol)?\)/, requests: /\(kPendingRequestCalls\)/ };
 
-const queues = new WeakMap<object, CallQueue>();
+const queues = new WeakMap<Http2Stream, CallQueue>();
 
 export function hookHttp2(): void {
   const prototypes = findPrototypes();
   for (const name of ['_write', '_writev', '_final', 'close']) hookMethod(prototypes.stream, name, delay);
-  hookMethod(prototypes.session, 'close', delay);
   hookMethod(prototypes.session, 'request', delayRequest);
   hookMethod(prototypes.handle, 'respond', delayResponse);
   for (const name of ['write', 'end']) hookMethod(prototypes.stream, name, mark);
@@ -59,15 +63,14 @@ export function hookHttp2(): void {
 
 /** Node does not export these classes. A session on a stream that leads nowhere shows them, and sends nothing. */
 function findPrototypes(): Record<'session' | 'stream' | 'handle', object> {
-  const ignore = (): undefined => undefined;
   const nowhere = new Duplex({ read: ignore, write: (_, __, done): void => done() });
   const session = connect('http://outbox.invalid', { createConnection: () => nowhere } as object).on('error', ignore);
   try {
     const stream = session.request().on('error', ignore);
+    const handle = Reflect.get(stream, findSymbol(stream, symbols.handle)) as object;
+    findSymbol(session, symbols.requests);
+    findSymbol(handle, symbols.owner);
     const above = (each: unknown): object => Object.getPrototypeOf(each) as object;
-    const handle = Reflect.get(stream, findSymbol(stream, handleName)) as object;
-    findSymbol(session, pendingName);
-    findSymbol(handle, ownerName);
     return { session: above(session), stream: above(above(stream)), handle: above(handle) };
   } finally {
     session.destroy();
@@ -80,15 +83,12 @@ function findSymbol(owner: object, name: RegExp): symbol {
   return found;
 }
 
-function getQueue(owner: object): CallQueue {
-  const queue = queues.get(owner) ?? new CallQueue();
-  queues.set(owner, queue);
-  return queue;
-}
-
 function markStream(stream: Http2Stream): CallQueue | undefined {
-  if (isHolding()) Object.assign(getQueue(stream), { stream }).mark();
-  return queues.get(stream);
+  if (!isHolding()) return queues.get(stream);
+  const queue = queues.get(stream) ?? new CallQueue(stream);
+  queues.set(stream, queue);
+  queue.mark();
+  return queue;
 }
 
 const mark: Hook<Http2Stream> = (stream, args, original) => {
@@ -96,18 +96,20 @@ const mark: Hook<Http2Stream> = (stream, args, original) => {
   return original.apply(stream, args);
 };
 
-const delay: Hook<object> = (owner, args, original) => {
-  const queue = queues.get(owner);
-  if (queue === undefined || queue.isEmpty) return original.apply(owner, args);
-  return void queue.add(() => original.apply(owner, args));
+/** If the stream is destroyed meanwhile, the call only gets its callback, as a write does that is under way. */
+const delay: Hook<Http2Stream> = (stream, args, original) => {
+  const queue = queues.get(stream);
+  if (queue === undefined || queue.isEmpty) return original.apply(stream, args);
+  const callback = args.find((each): each is Method => typeof each === 'function');
+  return queue.add(() => (stream.destroyed ? callback?.() : original.apply(stream, args)));
 };
 
 /** The native call follows the checks of `respond`, so the application still gets their errors at once. */
 function delayResponse(handle: object, args: unknown[], original: Method): unknown {
-  const stream = Reflect.get(handle, findSymbol(handle, ownerName)) as Http2Stream;
+  const stream = Reflect.get(handle, findSymbol(handle, symbols.owner)) as Http2Stream;
   const queue = markStream(stream);
   if (queue === undefined || queue.isEmpty) return original.apply(handle, args);
-  void queue.add(() => {
+  queue.add(() => {
     // The native call would abort the process on a stream that has ended.
     if (stream.destroyed || stream.closed) return;
     if (Number(original.apply(handle, args)) < 0) stream.destroy(new Error('The response could not be sent.'));
@@ -117,10 +119,11 @@ function delayResponse(handle: object, args: unknown[], original: Method): unkno
 
 /** A session that is still connecting keeps its requests for later. This makes it do so, and starts the request itself. */
 function delayRequest(session: ClientHttp2Session, args: unknown[], original: Method): unknown {
-  const queue = new CallQueue();
+  if (!isHolding()) return original.apply(session, args);
+  const queue = new CallQueue(null);
   queue.mark();
   if (queue.isEmpty) return original.apply(session, args);
-  const key = findSymbol(session, pendingName);
+  const key = findSymbol(session, symbols.requests);
   const earlier: unknown = Reflect.get(session, key);
   const calls: (() => void)[] = [];
   Reflect.set(session, key, calls);
@@ -131,12 +134,13 @@ function delayRequest(session: ClientHttp2Session, args: unknown[], original: Me
     Reflect.deleteProperty(session, 'connecting');
     Reflect.set(session, key, earlier);
   }
-  const start = (): void => calls.forEach((call) => queue.stream?.destroyed === false && call());
-  queues.set(queue.stream, queue);
-  const started = queue.add(() => (session.connecting ? session.once('connect', start) : start()));
-  // Only `close` waits in this queue: a session that is closed starts no request.
-  const ofSession = getQueue(session);
-  ofSession.mark(started);
-  void ofSession.add((): undefined => undefined);
-  return queue.stream;
+  const { stream } = queue;
+  const start = (): void => calls.forEach((call) => stream.destroyed || call());
+  queues.set(stream, queue);
+  queue.add(() => (session.connecting ? session.once('connect', start) : start()));
+  return stream;
+}
+
+function ignore(): void {
+  // Intentionally empty.
 }

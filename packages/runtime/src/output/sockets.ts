@@ -42,7 +42,10 @@ export function hookSockets(): void {
   hookMethod(TLSSocket.prototype, '_wrapHandle', (tls, args, original) => original.apply(tls, beforeTls(args, write)));
   // These come last: if a hook above cannot be set, nothing is ever marked, and so nothing waits.
   hookMethod(prototype, 'write', mark);
-  hookMethod(prototype, 'end', mark);
+  hookMethod<Socket>(prototype, 'end', (socket, args, original) =>
+    // Node ends a socket when its peer has. That tells the peer nothing, and a hold's own driver must learn of it.
+    args.length === 0 && socket.readableEnded ? original.apply(socket, args) : mark(socket, args, original),
+  );
 }
 
 function bindWrite(writeOne: Method, writeMany: Method): WriteChunks {

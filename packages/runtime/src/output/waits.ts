@@ -1,4 +1,5 @@
 // Decides which holds some output has to wait for. The hooks ask for each write, and joined pools for each statement.
+import { hasMethod } from '../common/reflection.js';
 import { output } from './state.js';
 import type { OpenHold, RunningStatement, Stream, Wait } from './state.js';
 
@@ -40,6 +41,7 @@ function findStatement(stream: Stream): RunningStatement | null {
  * only for holds of the tables that it names, and not for one that waits itself: the two might wait for each other.
  */
 export function findStatementWait(subject: string, own = findOwnHold()): Wait | null {
+  if (!isHolding()) return null;
   const holds = Array.from(output.holds).filter((hold) => hold !== own);
   if (own === null) return combine(holds.map((hold) => hold.waitForStatement(subject) ?? hold.waitForOther(null)));
   const wait = combine(holds.map((hold) => (hold.isWaiting ? null : hold.waitForStatement(subject))));
@@ -69,7 +71,7 @@ export function sendStatement<T>(subject: string, send: () => T): T {
   return !isHolding() || hasWaited() ? send() : output.statement.run({ subject, hasEnded: false }, send);
 }
 
-/** For a driver whose socket the hooks may not see: waits here, and not on the socket. */
+/** Lets a statement wait here, and not on its socket. */
 export function sendAfter<T>(findDelay: () => Wait | null, send: () => Promise<T>): Promise<T> {
   if (hasWaited()) return send();
   const wait = findDelay();
@@ -81,8 +83,8 @@ export function withoutWaiting<T>(work: () => Promise<T>): Promise<T> {
   const statement: RunningStatement = { subject: null, hasEnded: false };
   const end = (): void => void (statement.hasEnded = true);
   const result = output.statement.run(statement, work);
-  result.then(end, end);
-  return result;
+  // A new promise, so that a rejection which nobody handles is still reported.
+  return hasMethod(result, 'finally') ? result.finally(end) : result;
 }
 
 function hasWaited(): boolean {

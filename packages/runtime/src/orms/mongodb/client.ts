@@ -4,7 +4,6 @@
 import { AsyncResource } from 'async_hooks';
 import { processWide } from '../../common/process-wide.js';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { isHolding, sendStatement } from '../../output/waits.js';
 import { maskIds } from '../../prove/trace-text.js';
 import { currentTrace, inTrace, noteStatement } from '../../prove/trace.js';
 import { OuterTransaction } from '../../scope/connection/outer-transaction.js';
@@ -21,6 +20,7 @@ import type { Transaction } from './database.js';
 import { twinOf, watchSessions, written } from './twin-session.js';
 import type { SessionConnection, Twin } from './twin-session.js';
 import { findOlderClient, olderClients } from './versions.js';
+import { cursorReads, sendCommand, wrapReads } from './wait-for-holds.js';
 import { commitWith, findCommitOptions, findOwnConcern, isReplicated, mayWaitForCommit } from './write-concern.js';
 import type { WriteConcern } from './write-concern.js';
 
@@ -63,7 +63,6 @@ const olderIndexes: Readonly<Record<string, number>> = {
 };
 const optionsIndexOf = (name: string): number =>
   optionsIndexes[name] ?? olderIndexes[name] ?? (name === 'executeBulk' ? 1 : 0);
-const cursorReads = ['toArray', 'next', 'tryNext', 'hasNext'];
 const reads = /^(?:find|findOne|count|countDocuments|distinct|aggregate)$/;
 
 /** In place of a name, for a bulk of the client or of a builder. */
@@ -161,12 +160,12 @@ function joinMethod(owner: object, name: string, findClient: (receiver: object) 
     const call = { pool, name, args, collection: String(propertyOf(this, 'collectionName') ?? anyCollection) };
     const own = transactionOf(call);
     const twin = own === null ? null : twinOf(own, pool);
-    if (scope === null && twin === null) return sendCommand(call, () => original.apply(this, args));
+    if (scope === null && twin === null) return callDriver(call, args, (given) => original.apply(this, given));
     const sendWith = (given: unknown[]): unknown => {
       // MongoDB does not allow `count` in a transaction.
       const isCount = name === 'count' && propertyOf(given[1], 'session') !== undefined;
       const method = isCount ? (propertyOf(this, 'countDocuments') as Method) : original;
-      return sendCommand(call, () => method.apply(this, given));
+      return callDriver(call, given, (each) => method.apply(this, each));
     };
     if (twin !== null) return runOnTwin(twin, call, sendWith);
     const concern = reads.test(name) ? null : findOwnConcern(args[optionsIndexOf(name)], this, pool.database);
@@ -174,12 +173,14 @@ function joinMethod(owner: object, name: string, findClient: (receiver: object) 
   }
 }
 
-/** Tells held output which collection a command is for. A cursor sends its command when it is read. */
-function sendCommand({ name, collection }: Pick<Call, 'name' | 'collection'>, send: () => unknown): unknown {
-  const result = sendStatement(collection, send);
-  if (isHolding() && (name === 'find' || name === 'aggregate') && hasMethod(result, 'toArray'))
-    wrapReads(result as Record<string, Method>, (read, args) => sendStatement(collection, () => read(...args)));
-  return result;
+/** A cursor sends its commands when it is read. */
+function callDriver(
+  { name, collection }: Pick<Call, 'name' | 'collection'>,
+  args: unknown[],
+  send: (args: unknown[]) => unknown,
+): unknown {
+  if (name !== 'find' && name !== 'aggregate') return sendCommand(collection, args, send);
+  return wrapReads(send(args), (read, given) => sendCommand(collection, given, (each) => read(...each)));
 }
 
 /** The driver calls back in the async context of its socket, which may be the scope of another request. */
@@ -188,18 +189,10 @@ function withBoundCallback(args: unknown[], getsCursor = false): unknown[] {
   if (typeof callback !== 'function') return args;
   const caller = new AsyncResource('OutboxCallback');
   const bound: Method = (...results) => {
-    if (getsCursor && hasMethod(results[1], 'toArray'))
-      wrapReads(results[1] as Record<string, Method>, (read, given) => read(...withBoundCallback(given)));
+    if (getsCursor) wrapReads(results[1], (read, given) => read(...withBoundCallback(given)));
     return caller.runInAsyncScope(callback as Method, undefined, ...results);
   };
   return [...args.slice(0, -1), bound];
-}
-
-function wrapReads(cursor: Record<string, Method>, around: (read: Method, args: unknown[]) => unknown): void {
-  for (const name of cursorReads) {
-    const original = cursor[name]?.bind(cursor);
-    if (original !== undefined) cursor[name] = (...args) => around(original, args);
-  }
 }
 
 function callBack(work: unknown, callback: Method): void {
@@ -289,10 +282,9 @@ function runOnTwin(twin: Twin, call: Omit<Call, 'scope'>, send: (args: unknown[]
 
 /** Passes each read of a cursor through `around`. */
 function aroundReads(given: unknown, around: (read: () => unknown) => unknown): unknown {
-  wrapReads(given as Record<string, Method>, (read, [callback]) =>
+  return wrapReads(given, (read, [callback]) =>
     typeof callback === 'function' ? callBack(around(read), callback as Method) : around(read),
   );
-  return given;
 }
 
 /** Whether a read could miss the write that a quiet scope has not committed. A pipeline can read any collection. */

@@ -3,7 +3,7 @@ import { Hold } from '../../output/hold.js';
 import type { Holder } from '../../output/hold.js';
 import { installHooks } from '../../output/install.js';
 import type { Wait, Writer } from '../../output/state.js';
-import { findStatementWait, isHolding } from '../../output/waits.js';
+import { findStatementWait } from '../../output/waits.js';
 import { log } from '../../telemetry/logger.js';
 import { countSlowHold } from '../../telemetry/scope-reports.js';
 import type { Statement } from '../connection/pool.js';
@@ -62,7 +62,7 @@ export class HeldOutput implements Holder {
 
   /** Returns what a statement of this scope has to wait for: the holds of others. */
   findWait({ subject = '' }: Statement): Wait | null {
-    return isHolding() ? findStatementWait(subject, this.hold) : null;
+    return findStatementWait(subject, this.hold);
   }
 
   /** Runs a read during the hold. */

@@ -466,11 +466,15 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   async linger(): Promise<void> {
     const { hold } = this.output;
+    const isWorthWaiting = (): boolean =>
+      this.messageCount === 0 && this.output.hold === hold && hold?.isSlow === false;
     // An emitter may start its listeners in the next turn of the event loop.
-    await nextTurn();
-    while (!this.turns.isFree && this.hasWriteWithoutMessage && this.output.hold === hold && hold?.isSlow === false) {
+    for (let turnsLeft = 1; turnsLeft > 0; turnsLeft -= 1) {
+      await nextTurn();
+      if (!isWorthWaiting()) return;
+      if (this.turns.isFree) continue;
       await this.inTurn(() => Promise.resolve());
-      for (let turn = 0; turn < limits.outputTurns && this.turns.isFree; turn += 1) await nextTurn();
+      turnsLeft = limits.outputTurns;
     }
   }
 
