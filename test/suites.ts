@@ -22,7 +22,7 @@ export const symfonySuite = ['test/services/{symfony-*,oracle-php*,doctrine,rele
  */
 const isSharing = picomatch([
   ...endToEnd,
-  'test/services/{migration,oracle,own,prove,release,schema,shared,symfony}*.test.ts',
+  'test/services/{held-output,migration,oracle,own,prove,release,schema,shared,symfony}*.test.ts',
   'test/services/{async-listener,biome,decorator,default-form,doctrine,failed-sends,failure-choices,floor}.test.ts',
   'test/services/{generated-code-compiles,history,mongodb,mongodb-operations,mongodb-typeorm,mongoose-5}.test.ts',
   'test/services/{older-compilers,publish-shapes,recovery-clients,recovery-offers,repeated-calls}.test.ts',

@@ -18,7 +18,7 @@ import { startMysql, startMysql57 } from './mysql.mjs';
 import { sharedNats, startNats } from './nats.mjs';
 import { startBinlogMariadb, startMariadb } from './mariadb.mjs';
 import { startPgbouncer } from './pgbouncer.mjs';
-import { findOldNode, findStrippingNode } from './node.mjs';
+import { findNode, findOldestNode, findStrippingNode } from './node.mjs';
 import { findChromium } from './chromium.mjs';
 import { findPhp } from './php.mjs';
 import { startEmbeddedPostgres, startLogicalPostgres, startPostgres } from './postgres.mjs';
@@ -64,8 +64,10 @@ export async function keep({ attached, onAddress }) {
     'POST /data-layers': async () => ({ url: (await once('data-layers', findDataLayers)).url }),
     'POST /prisma': async () => ({ url: (await once('prisma', findPrisma)).url }),
     'POST /stripping-node': async () => ({ url: (await once('stripping-node', findStrippingNode)).url }),
-    'POST /node-12': async () => ({ url: (await once('node-12', () => findOldNode('12.22'))).url }),
-    'POST /node-12.18': async () => ({ url: (await once('node-12.18', () => findOldNode('12.18'))).url }),
+    'POST /node-12': async () => ({ url: (await once('node-12', () => findNode('12.22'))).url }),
+    'POST /node-12.18': async () => ({ url: (await once('node-12.18', () => findNode('12.18'))).url }),
+    'POST /node-12.17': async () => ({ url: (await once('node-12.17', findOldestNode)).url }),
+    'POST /newest-node': async () => ({ url: (await once('newest-node', () => findNode('26'))).url }),
     'POST /mongoose-5': async () => ({ url: (await once('mongoose-5', findMongoose5)).url }),
     'POST /jest': async () => ({ url: (await once('jest', findJest)).url }),
     'POST /chromium': async () => ({ url: (await once('chromium', findChromium)).url }),

@@ -3,6 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { isLong } from '../repetitions.js';
 import { countOf } from './join-table.js';
+import { connectPeer } from './peer.js';
 import { joined, placeRuntime } from './runtime.js';
 import { createDatabase, type Engine } from './server.js';
 import type { Stack } from './stack.js';
@@ -81,6 +82,7 @@ export function describeQuiet(
     beforeEach(async () => {
       metrics = runtime.scopeMetrics();
       Object.assign(runtime.limits, limits, { patienceMs: 30_000 });
+      Object.assign(runtime.holdLimits, { ticks: 30_000, tableMs: 30_000 });
       vi.spyOn(console, 'warn').mockImplementation(ignore);
       await reset();
     });
@@ -103,6 +105,36 @@ export function describeQuiet(
       await runtime.flushSendNotes();
       expect((await database.rows('outbox')).map((row) => row.last_error)).toEqual(['legacy publish: sent']);
       expect(earlyCommits()).toBe(0);
+    });
+
+    it("lets the handler's output follow the commit, which still has the message", async () => {
+      const peer = await connectPeer(items);
+      await scope(async () => {
+        await queries.insert('a');
+        peer.socket.write('saved');
+        await queries.count();
+        await publish('a');
+      });
+      expect(await peer.seen).toEqual(['a']);
+      expect(earlyCommits()).toBe(0);
+    });
+
+    it('lets another request that it wakes in memory find its row, on a pool of one connection', async () => {
+      let wake;
+      const counted = new Promise((resolve) => (wake = resolve)).then(() => queries.count());
+      await scope(async () => [await queries.insert('a'), wake(), await nextTurn(), await publish('a')]);
+      expect([await counted, earlyCommits()]).toEqual([2, 0]);
+    });
+
+    it('commits as soon as the handler waits for its output', async () => {
+      const peer = await connectPeer(items);
+      await scope(async () => {
+        await transaction((insert) => insert('a'));
+        peer.socket.write('saved');
+        expect(await peer.seen).toEqual(['a']);
+        await publish('a');
+      });
+      expect(earlyCommits('output')).toBe(1);
     });
 
     it('holds back only the last write', async () => {
@@ -237,6 +269,8 @@ export function describeQuiet(
     it('lets two writers in opposite order both end as they would without a scope', async () => {
       const second = await stack.connect(runtime, database);
       onTestFinished(() => Promise.resolve(second.close()).then(ignore));
+      // Each waits until both hold a write, so the second cannot wait for the first one's commit.
+      Object.assign(runtime.holdLimits, { ticks: 1, tableMs: 0 });
       let arrived = 0;
       const write = ({ insert }, own, other) =>
         scope(async () => {

@@ -28,6 +28,8 @@ export type Runtime = typeof Scope &
   typeof Capture & {
     readonly folder: string;
     readonly limits: Record<string, number>;
+    /** Only with `joined`. */
+    readonly holdLimits?: Record<string, number>;
     readonly isJoined: boolean;
     scopeMetrics(): string;
     /** What a stack passes its pool through: `joinPool`, or nothing. */
@@ -42,6 +44,7 @@ export function joined(runtime: Runtime): Runtime {
     isJoined: true,
     enlist: (target) => target,
     join: runtime.load<{ joinPool }>('./join.js').joinPool,
+    holdLimits: runtime.load<{ holdLimits }>('./output/hold.js').holdLimits,
   };
 }
 
@@ -93,6 +96,7 @@ export function placeRuntime(
     'capture.ts',
     'with-inbox.ts',
     'skip-duplicates.ts',
+    'harmless.ts',
     'join.ts',
     'recovery/start.ts',
   ];

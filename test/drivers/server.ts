@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { mongo as Mongo } from 'mongoose';
 import mysql from 'mysql2/promise';
 import pg from 'pg';
+import { withoutWaiting } from '../../packages/runtime/src/output/waits.js';
 import { createStatements } from '../../src/sql/create.js';
 import { deliveryColumn, tableSpecs } from '../../src/sql/tables.js';
 import { repository } from './runtime.js';
@@ -11,7 +12,7 @@ import { repository } from './runtime.js';
 export type Engine = 'postgresql' | 'mysql' | 'mariadb' | 'mongodb';
 export type Row = Readonly<Record<string, unknown>>;
 
-/** A database with an outbox, an inbox and the tables `items` and `parts`, seen through a connection that no ORM has. */
+/** A database with an outbox, an inbox and the tables `items` and `parts`, seen through a connection that no ORM has. It stands for another process, so its statements wait for no hold. */
 export interface TestDatabase {
   readonly engine: Engine;
   readonly url: string;
@@ -106,14 +107,17 @@ export async function connect(engine: Engine, url: string): Promise<Connection> 
     await client.connect();
     let last: Promise<unknown> = Promise.resolve();
     const query = async (statement: string): Promise<Row[]> => {
-      const running = last.then(() => client.query<Row>(statement));
+      const running = last.then(() => withoutWaiting(() => client.query<Row>(statement)));
       last = running.catch(() => undefined);
       return (await running).rows;
     };
     return { query, end: () => client.end() };
   }
   const connection = await mysql.createConnection({ uri: url, multipleStatements: true });
-  return { query: async (statement) => (await connection.query(statement))[0] as Row[], end: () => connection.end() };
+  return {
+    query: async (statement) => (await withoutWaiting(() => connection.query(statement)))[0] as Row[],
+    end: () => connection.end(),
+  };
 }
 
 async function createMongodb(url: string, name: string): Promise<TestDatabase> {
@@ -130,7 +134,7 @@ async function createMongodb(url: string, name: string): Promise<TestDatabase> {
     engine: 'mongodb',
     url,
     collection,
-    rows: async (table) => (await collection(table).find().sort('_id').toArray()).map(toRow),
+    rows: async (table) => (await withoutWaiting(() => collection(table).find().sort('_id').toArray())).map(toRow),
     async reset(id = 'seed') {
       await Promise.all(tables.map((table) => collection(table).deleteMany({})));
       await collection('items').insertOne({ _id: id, amount: 1 });
@@ -140,7 +144,7 @@ async function createMongodb(url: string, name: string): Promise<TestDatabase> {
         { $currentOp: { idleSessions: true } },
         { $match: { transaction: { $exists: true }, appName: name } },
       ];
-      return (await client.db('admin').aggregate(pipeline).toArray()).length;
+      return (await withoutWaiting(() => client.db('admin').aggregate(pipeline).toArray())).length;
     },
     async drop() {
       await client.db().dropDatabase();

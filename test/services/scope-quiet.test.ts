@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { withoutWaiting } from '../../packages/runtime/src/output/waits.js';
 import { failure, ignore, times, useJoinedPool } from '../drivers/joined-kit.js';
 import { describeQuiet } from '../drivers/quiet-table.js';
 import { drizzle } from '../drivers/stacks/drizzle.js';
@@ -249,7 +250,9 @@ describe.skipIf(!mariadb.available)('a quiet scope on MariaDB', () => {
     const events = [{ type: 'item.copied', transport: 'test', destinations: ['items'] }];
     const work = async () => {
       await kit.db.query('INSERT INTO parts (id) SELECT id FROM items');
-      await expect(db.query('SELECT id FROM items FOR UPDATE NOWAIT')).rejects.toMatchObject({ errno: 1205 });
+      await expect(withoutWaiting(() => db.query('SELECT id FROM items FOR UPDATE NOWAIT'))).rejects.toMatchObject({
+        errno: 1205,
+      });
     };
     await kit.scope(work, { ...quiet, events }).finally(() => db.end());
   });

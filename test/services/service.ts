@@ -53,7 +53,9 @@ export async function service(
     | 'etcd'
     | 'stripping-node'
     | 'node-12'
+    | 'node-12.17'
     | 'node-12.18'
+    | 'newest-node'
     | 'mongoose-5'
     | 'jest',
 ): Promise<Service> {

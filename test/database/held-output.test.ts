@@ -1,0 +1,304 @@
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { bullmqBus } from '../../packages/runtime/src/brokers/bull/bullmq-bus.js';
+import { readTrace } from '../../src/prove/read-trace.js';
+import { findStoredApart } from '../../src/prove/stored-apart.js';
+import { ignore, times, useJoinedPool } from '../drivers/joined-kit.js';
+import { connectPeer } from '../drivers/peer.js';
+import { joined, placeRuntime } from '../drivers/runtime.js';
+import { service } from '../services/service.js';
+
+const postgres = await service('postgres');
+
+describe.skipIf(!postgres.available)('held output', { timeout: 60_000 }, () => {
+  const kit = useJoinedPool({ orm: 'pg', engine: 'postgresql', url: postgres.url }, async ({ runtime, database }) => {
+    // A row of `parts` makes the outbox's insert, and so the commit, wait until that row is deleted.
+    await database.query(`
+      CREATE FUNCTION stall() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
+        WHILE EXISTS (SELECT FROM parts) LOOP PERFORM pg_sleep(0.005); END LOOP; RETURN true; END $$;
+      ALTER TABLE outbox ADD CHECK (stall());
+      CREATE VIEW slow AS SELECT stall()`);
+    const db = runtime.join(new (runtime.load('pg').Pool)({ connectionString: database.url, max: 4 }));
+    return { db, close: () => db.end() };
+  });
+  const scope = (work, { type = 'item.added', ...options } = {}, runtime = kit.runtime) =>
+    runtime.dualPublish({ type, transport: 'bullmq', destinations: ['items'] }, { idleMs: Infinity, ...options }, work);
+  const insert = (id, db = kit.db) => db.query('INSERT INTO items (id) VALUES ($1)', [id]);
+  const find = async (id, db = kit.db) => (await db.query('SELECT FROM items WHERE id = $1', [id])).rowCount === 1;
+  const add = (id, runtime = kit.runtime) =>
+    runtime.capture(bullmqBus, { name: 'items', add: async () => kit.sent.push(id) }).add('added', { id });
+  const items = async () => (await kit.state()).items;
+  const stall = () => kit.database.query("INSERT INTO parts VALUES ('stall')");
+  const resume = () => kit.database.query('DELETE FROM parts');
+  const readSlowly = () => kit.db.query('SELECT * FROM slow');
+  const killHolder = () =>
+    kit.database.query(`SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity
+      WHERE datname = current_database() AND state = 'idle in transaction'`);
+  /** Returns a function that has `work` run in the test's own async context, as another request would. */
+  const inOtherRequest = (work) => {
+    let wake;
+    const result = new Promise((resolve) => (wake = resolve)).then(work);
+    return () => (wake(), result);
+  };
+  const setLimits = (limits) => Object.assign(kit.runtime.holdLimits, limits);
+  const countSlowHolds = () => Number(/outbox_slow_holds_total.* (\d+)/.exec(kit.runtime.scopeMetrics())?.[1] ?? 0);
+  /** Has the scope commit by itself, so that the handler does not learn of the failure. */
+  const loseUnseen = async () => {
+    kit.runtime.limits.outputTurns = 3;
+    (await connectPeer(String)).socket.write('log line');
+    await vi.waitUntil(() => errors.mock.calls.length > 0, 30_000);
+  };
+  let errors;
+  beforeEach(() => {
+    setLimits({ ticks: 30_000, tableMs: 30_000, sharedMs: 30_000 });
+    errors = vi.spyOn(console, 'error').mockImplementation(ignore);
+  });
+  afterEach(() => void Object.assign(process.env, { OUTBOX_SCOPES: '', OUTBOX_TRACE: '' }));
+
+  it('keeps the updates of requests that a mutex in memory orders, and their protection', async () => {
+    let last = Promise.resolve();
+    const increment = (id) => async () => {
+      let release;
+      const earlier = last;
+      last = new Promise((resolve) => (release = resolve));
+      await earlier;
+      const { rows } = await kit.db.query("SELECT amount FROM items WHERE id = 'seed'");
+      await kit.db.query("UPDATE items SET amount = $1 WHERE id = 'seed'", [rows[0].amount + 1]);
+      release();
+      await find(id);
+      await add(id);
+    };
+
+    await times(20, (at) => scope(increment(`a${at}`)));
+
+    expect([await kit.amount(), kit.earlyCommits()]).toEqual([21, 0]);
+  });
+
+  it('lets scopes that each hold a write read the same table without waiting for each other', async () => {
+    await times(20, (at) =>
+      scope(async () => [await insert(`a${at}`), await find('a'), await find('b'), await add(at)]),
+    );
+
+    expect([(await items()).length, kit.earlyCommits()]).toEqual([20, 0]);
+  });
+
+  it('stores the message of a publisher that is not awaited, and reads first, with the write', async () => {
+    const publishLater = async () => [await find('a'), await find('b'), await add('a')];
+
+    await scope(async () => [await insert('a'), void publishLater()]);
+
+    await kit.expectOnly('a');
+    expect(kit.earlyCommits()).toBe(0);
+  });
+
+  it('lets only the output of a harmless call leave, even while the output of others waits behind it', async () => {
+    const [cache, peer] = [await connectPeer(items), await connectPeer(items)];
+    const { harmless } = kit.runtime.load('./harmless.js');
+    const tell = inOtherRequest(() => [cache.socket.write('other'), peer.socket.write('other')]);
+    const readCache = () => {
+      cache.socket.cork();
+      cache.socket.write('get');
+      return tell().then(() => (cache.socket.uncork(), cache.seen));
+    };
+
+    await scope(async () => {
+      await insert('a');
+      expect(await harmless(readCache)).toEqual([]);
+      await add('a');
+    });
+
+    expect([await peer.seen, kit.earlyCommits()]).toEqual([['a'], 0]);
+  });
+
+  it('names the line of the awaited call in the log and in a trace', async () => {
+    const peer = await connectPeer(items);
+    const trace = (process.env.OUTBOX_TRACE = mkdtempSync(path.join(kit.runtime.folder, 'trace-')));
+    const sendLater = () => new Promise((resolve) => setImmediate(() => peer.socket.write('saved', resolve)));
+    const notify = async () => {
+      await Promise.resolve();
+      await sendLater();
+    };
+
+    await scope(
+      async () => {
+        await insert('a');
+        await notify();
+        await add('a');
+      },
+      { type: 'item.noticed' },
+    );
+
+    const cause = /committed early \(output\) at (\S+):(\d+):\d+,/.exec(console.warn.mock.calls.join());
+    expect(readFileSync(cause[1], 'utf8').split('\n')[cause[2] - 1]).toContain('const sendLater');
+    expect(findStoredApart(readTrace(trace)[0], (site) => ` ${site}`, 'all-writes').join()).toContain(
+      `waited for an outside call ${cause[1]}:${cause[2]}:`,
+    );
+  });
+
+  it.each([
+    ['while its output waits', (send) => [send, killHolder]],
+    ['before it sends', (send) => [killHolder, loseUnseen, send]],
+  ])('tells nobody of a write that is lost %s, and lets the answer to that error leave', async (_, listSteps) => {
+    const [success, failure] = [await connectPeer(String), await connectPeer(String)];
+    kit.runtime.limits.outputTurns = Infinity;
+
+    const handler = async () => {
+      await insert('a');
+      for (const step of listSteps(() => success.socket.write('saved'))) await step();
+      await add('a').catch(() => failure.socket.write('failed'));
+    };
+    await expect(scope(handler)).rejects.toThrow();
+
+    expect([await success.seen, await failure.seen]).toEqual(['closed', 'failed']);
+    await kit.expectOnly();
+  });
+
+  it.each([
+    ['a read', async () => [await readSlowly(), await add('a')]],
+    ['a commit', () => add('a')],
+  ])('lets others go on beside %s that hangs, but for statements on the written table', async (_, finish) => {
+    const [own, other] = [await connectPeer(items), await connectPeer(items)];
+    const slowBefore = countSlowHolds();
+    setLimits({ ticks: 25 });
+    const query = inOtherRequest(() => ({ ofTable: find('a'), unrelated: kit.db.query('SELECT 1') }));
+    const tell = inOtherRequest(() => other.socket.write('other'));
+    await stall();
+    let onQueries;
+    const queries = new Promise((resolve) => (onQueries = resolve));
+
+    const handler = scope(async () => {
+      await insert('a');
+      own.socket.write('saved');
+      void [tell(), onQueries(query())];
+      await finish();
+    });
+
+    const { ofTable, unrelated } = await queries;
+    expect([await other.seen, (await unrelated).rowCount]).toEqual([[], 1]);
+    await sleep(2_000);
+    await resume();
+    await handler;
+    expect([await own.seen, await ofTable, kit.earlyCommits(), countSlowHolds() - slowBefore]).toEqual([
+      ['a'],
+      true,
+      0,
+      1,
+    ]);
+  });
+
+  it('frees the table and a shared connection from a commit that goes on hanging', async () => {
+    const [own, shared] = [await connectPeer(items), await connectPeer(items)];
+    setLimits({ ticks: 25, tableMs: 100, sharedMs: 100 });
+    const other = inOtherRequest(
+      () => (shared.socket.write('other'), Promise.all([find('a'), once(shared.socket, 'error')])),
+    );
+    await stall();
+    let onOther;
+    const ofOther = new Promise((resolve) => (onOther = resolve));
+
+    const handler = scope(async () => {
+      await insert('a');
+      for (const { socket } of [own, shared]) socket.write('saved');
+      onOther(other());
+      await add('a');
+    });
+
+    expect(await ofOther).toMatchObject([false, [{ code: 'ECONNRESET' }]]);
+    await resume();
+    await handler;
+    expect([await own.seen, await shared.seen]).toEqual([['a'], 'closed']);
+  });
+
+  it('makes others wait again when the handler goes on after a slow read, but its own output for no second one', async () => {
+    const other = await connectPeer(items);
+    const tell = inOtherRequest(() => other.socket.write('other'));
+    const prepareRead = async () => {
+      setLimits({ ticks: 1 });
+      await stall();
+      return async () => {
+        const slowBefore = countSlowHolds();
+        void vi
+          .waitUntil(() => countSlowHolds() > slowBefore, 30_000)
+          .then(() => [setLimits({ ticks: 30_000 }), resume()]);
+        await readSlowly();
+      };
+    };
+
+    let read = await prepareRead();
+    await scope(async () => [await insert('a'), await read(), await tell(), await add('a')]);
+    expect([await other.seen, kit.earlyCommits()]).toEqual([['a'], 0]);
+
+    read = await prepareRead();
+    await scope(async () => [
+      await insert('b'),
+      other.socket.write('own'),
+      await read(),
+      await find('b'),
+      await add('b'),
+    ]);
+    expect(kit.earlyCommits('output')).toBe(1);
+  });
+
+  it('serves another request that the handler waits for on a pool of one connection', async () => {
+    const db = kit.runtime.join(new (kit.runtime.load('pg').Pool)({ connectionString: kit.database.url, max: 1 }));
+    onTestFinished(() => db.end());
+    const load = inOtherRequest(() => find('a', db));
+
+    const work = async () => [await insert('a', db), await load(), await add('a')][1];
+
+    expect(await scope(work, { idleMs: undefined })).toBe(true);
+  });
+
+  it('is shared with a second copy of the runtime, which has scopes of its own', async () => {
+    const second = joined(placeRuntime('pg', 'postgresql'));
+    const db = second.join(new (second.load('pg').Pool)({ connectionString: kit.database.url }));
+    onTestFinished(() => db.end().then(() => rmSync(second.folder, { recursive: true })));
+    const peer = await connectPeer(items);
+    const work = async () => [await insert('b', db), peer.socket.write('saved'), await add('b', second)];
+    const placeSecond = inOtherRequest(() => scope(work, {}, second));
+
+    await (
+      await scope(async () => [await insert('a'), placeSecond(), await find('a'), await add('a')])
+    )[1];
+
+    expect([await peer.seen, kit.earlyCommits()]).toEqual([['a', 'b'], 0]);
+  });
+
+  it('commits for an awaited call while timers are faked', async () => {
+    const peer = await connectPeer(items);
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+
+    const seen = await scope(async () => [await insert('a'), peer.socket.write('saved'), await peer.seen][2]);
+
+    expect(seen).toEqual(['a']);
+  });
+
+  it('ends a process that exits during a hold with an error, and sets no hook if scopes are off', async () => {
+    const script = `
+      const db = require('./join').joinPool(new (require('pg').Pool)({ connectionString: process.argv[1] }));
+      console.log(Object.hasOwn(require('net').Socket.prototype, 'write'));
+      require('./scope').dualPublish({ type: 'item.added' }, async () => {
+        await db.query("INSERT INTO items VALUES ('a')");
+        process.exit(0);
+      });`;
+    const run = (OUTBOX_SCOPES) =>
+      promisify(execFile)(process.execPath, ['-e', script, kit.database.url], {
+        cwd: kit.runtime.folder,
+        env: { OUTBOX_SCOPES },
+      });
+
+    await expect(run('on')).rejects.toMatchObject({
+      code: 1,
+      stdout: 'true\n',
+      stderr: expect.stringContaining("exiting while the scope of 'item.added' holds a write"),
+    });
+    expect(await items()).toEqual([]);
+    expect([(await run('off')).stdout, await items()]).toEqual(['false\n', ['a']]);
+  });
+});
