@@ -3,12 +3,20 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { build } from 'rolldown';
 import { expect, it } from 'vitest';
+import { installKept } from '../../scripts/services/npm-packages.mjs';
 import { temporaryProject } from '../project.js';
 import { repetitions, withoutRerun } from '../repetitions.js';
 import { service } from './service.js';
 
+const tracers = [
+  'sdk-trace-node@2.12.2',
+  'instrumentation-net@0.67.0',
+  'instrumentation-http@0.223.0',
+  'instrumentation-undici@0.33.0',
+];
+const jest = await service('jest');
 const nodes = [
-  ...withoutRerun({ name: 'this Node', available: true, url: process.execPath }),
+  ...withoutRerun({ name: 'this Node, beside OpenTelemetry', available: true, url: process.execPath, isTraced: true }),
   ...(await Promise.all(
     [...withoutRerun('node-12.17', 'newest-node'), ...repetitions('stripping-node')].map(async (name) => ({
       name,
@@ -33,15 +41,32 @@ async function bundleHooks() {
   return file;
 }
 
+async function writeTracer() {
+  const folder = await installKept(['@opentelemetry/api@1.9.1', ...tracers.map((name) => `@opentelemetry/${name}`)]);
+  const script = `
+    const load = (name) => require(${JSON.stringify(`${folder}/node_modules/@opentelemetry/`)} + name);
+    const onStart = ({ instrumentationScope }) => console.error(instrumentationScope.name);
+    new (load('sdk-trace-node').NodeTracerProvider)({ spanProcessors: [{ onStart, onEnd() {} }] }).register();
+    new (load('instrumentation-net').NetInstrumentation)();
+    new (load('instrumentation-http').HttpInstrumentation)();
+    new (load('instrumentation-undici').UndiciInstrumentation)();`;
+  return path.join(temporaryProject({ 'tracer.cjs': script }), 'tracer.cjs');
+}
+
 const run = (node, args) => promisify(execFile)(node, args, { timeout: 200_000 });
 
 it.for(nodes)(
   'each transport waits for a hold, and keeps its bytes, on $name',
-  async ({ available, url }, { skip }) => {
+  async ({ available, url, isTraced }, { skip }) => {
     if (!available) skip();
 
-    const { stdout } = await run(url, ['test/services/held-output/hooks.cjs', await bundleHooks()]);
+    const { stdout, stderr } = await run(url, [
+      ...(isTraced ? ['--require', await writeTracer()] : []),
+      'test/services/held-output/hooks.cjs',
+      await bundleHooks(),
+    ]);
 
+    if (isTraced) for (const name of ['net', 'http', 'undici']) expect(stderr).toContain(`instrumentation-${name}`);
     const { committed, lost, upload, ...rest } = JSON.parse(stdout);
     expect(rest).toEqual({ isHooked: true, randomFaults: [], survivesClosingPeer: true });
     expect(Object.keys(committed).length).toBeGreaterThan(12);
@@ -68,3 +93,41 @@ it.each([
   expect(stdout).toBe('false\n');
   expect(stderr).toMatch(new RegExp(`^outbox: output cannot be held in this process\\..*${reason}`));
 });
+
+it.skipIf(!jest.available)(
+  "holds output in each of Jest's sandboxes with one hook, also with fake timers",
+  async () => {
+    const test = `
+    jest.useFakeTimers();
+    const { Socket } = require('net');
+    const { Hold, installHooks } = require(${JSON.stringify(await bundleHooks())});
+    const { connect } = require(${JSON.stringify(path.resolve('test/services/held-output/transports.cjs'))});
+    test('others wait only until the hold is slow', async () => {
+      installHooks();
+      expect(Socket.prototype.write).toBe((Socket.firstHook ??= Socket.prototype.write));
+      let onData;
+      const socket = await connect((peer) => peer.on('data', () => onData()));
+      const hold = new Hold({ findWriter: () => 'other', onSlow() {} }, []);
+      await new Promise((resolve) => [(onData = resolve), socket.write('other')]);
+      expect(hold.isSlow).toBe(true);
+      hold.end();
+    }, 100000);`;
+    const root = temporaryProject({
+      'package.json': '{ "jest": { "transform": {} } }',
+      'a.test.js': test,
+      'b.test.js': test,
+    });
+
+    const { stderr } = await run(process.execPath, [
+      path.join(jest.url, 'jest/bin/jest.js'),
+      '-i',
+      '--forceExit',
+      '--rootDir',
+      root,
+      '-c',
+      path.join(root, 'package.json'),
+    ]);
+
+    expect(stderr).toContain('2 passed, 2 total');
+  },
+);

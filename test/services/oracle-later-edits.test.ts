@@ -88,7 +88,10 @@ it.skipIf(services.some(({ available }) => !available)).each(stacks.map((each, a
         expect.soft([after.result, after.found], label).toEqual([before.result, before.found]);
         if (round === 'together' || after.slowHolds > 0) return;
         const isAwaited = edit.steps.some(({ call, isAwaited }) => call !== 'read' && isAwaited);
-        expect.soft(after.earlyCommits, label).toBe(isAwaited ? 1 : 0);
+        // On MySQL, the handler's own transaction has a snapshot after its first read, so it commits before a second.
+        const reads = edit.steps.filter(({ call }) => call === 'read').length;
+        const meetsSnapshot = engine === 'mariadb' && edit.shape === 'ownTransaction' && reads > 1;
+        expect.soft(after.earlyCommits, label).toBe(isAwaited || meetsSnapshot ? 1 : 0);
       });
   },
 );
