@@ -27,6 +27,7 @@ const FEATURES = {
   phpScope: 8,
   repeatOnRequest: 8,
   storedCalls: 8,
+  heldOutput: 9,
 } as const;
 
 export type Feature = keyof typeof FEATURES;
