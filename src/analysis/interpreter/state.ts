@@ -309,4 +309,5 @@ export type ScopeFunction =
   | 'wait-for'
   | 'commit-so-far'
   | 'send-as'
+  | 'harmless'
   | 'after-commit';

@@ -18,6 +18,7 @@ import type { Dependency } from '../../generate/sharing/runtime-dependency.js';
 import { serviceNamed } from '../service.js';
 import { findDeploySteps, withDeploySteps } from './deploy-steps.js';
 import { withJoin } from './join.js';
+import { findWaitingHandlers } from '../../generate/update/held-output.js';
 import { generatedLibraries } from '../../generate/update/libraries.js';
 import { findMove, offerMove, planMove } from './move.js';
 import { planUpdate } from '../../generate/update/plan.js';
@@ -93,10 +94,16 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       ? plans.map(({ service, generated }): Change => writeGenerated(workspace, service, generated))
       : [];
   const all = await withExemptions({ ...context, config }, chain(planned, records));
-  const steps = plans.flatMap((plan) => [
-    ...findDeploySteps(workspace, plan.service, plan.changes),
-    ...(upgraded.includes(plan) ? [] : findPackageUpgrade(plan.changes)),
-  ]);
+  const steps = [
+    ...plans.flatMap((plan) => [
+      ...findDeploySteps(workspace, plan.service, plan.changes),
+      ...(upgraded.includes(plan) ? [] : findPackageUpgrade(plan.changes)),
+    ]),
+    ...(await findWaitingHandlers(
+      context,
+      services.map(({ service }) => service),
+    )),
+  ];
   const saved = await saveWithPackage(context, options, {
     changes: all,
     description: withDeploySteps(updateSummary(options, upgrades), [

@@ -3,6 +3,7 @@ import { hasScope } from '../../scaffold/node/delivery.js';
 import { API_LEVEL, readGenerated, type GeneratedCode } from '../../workspace/generated.js';
 import type { Change } from '../../workspace/sink.js';
 import { chain, withChanges } from '../../workspace/changes.js';
+import { findWaitingHandlers } from '../update/held-output.js';
 import { planUpdate } from '../update/plan.js';
 import type { MigrationRequest } from './plan.js';
 import type { ServiceConfig } from '../../core/config.js';
@@ -46,7 +47,8 @@ export async function withExistingCode(
       code: 'older-code',
       message: `'${scopes}' is too old for the new classes. Run 'outboxify update --write', then this again.`,
     });
-  return { changes: chain(changes, update.changes), generated: update.generated, refusals, reasons: update.reasons };
+  const reasons = [...update.reasons, ...(await findWaitingHandlers({ workspace, config }, [service]))];
+  return { changes: chain(changes, update.changes), generated: update.generated, refusals, reasons };
 }
 
 /** True if a new file would use names that the files beside it lack, because they are below today's API level. */

@@ -123,6 +123,7 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
     case 'send-as':
       return run(second, []);
     case 'after-commit':
+    case 'harmless':
       return run(first, []);
   }
 }

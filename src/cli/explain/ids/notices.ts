@@ -147,6 +147,8 @@ export const notices: Readonly<Record<string, string>> = {
   'unknown-consumer':
     'Existing inbox rows have no consumer, and get a placeholder. Write the real name into the migration, or their messages can be processed again.',
   'unknown-database': "The service's database cannot be detected from its drivers. Name it with '--database'.",
+  'unmarked-call':
+    "A rewritten handler awaits an outside call while it holds a write, which now commits that write early. Redo the rewrite, so that the call gets the marker 'harmless'.",
   'unresolved-route': 'A route has no destination. Enter the destination of the direct publish in routes.ts.',
   'unsupported-mapping':
     "Doctrine's entities are mapped by YAML or PHP, so the table's entity cannot be added. Add a mapping of a supported type.",

@@ -32,6 +32,7 @@ import { isPrivate } from './commit-places.js';
 import type { Draft } from './draft.js';
 import { planFailedSends, type FailedSend } from './failed-sends.js';
 import { writeMarks } from './marked-writes.js';
+import { writeMarkers } from './markers.js';
 import { writeParallelCall } from './parallel-sends.js';
 import type { Part } from './regions.js';
 import type { Send } from './sends.js';
@@ -84,6 +85,9 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   const mayRollBack =
     !sendsInTransaction && findings.some(({ writes }) => writes.some(({ order }) => order === 'pending'));
   const failedSend = keepsPhantoms || mayRollBack ? IN_TRANSACTION : planFailedSends(state, sends);
+  const holdsOnly = draft.marks === undefined ? null : writeMarks(state, draft.marks);
+  // A marker is the innermost wrap, and has to be there before a capture copies the text around it.
+  writeMarkers(state, draft);
   writeCaptures(state, blocks);
   for (const { step } of sends) if (isStoredCall(step)) writeStoredCall(state, step);
   checkFound(state);
@@ -104,7 +108,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   if (part.protection !== 'all-writes') fields.push(`protection: ${renderProtection(state, part, events)}`);
   const omitsHolds = commits.holds === 'all' || (commits.holds === 'none' && !hasQueries);
   if (!omitsHolds) fields.push(`holds: ${quoted(style, commits.holds)}`);
-  if (draft.marks !== undefined) fields.push(writeMarks(state, draft.marks));
+  if (holdsOnly !== null) fields.push(holdsOnly);
   if (sendsFirst) fields.push('sendFirst: true');
   if (deferredTypes.length > 0) {
     const types = `[${deferredTypes.map((type) => quoted(style, type)).join(', ')}]`;

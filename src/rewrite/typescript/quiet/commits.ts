@@ -284,7 +284,7 @@ function isHeldByCode(state: PlanState, earlier: TraceStep, step: TraceStep): bo
 }
 
 /** True if every run from an earlier step to a barrier passes a commit. */
-function commitsBetween(state: PlanState, point: CommitPoint, earlier: TraceStep, barrier: TraceStep): boolean {
+export function commitsBetween(state: PlanState, point: CommitPoint, earlier: TraceStep, barrier: TraceStep): boolean {
   const { positionOf } = indexOf(state.steps);
   const [commit, start, end] = [positionOf(point.step), positionOf(earlier), positionOf(barrier)];
   // A step that follows the barrier reaches it in the next round of a loop.

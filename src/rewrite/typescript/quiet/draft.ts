@@ -15,7 +15,7 @@ import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import type { Code } from '../shared/code/code.js';
 import { checkHeldSteps, isTooLarge, resetComparisons } from '../shared/code/limits.js';
-import { rangeOf, type ExternalStep } from '../shared/code/steps.js';
+import { rangeOf, type ExternalStep, type TraceStep } from '../shared/code/steps.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
 import { checkMovable } from '../shared/edits/wrap.js';
 import { findWaitingPromise } from '../shared/queries/query-callbacks.js';
@@ -37,6 +37,7 @@ import type { WritePath } from '../shared/trace/write-path.js';
 import { planCommits, type Commits } from './commits.js';
 import { planSends } from './deferral.js';
 import type { Marks } from './marked-writes.js';
+import { cannotBeMarked } from './marker-places.js';
 import { findMovableNotice } from './moves.js';
 import { withNamedQueriesInPlace } from './named-queries.js';
 import { findObstacle } from './obstacles.js';
@@ -52,6 +53,8 @@ export interface Draft {
   readonly traced: Verdict;
   /** The ids of the answers by which a call in the region is harmless. */
   readonly harmlessIds: readonly string[];
+  /** The steps of `state`, and the calls that these answers have taken out of them. */
+  readonly allSteps: readonly TraceStep[];
   /** The work that it lets commit by itself (see earlier-work.ts). */
   readonly separateWork: readonly ts.Node[];
   /** The code before its marks, and those marks (see marked-writes.ts). */
@@ -75,7 +78,10 @@ interface EarlierWork {
 }
 
 /** What a region does. Drafts share it if they differ only in the writes that they hold. */
-interface TracedRegion extends Pick<Draft, 'state' | 'region' | 'traced' | 'harmlessIds' | 'isInOuterTransaction'> {
+interface TracedRegion extends Pick<
+  Draft,
+  'state' | 'region' | 'traced' | 'harmlessIds' | 'allSteps' | 'isInOuterTransaction'
+> {
   readonly tracers: readonly Tracer[];
   /** By whether the scope holds writes. A refusal is kept too, because it comes only after the most work. */
   readonly plans: Map<boolean, Plan | Refusal>;
@@ -195,13 +201,12 @@ function traceNewRegion(
     edits,
   } as const;
   const known = withNamedQueriesInPlace(steps);
-  const { steps: kept, ids: harmlessIds } = withoutHarmlessCalls(
-    code,
-    withSharedState({ ...base, steps: known }, from),
-  );
+  const shared = withSharedState({ ...base, steps: known }, from);
+  const harmless = withoutHarmlessCalls(code, shared, (step) => !cannotBeMarked(code, shared, step));
+  const { steps: kept, allSteps, ids: harmlessIds } = harmless;
   const state = { ...base, steps: kept };
   const isInOuterTransaction = hasOuterTransaction(region, findings);
-  return { state, region, traced, harmlessIds, isInOuterTransaction, tracers, plans: new Map() };
+  return { state, region, traced, harmlessIds, allSteps, isInOuterTransaction, tracers, plans: new Map() };
 }
 
 /** A send waits for a later one only so that both commit with the write. */
@@ -214,7 +219,7 @@ function chooseSends({ state, isInOuterTransaction }: TracedRegion, hasWrites: b
 }
 
 function toDraft(reading: TracedRegion, findings: HandlerFindings): Draft {
-  const { region, traced, harmlessIds, isInOuterTransaction, plans } = reading;
+  const { region, traced, harmlessIds, allSteps, isInOuterTransaction, plans } = reading;
   const fullState = { ...reading.state, findings };
   const hasWrites = holdsWrites(findings);
   const moveVerdict = new Verdict(fullState.code.context.answers);
@@ -246,6 +251,7 @@ function toDraft(reading: TracedRegion, findings: HandlerFindings): Draft {
     region,
     traced,
     harmlessIds,
+    allSteps,
     separateWork,
     untraced,
     sends,

@@ -40,6 +40,7 @@ import { calleeFunctions, keyOf } from '../shared/values/origins.js';
 import { opensCursorOnWrite } from './cursors.js';
 import { isFirstUse } from './first-use.js';
 import { describeObservableReadHook } from './hook-effects.js';
+import { cannotBeMarked } from './marker-places.js';
 
 /**
  * Returns the steps with those added that a trace does not list: the release of a lock, a change to a cache in memory, and a
@@ -199,24 +200,30 @@ function isNonQuietScope({ kind, fn, site, parent }: TraceFrame): boolean {
 }
 
 /**
- * True for an outside call that needs a commit before it. False for a read of a cache, which is over before the
- * runtime commits, and for a call on the function's own data, such as `order.addLine(line)` on an object whose class is
+ * True for an outside call that needs a commit before it. False for a read of a cache, if the marker
+ * `harmless` can let it through, and for a call on the function's own data, such as `order.addLine(line)` on an object whose class is
  * not known.
  */
 export function isObservable(state: PlanState, step: TraceStep): step is ExternalStep {
   const { code } = state;
   if (step.kind !== 'external') return false;
   if (addedSteps.has(step)) return true;
-  const effects = effectsOf(code, step);
-  const readsCache = step.role === 'other' && effects.length > 0 && effects.every((each) => each === 'cache-read');
+  if (readsCache(code, step)) return guardsEviction(state, step) || cannotBeMarked(code, state.steps, step);
   const isLocal = isCallOnLocalValue(code, step) && useOf(step.node).kind !== 'returned' && !isRelease(step);
-  return readsCache ? guardsEviction(state, step) : !isLocal;
+  return !isLocal;
+}
+
+export function readsCache(code: Code, step: ExternalStep): boolean {
+  const effects = effectsOf(code, step);
+  return step.role === 'other' && effects.length > 0 && effects.every((each) => each === 'cache-read');
 }
 
 /** In `if (await cache.has(key)) await cache.del(key)`, another request could fill in the old row between the read and the commit. */
 function guardsEviction({ code, steps }: PlanState, read: ExternalStep): boolean {
   const { node, frame } = read;
-  const rest = node.getSourceFile().text.slice(node.end, frame.fn.end);
+  const isMarked = frame.site !== null && code.generatedName(frame.site) === 'harmless';
+  const { fn } = (isMarked ? frame.parent : null) ?? frame;
+  const rest = node.getSourceFile().text.slice(node.end, fn.end);
   const receiver = /^(.+?)\.\w+\(/.exec(node.getText())?.[1];
   return (
     ['del', 'delete', 'unlink'].some((method) => rest.includes(`${receiver ?? ''}.${method}(`)) ||

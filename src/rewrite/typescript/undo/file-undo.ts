@@ -50,7 +50,14 @@ export function toFileUndo(versions: Versions): FileUndo {
   const body = bodyOf(file, after);
   const source = parse(file, body.text);
   const parts = findHunks(body, bodyOf(file, before)).map((hunk): PlacedHunk => {
-    const [above, first] = [hunk.start - 1, hunk.start].map((index) => nodeAtLine(source, body.indexes[index] ?? 0));
+    // The comment above a function of one line belongs to that function.
+    const start =
+      hunk.start +
+      Math.max(
+        0,
+        hunk.from.findIndex((line) => !/^\s*\/\//.test(line)),
+      );
+    const [above, first] = [hunk.start - 1, start].map((index) => nodeAtLine(source, body.indexes[index] ?? 0));
     // Removed lines were between two others, and belong to what is around both.
     const enclosesAbove = (each: ts.Node): boolean => each.pos <= (above?.pos ?? 0);
     const inner = hunk.from.length > 0 ? first : ts.findAncestor(first, enclosesAbove);

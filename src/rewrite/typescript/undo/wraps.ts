@@ -13,7 +13,7 @@ import type { Hunk } from '../../engine/hunks.js';
  * member or the bracket that follows the wrap.
  */
 const WRAP = /\b(?:enlist\(|capture\(\s*[\w$]+(?:\([^()]*\))?,\s*)((?:[^()]|\([^()]*\))+)\)(?=\s*(\??\.[\w$]+|[(<`]))/g;
-const ANY_WRAP = /\b(?:enlist|capture|captureCall|afterCommit|waitFor)\(/g;
+const ANY_WRAP = /\b(?:enlist|capture|captureCall|afterCommit|waitFor|harmless)\(/g;
 
 /**
  * Returns a hunk that takes the scope away and leaves the wraps, or null if they cannot all be placed in the old lines.

@@ -284,7 +284,9 @@ export function writeSendBlock({ edits }: ScopeState, step: PublishStep, block: 
   const body = [...setUp.map(withComments).map(({ start, end }) => text.slice(start, end)), send].join(
     `${style.eol}${indent}`,
   );
-  const given = text.slice(call.arguments.pos, call.end - 1);
+  const argumentRange = { start: call.arguments.pos, end: call.end - 1 };
+  const given = edits.set.rendered(file, argumentRange);
+  edits.set.drop(file, argumentRange);
   const readsClient = bus.needsClient === true || !/^(?:kafkajs|amqplib)$/.test(bus.file);
   const fields = [
     ...(isGuarded || (hasClient && readsClient) ? [`client: ${client.getText()}`] : []),

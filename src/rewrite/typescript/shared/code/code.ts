@@ -29,6 +29,7 @@ const API_MODULES = [
   'store',
   'store-ahead',
   'hold-writes',
+  'harmless',
   'inbox',
   'with-inbox',
   'skip-duplicates',

@@ -120,7 +120,7 @@ function findFollowingPromiseAll(assignment: ts.Node): ts.Node | null {
 }
 
 /** `for await (… of node)` and `yield* node` wait for each step of a generator. */
-function isIterated(node: ts.Node): boolean {
+export function isIterated(node: ts.Node): boolean {
   const { parent } = node;
   if (ts.isYieldExpression(parent)) return parent.asteriskToken !== undefined;
   return ts.isForOfStatement(parent) && parent.awaitModifier !== undefined && parent.expression === node;

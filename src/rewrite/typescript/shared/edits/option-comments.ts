@@ -25,6 +25,7 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['holds=until-send', 'Writes after the first send commit by themselves.'],
   ['holdsOnly', 'The last write and each query after it need holdWrites.'],
   ['holdWrites', "Runs in the transaction that stores the caller's event."],
+  ['harmless', 'This call may run before the write has committed.'],
   ['send', 'No caller gets the error of this send, so it is logged.'],
   ['defer', 'These sends wait, so that all events commit with the write.'],
   ['sendFirst', 'The event is sent first, and stored afterwards.'],
@@ -86,7 +87,11 @@ interface Option {
 
 function findOptions(file: string, text: string): readonly Option[] {
   const found: Option[] = [];
-  if (!/[dD]ualPublish\(|[wW]ithOutbox\(|captureCall\(|sendAs\(|storedCall\(|storeAhead\(|holdWrites\(/.test(text))
+  if (
+    !/[dD]ualPublish\(|[wW]ithOutbox\(|captureCall\(|sendAs\(|storedCall\(|storeAhead\(|holdWrites\(|harmless\(/.test(
+      text,
+    )
+  )
     return found;
   walk(parse(file, text), (node) => {
     if (ts.isCallExpression(node)) found.push(...listOptions(node));
@@ -102,7 +107,7 @@ function listOptions(call: ts.CallExpression): readonly Option[] {
     if (meaning === undefined) return [];
     return [{ option, call, meaning }];
   };
-  if (/^(?:sendAs|storedCall|storeAhead|holdWrites)$/.test(call.expression.text))
+  if (/^(?:sendAs|storedCall|storeAhead|holdWrites|harmless)$/.test(call.expression.text))
     return explain(call, call.expression.text, call.arguments[0]);
   if (!/^(?:[dD]ualPublish|[wW]ithOutbox|captureCall)$/.test(call.expression.text)) return [];
   const [first] = call.arguments;

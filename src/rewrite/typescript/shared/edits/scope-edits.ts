@@ -69,6 +69,7 @@ const EXPORTED_BY = {
   sendAs: 'capture',
   storeAhead: 'store-ahead',
   holdWrites: 'hold-writes',
+  harmless: 'harmless',
   noteSend: 'legacy-send',
   recoverWith: 'recover-with',
 } as const;
@@ -286,7 +287,7 @@ export class ScopeEdits implements RegionEdits {
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
     // A library's folder can provide all names but the scopes, `sendAs` and the routes.
     const isForwarded =
-      ![...SCOPE_NAMES, 'sendAs', 'storeAhead', 'holdWrites', 'skipDuplicates'].includes(name) &&
+      ![...SCOPE_NAMES, 'sendAs', 'storeAhead', 'holdWrites', 'harmless', 'skipDuplicates'].includes(name) &&
       !stem.startsWith('routes/');
     const { workspace, service } = this.code.context;
     if (!isForwarded && sharedPoolOf(workspace, service) !== null) this.load(at, 'join-shared');

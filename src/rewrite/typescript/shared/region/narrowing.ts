@@ -31,10 +31,13 @@ export function losesNarrowing(code: Code, node: ts.Node): boolean {
   const fn = enclosingFunction(node);
   if (fn === null || !/\.[cm]?tsx?$/.test(fileOf(node)) || !hasStrictNullChecks(code, fileOf(node))) return false;
   // The expression itself may narrow, as in `order.user && send(order.user.id)`.
-  const isOperand = ts.findAncestor(node, (each) =>
-    ts.isStatement(each) ? 'quit' : ts.isBinaryExpression(each) || ts.isConditionalExpression(each),
-  );
-  return isOperand !== undefined || narrowingsBefore(code, { fn, statements: [node] }).length > 0;
+  const isLaterOperand = (each: ts.Node): boolean => {
+    const { parent } = each;
+    if (ts.isConditionalExpression(parent)) return parent.condition !== each;
+    return ts.isBinaryExpression(parent) && parent.right === each && parent.operatorToken.getText() !== '=';
+  };
+  const operand = ts.findAncestor(node, (each) => (ts.isStatement(each) ? 'quit' : isLaterOperand(each)));
+  return operand !== undefined || narrowingsBefore(code, { fn, statements: [node] }).length > 0;
 }
 
 /** Whether a variable can have a narrower type than its declared one. */

@@ -24,26 +24,29 @@ export function findHarmlessId(code: Code, call: ts.Node): string | null {
   return isHarmless(code.context.answers[id]) ? id : null;
 }
 
-/** Returns the steps without the calls that are declared harmless, and the ids of the answers that say so. */
+/**
+ * Returns the steps without the calls that are declared harmless, and the ids of the answers that say so. `allSteps` still
+ * has those calls, with an empty list of parts.
+ */
 export function withoutHarmlessCalls(
   code: Code,
   steps: readonly TraceStep[],
   mayCover: (step: ExternalStep) => boolean = () => true,
-): { readonly steps: readonly TraceStep[]; readonly ids: readonly string[] } {
-  if (!Object.values(code.context.answers).some(isHarmless)) return { steps, ids: [] };
+): { readonly steps: readonly TraceStep[]; readonly allSteps: readonly TraceStep[]; readonly ids: readonly string[] } {
+  if (!Object.values(code.context.answers).some(isHarmless)) return { steps, allSteps: steps, ids: [] };
   const ids = new Set<string>();
-  const kept = steps.flatMap((step): readonly TraceStep[] => {
-    if (!isDeclarable(code, steps, step) || !mayCover(step)) return [step];
+  const allSteps = steps.map((step): TraceStep => {
+    if (!isDeclarable(code, steps, step) || !mayCover(step)) return step;
     const all = step.parts ?? [step.node];
     const parts = all.filter((part) => {
       const used = findCoveringIds(code, step, part);
       for (const id of used) ids.add(id);
       return used.length === 0;
     });
-    if (parts.length === all.length) return [step];
-    return parts.length === 0 ? [] : [{ ...step, parts }];
+    return parts.length === all.length ? step : { ...step, parts };
   });
-  return { steps: kept, ids: [...ids] };
+  const kept = allSteps.filter((step) => step.kind !== 'external' || step.parts?.length !== 0);
+  return { steps: kept, allSteps, ids: [...ids] };
 }
 
 /** Returns the functions to declare harmless so that a step needs no commit. Empty if no answer can cover it. */

@@ -459,7 +459,7 @@ export class Tracer {
     if (name === 'afterCommit' || name === 'commitSoFar') return;
     for (const argument of node.arguments) this.visit(argument, frame);
     if (OUTBOX_SCOPE_NAMES.includes(name) && callback !== undefined) this.enter(callback, node, frame, 'scope');
-    if ((name === 'sendAs' || name === 'holdWrites') && callback !== undefined)
+    if (/^(?:sendAs|holdWrites|harmless)$/.test(name) && callback !== undefined)
       this.enter(callback, node, frame, 'call');
     if (name === 'captureCall' && callback !== undefined)
       findIn(callback, (each) => ts.isCallExpression(each) && this.visitPublish(each, node, frame));
