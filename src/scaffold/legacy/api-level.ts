@@ -31,6 +31,7 @@ const NODE: readonly Sign[] = [
   [7, ['capture'], /'withdrawn'/],
   [8, ['capture'], /findUnscoped/],
   [8, ['rows'], /readDeliveryNote/],
+  [9, ['pool/activate'], /installHooks/],
 ];
 
 const FLAT_NODE: readonly Sign[] = [
