@@ -34,6 +34,9 @@ export const seventhPackageRelease: Release = {
   folder: path.join(seventhRelease.folder, 'package'),
 };
 export const movedRelease: Release = { ...seventhRelease, folder: path.join(seventhRelease.folder, 'moved') };
+export const eighthRelease: Release = { version: '0.8.0', folder: path.resolve('fixtures/release-0.8.0') };
+export const eighthSymfonyRelease: Release = { ...eighthRelease, folder: path.join(eighthRelease.folder, 'symfony') };
+export const eighthPackageRelease: Release = { ...eighthRelease, folder: path.join(eighthRelease.folder, 'package') };
 
 /** The releases of the Node project. Each also has `surface/`. */
 export const releases = [
@@ -44,6 +47,7 @@ export const releases = [
   fifthRelease,
   sixthRelease,
   seventhRelease,
+  eighthRelease,
 ];
 export const symfonyReleases = [
   symfonyRelease,
@@ -52,6 +56,7 @@ export const symfonyReleases = [
   fifthSymfonyRelease,
   sixthSymfonyRelease,
   seventhSymfonyRelease,
+  eighthSymfonyRelease,
 ];
 
 /** Quiet scopes, which came with 0.5.0, keep the id out of the body. */

@@ -7,9 +7,18 @@ import { openContext } from '../../src/cli/context.js';
 import { renderSupportFiles } from '../../src/scaffold/node/support-files.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { forgetRuntimes } from '../new-process.js';
+import { repetitions } from '../repetitions.js';
 import { runOk } from './command-line.js';
 import { exportedNames } from './exported-names.js';
-import { copyProject, editFile, movedRelease, readText, seventhRelease, sixthRelease } from './fixture.js';
+import {
+  copyProject,
+  editFile,
+  eighthRelease,
+  movedRelease,
+  readText,
+  seventhRelease,
+  sixthRelease,
+} from './fixture.js';
 import { isRemoved } from './removed-exports.js';
 import { compile } from './updated-project.js';
 
@@ -45,9 +54,10 @@ test('update moves a copy of 0.6.0 into folders, and its old paths keep their ex
 });
 
 test.each([
-  ['wrote', seventhRelease],
-  ['moved, with its forwarders', movedRelease],
-])('update keeps the paths and exports of a copy that 0.7.0 %s', async (_, release) => {
+  ...repetitions(['0.7.0 wrote', seventhRelease]),
+  ['0.7.0 moved, with its forwarders', movedRelease],
+  ['0.8.0 wrote', eighthRelease],
+])('update keeps the paths and exports of a copy that %s', async (_, release) => {
   const project = copyProject({ release });
   const runtime = path.join(project, 'src/outbox/runtime');
   const files = globSync('**/*.ts', { cwd: runtime });

@@ -7,6 +7,7 @@ import { run, runOk } from './command-line.js';
 import {
   copyProject,
   editFile,
+  eighthSymfonyRelease,
   fifthSymfonyRelease,
   fourthSymfonyRelease,
   readCutOver,
@@ -28,6 +29,7 @@ describe.each([
   ['0.5.0', 'as it is', fifthSymfonyRelease],
   ['0.6.0', 'as it is', sixthSymfonyRelease],
   ['0.7.0', 'as it is', seventhSymfonyRelease],
+  ['0.8.0', 'as it is', eighthSymfonyRelease],
 ])('the Symfony project of %s, %s,', (_, state, release) => {
   async function open(): Promise<string> {
     const project = copyProject({ release });

@@ -7,6 +7,7 @@ import { forgetRuntimes } from '../new-process.js';
 import { runOk } from '../release/command-line.js';
 import {
   copyProject,
+  eighthRelease,
   fifthRelease,
   firstRelease,
   fourthRelease,
@@ -44,8 +45,8 @@ async function start(release: Release, folder: string): Promise<RunningService> 
 }
 
 const releases = [
-  ...repetitions(thirdRelease, fourthRelease, fifthRelease, sixthRelease),
-  ...withoutRerun(seventhRelease),
+  ...repetitions(thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease),
+  ...withoutRerun(eighthRelease),
 ];
 
 for (const release of releases) describeJsonOutput(release, database);
@@ -105,7 +106,15 @@ describe.skipIf(!database.available).each(releases)('the project of $version aft
 it
   .skipIf(!database.available)
   .each([
-    ...repetitions(firstRelease, secondRelease, thirdRelease, fifthRelease, sixthRelease, seventhRelease),
+    ...repetitions(
+      firstRelease,
+      secondRelease,
+      thirdRelease,
+      fifthRelease,
+      sixthRelease,
+      seventhRelease,
+      eighthRelease,
+    ),
     ...withoutRerun(fourthRelease),
   ])(
   'the project of $version with every form of rewrite compiles after update, and its events arrive once',

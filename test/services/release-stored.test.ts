@@ -1,4 +1,5 @@
 import {
+  eighthRelease,
   fifthRelease,
   fourthRelease,
   secondRelease,
@@ -14,8 +15,8 @@ import { freshDatabase } from './service.js';
 const database = await freshDatabase();
 
 for (const release of [
-  ...repetitions(secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease),
-  ...withoutRerun(seventhRelease),
+  ...repetitions(secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease),
+  ...withoutRerun(eighthRelease),
 ]) {
   describeStoredFiles(release);
   describeStoredRows(release, database, {

@@ -10,6 +10,7 @@ import { run } from '../release/command-line.js';
 import {
   copyProject,
   editFile,
+  eighthSymfonyRelease,
   evidenceFile,
   fifthSymfonyRelease,
   fourthSymfonyRelease,
@@ -60,8 +61,8 @@ async function openApp(
     OUTBOXIFY_TEST_DEPRECATIONS: '',
     DATABASE_URL: database.url,
     MESSENGER_TRANSPORT_DSN: `${rabbitmq.url.replace(/\/$/, '')}/%2f/${exchange}`,
-    // The backlog of 0.6.0 names the server that it was stored for.
-    OUTBOX_SAME_SERVERS: `127.0.0.1:42337=${new URL(rabbitmq.url).host}`,
+    // The backlog of 0.6.0 and the rows of 0.8.0 name the servers that they were stored for.
+    OUTBOX_SAME_SERVERS: [42337, 42047, 45123].map((port) => `127.0.0.1:${port}=${new URL(rabbitmq.url).host}`).join(),
   });
 }
 
@@ -95,9 +96,19 @@ const lacksServices = !php.available || !oldPhp.available || !rabbitmq.available
 describe
   .skipIf(lacksServices)
   .each([
-    ...repetitions(symfonyRelease, thirdSymfonyRelease, fourthSymfonyRelease, fifthSymfonyRelease, sixthSymfonyRelease),
-    ...withoutRerun(seventhSymfonyRelease),
+    ...repetitions(
+      symfonyRelease,
+      thirdSymfonyRelease,
+      fourthSymfonyRelease,
+      fifthSymfonyRelease,
+      sixthSymfonyRelease,
+      seventhSymfonyRelease,
+    ),
+    ...withoutRerun(eighthSymfonyRelease),
   ])('the Symfony project of $version', (release) => {
+  /** From 0.8.0 on, a relay repeats only the messages on its list, which a further rewrite does not join. */
+  const hasRepeatList = release === eighthSymfonyRelease;
+
   it('takes a further rewrite in one transaction and an inbox without update, and runs', async () => {
     const app = await openApp(release, { phpPath: oldPhp.url });
     await app.outboxify('check', '--db', database.url);
@@ -114,7 +125,7 @@ describe
     await app.deploy();
     const before = await readEffects();
     await (await app.serve()).post('/guests/1/email', { email: 'zoe@example.org' });
-    expect(await deliver(app)).toBe(5 + 2);
+    expect(await deliver(app)).toBe(5 + (hasRepeatList ? 1 : 2));
     expect(await readEffects()).toEqual(
       [...before, ...missed, 'guest 1 confirm_email', 'guest 1 email_changed'].sort(),
     );
@@ -127,11 +138,14 @@ describe
     await app.deploy();
     const before = await readEffects();
     const countNoted = (): Promise<number> => countRows("last_error = 'legacy publish: sent'");
-    const noted = await countNoted();
+    const countToRepeat = hasRepeatList
+      ? (): Promise<number> => countRows("last_error = 'legacy publish: sent; to be repeated'")
+      : countNoted;
+    const noted = await countToRepeat();
     const server = await app.serve();
     await server.post('/guests', { name: 'Ada', email: 'ada@example.com' });
     await server.post('/rooms/5/closure', { reason: 'painting' });
-    await eventually(countNoted, (count) => count === noted + 2);
+    await eventually(countToRepeat, (count) => count === noted + 2);
     expect(await deliver(app)).toBe(5 + 2 * 2);
     expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome', 'room 5'].sort());
     const left = await countNoted();

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import amqp from 'amqplib';
+import { Queue } from 'bullmq';
 import mongoose from 'mongoose';
 import mysql from 'mysql2/promise';
 import { globSync } from 'tinyglobby';
@@ -14,6 +15,7 @@ import { temporaryProject } from '../project.js';
 import { run as runCommand, runOk } from '../release/command-line.js';
 import {
   copyProject,
+  eighthPackageRelease,
   fifthPackageRelease,
   packageRelease,
   query,
@@ -23,7 +25,7 @@ import {
   seventhPackageRelease,
   sixthPackageRelease,
 } from '../release/fixture.js';
-import { repetitions, skipRerun, withoutRerun } from '../repetitions.js';
+import { isLong, repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { compile } from '../templates/problems.js';
 import { copyPackedRuntime } from './packed-runtime.js';
 import { eventually } from './relay-kit.js';
@@ -330,10 +332,9 @@ it('opens the answers and undo records of 0.7.0', async () => {
   );
 });
 
-it.skipIf(!released.available || !redis.available)(
+it.skipIf(!released.available || !redis.available || !isLong())(
   'updates the service of 0.7.0, whose relay still sends a second copy, which its inbox skips',
   async () => {
-    skipRerun();
     const root = copyProject({ release: seventhPackageRelease });
     await runOk(root, ['update', '--write']);
     unpack(root);
@@ -356,6 +357,78 @@ orders.placeOrder(2).then(() => orders.importOrder(3)).then(() => orders.repeatO
     );
     const bills = await query<{ order_id: number }>(released.url, 'SELECT order_id FROM bills ORDER BY 1');
     expect(bills.map((row) => row.order_id)).toEqual([1, 2, 3, 4]);
+  },
+);
+
+it('opens the answers and undo records of 0.8.0', async () => {
+  skipRerun();
+  const root = copyProject({ release: eighthPackageRelease });
+  await runOk(root, ['check']);
+  await runOk(root, ['inbox', 'bill', '--undo', '--write']);
+  for (const handler of ['placeOrder', 'repeatOrder', 'reserveOrder', 'importOrder'])
+    await runOk(root, ['rewrite', handler, '--undo', '--write']);
+  // The pool stays joined.
+  const readHandlers = (folder: string, file: string): string =>
+    readText(folder, file).replace(/^[^]*?(?=async function)/, '');
+  expect(readHandlers(root, 'src/orders.js')).toBe(
+    readHandlers(eighthPackageRelease.folder, 'originals/src/orders.js'),
+  );
+  // These would ask without the stored answers. The runtime of 0.8.0 has no marker.
+  for (const handler of ['repeatOrder', 'reserveOrder'])
+    await runOk(root, ['rewrite', handler, '--to', 'dual-publish', '--write']);
+  expect(readText(root, 'src/orders.js')).not.toContain('harmless');
+});
+
+it.skipIf(!released.available || !redis.available)(
+  'updates the service of 0.8.0, repeats its stored call, and honours its claims',
+  async () => {
+    skipRerun();
+    const root = copyProject({ release: eighthPackageRelease });
+    expect(await runOk(root, ['update', '--write'])).toMatchObject({
+      reasons: expect.arrayContaining([
+        { code: 'unmarked-call', message: expect.stringMatching(/^'repeatOrder' .* 'sendSample\(id\)'/) },
+      ]),
+    });
+    unpack(root);
+    await runOk(root, ['rewrite', 'repeatOrder', '--undo', '--write']);
+    await runOk(root, ['rewrite', 'repeatOrder', '--to', 'dual-publish', '--write']);
+    for (const name of ['bullmq', 'ioredis', 'knex', 'pg'])
+      symlinkSync(path.resolve('node_modules', name), path.join(root, 'node_modules', name), 'junction');
+    writeFileSync(path.join(root, 'node_modules/order-locks.js'), 'exports.using = (keys, ms, work) => work();');
+    writeFileSync(
+      path.join(root, 'node_modules/order-stats.js'),
+      "exports.sendSample = () => require('../src/orders').queue.getWaitingCount();",
+    );
+    await restoreDatabase(released.url, eighthPackageRelease);
+    // Recovery sends both old events again: the claim of order 1 is done, and that of order 2 has expired.
+    await query(released.url, "UPDATE outbox SET status = 'pending', last_error = 'legacy publish: not confirmed'");
+    await query(released.url, 'ALTER TABLE orders ADD tx bigint DEFAULT txid_current()');
+    await query(released.url, 'ALTER TABLE outbox ADD tx bigint DEFAULT txid_current()');
+    const broker = await ownBroker('redis');
+    const reminders = new Queue('reminders', { connection: { url: broker.url } });
+    onTestFinished(() => reminders.close().then(() => broker.remove()));
+    const script = `const orders = require('./src/orders');
+orders.startWorker();
+orders.queue.waitUntilReady().then(() => orders.repeatOrder(4)).then(() => orders.importOrder(5));`;
+    const env = {
+      DATABASE_URL: released.url,
+      REDIS_URL: broker.url,
+      // The old rows name the server that they were stored for.
+      OUTBOX_SAME_SERVERS: `127.0.0.1:41143=${new URL(broker.url).host}`,
+    };
+    const child = spawn(process.execPath, ['-e', script], { cwd: root, env, stdio: 'ignore' });
+    onTestFinished(() => void child.kill('SIGKILL'));
+
+    const read = (statement: string) => expect.poll(() => query(released.url, statement), { timeout: 60_000 });
+    await read("SELECT id FROM outbox WHERE status <> 'sent'").toEqual([]);
+    await read('SELECT duplicates FROM inbox ORDER BY event_id').toEqual(
+      [1, 0, 0, 0].map((duplicates) => ({ duplicates })),
+    );
+    await read('SELECT order_id AS id FROM bills ORDER BY 1').toEqual([1, 2, 4, 5].map((id) => ({ id })));
+    expect(await reminders.getWaiting()).toMatchObject([{ data: { id: 3, dueOn: '1970-01-02T00:00:00.000Z' } }]);
+    // The marked call and the marked write have left each new event in the transaction of its order.
+    const together = 'SELECT orders.id FROM orders JOIN outbox USING (tx) WHERE orders.id > 3 ORDER BY 1';
+    expect(await query(released.url, together)).toEqual([{ id: 4 }, { id: 5 }]);
   },
 );
 
