@@ -45,8 +45,10 @@ describe.each([
       'GuestController.register dual-publish',
       'RoomService.close dual-publish',
     ]);
+    // PHP's runtime has not changed since 0.8.0.
+    const isOutdated = state === 'as it is' && release !== eighthSymfonyRelease;
     expect(await runOk(project, ['check'])).toMatchObject({
-      problems: state === 'as it is' ? [{ rule: 'runtime-outdated', severity: 'warning' }] : [],
+      problems: isOutdated ? [{ rule: 'runtime-outdated', severity: 'warning' }] : [],
     });
     expect(await runOk(project, ['status'])).toMatchObject({
       services: [{ relay: true, cutOver: readCutOver(project) || null }],
