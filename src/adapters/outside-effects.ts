@@ -111,6 +111,18 @@ export function isOutsideClient(name: string): boolean {
   return outsideClients.some(({ packages }) => packages !== ANY && packages.test(name));
 }
 
+/** Packages whose output does not go through a socket of Node's: files, processes, UDP, threads and native clients. */
+export const unseenOutputPackages =
+  /^(?:node:)?(?:fs(?:\/promises)?|fs-extra|graceful-fs|write-file-atomic|child_process|execa|cross-spawn|shelljs|dgram|worker_threads|piscina|workerpool|node-rdkafka|@confluentinc\/kafka-javascript|zeromq|grpc|pg-native|oracledb|(?:better-)?sqlite3)$/;
+
+/** Network clients that `outsideClients` does not list. */
+export const networkPackages =
+  /^(?:node:)?(?:https?|http2|net|tls|@grpc\/grpc-js|@aws-sdk\/client-.*|amqplib|amqp-connection-manager|kafkajs|bull(?:mq)?|nats|mqtt|@google-cloud\/pubsub|@azure\/service-bus)$/;
+
+/** Clients whose calls usually return before anything is sent, so that an `await` waits for nothing. */
+export const unansweredPackages =
+  /^(?:ws|socket\.io|@socket\.io\/.*|@hocuspocus\/server|posthog-node|mixpanel|analytics-node|@(?:segment|june-so)\/analytics-node|@(?:rudderstack|amplitude)\/.*|universal-analytics)$/;
+
 /** Packages that compute in the process, or only log and measure. */
 export const inProcessPackages =
   /^(?:node:)?(?:lodash.*|ramda|underscore|fp-ts.*|rxjs.*|uuid|nanoid|ulid|cuid|@paralleldrive\/cuid2|date-fns.*|dayjs|moment.*|luxon|bcrypt(?:js)?|argon2|crypto(?:-js)?|jsonwebtoken|jose|joi|@hapi\/joi|zod|yup|ajv(?:-.*)?|rrule|class-validator|class-transformer|@automapper\/.*|ts-mapper|slugify|ms|semver|qs|validator|pluralize|change-case|mime(?:-types)?|otplib|qrcode|handlebars|mustache|ejs|pug|mjml|marked|markdown-it|sanitize-html|cheerio|html-to-text|@react-email\/.*|react-email|react-dom\/server|js-yaml|yaml|zlib|valibot|neverthrow|ts-results(?:-es)?|oxide\.ts|await-to-js|@attio\/fetchable|(?:tiny-)?invariant|@node-rs\/(?:argon2|bcrypt)|decimal\.js|big\.js|bignumber\.js|assert|path|url|util|buffer|querystring|perf_hooks|async_hooks|nestjs-cls|config|winston|pino|nestjs-pino|bunyan|debug|prom-client|@opentelemetry\/.*|@sentry\/.*|@nestjs\/(?:common|config|jwt)|log4js|loglevel|consola|tslog|nest-winston|hot-shots|node-statsd|dd-trace|newrelic|elastic-apm-node|applicationinsights|@willsoto\/nestjs-prometheus|@aws-lambda-powertools\/(?:logger|metrics|tracer)|i18next|nestjs-i18n|xml2js|fast-xml-parser|papaparse|csv-(?:parse|stringify).*|liquidjs|nunjucks|@tiptap\/.*|prosemirror-.*|@casl\/.*|http-errors|@hapi\/boom|superjson|avsc|protobufjs|libphonenumber-js|ua-parser-js|cron-parser|deepmerge|bson|os|chalk|signale|convict|i18n|immer|radash|remeda|es-toolkit.*|deep-(?:object-)?diff|fast-(?:deep-equal|json-patch)|json-diff-ts|jsondiffpatch|object-hash|jsonpath(?:-plus)?|jsonata|jwt-decode|xml2json|xss|happy-dom|(?:isomorphic-)?dompurify|http-status(?:-codes)?|express-validator|bluebird|async-retry|p-retry|promise-retry|p-map)$/;

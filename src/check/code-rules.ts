@@ -28,6 +28,36 @@ export const stageRegression: CodeRule = {
     'Restore the scope or the call of `store`. If the step back is intended, accept it with `outboxify check --update-baseline`.',
 };
 
+export const protectionUntrue: CodeRule = {
+  id: 'protection-untrue',
+  title: 'A scope states more protection than its code has',
+  severity: 'error',
+  problem:
+    'An edit has put a further write or an outside call before the publish, or has left the last write outside `holdWrites`. The scope commits without the event there, so a crash can lose more than its option `protection` says.',
+  solution:
+    'Move the call after the publish, put the writes in one transaction, or restore `holdWrites`. Or state the lower protection, or accept it with `outboxify check --update-baseline`.',
+};
+
+export const callInHold: CodeRule = {
+  id: 'call-in-hold',
+  title: 'An outside call runs while a write is uncommitted',
+  severity: 'error',
+  problem:
+    'A quiet scope holds a write, and the runtime cannot delay this call until the commit. Whoever learns of the write from it may not find the row. On Node, that applies to files, child processes, UDP, worker threads and native clients; in PHP, to every outside call.',
+  solution:
+    'Move the call out of the scope, or call `commitSoFar()` before it. Or accept it with `outboxify check --update-baseline`.',
+};
+
+export const protectionNotSure: CodeRule = {
+  id: 'protection-not-sure',
+  title: "A scope's protection could not be confirmed",
+  severity: 'warning',
+  problem:
+    'Between its write and its publish, the scope waits for a call that the analysis cannot follow, or the scope could not be planned again.',
+  solution:
+    'Move the call after the publish, or declare it harmless if it tells nobody of the write. Or accept it with `outboxify check --update-baseline`.',
+};
+
 export const staleBaseline: CodeRule = {
   id: 'stale-baseline',
   title: 'The baseline accepts a dual write that is gone or has moved',
@@ -187,6 +217,9 @@ export const writeOutsideInbox: CodeRule = {
 export const codeRules: readonly CodeRule[] = [
   newDualWrite,
   stageRegression,
+  protectionUntrue,
+  callInHold,
+  protectionNotSure,
   staleBaseline,
   missingRoute,
   connectorMismatch,

@@ -139,6 +139,8 @@ export interface Finding {
   readonly partialCommits?: readonly PartialCommit[];
   /** Set if a quiet scope stores its message. With a gap, it is still a finding at outbox-only. */
   readonly protection?: Protection;
+  /** On Node: what that scope's options state, which may be more than `protection`. Internal. */
+  readonly statedProtection?: Protection;
   /** Only a setting puts the publish in the place of a write to the project's own outbox. Internal. */
   readonly bypassesOwnOutbox?: true;
   /** The handler makes several writes for the event that share no transaction. Internal. */
@@ -164,6 +166,8 @@ export interface SafePublish extends Place, JobNames {
   readonly protection?: Protection;
   /** Internal. */
   readonly isProtectionLowered?: true;
+  /** At outbox-only on Node: the dual write that a quiet scope has made safe. Internal. */
+  readonly finding?: Finding;
   /** The function around it. Internal. */
   readonly handler: Handler | null;
   /** Internal. */

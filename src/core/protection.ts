@@ -7,6 +7,11 @@ export function weakestOf(protections: readonly (Protection | undefined)[]): Pro
   return WORST_FIRST.find((each) => protections.includes(each));
 }
 
+/** True if `actual` promises less than `stated`. */
+export function isWeaker(actual: Protection, stated: Protection): boolean {
+  return WORST_FIRST.indexOf(actual) < WORST_FIRST.indexOf(stated);
+}
+
 /** One call that sends several statements without a transaction: Sequelize's `include`, Objection's graphs, a list for Mongoose. */
 export const SEVERAL_WRITES: Readonly<Partial<Record<string, RegExp>>> = {
   sequelize: /\.(?:create|bulkCreate)\([^]*\binclude\b/,

@@ -281,6 +281,7 @@ it('counts a gap in the summary of a scan, and fails check only for a new one', 
   write('src/loans.js', `${before}function plain${plain.replace(save, '').replace('{\n', `{\n  ${save}\n`)}`);
   expect((await run('check')).problems).toMatchObject([
     { rule: 'stage-regression', message: expect.stringMatching(/^'plain' .* now has a gap/) },
+    { rule: 'protection-untrue', message: expect.stringMatching(/^'plain' .* commits outside the scope/) },
   ]);
 });
 

@@ -47,6 +47,8 @@ export function applyScopes(
       ...(partialCommits.length === 0 ? {} : { partialCommits }),
       ...withSeparateWrites(protection, finding.hasSeparateWrites === true || finding.writes.some(isCompound)),
     };
+    const statedProtection = findStatedFor(publish, scope) ?? scope.protection;
+    const staged = { ...finding, ...partial, ...(statedProtection !== undefined && { statedProtection }) };
     const place = { file: scope.span.file, line: scope.line };
     stored.push(...scope.events.map(({ type }) => ({ ...place, type, callers: [handler.span] })));
     if (scope.stage === 'outbox-only' && protection !== 'gap') {
@@ -62,12 +64,12 @@ export function applyScopes(
         destination: own?.type ?? null,
         ...(publish.jobs === undefined ? {} : { jobs: publish.jobs }),
         ...partial,
+        ...(protection !== undefined && { finding: staged }),
       });
       continue;
     }
     findings.push({
-      ...finding,
-      ...partial,
+      ...staged,
       kind: 'lost-event',
       stage: scope.stage === 'outbox-only' ? 'outbox-only' : 'dual-publish',
       severity: 'warning',

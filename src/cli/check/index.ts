@@ -39,6 +39,7 @@ import type { CheckOptions } from '../options.js';
 import { renderProblems } from './render.js';
 import { checkTables } from './tables.js';
 import { findRuntimeProblems } from './runtime.js';
+import { findScopeProblems } from './scopes.js';
 
 const ACCEPT_TODAYS =
   "Next: accept today's dual writes, so that only a new one fails. Run 'outboxify check --update-baseline'.";
@@ -108,12 +109,13 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
   const faults = outboxProblems(analysis, context.workspace);
   const services = resolveServices(context.workspace, context.config);
   const handlers = [...withoutFaults(facts.handlers, faults), ...mailHandlersOf(result, services)];
+  const ofScopes = await findScopeProblems({ workspace: context.workspace, config: context.config, analysis });
   if (options.updateBaseline !== true) {
     const baseline = await readBaseline(context, options.base);
     return {
       problems: [
         ...compareWithBaseline(handlers, parseBaseline(baseline), filesNotRead(result)),
-        ...newFaults(faults, parseAcceptedFaults(baseline)),
+        ...newFaults([...faults, ...ofScopes], parseAcceptedFaults(baseline)),
         ...deliveryProblems(facts),
         ...services.flatMap((each) => joinProblems(context.workspace, each)),
         ...findRuntimeProblems(context),
@@ -127,10 +129,13 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
   const broken = notRead.find(({ severity }) => severity === 'error');
   if (broken !== undefined) throw incompleteBaseline(broken);
   const entries = toBaseline(handlers);
-  const written = writeBaseline(context.workspace, entries, toAccepted(faults));
+  const written = writeBaseline(context.workspace, entries, toAccepted([...faults, ...ofScopes]));
   const legacy = entries.filter(({ stage }) => stage === 'legacy').length;
-  const others = faults.length === 0 ? '' : ` and ${count(faults.length, 'fault')} of outboxes`;
-  const accepted = `${count(legacy, 'dual write')}${others} ${legacy + faults.length === 1 ? 'is' : 'are'} accepted`;
+  const others = [
+    faults.length === 0 ? '' : ` and ${count(faults.length, 'fault')} of outboxes`,
+    ofScopes.length === 0 ? '' : ` and ${count(ofScopes.length, 'problem')} of scopes`,
+  ].join('');
+  const accepted = `${count(legacy, 'dual write')}${others} ${legacy + faults.length + ofScopes.length === 1 ? 'is' : 'are'} accepted`;
   const changes = await withExemptions(context, [written]);
   const { outcome } = await saveChanges(context, { ...options, write: true }, changes, baselineSummary(accepted));
   context.out.note(

@@ -9,12 +9,13 @@ export const INTERNAL_ERROR = 'internal-error' satisfies RefusalCode;
 export function toRefusal(
   error: unknown,
   { name, file, line }: { readonly name: string; readonly file: string; readonly line: number },
+  task: 'rewrite' | 'check' = 'rewrite',
 ): Reason {
   if (error instanceof UsageError || error instanceof ConfigError || error instanceof CancelledError) throw error;
   const message = error instanceof Error ? error.message : String(error);
   const [text = ''] = message.split('\n', 1);
   return {
     code: INTERNAL_ERROR,
-    message: `The rewrite of '${name}' (${file}:${line}) failed with an internal error: ${text.replace(/\.$/, '')}. This is a bug of outboxify: report it, and change the code by hand.`,
+    message: `The ${task} of '${name}' (${file}:${line}) failed with an internal error: ${text.replace(/\.$/, '')}. This is a bug of outboxify: report it, and ${task === 'check' ? 'review' : 'change'} the code by hand.`,
   };
 }

@@ -58,19 +58,8 @@ export function planCommits(
     senders.every(({ publish }) =>
       canWait(plan, { region, captures: all.captures }, publish, [...barriers, ...writes]),
     );
-  // A dispatch that fails in a middleware commits nothing, so one that a `try` guards does not count.
-  const isCommitted = (write: TraceStep, barrier: TraceStep): boolean =>
-    senders.some(
-      ({ publish }) =>
-        publish.frame.caller === null &&
-        alwaysFollows(publish, write) &&
-        publish.index < barrier.index &&
-        !triesAround(publish).some((each) => isIn(region, each)),
-    );
   const needed = barriers.flatMap((barrier) => {
-    // `held` are the writes before the barrier, and `open` those of them that no publish has committed by then.
-    const held = writes.filter((write) => barrier.transactions.length === 0 && isBefore(region, write, barrier));
-    const open = held.filter((write) => !isCommitted(write, barrier));
+    const open = listOpenWrites(region, { writes, senders }, barrier);
     const statement = statementOf(barrier, region.fn);
     // Whether a `commitSoFar()` before the barrier's statement would commit all of them.
     const isCommitEnough = statement !== undefined && !open.some((write) => isHeldWithin(statement, write, barrier));
@@ -89,6 +78,25 @@ export function planCommits(
     );
   const commits = needed.flatMap(({ barrier, statement }) => (statement === undefined ? [] : { barrier, statement }));
   return { region, pairings, isTogether, statements: statements.filter((each) => !isCovered(each)), commits, obstacle };
+}
+
+/** Returns the writes before a barrier that no publish has committed by then. */
+export function listOpenWrites(
+  region: Region,
+  { writes, senders }: { readonly writes: readonly TraceStep[]; readonly senders: readonly Pairing[] },
+  barrier: TraceStep,
+): readonly TraceStep[] {
+  // A dispatch that fails in a middleware commits nothing, so one that a `try` guards does not count.
+  const isCommitted = (write: TraceStep): boolean =>
+    senders.some(
+      ({ publish }) =>
+        publish.frame.caller === null &&
+        alwaysFollows(publish, write) &&
+        publish.index < barrier.index &&
+        !triesAround(publish).some((each) => isIn(region, each)),
+    );
+  const held = writes.filter((write) => barrier.transactions.length === 0 && isBefore(region, write, barrier));
+  return held.filter((write) => !isCommitted(write));
 }
 
 /** Whether a step runs in a region, directly or in a function that the region calls. */

@@ -225,7 +225,7 @@ function refuseAsScattered(plan: Plan, findings: HandlerFindings): CodemodResult
 }
 
 /** Traces the whole handler. Returns null if its body cannot be wrapped, or a publish is not reached from it. */
-function toHandlerPlan(plan: Plan, handler: Located, findings: HandlerFindings): ScopePlan | null {
+export function toHandlerPlan(plan: Plan, handler: Located, findings: HandlerFindings): ScopePlan | null {
   const { code } = plan;
   const region = toRegion(handler.file, handler.node, bodyOf(handler.node));
   const anchors = findings.flatMap(({ publish }) => anchorOf(code, handler, publish) ?? []);

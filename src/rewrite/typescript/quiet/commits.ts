@@ -213,7 +213,7 @@ function chooseWrites(
 }
 
 /** True if no run reaches a step without having published a message. */
-function followsSend(state: PlanState, sends: readonly Send[], later: TraceStep): boolean {
+export function followsSend(state: PlanState, sends: readonly Send[], later: TraceStep): boolean {
   return sends.some(
     ({ step }) => precedes(state.steps, step, later) && isPassedFirst(state, { level: step, step }, later),
   );
@@ -223,7 +223,7 @@ function followsSend(state: PlanState, sends: readonly Send[], later: TraceStep)
  * True if the code waits for a write before it publishes. A query builder that is kept in a variable has a second step,
  * where it is awaited.
  */
-function isAwaited(steps: readonly TraceStep[], write: QueryStep, sends: readonly Send[]): boolean {
+export function isAwaited(steps: readonly TraceStep[], write: QueryStep, sends: readonly Send[]): boolean {
   const { detached, lost, isUnawaited } = flowOf(write, true);
   if (!isUnawaited) return true;
   if (write.isLazy && !useOf(write.node).isStarted && useOf(write.node).kind !== 'awaited')
@@ -240,7 +240,7 @@ function isFlushedBefore({ flushAfter }: Send, step: TraceStep): boolean {
   return flushAfter !== null && !isUnder(step, flushAfter);
 }
 
-function isBarrier(state: PlanState, sends: readonly Send[], step: TraceStep): boolean {
+export function isBarrier(state: PlanState, sends: readonly Send[], step: TraceStep): boolean {
   if (isQuery(step)) return step.action === 'transaction' && !isNested(state, step);
   if (!isObservable(state, step) || sends.some(({ parts }) => parts.has(step))) return false;
   return (

@@ -58,9 +58,6 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
     const earlier = writes.filter((write) => precedes(steps, write, step));
     return earlier.some((write) => runsWith(write, step, earlier));
   };
-  // A message in a `catch` announces a failure. Only if there is no other does it count as the event of the write.
-  const regular = sends.filter(({ step }) => !isInFailurePath(step));
-  const events = regular.length > 0 ? regular : sends;
   const followsCommit = (send: Send): boolean => {
     const isEarlier = (step: TraceStep): boolean => precedes(steps, step, send.step);
     // A write that the scope does not hold, and that commits by itself.
@@ -73,7 +70,7 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
       !followsOneWrite(state, sends, send)
     );
   };
-  const messages = events.map((send): MessageCoverage => {
+  const messages = listRegularSends(sends).map((send): MessageCoverage => {
     const gaps = findGaps(state, sends, send, commits);
     const hasLastWrite = send.isInTransaction || followsWrite(send);
     const message = { send, gaps, hasLastWrite, lastWrites: listLastWrites(state, writes, send) };
@@ -88,8 +85,14 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
   };
 }
 
+/** A message in a `catch` announces a failure. Only if there is no other does it count as the event of the write. */
+export function listRegularSends(sends: readonly Send[]): readonly Send[] {
+  const regular = sends.filter(({ step }) => !isInFailurePath(step));
+  return regular.length > 0 ? regular : sends;
+}
+
 /** Goes back from a send until it has a write for every path. */
-function listLastWrites(state: ScopeState, writes: readonly QueryStep[], send: Send): readonly QueryStep[] {
+export function listLastWrites(state: ScopeState, writes: readonly QueryStep[], send: Send): readonly QueryStep[] {
   const { step } = send;
   let found = noWritesOf(state.steps);
   for (const write of writes.toReversed()) {
@@ -123,11 +126,11 @@ function followsSend({ steps }: ScopeState, sends: readonly Send[], barrier: Tra
 }
 
 /** Returns the steps at which the last write before a send commits without that message. Empty if there is no gap. */
-function findGaps(
+export function findGaps(
   state: ScopeState,
   sends: readonly Send[],
   send: Send,
-  { barriers, writes }: Commits,
+  { barriers, writes }: Pick<Commits, 'barriers' | 'writes'>,
 ): readonly Level[] {
   const { steps } = state;
   const { step } = send;
@@ -169,7 +172,7 @@ function endsBeforeWrites({ steps }: ScopeState, send: Send): boolean {
 }
 
 /** True if the writes that a message announces are one statement, or one transaction of the code's own. */
-function followsOneWrite(state: ScopeState, sends: readonly Send[], { step }: Send): boolean {
+export function followsOneWrite(state: ScopeState, sends: readonly Send[], { step }: Send): boolean {
   const { steps } = state;
   // Messages with no write between them announce the same writes.
   const before = indexOf(steps).writes.all.filter((write) => precedes(steps, write, step) && !isInFailurePath(write));

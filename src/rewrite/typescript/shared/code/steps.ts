@@ -117,6 +117,8 @@ export interface ExternalStep extends Level {
   readonly role: 'broker' | 'queue' | 'answer' | 'loader' | 'background' | 'timer' | 'other';
   /** For a call of the project's own function: the external calls that it makes. */
   readonly parts?: readonly ts.Expression[];
+  /** The steps of those calls, each in its own frame. */
+  readonly merged?: readonly ExternalStep[];
   /** For a read that counts as an outside call: that read. */
   readonly read?: QueryStep;
 }

@@ -31,7 +31,8 @@ export function collapseSteps(
   if (onlyComputes(code, inner, node)) return inner.filter((step) => step.kind !== 'external');
   const role = mergeRoles(roles);
   const parts = inner.flatMap((step) => (step.kind === 'external' ? (step.parts ?? step.node) : []));
-  return [{ kind: 'external', role, node, frame, parts }];
+  const merged = inner.flatMap((step) => (step.kind === 'external' ? (step.merged ?? step) : []));
+  return [{ kind: 'external', role, node, frame, parts, merged }];
 }
 
 /**

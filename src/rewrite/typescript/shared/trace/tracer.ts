@@ -96,6 +96,7 @@ export class Tracer {
   /** The nodes that were skipped because their branch cannot run. */
   private skipped: Level[] = [];
   private entersBridgesOfHelpers = false;
+  private listsCommits = false;
   private maySkip = true;
   /** False once a write of a finding has turned out to lie only in skipped branches. */
   private maySkipWrites = true;
@@ -123,6 +124,12 @@ export class Tracer {
   /** Makes the trace follow a helper's event into listeners that only publish. It would otherwise be an outside call. */
   withBridgesOfHelpers(): this {
     this.entersBridgesOfHelpers = true;
+    return this;
+  }
+
+  /** Records each `commitSoFar()` as an outside call, for a check of code that has its scope already. */
+  listingCommits(): this {
+    this.listsCommits = true;
     return this;
   }
 
@@ -456,6 +463,7 @@ export class Tracer {
   /** Traces a call of the generated outbox API, which an earlier rewrite has left. */
   private visitGenerated(name: string, node: ts.CallExpression, frame: TraceFrame): void {
     const callback = node.arguments.find(isCallback);
+    if (name === 'commitSoFar' && this.listsCommits) this.steps.push({ kind: 'external', role: 'other', node, frame });
     if (name === 'afterCommit' || name === 'commitSoFar') return;
     for (const argument of node.arguments) this.visit(argument, frame);
     if (OUTBOX_SCOPE_NAMES.includes(name) && callback !== undefined) this.enter(callback, node, frame, 'scope');

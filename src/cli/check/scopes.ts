@@ -1,0 +1,88 @@
+import { callInHold, protectionNotSure, protectionUntrue, type CodeRule } from '../../check/code-rules.js';
+import type { KeyedProblem } from '../../plan/ratchet.js';
+import type { RewriteInput } from '../../rewrite/engine/context.js';
+import { isPhp } from '../../rewrite/engine/languages.js';
+import type { ScopeFault } from '../../rewrite/engine/scope-faults.js';
+import { findScopeFaults } from '../../rewrite/recheck.js';
+
+interface Wording {
+  readonly rule: CodeRule;
+  readonly message: string;
+  readonly fix: string;
+}
+
+const ACCEPT = "'outboxify check --update-baseline' accepts it.";
+
+/** Reports the quiet scopes that later edits have made wrong, each at the call or the write that does so. */
+export async function findScopeProblems(input: RewriteInput): Promise<readonly KeyedProblem[]> {
+  return (await findScopeFaults(input)).map((fault) => {
+    const { handler, cause, culprit } = fault;
+    const { rule, message, fix } = describeFault(fault);
+    return {
+      rule: rule.id,
+      severity: rule.severity,
+      subject: 'code',
+      object: culprit.file,
+      file: culprit.file,
+      line: culprit.line,
+      message,
+      fix: `${fix} ${ACCEPT}`,
+      key: [handler.file, handler.name, cause, culprit.description.replace(/:\d+\)/g, ')')].join('#'),
+      handler: handler.name,
+    };
+  });
+}
+
+function describeFault({ cause, handler, stated = 'all-writes', culprit: { description: call } }: ScopeFault): Wording {
+  const name = `'${handler.name}' (${handler.file}:${handler.line})`;
+  const claim = `${name} states the protection ${stated}, but`;
+  const loss = 'A crash there loses the event.';
+  const stateGap = "Or give the scope the option protection: 'gap'.";
+  const harmless = isPhp(handler.file) ? '' : ' If it tells nobody of the write, wrap it in harmless(() => …).';
+  switch (cause) {
+    case 'early-commit':
+      return {
+        rule: protectionUntrue,
+        message: `${claim} its write has to commit at ${call}, before the event is stored. ${loss}`,
+        fix: `Move the call before the write or after the scope.${harmless} ${stateGap}`,
+      };
+    case 'further-write':
+      return {
+        rule: protectionUntrue,
+        message: `${claim} ${call} is one of several writes that commit separately. A crash can leave the earlier ones without the event.`,
+        fix: "Put the writes in one transaction inside the scope, or give the scope the option protection: 'last-write'.",
+      };
+    case 'write-outside':
+      return {
+        rule: protectionUntrue,
+        message: `${claim} its last write, ${call}, commits outside the scope. A crash after it loses the event.`,
+        fix: `Move the write into the scope. ${stateGap}`,
+      };
+    case 'unmarked-query':
+      return {
+        rule: protectionUntrue,
+        message: `${claim} ${call} is outside holdWrites, so the last write commits before the event is stored. ${loss}`,
+        fix: `Wrap the query in holdWrites, with the name that the scope's option holdsOnly has. ${stateGap}`,
+      };
+    case 'call-in-hold': {
+      const commit = isPhp(handler.file) ? '$this->outbox->commitSoFar()' : 'await commitSoFar()';
+      return {
+        rule: callInHold,
+        message: `${call} runs while ${name} holds its write uncommitted, and the runtime cannot delay it. Whoever learns of the write from it may not find the row.`,
+        fix: `Move the call after the scope, or put '${commit}' before it.${harmless}`,
+      };
+    }
+    case 'unknown-wait':
+      return {
+        rule: protectionNotSure,
+        message: `${claim} waits for ${call} before the event is stored. If that call leaves the process, the write commits without its event.`,
+        fix: `Move the call before the write or after the scope.${harmless}`,
+      };
+    case 'not-planned':
+      return {
+        rule: protectionNotSure,
+        message: `The scope of ${name} was not checked. ${call}`,
+        fix: 'Review what runs between its last write and its publish.',
+      };
+  }
+}

@@ -1,0 +1,58 @@
+/** What `check` finds when it plans a quiet scope again, in either language. */
+import type { Finding, Handler } from '../../core/finding.js';
+import { groupBy } from '../../core/group.js';
+import type { Protection } from '../../core/outcome.js';
+import type { Place } from '../../core/place.js';
+import { Refusal } from '../../editing/refusal.js';
+import type { CodemodContext, HandlerFindings } from './codemod.js';
+import { contextFor, type RewriteInput } from './context.js';
+import { toRefusal } from './internal-error.js';
+
+/** The call or the write that a fault is about. */
+export interface Culprit extends Place {
+  /** Its text and place, for a message. */
+  readonly description: string;
+}
+
+export type FaultCause =
+  /** An outside call or `commitSoFar()` commits the last write before its message is stored. */
+  | 'early-commit'
+  /** The scope waits for a call that may do so. */
+  | 'unknown-wait'
+  /** A message follows several writes that commit separately. */
+  | 'further-write'
+  /** The last write is not in the scope. */
+  | 'write-outside'
+  /** The last write, or a query after it, is not in the `holdWrites` that `holdsOnly` names. */
+  | 'unmarked-query'
+  /** A call that the runtime cannot delay runs while a write is held. */
+  | 'call-in-hold'
+  /** The planning has failed. The culprit is the handler, and its description the reason. */
+  | 'not-planned';
+
+export interface ScopeFault {
+  readonly cause: FaultCause;
+  readonly handler: Handler;
+  /** The protection that the scope states, if the fault concerns that. */
+  readonly stated?: Protection | undefined;
+  readonly culprit: Culprit;
+}
+
+/** Checks each handler of some findings. An error in one becomes its fault `not-planned`, so that the others go on. */
+export function recheckEach(
+  input: RewriteInput,
+  findings: readonly Finding[],
+  recheck: (findings: HandlerFindings, context: CodemodContext) => readonly ScopeFault[],
+): readonly ScopeFault[] {
+  const byHandler = groupBy(findings, ({ handler }) => `${handler.file}:${handler.span.start}`);
+  return [...byHandler.values()].flatMap(([first, ...rest]): readonly ScopeFault[] => {
+    if (first === undefined) return [];
+    const { handler } = first;
+    try {
+      return recheck([first, ...rest], contextFor(input, handler.file, {}));
+    } catch (error) {
+      const description = error instanceof Refusal ? error.message : toRefusal(error, handler, 'check').message;
+      return [{ cause: 'not-planned', handler, culprit: { file: handler.file, line: handler.line, description } }];
+    }
+  });
+}

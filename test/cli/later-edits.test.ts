@@ -1,0 +1,265 @@
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { globSync } from 'tinyglobby';
+import { beforeAll, describe, expect, it } from 'vitest';
+import type { Problem } from '../../src/core/problem.js';
+import { project, saveAnswers } from '../codemods/publish-kit.js';
+import { copyOfProject } from '../project.js';
+import { copyProject, fifthPackageRelease } from '../release/fixture.js';
+import { FLUSH, HTTP, open, SEND } from '../symfony/rules.js';
+import { outboxify } from './in-process.js';
+
+const RULES = /^(?:protection-untrue|call-in-hold|protection-not-sure)$/;
+
+async function check(cwd: string): Promise<{ code: number | null; problems: Problem[] }> {
+  const { code, stdout } = await outboxify(['check', '--format', 'json'], { cwd });
+  const { problems } = JSON.parse(stdout) as { problems: Problem[] };
+  return { code, problems: problems.filter(({ rule }) => RULES.test(rule)) };
+}
+
+/** Returns a copy of a project in which each file has some text replaced. */
+function edit(
+  original: string,
+  ...edits: readonly (readonly [file: string, from: string | RegExp, to: string])[]
+): string {
+  const cwd = copyOfProject(original);
+  for (const [file, from, to] of edits) {
+    const before = readFileSync(path.join(cwd, file), 'utf8');
+    expect(before).toMatch(from);
+    writeFileSync(
+      path.join(cwd, file),
+      before.replace(from, () => to),
+    );
+  }
+  return cwd;
+}
+
+const listRules = (problems: readonly Problem[]): string => [...new Set(problems.map(({ rule }) => rule))].join(' ');
+
+describe('check after an edit to a rewritten handler on Node', () => {
+  const helper = `const { execFile, execSync, spawn } = require('node:child_process');
+const dgram = require('node:dgram');
+const fs = require('node:fs');
+const http = require('node:http');
+const { promisify } = require('node:util');
+const { Worker } = require('node:worker_threads');
+const Redis = require('ioredis');
+const WebSocket = require('ws');
+const tools = require('some-tools');
+const { db } = require('./db');
+const { commitSoFar, harmless } = require('./outbox');
+const redis = new Redis();
+const socket = new WebSocket('ws://127.0.0.1');
+const udp = dgram.createSocket('udp4');
+const worker = new Worker('./work.js');
+const run = promisify(execFile);
+const seen = new Map();
+let wake;
+exports.afterSave = async function afterSave(id) {
+  return id;
+};
+`;
+  const handlers = `const { Queue } = require('bullmq');
+const { locks } = require('some-tools');
+const { afterSave } = require('./after-save');
+const { db } = require('./db');
+const queue = new Queue('loans');
+exports.lend = async function lend(id) {
+  await db('loans').insert({ id });
+  await afterSave(id);
+  await queue.add('lent', { id });
+};
+async function saveReturn(id) {
+  await locks.using('members', () => db('members').update({ id }));
+  await db('returns').insert({ id });
+}
+exports.takeBack = async function takeBack(id) {
+  await saveReturn(id);
+  await queue.add('returned', { id });
+};
+`;
+  let rewritten: string;
+  const withHelper = (body: string, cwd = rewritten): string => edit(cwd, ['src/after-save.js', 'return id;', body]);
+
+  beforeAll(async () => {
+    const made = await project(
+      {
+        'src/db.js': "const knex = require('knex');\nexports.db = knex({ client: 'pg' });\n",
+        'src/after-save.js': helper,
+        'src/loans.js': handlers,
+      },
+      ['bullmq', 'ioredis', 'ws'],
+    );
+    await made.rewrite('lend');
+    await made.rewrite('takeBack');
+    expect(made.read('src/loans.js')).toMatch(/holdWrites[^]*holdsOnly/);
+    rewritten = made.cwd;
+  });
+
+  it('passes without one', async () => {
+    expect(await check(rewritten)).toEqual({ code: 0, problems: [] });
+  });
+
+  const bodies = [
+    ["await redis.publish('changed', id);", 'protection-untrue'],
+    ["return redis.publish('changed', id);", 'protection-untrue'],
+    ['return (await fetch(`http://127.0.0.1/${id}`)).text();', 'protection-untrue'],
+    ["await new Promise((resolve) => http.get('http://127.0.0.1', resolve));", 'protection-untrue'],
+    ["await Promise.all([id].map((each) => redis.publish('changed', each)));", 'protection-untrue'],
+    ["await new (require('ioredis'))().publish('changed', id);", 'protection-untrue'],
+    ["await db('audit').insert({ id });", 'protection-untrue'],
+    ["fs.writeFileSync('last', id);", 'call-in-hold'],
+    ["void fs.promises.writeFile('last', id);", 'call-in-hold'],
+    ["await fs.promises.writeFile('last', id);", 'call-in-hold protection-untrue'],
+    ["execSync('notify');", 'call-in-hold'],
+    ["await run('notify');", 'call-in-hold protection-untrue'],
+    ['udp.send(id, 4000);', 'call-in-hold'],
+    ['worker.postMessage(id);', 'call-in-hold'],
+    ["await commitSoFar(); fs.writeFileSync('last', id);", 'protection-untrue'],
+    ["if (id > 1) await commitSoFar(); fs.writeFileSync('last', id);", 'call-in-hold protection-untrue'],
+    ['await tools.notify(id);', 'protection-not-sure'],
+    ["void redis.publish('changed', id);", ''],
+    ["fetch('http://127.0.0.1').catch(console.error);", ''],
+    ['return socket.send(id);', ''],
+    ['seen.set(id, true); wake(id);', ''],
+    ["await db('loans').where({ id }).first();", ''],
+    ["await harmless(() => fetch('http://127.0.0.1/rates'));", ''],
+    ["harmless(() => fs.writeFileSync('last', id));", ''],
+  ];
+
+  it('judges each call that a helper gains, and names its line', async () => {
+    const cwd = copyOfProject(rewritten);
+    const write = (file: string, text: string): void => writeFileSync(path.join(cwd, 'src', file), text);
+    const scopes = readFileSync(path.join(cwd, 'src/loans.js'), 'utf8');
+    for (const [at, [body]] of bodies.entries()) {
+      write(
+        `after-save-${at}.js`,
+        helper.replace('return id;', () => body),
+      );
+      write(`loans-${at}.js`, scopes.replace('./after-save', `./after-save-${at}`));
+    }
+    const { problems } = await check(cwd);
+    const rulesAt = (at: number): string =>
+      listRules(problems.filter(({ file }) => file === `src/after-save-${at}.js`));
+    expect(bodies.map(([body], at) => [body, rulesAt(at)])).toEqual(bodies);
+    expect(problems.filter(({ line }) => line !== 20)).toEqual([]);
+  });
+
+  it('only warns of a call that it cannot follow', async () => {
+    expect(await check(withHelper('await tools.notify(id);'))).toMatchObject({
+      code: 0,
+      problems: [{ severity: 'warning' }],
+    });
+  });
+
+  it('says what is wrong and what to do, and passes once that is done', async () => {
+    const cwd = withHelper('await redis.incr(id);');
+    const { stdout, code } = await outboxify(['check'], { cwd });
+    expect(code).toBe(1);
+    expect(stdout).toMatch(/'lend' .* states the protection all-writes, .*redis\.incr.*src\/after-save\.js:20/);
+    expect(stdout).toContain("protection: 'gap'");
+    const stated = edit(cwd, ['src/loans.js', /(?<=dualPublish\(\w+, )async/, "{ protection: 'gap' }, async"]);
+    expect(await check(stated)).toEqual({ code: 0, problems: [] });
+    saveAnswers(cwd, { 'harmless:src/after-save.js:afterSave': 'harmless' });
+    expect(await check(cwd)).toEqual({ code: 0, problems: [] });
+  });
+
+  it('accepts a problem through the baseline, and no further one', async () => {
+    const cwd = withHelper("fs.writeFileSync('last', id); return id;");
+    await outboxify(['check', '--update-baseline'], { cwd });
+    expect(await check(cwd)).toEqual({ code: 0, problems: [] });
+    expect((await check(withHelper("execSync('notify');", cwd))).code).toBe(1);
+  });
+
+  it('checks a handler at outbox-only', async () => {
+    const cwd = copyOfProject(rewritten);
+    await outboxify(['rewrite', 'lend', '--to', 'outbox-only', '--force', 'test', '--write'], { cwd });
+    expect(readFileSync(path.join(cwd, 'src/loans.js'), 'utf8')).toContain('storeOnly(');
+    expect((await check(cwd)).problems).toEqual([]);
+    expect(listRules((await check(withHelper("await fetch('x');", cwd))).problems)).toBe('protection-untrue');
+  });
+
+  const MARKED = /await holdWrites\(.*\);/;
+  it.each([
+    ['a removed holdWrites', MARKED, "await db('returns').insert({ id });", /outside holdWrites/],
+    ['an unmarked write after it', /(?<=await holdWrites\(.*\);)/, " await db('audit').insert({ id });", /'audit'/],
+    ['a write before the scope', /(?=await dualPublish\()/, "await db('audit').insert({ id }); ", /several writes/],
+  ])('fails for %s', async (_, from, to, message) => {
+    const { code, problems } = await check(edit(rewritten, ['src/loans.js', from, to]));
+    expect(problems).toMatchObject([{ rule: 'protection-untrue', message: expect.stringMatching(message) as string }]);
+    expect(code).toBe(1);
+  });
+});
+
+describe('check after an edit to a rewritten handler on Symfony', () => {
+  const file = 'src/Service/Subject.php';
+  const COMMIT = '$this->outbox->commitSoFar();';
+  const stages = new Map<string, string>();
+
+  beforeAll(async () => {
+    const members = 'private function afterSave(): void { /* later */ }';
+    const shop = open(
+      { name: '', outcome: '', body: `${FLUSH}\n$this->afterSave();\n${SEND}`, members },
+      'dual-publish',
+    );
+    for (const stage of ['dual-publish', 'outbox-only'] as const) {
+      expect((await shop.rewrite('Subject.run', stage)).reasons).toEqual([]);
+      stages.set(stage, copyOfProject(shop.folder));
+    }
+  });
+
+  it.each([
+    ['dual-publish', '', ''],
+    ['outbox-only', '', ''],
+    ['dual-publish', HTTP, 'call-in-hold protection-untrue'],
+    ['outbox-only', HTTP, 'call-in-hold protection-untrue'],
+    ['dual-publish', `${COMMIT} ${HTTP}`, 'protection-untrue'],
+    ['dual-publish', "$this->db->insert('audit', []);", 'protection-untrue'],
+    ['dual-publish', '$this->em->find(Order::class, 1);', ''],
+  ])('at %s, "%s" in a helper gives: %s', async (stage, body, rules) => {
+    const cwd = edit(stages.get(stage) ?? '', [file, '/* later */', body]);
+    const { problems } = await check(cwd);
+    expect(listRules(problems)).toBe(rules);
+    const lines = readFileSync(path.join(cwd, file), 'utf8').split('\n');
+    for (const { line, severity } of problems)
+      expect([lines[line - 1], severity]).toEqual([expect.stringContaining(body), 'error']);
+  });
+
+  it.each([
+    [HTTP, 'call-in-hold'],
+    [`${COMMIT} ${HTTP}`, ''],
+    [`${COMMIT} ${FLUSH} ${HTTP}`, 'call-in-hold'],
+    [`if ($rows) { ${COMMIT} } ${HTTP}`, 'call-in-hold'],
+  ])('with a stated gap, "%s" gives: %s', async (body, rules) => {
+    const cwd = edit(
+      stages.get('dual-publish') ?? '',
+      [file, '$this->afterSave();', body],
+      [file, /(?<=->scope\()[^)]*/, "protection: 'gap'"],
+    );
+    expect(listRules((await check(cwd)).problems)).toBe(rules);
+  });
+});
+
+// Quiet scopes came with 0.5.0.
+const released = globSync('fixtures/release-*/{,*/}project', {
+  onlyDirectories: true,
+  expandDirectories: false,
+}).filter((folder) => !/release-0\.[1-4]\./.test(folder));
+
+it.each(released.sort())('check finds nothing wrong with the scopes in %s', async (folder) => {
+  const cwd = copyOfProject(folder);
+  expect((await check(cwd)).problems).toEqual([]);
+  const further = path.join(folder, '../rewritten');
+  if (!existsSync(further)) return;
+  cpSync(further, cwd, { recursive: true });
+  expect((await check(cwd)).problems).toEqual([]);
+});
+
+it('check passes after the upgrade of a scope of 0.5.0 that has several writes', async () => {
+  const cwd = copyProject({ release: fifthPackageRelease });
+  await outboxify(['update', '--write'], { cwd });
+  await outboxify(['recovery', '--write'], { cwd });
+  await outboxify(['rewrite', 'placeOrder', '--to', 'dual-publish', '--write'], { cwd });
+  expect(readFileSync(path.join(cwd, 'src/orders.js'), 'utf8')).toContain('recover: true');
+  expect((await check(cwd)).problems).toEqual([]);
+});
