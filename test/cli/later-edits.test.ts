@@ -5,7 +5,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import type { Problem } from '../../src/core/problem.js';
 import { project, saveAnswers } from '../codemods/publish-kit.js';
 import { copyOfProject } from '../project.js';
-import { copyProject, fifthPackageRelease } from '../release/fixture.js';
+import { copyProject, editFile, fifthPackageRelease } from '../release/fixture.js';
 import { FLUSH, HTTP, open, SEND } from '../symfony/rules.js';
 import { outboxify } from './in-process.js';
 
@@ -160,12 +160,12 @@ exports.takeBack = async function takeBack(id) {
     expect(stdout).toContain("protection: 'gap'");
     const stated = edit(cwd, ['src/loans.js', /(?<=dualPublish\(\w+, )async/, "{ protection: 'gap' }, async"]);
     expect(await check(stated)).toEqual({ code: 0, problems: [] });
-    saveAnswers(cwd, { 'harmless:src/after-save.js:afterSave': 'harmless' });
+    saveAnswers(cwd, { 'gap:call:src/after-save.js:afterSave': 'harmless' });
     expect(await check(cwd)).toEqual({ code: 0, problems: [] });
   });
 
   it('accepts a problem through the baseline, and no further one', async () => {
-    const cwd = withHelper("fs.writeFileSync('last', id); return id;");
+    const cwd = withHelper("fs.writeFileSync('last', id);\nreturn id;");
     await outboxify(['check', '--update-baseline'], { cwd });
     expect(await check(cwd)).toEqual({ code: 0, problems: [] });
     expect((await check(withHelper("execSync('notify');", cwd))).code).toBe(1);
@@ -258,7 +258,7 @@ it.each(released.sort())('check finds nothing wrong with the scopes in %s', asyn
 it('check passes after the upgrade of a scope of 0.5.0 that has several writes', async () => {
   const cwd = copyProject({ release: fifthPackageRelease });
   await outboxify(['update', '--write'], { cwd });
-  await outboxify(['recovery', '--write'], { cwd });
+  editFile(cwd, 'package.json', (text) => text.replace('0.5.0', '0.6.0'));
   await outboxify(['rewrite', 'placeOrder', '--to', 'dual-publish', '--write'], { cwd });
   expect(readFileSync(path.join(cwd, 'src/orders.js'), 'utf8')).toContain('recover: true');
   expect((await check(cwd)).problems).toEqual([]);
