@@ -106,7 +106,7 @@ function findCallsInHold({ scope, state, sends, writes, calls }: Traced): readon
   return calls
     .filter(({ node }) => unseenOutputPackages.test(findPackage(code, node) ?? ''))
     .filter(isInHold)
-    .map((call) => toFault(scope, 'call-in-hold', undefined, toCulprit(call)));
+    .map((call) => toFault(scope, { cause: 'call-in-hold' }, toCulprit(call)));
 }
 
 /** Finds what commits the last write before its message is stored, where the scope states no gap. */
@@ -134,7 +134,7 @@ function findEarlyCommits({ scope, state, sends, writes, calls }: Traced): reado
     return [
       ...barriers.filter((step) => gaps.includes(step) && !isBehind(step)),
       ...lastWrites.filter((write) => unmarked.includes(write)),
-    ].map((step) => toFault(scope, causes.get(step) ?? 'early-commit', stated, toCulprit(step)));
+    ].map((step) => toFault(scope, { cause: causes.get(step) ?? 'early-commit', stated }, toCulprit(step)));
   });
 }
 
@@ -165,7 +165,7 @@ function findSeparateWrites({ scope, state, sends, writes }: Traced): readonly S
     if (write === undefined || protection === stated) return [];
     const { file, line, operation } = write;
     const culprit = { file, line, description: `'${operation}' (${file}:${line})` };
-    return toFault(scope, protection === 'gap' ? 'write-outside' : 'further-write', stated, culprit);
+    return toFault(scope, { cause: protection === 'gap' ? 'write-outside' : 'further-write', stated }, culprit);
   });
   // A scope of release 0.5 held several writes. `status` says that it has fallen to last-write.
   if (readOption(scope, 'quiet') !== null && (readOption(scope, 'recover') ?? readOption(scope, 'withdraw')) === null)
@@ -173,7 +173,7 @@ function findSeparateWrites({ scope, state, sends, writes }: Traced): readonly S
   const inside = listRegularSends(sends).flatMap((send) => {
     if (findStated(scope, send) !== 'all-writes' || followsOneWrite(state, sends, send)) return [];
     const last = writes.findLast((write) => precedes(state.steps, write, send.step));
-    return last === undefined ? [] : toFault(scope, 'further-write', 'all-writes', toCulprit(last));
+    return last === undefined ? [] : toFault(scope, { cause: 'further-write', stated: 'all-writes' }, toCulprit(last));
   });
   return [...outside, ...inside];
 }
@@ -187,13 +187,8 @@ function findStated({ findings }: WrittenScope, { step }: Send): Protection {
   return weakestOf((own.length > 0 ? own : findings).map(({ statedProtection }) => statedProtection)) ?? 'gap';
 }
 
-function toFault(
-  { findings }: WrittenScope,
-  cause: FaultCause,
-  stated: Protection | undefined,
-  culprit: Culprit,
-): ScopeFault {
-  return { cause, handler: findings[0].handler, stated, culprit };
+function toFault({ findings }: WrittenScope, kind: Pick<ScopeFault, 'cause' | 'stated'>, culprit: Culprit): ScopeFault {
+  return { ...kind, handler: findings[0].handler, culprit };
 }
 
 function toCulprit({ node }: Level): Culprit {
