@@ -209,6 +209,7 @@ describe.skipIf(!postgres.available)('held output', { timeout: 60_000 }, () => {
     });
 
     expect(await ofOther).toMatchObject([false, [{ code: 'ECONNRESET' }]]);
+    expect(errors.mock.calls.join()).toContain('Their shared connection was closed');
     await resume();
     await handler;
     expect([await own.seen, await shared.seen]).toEqual([['a'], 'closed']);

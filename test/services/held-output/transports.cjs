@@ -5,6 +5,7 @@ const http = require('http');
 const http2 = require('http2');
 const net = require('net');
 const tls = require('tls');
+const zlib = require('zlib');
 
 const ignore = () => undefined;
 const key = Buffer.from('a shared key of the test');
@@ -90,6 +91,16 @@ const transports = {
     http.get(`http://127.0.0.1:${await listen(server)}`, readAll(hear)).on('error', ignore);
     const [, response] = await once(server, 'request');
     return () => [response.write('sa'), response.end('ved')];
+  },
+  async 'a compressed stream that has begun before the hold'(hear) {
+    const gzip = zlib.createGzip();
+    gzip.pipe(await connect((peer) => readAll(hear)(peer.pipe(zlib.createGunzip()))));
+    await new Promise((resolve) => gzip.flush(resolve));
+    return () => gzip.end('saved');
+  },
+  async 'a message that is sent once it is compressed, as with a WebSocket'(hear) {
+    const [socket, deflate] = [await connect(readAll(hear)), zlib.createDeflateRaw().resume()];
+    return () => [deflate.write('saved'), deflate.flush(() => socket.write('saved'))];
   },
   async 'the headers of an HTTP/2 request'(hear) {
     const session = await connectHttp2((_, headers) => hear(headers[':path'].slice(1)));

@@ -24,6 +24,8 @@ export interface Holder {
   onOutput(): void;
   /** Called once, when others stop waiting. */
   onSlow(): void;
+  /** Called when a stream is destroyed because the commit takes too long. */
+  onHung(): void;
   /** Called if the process exits during the hold. */
   onExit(): void;
 }
@@ -161,6 +163,7 @@ export class Hold implements OpenHold {
     this.streams.forEach((isShared, stream) => {
       if (!isShared) return;
       this.streams.delete(stream);
+      this.holder.onHung();
       stream.abort(createError('has not committed in time'));
     });
   }

@@ -3,17 +3,19 @@ import { log } from '../telemetry/logger.js';
 import { hookHttp2 } from './http2.js';
 import { hookSockets } from './sockets.js';
 import { output } from './state.js';
+import { hookZlib } from './zlib.js';
 
 /** Returns false, and logs that once, if output cannot be held in this process. */
 export function installHooks(): boolean {
   if (output.isHooked !== null) return output.isHooked;
-  process.on('exit', reportExit);
   try {
+    process.on('exit', reportExit);
     const engine = ['bun', 'deno'].find((name) => name in process.versions);
     if (engine !== undefined)
       throw new Error(`This is ${engine}, whose 'fetch' and servers do not use Node's sockets.`);
     hookSockets();
     hookHttp2();
+    hookZlib();
     output.isHooked = true;
   } catch (error) {
     output.isHooked = false;

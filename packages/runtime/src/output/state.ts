@@ -39,6 +39,8 @@ export interface RunningStatement {
 const initial = {
   holds: new Set<OpenHold>(),
   statement: new AsyncLocalStorage<RunningStatement | undefined>(),
+  /** Set where a handler's output goes on outside its own async context. */
+  writer: new AsyncLocalStorage<OpenHold>(),
   /** The sockets of joined pools, with the latest statement that each has carried. */
   databases: new WeakMap<Stream, RunningStatement>(),
   /** Null before the first attempt. */

@@ -1,7 +1,7 @@
 // Decides which holds some output has to wait for. The hooks ask for each write, and joined pools for each statement.
 import { hasMethod } from '../common/reflection.js';
 import { output } from './state.js';
-import type { OpenHold, RunningStatement, Stream, Wait } from './state.js';
+import type { OpenHold, RunningStatement, Stream, Wait, Writer } from './state.js';
 
 export function isHolding(): boolean {
   return output.holds.size > 0;
@@ -15,11 +15,15 @@ export function findWait(stream: Stream): Wait | null {
   const isDatabase = output.databases.has(stream);
   const waits: (Wait | null)[] = [];
   for (const hold of Array.from(output.holds)) {
-    const writer = isDatabase ? 'other' : hold.findWriter();
+    const writer = isDatabase ? 'other' : findWriter(hold);
     if (writer === 'harmless') return null;
     waits.push(writer === 'own' ? hold.waitForOwn(stream) : hold.waitForOther(stream));
   }
   return combine(waits);
+}
+
+function findWriter(hold: OpenHold): Writer {
+  return output.writer.getStore() === hold ? 'own' : hold.findWriter();
 }
 
 /** Returns the statement whose bytes these are. */

@@ -25,7 +25,8 @@ function isInApplication({ site }: Origin): boolean {
   // In a bundle, the runtime has no folder of its own. In the flat layout, this file is `scope-trace-text`.
   ownFolder ||=
     /^(.*[/\\])(?:prove[/\\]|scope-)trace-text\./.exec(readStack(captureStack())[0]?.site ?? '')?.[1] ?? '\0';
-  return !site.startsWith(ownFolder) && !/^(?:node:|internal)|node_modules/.test(site);
+  // Node 12 and 14 name their own modules like `net.js`.
+  return !site.startsWith(ownFolder) && !/^(?:node:|internal|\w+\.js:)|node_modules/.test(site);
 }
 
 export function captureStack(below: (...args: never[]) => unknown = captureStack): Error {

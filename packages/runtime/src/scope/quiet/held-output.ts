@@ -89,6 +89,12 @@ export class HeldOutput implements Holder {
     countSlowHold(nameOf(this.scope));
   }
 
+  onHung(): void {
+    log.error(
+      `the scope of '${nameOf(this.scope)}' has not committed in time, and the output of other requests was waiting behind its own. Their shared connection was closed, so that output is lost unless its client sends it again.`,
+    );
+  }
+
   onExit(): void {
     log.error(
       `the process is exiting while the scope of '${nameOf(this.scope)}' holds a write, so that write may be lost. Await the handler before you call process.exit.`,
