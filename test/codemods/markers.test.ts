@@ -12,6 +12,7 @@ let connection;
 require('amqplib').connect('').then((made) => { connection = made; });
 async function readRate() { return Number(await redis.get('rate')); }
 async function audit(id) { await db('audit').insert({ id }); await sample(id); }
+function openQueue(id) { sample(id); return queue; }
 async function announce(id) { await queue.add('lent', { id, rate: await redis.get('announced') }); }`;
 const packages = ['amqplib', 'bullmq', 'ioredis', 'loan-stats', 'rxjs'];
 const add = "await queue.add('lent', { id });";
@@ -49,6 +50,7 @@ describe('the marker of a call that is awaited during a hold', () => {
     ],
     unawaitedPublisher: ['announce(id);', "redis.get('announced')),"],
     unawaited: [`sample(id);\n  ${add}`],
+    droppedInHelper: ["await openQueue(id).add('lent', { id });"],
     afterPublish: [`${add}\n  ${read}`],
     afterCommit: [`await fetch('/hook', { method: 'POST' });\n  ${read}\n  ${save}\n  ${add}`],
     betweenHolds: [`${add}\n  ${read}\n  ${save}\n  ${add}`],

@@ -17,7 +17,7 @@ import {
   type Level,
   type TraceStep,
 } from '../shared/code/steps.js';
-import { isIterated } from '../shared/code/uses.js';
+import { isIterated, useOf } from '../shared/code/uses.js';
 import { losesNarrowing } from '../shared/region/narrowing.js';
 import { flowOf } from '../shared/trace/flow.js';
 import { stepsUnder } from '../shared/trace/step-index.js';
@@ -30,9 +30,16 @@ const PROMISE_METHOD = /^(?:then|catch|finally)$/;
 export function lacksMarker(code: Code, steps: readonly TraceStep[], step: ExternalStep): boolean {
   if (step.role === 'timer' || !ts.isCallExpression(step.node)) return false;
   if (levelsOf(step).some(({ node }) => code.generatedName(node) === 'harmless')) return false;
+  if ((step.merged ?? [step]).every(isDropped)) return false;
   const [place = step] = listPlaces(step);
   const { detached, lost } = flowOf(place, true);
   return lost === null && detached.every((work) => stepsUnder(steps, work).some(isPublish));
+}
+
+/** True for a call whose result is dropped, unless a `new Promise(…)` around it may wait for its callback. */
+function isDropped(call: ExternalStep): boolean {
+  const { kind, isStarted } = useOf(call.node);
+  return kind === 'discarded' && !isStarted && levelsOf(call).every(({ frame }) => frame.kind !== 'executor');
 }
 
 /** True if a call needs a marker and none fits. Waiting for it then commits the write, like any outside call. */
