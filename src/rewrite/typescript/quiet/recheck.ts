@@ -104,7 +104,9 @@ function findCallsInHold({ scope, state, sends, writes, calls }: Traced): readon
     );
   };
   return calls
-    .filter(({ node }) => unseenOutputPackages.test(findPackage(code, node) ?? ''))
+    .filter(
+      ({ node }) => unseenOutputPackages.test(findPackage(code, node) ?? '') || /^process\.send\b/.test(node.getText()),
+    )
     .filter(isInHold)
     .map((call) => toFault(scope, { cause: 'call-in-hold' }, toCulprit(call)));
 }

@@ -29,7 +29,7 @@ import { levelsOf, type ExternalStep, type TraceFrame } from '../code/steps.js';
 import { isContinuation, useOf } from '../code/uses.js';
 import { isBrokerUpkeep, removesMessages } from '../stacks/buses.js';
 import { onlyObserves } from './observing-calls.js';
-import { findPackage, isOnKnownClient } from './outside-effects.js';
+import { findPackage, isOnKnownClient, startsProcess } from './outside-effects.js';
 
 /** Built-in objects and functions that have no effect outside the process, logging aside. */
 const GLOBALS =
@@ -86,7 +86,8 @@ export function externalRole(code: Code, node: ts.CallExpression): ExternalStep[
   if (kind !== 'awaited' && sendsResponse(node, callee)) return 'answer';
   // A result that is used at once, as in `const total = sum(rows)`, is taken to be computed in the process.
   if (kind === 'value' && !isStarted) {
-    const startsWork = text === 'fetch' || isAwaitedLater(node) || isHttpRequest(node, call);
+    const startsWork =
+      text === 'fetch' || isAwaitedLater(node) || isHttpRequest(node, call) || startsProcess(code, node);
     const mayRespond = RESPONSE_ENDS.test(method) && node.arguments.length > 0 && isOnParameter(node);
     return startsWork || (mayRespond && !mayGuessHere('computing-call')) ? 'other' : null;
   }

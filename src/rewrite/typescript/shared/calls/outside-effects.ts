@@ -114,6 +114,13 @@ export function findPackage(code: Code, node: ts.Node, depth = 0): string | unde
   return findPackage(code, unwrap(node.expression), depth);
 }
 
+/** True for a call that runs another program. That is an outside call even if its result is used at once. */
+export function startsProcess(code: Code, call: ts.Node): boolean {
+  const callee = code.resolved(call)?.callee;
+  if (callee?.kind !== 'external' || !/^(?:node:)?child_process$/.test(callee.module)) return false;
+  return ts.isCallExpression(call) && /\b(?:spawn|fork|exec(?:File)?)(?:Sync)?$/.test(call.expression.getText());
+}
+
 /** True for a call on the client of a known outside system, such as HTTP or Redis. */
 export function isOnKnownClient(code: Code, call: ts.CallExpression): boolean {
   return isOutsideClient(findPackage(code, call) ?? '');

@@ -6,7 +6,7 @@
 import type { ts } from '../../../../core/typescript.js';
 import { isAsync } from '../../../../editing/ast.js';
 import { isListValue } from '../calls/external-calls.js';
-import { effectsOf, isCallOnLocalValue, isReadEffect, type Effect } from '../calls/outside-effects.js';
+import { effectsOf, isCallOnLocalValue, isReadEffect, startsProcess, type Effect } from '../calls/outside-effects.js';
 import type { Code } from '../code/code.js';
 import { isPublish, isQuery, type ExternalStep, type TraceFrame, type TraceStep } from '../code/steps.js';
 import { useOf } from '../code/uses.js';
@@ -51,7 +51,7 @@ function onlyComputes(code: Code, inner: readonly TraceStep[], call: ts.CallExpr
 }
 
 function feedsResult(code: Code, step: ExternalStep): boolean {
-  if (step.role === 'answer' || isAsync(step.frame.fn)) return false;
+  if (step.role === 'answer' || isAsync(step.frame.fn) || startsProcess(code, step.node)) return false;
   // `forEach` drops what its callback returns, so such a call is made for its effect.
   if (useOf(step.node).kind === 'returned') return !isForEach(step.frame.site);
   return isCallOnLocalValue(code, step);
