@@ -152,7 +152,12 @@ export async function createHost(
       return end;
     },
     console: { error: () => undefined, warn: () => undefined },
-    process: { env: { DATABASE_URL: proxy.url }, nextTick: process.nextTick },
+    process: {
+      env: { DATABASE_URL: proxy.url },
+      nextTick: process.nextTick,
+      versions: process.versions,
+      on: process.on.bind(process),
+    },
   };
 
   const sendMail = ({ to, text }: Readonly<Record<'to' | 'text', string>>): unknown =>

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { withoutWaiting } from '../../packages/runtime/src/output/waits.js';
 import type { TestDatabase } from '../drivers/server.js';
 
 /** Where a connection breaks: the server never gets the `request`, or the client never gets the `answer`. */
@@ -45,6 +46,9 @@ export function listBreaks(statements: readonly string[]): Break[] {
   });
 }
 
+/** The proxy stands for the network, so what it passes on waits for no hold of this process. */
+const forward = (socket: Socket, bytes: Buffer): void => void withoutWaiting(async () => socket.write(bytes));
+
 export async function createProxy({ engine, url }: TestDatabase): Promise<Proxy> {
   const target = new URL(url);
   const sockets = new Set<Socket>();
@@ -66,22 +70,22 @@ export async function createProxy({ engine, url }: TestDatabase): Promise<Proxy>
       sockets.add(socket);
       socket.on('error', () => socket.destroy()).on('close', () => sockets.delete(socket));
     }
-    client.on('close', () => server.end());
-    server.on('close', () => client.end());
+    client.on('close', () => void withoutWaiting(async () => server.end()));
+    server.on('close', () => void withoutWaiting(async () => client.end()));
     client.on('data', (request) => {
       const keywords = isAnswered ? readKeywords(engine, request) : null;
-      if (keywords === null) return void server.write(request);
+      if (keywords === null) return forward(server, request);
       isAnswered = false;
-      if (record(keywords) !== planned?.statement) return void server.write(request);
+      if (record(keywords) !== planned?.statement) return forward(server, request);
       closing = closed;
       losesAnswer = planned.loses === 'answer';
-      if (losesAnswer) server.write(request);
+      if (losesAnswer) forward(server, request);
       else client.destroy();
     });
     server.on('data', (answer) => {
       isAnswered = true;
       if (losesAnswer) client.destroy();
-      else client.write(answer);
+      else forward(client, answer);
     });
   };
 
