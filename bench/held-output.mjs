@@ -1,5 +1,5 @@
 // What held output costs a service, as ratios to a runtime without it in one run. See "Held output" in docs/measurements.md.
-//   npm run build && node bench/held-output.mjs [--rounds 12] [--seconds 1]
+//   npm run build && node bench/held-output.mjs [--rounds 40] [--seconds 0.4]
 // It starts its own PostgreSQL. The other runtime is release 0.8.0. Exits with 1 if a figure misses its limit.
 import { execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +17,7 @@ const { createDatabase } = await import('../test/drivers/server.ts');
 const limits = { throughput: 0.9, addedMs: 1, withoutHolds: 0.95, protectedShare: 0.99 };
 const clients = 32;
 const root = path.dirname(import.meta.dirname);
-const { values } = parseArgs({ options: { rounds: { type: 'string', default: '12' }, seconds: { type: 'string', default: '1' } } });
+const { values } = parseArgs({ options: { rounds: { type: 'string', default: '40' }, seconds: { type: 'string', default: '0.4' } } });
 const [rounds, seconds] = [Number(values.rounds), Number(values.seconds)];
 if (!(rounds >= 1 && seconds > 0)) refuse('--rounds and --seconds take positive numbers.');
 
@@ -81,7 +81,7 @@ const services = [
   await startService('earlier', path.join(root, 'fixtures/release-0.8.0/package/project/outboxify-runtime-0.8.0.tgz')),
   await startService('current', path.join(scratch, packed.trim().split('\n').pop())),
 ];
-for (const service of [...services, ...services, ...services]) await runFullLoad(service, 5);
+for (let round = 0; round < 8; round += 1) for (const service of services) await runFullLoad(service, 5);
 
 const full = await inTurns((service) => runFullLoad(service, 5));
 const [{ share }] = await services[1].database.query(

@@ -4,7 +4,7 @@ export const earlyCommits: Readonly<Record<string, string>> = {
   connection: "The work also used a connection or transaction that is not the scope's own.",
   contention: "Only in the runtime of 0.5.0: a statement had to wait for another transaction's lock.",
   'earlier-message': 'An earlier message committed the write, before this one was published.',
-  idle: "The scope sent no statement for too long. Raise 'idleMs' if it waits for a slow call.",
+  idle: "The scope sent no statement for too long. Raise 'idleMs' if it waits for a timer, a file or a call in 'harmless'.",
   inbox: 'A handler that the subscriber calls committed before its own work had ended.',
   isolation: "An isolation level or access mode did not let the scope's transaction go on.",
   length: "The scope's transaction had too many reads after its write.",
