@@ -147,7 +147,8 @@ function classifyWait(code: Code, call: ExternalStep): FaultCause | null {
   const promise = call.frame.kind === 'executor' ? callerOf(call) : null;
   if (call.role === 'answer' || call.role === 'background' || flowOf(promise ?? call, true).isUnawaited) return null;
   const module = findPackage(code, call.node) ?? '';
-  if (unansweredPackages.test(module)) return null;
+  const isSynchronous = unseenOutputPackages.test(module) && /^[\w$.]*Sync\(/.test(call.node.getText());
+  if (isSynchronous || unansweredPackages.test(module)) return null;
   const isKnown = isOutsideClient(module) || networkPackages.test(module) || unseenOutputPackages.test(module);
   // Earlier releases have left the reads of a cache in a scope, and a cache may be in memory.
   const mayNotWait = effectOfCall(code, call.node) === 'cache-read' || /cache|keyv/.test(module);
