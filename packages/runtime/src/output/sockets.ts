@@ -93,7 +93,7 @@ function writeLastParts(socket: Socket, write: WriteChunks, close: () => unknown
     if (queues.get(socket)?.isAborted !== true && !socket.connecting) writeAtOnce(socket, parts, write);
     close();
   };
-  return void Promise.all(parts.flatMap(({ wait }) => wait ?? [])).then(() => runDelayed(writeAndClose));
+  return void Promise.all(parts.map(({ wait }) => Promise.resolve(wait))).then(() => runDelayed(writeAndClose));
 }
 
 /**
