@@ -183,7 +183,7 @@ describe.skipIf(!mongo.available)('a quiet scope on MongoDB', () => {
   it('commits before a cursor only if that could miss the write', async () => {
     await kit.scope(async () => {
       await items().insertOne({ _id: 'a' });
-      await kit.database.collection('parts').insertOne({ _id: 'new' });
+      await withoutWaiting(() => kit.database.collection('parts').insertOne({ _id: 'new' }));
       expect(await kit.db.db().collection('parts').find().toArray()).toEqual([{ _id: 'new' }]);
       expect((await kit.state()).items).toEqual([]);
       const ids = [];
