@@ -65,7 +65,9 @@ describe.skipIf(!database.available).each(releases)(
       await running
         .create<{ ship(id: string): Promise<void> }>('parcels/parcels.service#ParcelsService', 'Parcel')
         .ship('sent');
-      expect((await readPending()).at(-1)).toMatchObject({ message_type: 'parcel.shipped' });
+      // Since 0.8.0, the row may be marked as sent by now.
+      const newest = await query(database.url, 'SELECT message_type FROM outbox ORDER BY occurred_at DESC LIMIT 1');
+      expect(newest).toEqual([{ message_type: 'parcel.shipped' }]);
     });
   },
 );
