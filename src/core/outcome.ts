@@ -44,9 +44,10 @@ export interface Choice {
 
 /**
  * What a crash leaves of a rewritten handler's work. `all-writes`: all writes with their event, or none. `last-write`: the event is
- * delivered once the last write has committed. `gap`: a crash during an outside call before the publish still loses the event.
+ * delivered once the last write has committed. `conditional`: the same, except in a run that waits for something else before
+ * the publish. `gap`: a crash during an outside call before the publish still loses the event.
  */
-export type Protection = 'all-writes' | 'last-write' | 'gap';
+export type Protection = 'all-writes' | 'last-write' | 'conditional' | 'gap';
 
 /** The protection of each message of a handler, by the id of its finding. */
 export type Protections = Readonly<Record<string, Protection>>;

@@ -1,6 +1,6 @@
 import type { Protection } from './outcome.js';
 
-const WORST_FIRST: readonly Protection[] = ['gap', 'last-write', 'all-writes'];
+const WORST_FIRST: readonly Protection[] = ['gap', 'conditional', 'last-write', 'all-writes'];
 
 /** Returns the weakest of some protections, or undefined if none is set. */
 export function weakestOf(protections: readonly (Protection | undefined)[]): Protection | undefined {
@@ -32,5 +32,6 @@ export function withSeparateWrites(
 export const CRASH_LEAVES: Readonly<Record<Protection, string>> = {
   'all-writes': 'a crash leaves all writes up to the publish with their event, or none',
   'last-write': 'a crash after the last write still delivers the event',
+  conditional: 'a crash after the last write still delivers the event, unless that run has waited for an outside call',
   gap: 'a crash between the last write and the publish still loses the event',
 };

@@ -113,7 +113,8 @@ function protectionOf(
   const held = earlier.filter((write) => holds(scope, write) && joinsAtPool(handler.file, write));
   const stated = findStatedFor(publish, scope) ?? scope.protection;
   if (stated === undefined || held.length === earlier.length) return stated;
-  return held.length === 0 || stated === 'gap' ? 'gap' : 'last-write';
+  if (held.length === 0) return 'gap';
+  return stated === 'all-writes' ? 'last-write' : stated;
 }
 
 /** A type is the event's name or its destination, with a suffix if another route had taken that. */

@@ -154,6 +154,8 @@ function describeRemainingLoss(parts: readonly Pick<Finding, 'protection'>[]): r
   const losses = {
     'all-writes': NO_LOSS,
     'last-write': 'As before, a crash before the last write leaves the earlier writes without an event.',
+    conditional:
+      'As before, a crash loses the event of a run that waits for an outside call between its last write and the publish.',
     gap: 'As before, a crash between the commit of the write and the publish loses the event.',
   };
   const protection = weakestOf(parts.map((each) => each.protection));
@@ -175,6 +177,8 @@ const CHANGES: readonly NoteKind[] = ['protection', 'change', 'body-id', 'unreco
 function describeMoment(prepared: Prepared): string {
   if (addsOption(prepared, 'sendFirst')) return ', after it has begun to send';
   if (prepared.protection === 'last-write') return ', in the same transaction as its last write before the publish';
+  if (prepared.protection === 'conditional')
+    return ', in the same transaction as its last write, unless the run waits for something else in between';
   if (prepared.protection !== 'gap') return ', in the same transaction as its write';
   const isMixed = Object.values(prepared.protections ?? {}).some((each) => each !== 'gap');
   return isMixed

@@ -213,14 +213,14 @@ function readOptions(
 function protectionOf(options: Value): Protection {
   const stated = textOf(fieldOf(options, 'protection'));
   if (protectionByTypeOf(options) !== undefined) return 'gap';
-  return stated === 'gap' || stated === 'last-write' ? stated : 'all-writes';
+  return stated === 'gap' || stated === 'conditional' || stated === 'last-write' ? stated : 'all-writes';
 }
 
 function protectionByTypeOf(options: Value): ScopeCall['protectionByType'] {
   const stated = fieldOf(options, 'protection');
   if (stated.kind !== 'object') return undefined;
   const toProtection = (text: string | null): Protection =>
-    text === 'all-writes' || text === 'last-write' ? text : 'gap';
+    text === 'all-writes' || text === 'last-write' || text === 'conditional' ? text : 'gap';
   return new Map([...stated.fields].map(([type, value]) => [type, toProtection(textOf(value))]));
 }
 

@@ -2,6 +2,7 @@
  * The wording, for both languages, of a rewrite's protection: what a crash can still lose.
  * - 'all-writes': nothing, since the writes commit with their event.
  * - 'last-write': the event of the earlier writes, if the crash comes before the last one.
+ * - 'conditional': also the event of a run that waits for an outside call, which not every run does.
  * - 'gap': the event, if the crash comes during an outside call between the last write and the publish.
  *
  * The user is asked whether to leave a gap. See docs/rewrites.md.
@@ -173,11 +174,12 @@ export function listAlternatives(writes: readonly string[]): string {
   return [...all.slice(0, MAX_LISTED_CALLS), ...(rest > 0 ? [`one of ${rest} more`] : [])].join(' or ');
 }
 
-/** `place` describes the writes that can be the last one for `last-write`, or the first call in a `gap`. */
+/** `place` describes the writes that can be the last one for `last-write`, or else what commits that write. */
 export function describeProtection(protection: Protection, place: string): Note {
   const meanings = {
     'all-writes': 'A crash leaves all writes up to the publish with their event, or none.',
     'last-write': `The event commits together with the last write that runs before it${place === '' ? '' : `: ${place}`}. Each earlier write commits by itself, so a crash before the last one leaves it without an event, as today.`,
+    conditional: `The event commits together with the last write before it, unless that write has to commit earlier. That can happen at ${place}. A crash in such a run still loses the event; 'outboxify status --db' shows how often they occur.`,
     gap: `A crash between the write and its publish, where ${place} runs, loses the event, as today.`,
   };
   return note('protection', `Protection: ${protection}. ${meanings[protection]}`);

@@ -42,7 +42,11 @@ export interface QuietOptions {
    * affects only reporting: unless it is `gap`, a message that is stored after its write has committed is logged and
    * counted.
    */
-  readonly protection?: 'last-write' | 'gap' | Readonly<Record<string, 'all-writes' | 'last-write' | 'gap'>>;
+  readonly protection?:
+    | 'last-write'
+    | 'conditional'
+    | 'gap'
+    | Readonly<Record<string, 'all-writes' | 'last-write' | 'conditional' | 'gap'>>;
   /**
    * Limits which writes have their commit delayed for a message: only those before the first message (`until-send`), or
    * `none`. By default, every write does.

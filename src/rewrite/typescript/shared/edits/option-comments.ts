@@ -19,6 +19,7 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['quiet', 'Stores the event, and never rolls a write back.'],
   ['protection=gap', 'A crash before the event is stored still loses it.'],
   ['protection={}', "A crash can still lose the events with 'gap'."],
+  ['protection=conditional', 'The last write commits with the event, unless the run waits for an outside call.'],
   ['protection=last-write', 'Only the last write commits together with the event.'],
   ['recover', 'Recovery sends the event if the broker is down.'],
   ['holds=none', 'No write commits together with the event.'],
