@@ -35,3 +35,8 @@ export const CRASH_LEAVES: Readonly<Record<Protection, string>> = {
   conditional: 'a crash after the last write still delivers the event, unless that run has waited for an outside call',
   gap: 'a crash between the last write and the publish still loses the event',
 };
+
+/** Whether a crash after the last write can lose the event, in every run or in some. */
+export function canLoseEvent(protection: Protection | undefined): boolean {
+  return protection === 'gap' || protection === 'conditional';
+}

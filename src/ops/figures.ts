@@ -1,5 +1,6 @@
 import type { TablesConfig } from '../core/config.js';
 import type { DatabaseConnection } from '../check/schema/connection.js';
+import { readNoteGroups, toCommitFigures, type CommitCount } from './commit-notes.js';
 import { findTable, ofTypes, queryOne, toIso, type OperatedTable } from './table.js';
 
 /** A count that stops at a limit: beyond it the exact figure says nothing more, and counting is what takes a database down. */
@@ -34,6 +35,8 @@ export interface OutboxFigures {
   readonly relayedTypes: readonly string[];
   /** Types with pending or failed rows, most rows first. */
   readonly types: readonly TypeFigures[];
+  /** Whether the newest rows committed with a write. Missing if none of them tells. */
+  readonly commits?: readonly CommitCount[];
 }
 
 export interface ConsumerFigures {
@@ -164,6 +167,7 @@ async function readOutbox(table: OperatedTable): Promise<OutboxFigures> {
       failed: Number(failed),
       oldestPendingSeconds: age(oldest),
     })),
+    ...toCommitFigures(await readNoteGroups(table)),
   };
 }
 

@@ -10,6 +10,8 @@ export interface Words {
   readonly now: string;
   /** JSON as it is stored: a driver that parses it rounds long numbers. */
   readonly text: (column: string) => string;
+  /** One field of a JSON column, as JSON text. */
+  readonly jsonField: (column: string, field: string) => string;
   /** Opens a transaction. */
   readonly begin: readonly string[];
   /** Behind SELECT: locks the rows, past those that another session holds. MySQL 5.7 waits for them. */
@@ -22,6 +24,7 @@ const mysql: Words = {
   moment: "(TIMESTAMP('1970-01-01') + INTERVAL ? * 1000 MICROSECOND)",
   now: 'UTC_TIMESTAMP(6)',
   text: (column) => `CAST(${column} AS CHAR)`,
+  jsonField: (column, field) => `IF(JSON_VALID(${column}), CAST(JSON_EXTRACT(${column}, '$.${field}') AS CHAR), NULL)`,
   // Under REPEATABLE READ a search locks the gaps that it passes, and producers wait.
   begin: ['SET TRANSACTION ISOLATION LEVEL READ COMMITTED', 'START TRANSACTION'],
   lock: 'FOR UPDATE SKIP LOCKED',
@@ -33,6 +36,7 @@ const words: Readonly<Record<Dialect, Words>> = {
     moment: 'to_timestamp(?::float8 / 1000)',
     now: databaseTime.postgresql,
     text: (column) => `${column}::text`,
+    jsonField: (column, field) => `(to_jsonb(${column}) -> '${field}')::text`,
     begin: ['BEGIN'],
     lock: 'FOR UPDATE SKIP LOCKED',
   },
@@ -43,6 +47,7 @@ const words: Readonly<Record<Dialect, Words>> = {
     moment: "strftime('%Y-%m-%d %H:%M:%f', ? / 1000.0, 'unixepoch')",
     now: databaseTime.sqlite,
     text: (column) => column,
+    jsonField: (column, field) => `CASE WHEN json_valid(${column}) THEN json_extract(${column}, '$.${field}') END`,
     begin: ['BEGIN IMMEDIATE'],
     lock: '',
   },

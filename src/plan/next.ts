@@ -1,6 +1,7 @@
 import { bearsCopies, type Subscriber } from '../core/finding.js';
 import { invocation, shellWord } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
+import type { Protection } from '../core/outcome.js';
 import { labelOf, onePerFunction, subscriberSubject } from '../core/subject.js';
 import { isRepeated, listServiceCopies } from './copies.js';
 import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
@@ -66,10 +67,16 @@ export const noStep = `No automatic step is left: the rest needs a change by han
 
 /** Said where the rewritten handlers wait for no relay. */
 export function describeRest({ handlers }: ProjectFacts): string {
-  const gaps = handlers.filter(({ protection }) => protection === 'gap').length;
-  if (gaps === 0) return `Recovery protects the rewritten handlers, so they need nothing more. ${SECOND_HALF}`;
-  const those = gaps === 1 ? '1 handler has a gap' : `${gaps} handlers have a gap`;
-  return `Recovery sends what the rewritten handlers have stored. ${those}, in which a crash still loses the event. ${SECOND_HALF}`;
+  const describe = (wanted: Protection, rest: string): readonly string[] => {
+    const { length } = handlers.filter(({ protection }) => protection === wanted);
+    return length === 0 ? [] : [`${length === 1 ? '1 handler has' : `${length} handlers have`} ${rest}`];
+  };
+  const limits = [
+    ...describe('gap', 'a gap, in which a crash still loses the event.'),
+    ...describe('conditional', `conditional protection, which '${invocation} status --db <url>' measures.`),
+  ];
+  if (limits.length === 0) return `Recovery protects the rewritten handlers, so they need nothing more. ${SECOND_HALF}`;
+  return `Recovery sends what the rewritten handlers have stored. ${limits.join(' ')} ${SECOND_HALF}`;
 }
 
 const firstHalf: readonly StepId[] = ['init', 'plan', 'baseline', 'outbox-table', 'dual-publish', 'recovery'];

@@ -62,6 +62,10 @@ export function describeDelivery(finding: Finding, facts: ProjectFacts): readonl
   if (handler === undefined || service === null || hasSender(service)) return [];
   if (isProtected(handler, facts) && finding.protection === 'gap')
     return ['If that publish fails, recovery sends the event. A crash before it is stored still loses it.'];
+  if (isProtected(handler, facts) && finding.protection === 'conditional')
+    return [
+      `If that publish fails, recovery sends the event. A crash loses it only in a run whose write commits early: '${invocation} status --db <url>' counts those runs.`,
+    ];
   if (isProtected(handler, facts))
     return [
       'If that publish fails or the process dies, recovery sends the event. Nothing more is needed.',

@@ -1,12 +1,12 @@
 import type { Protection } from '../core/outcome.js';
 import type { Observed, ProofVerdict } from '../core/proof.js';
-import { CRASH_LEAVES } from '../core/protection.js';
+import { canLoseEvent, CRASH_LEAVES } from '../core/protection.js';
 import { count } from '../report/figures.js';
 import { findCause, type Cite } from './causes.js';
 import { compareCalls, type Difference } from './compare.js';
 import { hasRow, hasWritten, isWithheld, messagesOf, type TraceRecord } from './record.js';
 import type { ProofRuleId } from './rules.js';
-import { findStoredApart } from './stored-apart.js';
+import { findAllowedApart, findStoredApart } from './stored-apart.js';
 
 /** The records of one handler in each pass. */
 export interface Calls {
@@ -125,13 +125,16 @@ function judgeCrash({ on, crash }: Calls, { cite, protection }: Surroundings): J
   const compared = on.some(({ statements }) => statements.length > 0)
     ? 'same statements and message fields'
     : 'no statement in its scope, same message fields';
+  const apart = on.flatMap((call) => findAllowedApart(call, cite));
+  const early = `${apart.length} of ${count(messagesOf(on).filter(hasRow).length, 'message')}`;
   const parts = [
     `${compared}, values not compared`,
     `${rows.length} of ${count(rows.length, 'outbox row')} deliverable`,
     ...describeConditions(on, cite),
     ...(protection === 'gap' ? [`its stated gap remains: ${CRASH_LEAVES.gap}`] : []),
+    ...(protection === 'conditional' ? [`its protection is conditional: a crash could have lost ${early}`] : []),
   ];
-  return { verdict: 'proved', rule: null, summary: parts.join('; '), details: [] };
+  return { verdict: 'proved', rule: null, summary: parts.join('; '), details: [...new Set(apart)] };
 }
 
 /** Returns where the calls that prove a handler were unlike those of production. */
@@ -171,7 +174,7 @@ export function findSideEffects(on: readonly TraceRecord[], { cite, protection }
     ...(outsideCalls ?? [])
       .filter(({ isInTransaction }) => isInTransaction)
       .map(({ text, site = '' }) => `'${text}' left the process while the transaction was open${cite(site)}`),
-    ...(protection === 'gap' ? [] : earlyCommits).map((reason) => `the scope committed early (${reason})`),
+    ...(canLoseEvent(protection) ? [] : earlyCommits).map((reason) => `the scope committed early (${reason})`),
   ]);
   if (withheld > 0) effects.push(`a rollback withheld ${count(withheld, 'message')} that the original code sends`);
   if (messagesOf(on).some((each) => isWithheld(each) && each.isUncommitted === true))

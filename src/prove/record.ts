@@ -95,6 +95,8 @@ export interface TracedMessage {
   readonly sites?: readonly string[];
   /** With that: the publish, `commitSoFar` or statement that committed the write, or the last statement before a wait. */
   readonly commitSite?: string;
+  /** With that: its scope states conditional protection, which allows such a commit. */
+  readonly isConditional?: boolean;
   /** Only in a crash pass: what was found when the row was read back. */
   readonly row?: 'deliverable' | 'missing' | 'refused' | 'changed' | 'unreadable';
 }

@@ -1,5 +1,6 @@
 // Describes the messages that are stated to be protected, and were stored after their write had committed.
 import type { Protection } from '../core/outcome.js';
+import { canLoseEvent } from '../core/protection.js';
 import type { Cite } from './causes.js';
 import { hasWritten, type TraceRecord } from './record.js';
 
@@ -13,7 +14,18 @@ const committers: Readonly<Record<string, string>> = {
 };
 
 export function findStoredApart(call: TraceRecord, cite: Cite, protection: Protection | undefined): readonly string[] {
-  const isProtected = protection !== undefined && protection !== 'gap' && hasWritten(call);
+  const isProtected = protection !== undefined && !canLoseEvent(protection) && hasWritten(call);
+  const messages = call.messages.filter(({ isConditional }) => isConditional !== true);
+  return describeStoredApart({ ...call, messages }, cite, isProtected);
+}
+
+/** The same for the messages with conditional protection. Their scope allows it, so they fail no proof. */
+export function findAllowedApart(call: TraceRecord, cite: Cite): readonly string[] {
+  const messages = call.messages.filter(({ isConditional }) => isConditional === true);
+  return describeStoredApart({ ...call, messages }, cite, true);
+}
+
+function describeStoredApart(call: TraceRecord, cite: Cite, isProtected: boolean): readonly string[] {
   return call.messages.flatMap(({ type, isStored, afterEarlyCommit: reason, sites, commitSite = '' }) => {
     if (!isStored || reason === undefined) return [];
     if (sites === undefined)

@@ -49,6 +49,8 @@ export function findingSentence({ kind, handler, publish, writes, stage, protect
       : `${targets.slice(0, 3).join(', ')}${targets.length > 3 ? ` and ${targets.length - 3} more` : ''}`;
   if (protection === 'gap')
     return `${handler.name} commits ${state} before it stores ${event} in the outbox: a crash between the two loses the event.`;
+  if (protection === 'conditional')
+    return `${handler.name} stores ${event} in the outbox with its last write, unless that has to commit early: a crash in such a run loses the event.`;
   if (stage === 'dual-publish')
     return `${handler.name} stores ${event} in the outbox and still publishes it itself (${busLabel(publish)}).`;
   if (publish.bus === OUTBOX)

@@ -1,5 +1,6 @@
 import { isForOutbox, type Finding, type FindingKind } from '../core/finding.js';
 import { listNotRead } from '../core/not-read.js';
+import { canLoseEvent } from '../core/protection.js';
 import type { ScanResult } from '../core/report.js';
 
 /** The numbers of a scan, counted in handlers: a handler with two publishes is one. */
@@ -12,6 +13,8 @@ export interface Figures {
   readonly guessed: number;
   /** Rewritten handlers that a crash can still cost their event. */
   readonly gaps: number;
+  /** The same, but only in a run whose write commits early. */
+  readonly conditional: number;
   /** Handlers that store and still publish themselves. */
   readonly dual: number;
   readonly safe: number;
@@ -34,7 +37,8 @@ export function countFigures(result: ScanResult): Figures {
       (finding) => isLegacy(finding) && finding.publish.transport !== 'in-process' && !isForOutbox(finding),
     ),
     gaps: countHandlers(findings, ({ protection }) => protection === 'gap'),
-    dual: countHandlers(findings, ({ stage, protection }) => stage === 'dual-publish' && protection !== 'gap'),
+    conditional: countHandlers(findings, ({ protection }) => protection === 'conditional'),
+    dual: countHandlers(findings, ({ stage, protection }) => stage === 'dual-publish' && !canLoseEvent(protection)),
     safe: safe.length,
   };
 }
@@ -60,6 +64,7 @@ export function figuresSentence({
   inProcess,
   guessed,
   gaps,
+  conditional,
   dual,
   safe,
   isComplete,
@@ -81,6 +86,10 @@ export function figuresSentence({
     );
   if (gaps > 0)
     parts.push(`${parts.length === 0 ? count(gaps, 'handler') : formatCount(gaps)} can still lose an event in a gap`);
+  if (conditional > 0)
+    parts.push(
+      `${parts.length === 0 ? count(conditional, 'handler') : formatCount(conditional)} can lose an event only in a run that commits early`,
+    );
   if (dual > 0)
     parts.push(
       `${parts.length === 0 ? count(dual, 'handler') : formatCount(dual)} ${dual === 1 ? 'stores' : 'store'} the event and still ${dual === 1 ? 'publishes' : 'publish'} it`,
@@ -100,8 +109,8 @@ export function totalsSentence(result: ScanResult): string | null {
   const { findings } = result;
   const handlers = countHandlers(findings, () => true);
   if (handlers === findings.length) return null;
-  const { lost, phantom, inProcess, guessed, gaps, dual } = countFigures(result);
-  const overlaps = lost + phantom + inProcess + guessed + gaps + dual > handlers;
+  const { lost, phantom, inProcess, guessed, gaps, conditional, dual } = countFigures(result);
+  const overlaps = lost + phantom + inProcess + guessed + gaps + conditional + dual > handlers;
   const totals = `In all: ${count(findings.length, 'finding')} in ${count(handlers, 'handler')}.`;
   return overlaps ? `${totals} A handler counts once for each kind that it has.` : totals;
 }

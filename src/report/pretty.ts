@@ -4,6 +4,7 @@ import { describeMessage } from '../core/jobs.js';
 import { shellWord } from '../core/invocation.js';
 import { listNotRead, notReadSentence } from '../core/not-read.js';
 import type { Place, Span } from '../core/place.js';
+import { canLoseEvent } from '../core/protection.js';
 import type { ScanResult } from '../core/report.js';
 import { handlerSubject } from '../core/subject.js';
 import { byFile, count, countFigures, figuresSentence, statsSentence, totalsSentence } from './figures.js';
@@ -204,7 +205,7 @@ function toRows(finding: Finding, read: (file: string) => string | null): readon
   const crash: Row = {
     place: null,
     code: '',
-    role: finding.stage === 'legacy' || finding.protection === 'gap' ? 'crash' : 'kept',
+    role: finding.stage === 'legacy' || canLoseEvent(finding.protection) ? 'crash' : 'kept',
     text: crashText(finding, event),
   };
   if (kind === 'lost-event') return numbered([...writeRows, crash, publishRow, ...shown.filter(isLater).map(toRow)]);
@@ -229,6 +230,7 @@ function writeText({ order, transaction }: Write, kind: Finding['kind']): string
 
 function crashText({ kind, stage, protection }: Finding, event: string): string {
   if (protection === 'gap') return `a crash here still loses ${event}`;
+  if (protection === 'conditional') return `a crash here loses ${event} only in a run whose write commits early`;
   if (stage !== 'legacy') return `a crash here loses nothing: ${event} is in the outbox`;
   return kind === 'lost-event'
     ? `a crash here loses ${event}, and no log says so`

@@ -73,6 +73,30 @@ describe.skipIf(!postgres.available)('the stated protection of a quiet scope', {
     expect([await countApart(), kit.earlyCommits(), kit.earlyCommits(reason)]).toEqual([1, 1, 1]);
   });
 
+  const readNotes = async () => (await kit.database.rows('outbox')).map(({ delivery }) => delivery.commitNote);
+
+  it('may be conditional: then an early commit is named and counted apart, also in holds that are not watched', async () => {
+    const work = (id) => async () => {
+      await insert(id);
+      await commit();
+      await publish('maybe');
+    };
+    for (const id of 'abcdefg') await scope(work(id), { events: [route('maybe')], protection: 'conditional' });
+    expect([await countApart(), kit.earlyCommits()]).toEqual([7, 0]);
+    expect(kit.runtime.scopeMetrics()).toContain('conditional_commits_total{scope="maybe",reason="outside-call"} 7');
+    expect(vi.mocked(console.warn).mock.calls).toEqual([[expect.stringContaining('has conditional protection')]]);
+    const note = { reason: 'outside-call', at: expect.stringContaining('protection-check.test.ts:') };
+    expect(await readNotes()).toMatchObject(Array(7).fill(note));
+  });
+
+  it('is in doubt for a handler that never shows a write, even if another one has its type', async () => {
+    await scope(inTurn(write, publish));
+    const options = { stage: 'dual-publish', events: [route('placed')], quiet: true };
+    for (let run = 0; run < 6; run += 1) await kit.runtime.withOutbox(options, () => publish());
+    expect(vi.mocked(console.warn).mock.calls).toEqual([[expect.stringContaining('in 5 runs, and saw no write')]]);
+    expect(new Set((await readNotes()).map((note) => note.scope)).size).toBe(2);
+  });
+
   it('is broken by a helper that nothing awaits, which is logged once, without the payload', async () => {
     for (const id of ['a', 'b']) {
       let helper;

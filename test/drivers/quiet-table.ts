@@ -1,6 +1,8 @@
 import { rmSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { withOperations } from '../../src/cli/database.js';
+import { defaultTables } from '../../src/sql/tables.js';
 import { isLong } from '../repetitions.js';
 import { countOf } from './join-table.js';
 import { connectPeer } from './peer.js';
@@ -105,6 +107,21 @@ export function describeQuiet(
       await runtime.flushSendNotes();
       expect((await database.rows('outbox')).map((row) => row.last_error)).toEqual(['legacy publish: sent']);
       expect(earlyCommits()).toBe(0);
+    });
+
+    it('notes in each row whether it committed with a write, for the figures of status', async () => {
+      for (const id of ['a', 'b', 'c']) await scope(async () => [await queries.insert(id), await publish(id)]);
+      for (const id of ['d', 'e'])
+        await scope(async () => [await queries.insert(id), await runtime.commitSoFar(), await publish(id)]);
+      await scope(async () => [await queries.count(), await publish('f')]);
+      const context = { workspace: { root: runtime.folder }, config: { services: [{ root: '.' }] } };
+      const target = { url: database.url, tables: defaultTables, service: null };
+      const { outbox } = await withOperations(context, target, (all) => all.readFigures(['item.added']));
+      expect(outbox.commits).toMatchObject([
+        { count: 3, reason: null, scope: expect.stringMatching(/^test.drivers.quiet-table\.ts:\d+:\d+$/) },
+        { count: 2, reason: 'outside-call', at: expect.stringContaining('quiet-table.ts:') },
+        { count: 1, reason: 'no-write' },
+      ]);
     });
 
     it("lets the handler's output follow the commit, which still has the message", async () => {

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { findCause } from '../../src/prove/causes.js';
 import { compareCalls, withoutOwnStatements } from '../../src/prove/compare.js';
 import { findErrorLines } from '../../src/prove/error-lines.js';
+import { judge } from '../../src/prove/judge.js';
 import { matchRecord } from '../../src/prove/match.js';
 import { readTrace } from '../../src/prove/read-trace.js';
 import { runCommand } from '../../src/workspace/run-command.js';
@@ -22,6 +23,18 @@ it('ignores order, and unawaited work that one run has cut off', () => {
   expect(compareCalls([call('a', 'b'), call('c', late)], [call('c'), call('b', 'a')])).toEqual([]);
   expect(compareCalls([call(late)], [call('log')])).toEqual([]);
   expect(compareCalls([call('a', 'a')], [call('a')])).toMatchObject([{ what: "'a' ran", counts: [2, 1] }]);
+});
+
+it.each([
+  [true, { verdict: 'proved', summary: /could have lost 1 of 1 message/, details: [expect.stringContaining('b.js')] }],
+  [undefined, { verdict: 'loses', summary: /^LOSES/ }],
+])('allows an early commit only for a message with conditional protection (%s)', (isConditional, expected) => {
+  const early = { afterEarlyCommit: 'output', sites: ['a.js'], commitSite: 'b.js', isConditional };
+  const messages = [{ type: 'a', destination: 'a', isSent: true, isStored: true, row: 'deliverable', ...early }];
+  const calls = [{ ...call({ text: 'insert', isWrite: true }), earlyCommits: ['output'], messages }];
+  const surroundings = { cite: (site) => ` (${site})`, unrouted: [], protection: 'conditional' };
+  const judgement = judge({ off: calls, on: calls, offAgain: null, crash: calls }, surroundings);
+  expect(judgement).toMatchObject({ ...expected, summary: expect.stringMatching(expected.summary) });
 });
 
 it('does not count a message that was rolled back as published', () => {

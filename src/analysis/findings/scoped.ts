@@ -11,7 +11,7 @@ import {
 } from '../../core/finding.js';
 import type { Protection } from '../../core/outcome.js';
 import { isWithin, sideOf, type Span } from '../../core/place.js';
-import { weakestOf, withSeparateWrites } from '../../core/protection.js';
+import { weakestOf, canLoseEvent, withSeparateWrites } from '../../core/protection.js';
 import { hasJoinedPool, type JoinsAtPool } from './joined-pools.js';
 import type { ScopeCall, ScopeCalls } from '../models/libraries/scope-calls.js';
 
@@ -23,6 +23,7 @@ export interface Staged {
 }
 
 const NOTHING_LOST = 'a crash here loses nothing: the event is in the outbox';
+const SOMETIMES_LOST = 'a crash here loses the event only in a run whose write commits early';
 
 /** Gives a finding the stage of the `withOutbox` scope that captures its publish and holds all of its writes. */
 export function applyScopes(
@@ -51,7 +52,7 @@ export function applyScopes(
     const staged = { ...finding, ...partial, ...(statedProtection !== undefined && { statedProtection }) };
     const place = { file: scope.span.file, line: scope.line };
     stored.push(...scope.events.map(({ type }) => ({ ...place, type, callers: [handler.span] })));
-    if (scope.stage === 'outbox-only' && protection !== 'gap') {
+    if (scope.stage === 'outbox-only' && !canLoseEvent(protection)) {
       const { span, file, line } = publish.path[0] ?? publish;
       const own = scope.events.find(({ type }) => type === publish.destination) ?? scope.events[0];
       safe.push({
@@ -68,6 +69,7 @@ export function applyScopes(
       });
       continue;
     }
+    const crash = protection === 'conditional' ? SOMETIMES_LOST : NOTHING_LOST;
     findings.push({
       ...staged,
       kind: 'lost-event',
@@ -75,9 +77,7 @@ export function applyScopes(
       severity: 'warning',
       // Whoever wrapped the calls has confirmed what their names suggest.
       confidence: finding.confidence === 'low' ? 'medium' : finding.confidence,
-      witness: witness.map((step) =>
-        step.role === 'crash' && protection !== 'gap' ? { ...step, text: NOTHING_LOST } : step,
-      ),
+      witness: witness.map((step) => (step.role === 'crash' && protection !== 'gap' ? { ...step, text: crash } : step)),
     });
   }
   return { findings, safe, stored };

@@ -1,5 +1,6 @@
 import { busLabel, type Entry, type Finding, type SafePublish, type Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
+import { canLoseEvent } from '../../core/protection.js';
 import { observedLines, proofSentence } from '../../plan/proof-text.js';
 import type { ProofState } from '../../plan/proofs.js';
 import { findingSentence } from '../../report/annotation.js';
@@ -107,7 +108,7 @@ function witnessLines({ witness, stage, protection }: Finding, style: TextStyle)
     const where = style.dim(`${printable(file)}:${line}`);
     const shown = pad(cut(printable(text), 76), Math.min(width, 76));
     if (role !== 'crash') return `${number}  ${shown}  ${where}`;
-    return stage === 'legacy' || protection === 'gap'
+    return stage === 'legacy' || canLoseEvent(protection)
       ? style.red(`${number}  ✗ ${printable(text)}`)
       : style.green(`${number}  ✓ ${printable(text)}`);
   });

@@ -4,6 +4,7 @@ import type { Reason } from '../../core/outcome.js';
 import { bearsStoredCopies, describeSubscriber, gateFor, repeatsAll, uncountedNote } from '../../plan/gates.js';
 import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
 import type { HandlerState } from '../../plan/handlers.js';
+import { describeMeasured, measureProtection } from '../../plan/measured.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { printable } from '../../report/text.js';
 import type { CommandContext } from '../context.js';
@@ -38,8 +39,19 @@ export async function gateReasons(
   const facts = projectFacts(context, analysis, figures);
   const handler = handlerOf(facts);
   if (handler === undefined) return [];
-  for (const note of listAdvice(handler, facts)) context.out.note(printable(note));
+  for (const note of [...describeProtection(handler, facts), ...listAdvice(handler, facts)])
+    context.out.note(printable(note));
   return gateFor(to, handler, facts);
+}
+
+/** The share closes no gate, because a handler has the same one at both stages. */
+function describeProtection(handler: HandlerState, facts: ProjectFacts): readonly string[] {
+  const measured = measureProtection(facts).byHandler.get(handler);
+  if (measured !== undefined) return [`Measured protection of '${handler.label}': ${describeMeasured(measured)}.`];
+  if (handler.protection !== 'conditional') return [];
+  const cause =
+    facts.figures.size === 0 ? "'--db <url>' reads it from the rows" : 'none of the newest rows tells of it';
+  return [`The protection of '${handler.label}' is conditional, and not measured: ${cause}.`];
 }
 
 /** Returns what the gate does not check. */

@@ -2,7 +2,7 @@ import { listSubjects, textsOf, type NoteKind } from '../../core/note.js';
 import { bearsCopies, busLabel, findEventName, type Finding, type Subscriber } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
 import { invocation, shellWord } from '../../core/invocation.js';
-import { weakestOf } from '../../core/protection.js';
+import { canLoseEvent, weakestOf } from '../../core/protection.js';
 import { SCOPE_CALL } from '../../core/scope-names.js';
 import type { ServiceFacts, TableFacts } from '../../plan/facts.js';
 import { recoveryCommand } from '../../plan/recovery.js';
@@ -135,7 +135,8 @@ function describeMixedProtection(
   const describe = (finding: Finding): string =>
     `${listEvents([finding], quote)} of the old line ${(finding.publish.path[0] ?? finding.publish).line}`;
   const list = (group: readonly Finding[]): string => listSubjects([...new Set(group.map(describe))]);
-  return [`A crash can still lose ${list(inGap)}. The last write commits together with ${list(others)}.`];
+  const limit = others.some(({ id }) => protections[id] === 'conditional') ? ', unless it has to commit early' : '';
+  return [`A crash can still lose ${list(inGap)}. The last write commits together with ${list(others)}${limit}.`];
 }
 
 function describeCommits({ changes }: Prepared, quote: Quote): readonly string[] {
@@ -216,7 +217,7 @@ function describeDelivery(
   const limit = textsOf(prepared.followUps, 'unrecovered').length > 0 ? ', with the exceptions below' : '';
   if (withdraws) return `${withdrawn}If the process dies before the send, recovery sends the stored event${limit}.`;
   if (addsOption(prepared, 'sendFirst')) return `If that fails, recovery sends the stored event${limit}.`;
-  const death = prepared.protection === 'gap' ? 'the process dies after the event is stored' : 'the process dies';
+  const death = canLoseEvent(prepared.protection) ? 'the process dies after the event is stored' : 'the process dies';
   const explainsOutage = textsOf(prepared.followUps, 'outage').length > 0;
   return `If ${explainsOutage ? '' : 'that fails or '}${death}, recovery sends the stored event${limit}.`;
 }
@@ -303,6 +304,8 @@ function risk(finding: Finding, events: string, quote: Quote): string {
     return `Today ${handler} publishes ${events} before its write is committed. If the write fails, subscribers act on something that never happened.`;
   if (finding.protection === 'gap')
     return `${handler} commits its write before it stores ${events}. A crash in between loses the event, before and after this change.`;
+  if (finding.protection === 'conditional')
+    return `${handler} stores ${events} with its last write, unless that has to commit early. A crash in such a run loses the event, before and after this change.`;
   return finding.stage === 'legacy'
     ? `Today ${handler} commits its write and then publishes ${events}. A crash or a broker failure in between loses the event.`
     : `A crash after the commit loses the direct publish of ${events} in ${handler}. The outbox already holds the event.`;

@@ -17,6 +17,7 @@ import { checkRepeated } from '../../plan/repeat-gate.js';
 import { nextGates, uncountedNote } from '../../plan/gates.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { countMails, MAIL_ADVICE } from '../../plan/mails.js';
+import { describeMeasured, measureProtection } from '../../plan/measured.js';
 import { describeMissingId } from '../../plan/missing-ids.js';
 import { noStep, nextLine, nextSteps, describeRest, unmetAfterRecording, type Progress } from '../../plan/next.js';
 import { proofSentence } from '../../plan/proof-text.js';
@@ -49,6 +50,7 @@ export function statusText(progress: Progress, style: TextStyle): string {
     ...(unknown === undefined ? [] : [style.bold('database'), ...figureLines(unknown), '']),
     ...externalLines(facts, style),
     ...handlerLines(facts, style),
+    ...measuredLines(facts, style),
     ...mailLines(facts, style),
     ...subscriberCounts(facts),
     [counts(facts.handlers), ...countMails(facts.mails)].join(' '),
@@ -254,7 +256,7 @@ function handlerLines({ handlers, ...facts }: ProjectFacts, style: TextStyle): r
     const waiting = open.length === 0 ? '' : style.dim(`  waiting for: ${open.map(({ title }) => title).join(', ')}`);
     const protection =
       findRecoveryProblem({ handlers, ...facts }, handler.service) === null
-        ? style.dim(`  protected by recovery${handler.protection === 'gap' ? ', except in its gap' : ''}`)
+        ? style.dim(`  protected by recovery${describeException(handler)}`)
         : '';
     const gate = isAtRest(handler, { handlers, ...facts }) ? protection : waiting;
     const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
@@ -262,6 +264,30 @@ function handlerLines({ handlers, ...facts }: ProjectFacts, style: TextStyle): r
     return `  ${pad(handler.stage, 13)} ${pad(printable(handler.label), width)}  ${printable(handler.namedEvents.map(({ label }) => label).join(', '))}${gate}${below}`;
   });
   return [style.bold('handlers'), ...lines, ''];
+}
+
+function describeException({ protection }: HandlerState): string {
+  if (protection === 'conditional') return ', except in a run that commits early';
+  return protection === 'gap' ? ', except in its gap' : '';
+}
+
+function measuredLines(facts: ProjectFacts, style: TextStyle): readonly string[] {
+  const { byHandler, unassigned } = measureProtection(facts);
+  const isExpected = ({ service, file, protection }: HandlerState): boolean =>
+    protection !== undefined &&
+    !file.endsWith('.php') &&
+    (facts.figures.get(service) ?? facts.figures.get(''))?.outbox != null;
+  const missing = facts.handlers.filter((handler) => isExpected(handler) && !byHandler.has(handler));
+  const lines = [
+    ...[...byHandler]
+      .sort(([, one], [, other]) => one.share - other.share)
+      .map(([{ label }, measured]) => `${label}: ${describeMeasured(measured)}`),
+    ...unassigned.map((each) => `the scope at ${each.scope || 'an unknown place'}: ${describeMeasured(each)}`),
+    ...(missing.length === 0 ? [] : [`not measured: ${missing.map(({ label }) => label).join(', ')}`]),
+  ];
+  return lines.length === 0
+    ? []
+    : [style.bold('measured protection'), ...lines.map((each) => `  ${printable(each)}`), ''];
 }
 
 /** Counts all subscribers that `scan` lists. The line of a service has only those in its folder. */
@@ -285,6 +311,7 @@ function counts(handlers: readonly HandlerState[]): string {
 /** The status as JSON: services, handlers with the gates before their next stage, and the commands that can be run now. */
 export function toJsonStatus(progress: Progress): object {
   const { facts } = progress;
+  const { byHandler, unassigned } = measureProtection(facts);
   return {
     schemaVersion: 1,
     tool: { name: 'outboxify', version: version() },
@@ -330,6 +357,7 @@ export function toJsonStatus(progress: Progress): object {
           })),
         }),
     ...(facts.mails.length === 0 ? {} : { mails: facts.mails }),
+    ...(unassigned.length === 0 ? {} : { unassignedScopes: unassigned }),
     handlers: facts.handlers.map((handler) => ({
       file: handler.file,
       line: handler.line,
@@ -340,6 +368,7 @@ export function toJsonStatus(progress: Progress): object {
       kind: handler.kind,
       events: handler.events,
       protection: handler.protection,
+      measured: byHandler.get(handler),
       ...(isProtected(handler, facts) ? { recovered: true } : {}),
       ...(handler.partialCommits.length === 0 ? {} : { partialCommits: handler.partialCommits }),
       proof: handler.stage === 'legacy' ? undefined : toJsonProof(facts.proofs?.get(handler)),

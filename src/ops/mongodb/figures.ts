@@ -11,6 +11,7 @@ import {
   type OutboxFigures,
 } from '../figures.js';
 import type { Collection } from '../../check/schema/mongodb/connection.js';
+import { noteSample, rowStatuses, toCommitFigures, type NoteGroup } from '../commit-notes.js';
 import { count, ofTypes, read } from './queries.js';
 
 export const unconfirmedNote = new RegExp(`^${sendNotes.notConfirmed}`);
@@ -80,7 +81,26 @@ export async function readOutboxFigures(
     relayedTypes: relayed.map(({ _id }) => _id).sort(),
     lastSentAt: last?.at?.toISOString() ?? null,
     types: waiting.toSorted((a, b) => b.pending + b.failed - a.pending - a.failed),
+    ...toCommitFigures(await readNoteGroups(outbox, types)),
   };
+}
+
+/** `delivery` is JSON text here, and the note is its last field. */
+async function readNoteGroups(outbox: Collection, types: readonly string[] | undefined): Promise<readonly NoteGroup[]> {
+  const key = ',"commitNote":';
+  const rest = { $arrayElemAt: [{ $split: ['$delivery', key] }, -1] };
+  const groups: NoteGroup[] = [];
+  for (const status of rowStatuses) {
+    const found = await read<{ readonly _id: Record<'type' | 'rest', string>; readonly count: number }>(outbox, [
+      { $match: { status } },
+      { $sort: { occurred_at: -1 } },
+      { $limit: noteSample },
+      { $match: { delivery: { $regex: key }, ...ofTypes(types) } },
+      { $group: { _id: { type: '$message_type', rest }, count: { $sum: 1 } } },
+    ]);
+    groups.push(...found.map((each) => ({ type: each._id.type, note: each._id.rest.slice(0, -1), count: each.count })));
+  }
+  return groups;
 }
 
 export async function readInboxFigures(inbox: Collection): Promise<InboxFigures> {

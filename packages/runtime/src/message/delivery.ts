@@ -20,6 +20,18 @@ export interface RedisServer {
   readonly database: number;
 }
 
+/** Whether a row committed with a write. `outboxify status` reads it, and no message has it. */
+export interface CommitNote {
+  /** `file:line:column` of the handler's scope. */
+  readonly scope: string;
+  /** The name of the function that opened the scope, if it has one. */
+  readonly caller: string;
+  /** Why the write committed earlier, or `no-write`. Missing if the row committed with a write. */
+  readonly reason?: string;
+  /** `file:line:column` of the call that caused that commit, if it is known. */
+  readonly at?: string;
+}
+
 /** The content of the `delivery` column: a captured message's destination, key, headers and options. */
 export interface Delivery {
   /** Topic, exchange, queue, channel, subject or pattern. The row's route has to allow it. */
@@ -56,6 +68,8 @@ export interface Delivery {
   readonly serialized?: object;
   /** For a client that serializes the body itself: set if it was given a string or a Buffer, not a value to write as JSON. */
   readonly given?: 'string' | 'buffer';
+  /** Added at the insert, as the last field. */
+  readonly commitNote?: CommitNote;
 }
 
 /** Resolves an injection token of a Nest application. */

@@ -52,10 +52,11 @@ async function judge(handle: Handle, row: TracedRow, routes: readonly CapturedRo
   if (payload === undefined || delivery === undefined) return 'missing';
   // A running relay was quicker, and may have cleared the payload.
   if (status === 'sent') return 'deliverable';
-  const isSame = (found: string, given = 'null'): boolean =>
-    isDeepStrictEqual(JSON.parse(decryptColumn(found)), JSON.parse(given));
-  if (!isSame(payload, row.payload) || !isSame(delivery, row.delivery)) return 'changed';
-  const { destination } = JSON.parse(decryptColumn(delivery)) as Delivery;
+  const isSame = (found: unknown, given = 'null'): boolean => isDeepStrictEqual(found, JSON.parse(given));
+  const stored = JSON.parse(decryptColumn(delivery)) as Delivery;
+  Reflect.deleteProperty(Object(stored) as object, 'commitNote');
+  if (!isSame(JSON.parse(decryptColumn(payload)), row.payload) || !isSame(stored, row.delivery)) return 'changed';
+  const { destination } = stored;
   const isAllowed = routes.some((route) => route.type === type && allows(route, destination));
   return isAllowed && status === 'pending' ? 'deliverable' : 'refused';
 }

@@ -1,6 +1,6 @@
 // The functions by which a handler opens and controls a scope.
 import { AsyncResource } from 'async_hooks';
-import { findOrigin } from '../prove/trace-text.js';
+import { findCachedOrigin, findOrigin } from '../prove/trace-text.js';
 import { inTrace, isTraceOn } from '../prove/trace.js';
 import { commitScope } from './one-transaction/run.js';
 import { openScope } from './open.js';
@@ -73,9 +73,10 @@ function runHandler<T>(
   return openScope(withOrigin(options, called), work);
 }
 
-/** In a trace, adds the place from which the application has called a function of this file. */
+/** Adds the place from which the application has called a function of this file. */
 function withOrigin(options: LevelOptions, called: (...args: never[]) => unknown): LevelOptions {
-  return isTraceOn() ? { origin: findOrigin(called), ...options } : options;
+  if (options.origin !== undefined) return options;
+  return { ...options, origin: isTraceOn() ? findOrigin(called) : findCachedOrigin(called) };
 }
 
 /**

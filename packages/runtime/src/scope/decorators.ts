@@ -51,7 +51,7 @@ export function StoreOnly(routes: () => Routes, options: HandlerOptions = {}): S
 }
 
 function createDecorator(called: (...args: never[]) => unknown, getOptions: () => ScopeOptions): ScopeDecorator {
-  const site = process.env['OUTBOX_TRACE'] ? findOrigin(called).site : '';
+  const { site } = findOrigin(called);
   return <Method extends AsyncMethod>(
     target: object,
     key: string | symbol,

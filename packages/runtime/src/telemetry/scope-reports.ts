@@ -49,28 +49,58 @@ export function reportEarlyCommit(scope: string, reason: EarlyReason): void {
   );
 }
 
-interface Sites {
+interface Unprotected {
   readonly publish: string | undefined;
   /** Of the call that has caused the commit. Empty if it is not known. */
   readonly cause: string;
+  /** Whether the scope states that some of its runs commit early. */
+  readonly isConditional: boolean;
 }
 
-/** Reports a message of a quiet scope that is stated to be protected, and was stored after its write had committed. */
-export function reportUnprotected(scope: string, type: string, reason: EarlyReason, { publish, cause }: Sites): void {
-  countEarlyCommit(scope, reason);
-  const isFirst = isDue(`unprotected ${scope}`, Infinity);
+/** Reports a message of a quiet scope that has no stated gap, and was stored after its write had committed. */
+export function reportUnprotected(scope: string, type: string, reason: EarlyReason, details: Unprotected): void {
+  const { publish, cause, isConditional } = details;
+  if (isConditional) countConditionalCommit(scope, reason);
+  else countEarlyCommit(scope, reason);
+  const isFirst = isDue(`unprotected ${scope} ${String(isConditional)}`, Infinity);
   const isFirstWithCause = cause !== '' && isDue(`cause ${scope}`, Infinity);
   if (!isFirst && !isFirstWithCause) return;
   const message = publish === undefined ? `'${type}'` : `'${type}' (${publish})`;
   const place = cause === '' ? '' : ` at ${cause}`;
+  const claim = isConditional ? 'has conditional protection, and in this run' : 'is stated to be protected, but';
   log.warn(
-    `${message} is stated to be protected, but was stored after its write had committed, so a crash in between would lose it. The scope of '${scope}' committed early (${reason})${place}, because ${reasons[reason]}.`,
+    `${message} ${claim} was stored after its write had committed, so a crash in between would lose it. The scope of '${scope}' committed early (${reason})${place}, because ${reasons[reason]}.`,
+  );
+}
+
+/** A handler may have a path without a write, so one such run says little. */
+const runsBeforeReport = 5;
+/** By the site of a scope. Infinite once it has seen a write. */
+const runsWithoutWrite = new Map<string, number>();
+
+export function noteWriteSeen(site: string): void {
+  runsWithoutWrite.set(site, Infinity);
+}
+
+/** Reports a quiet scope that keeps storing messages, and has never seen a write. */
+export function reportNoWrite(scope: string, site: string): void {
+  const runs = (runsWithoutWrite.get(site) ?? 0) + 1;
+  runsWithoutWrite.set(site, runs);
+  if (runs !== runsBeforeReport) return;
+  log.warn(
+    `the scope of '${scope}' (${site}) has stored messages in ${runs} runs, and saw no write. If the handler writes through a pool that is not passed to 'joinPool', a crash after that write loses its event.`,
   );
 }
 
 function countEarlyCommit(scope: string, reason: EarlyReason): void {
   const help = 'Commits that left a message without the protection that its scope states.';
   addToCounter('outbox_early_commits_total', help, { scope, reason }, 1);
+}
+
+/** These are expected, so they stay out of the counter that alerts watch. */
+function countConditionalCommit(scope: string, reason: EarlyReason): void {
+  const help = 'Messages with conditional protection that were stored after their write had committed.';
+  addToCounter('outbox_conditional_commits_total', help, { scope, reason }, 1);
 }
 
 export function countSlowHold(scope: string): void {

@@ -14,12 +14,29 @@ const limits = {
   first: 5,
   /** How many are watched after its first early commit, if that one was not. */
   further: 200,
+  /** Once a line is known, one in this many is watched, since another line may be the more frequent one. */
+  sample: 101,
   stacks: 1_000,
 };
 
-/** By the name of a scope. */
-const holdsToWatch = new Map<string, number>();
-const reported = new Set<string>();
+/** What is known of the holds of one handler. */
+interface Watch {
+  holds: number;
+  /** How many of the next holds are watched. */
+  left: number;
+  /** The line that last caused an early commit, by its reason. Empty if none was found. */
+  readonly causes: Map<string, string>;
+  hasLine: boolean;
+}
+
+const watches = new Map<string, Watch>();
+
+function getWatch(scope: Scope): Watch {
+  const key = `${nameOf(scope)} ${scope.options.origin?.site ?? ''}`;
+  const watch = watches.get(key) ?? { holds: 0, left: limits.first, causes: new Map<string, string>(), hasLine: false };
+  watches.set(key, watch);
+  return watch;
+}
 
 export class CallLines {
   /** Those of the current or the last hold, since its latest read. */
@@ -34,9 +51,11 @@ export class CallLines {
 
   start(): void {
     this.clear();
-    const left = holdsToWatch.get(nameOf(this.scope)) ?? limits.first;
-    if (left <= 0 && !isTracing()) return;
-    holdsToWatch.set(nameOf(this.scope), left - 1);
+    const watch = getWatch(this.scope);
+    watch.holds += 1;
+    const isSampled = watch.hasLine && watch.holds % limits.sample === 0;
+    if (watch.left <= 0 && !isSampled && !isTracing()) return;
+    watch.left -= 1;
     const init = (): void => {
       if (frames.getStore()?.scope === this.scope && this.stacks.length < limits.stacks)
         this.stacks.push(captureStack());
@@ -54,14 +73,18 @@ export class CallLines {
   }
 }
 
-/** Returns the line of the call that caused an early commit, or an empty string. Then it has later holds watched. */
-export function findCause(scope: Scope, stacks: readonly Error[]): string {
+/**
+ * Returns the line of the call that caused an early commit. For a hold that was not watched, that is the line last seen
+ * for this reason. Without one, it returns an empty string, and has later holds watched.
+ */
+export function findCause(scope: Scope, reason: string, stacks: readonly Error[]): string {
+  const watch = getWatch(scope);
+  const known = watch.causes.get(reason);
   const site = findInnermostWait(stacks);
-  const name = nameOf(scope);
-  if (site !== '') holdsToWatch.set(name, 0);
-  else if (!reported.has(name)) holdsToWatch.set(name, limits.further);
-  reported.add(name);
-  return site;
+  if (site !== '') Object.assign(watch, { left: Math.min(watch.left, limits.first - watch.holds), hasLine: true });
+  else if (known === undefined) watch.left = limits.further;
+  watch.causes.set(reason, site || (known ?? ''));
+  return stacks.length > 0 ? site : (known ?? '');
 }
 
 /** Async functions suspend from the inside out, so the last stack has the outermost `await`, and those before it lead inwards. */

@@ -1,9 +1,13 @@
-// Reports a message that a quiet scope stored only after its write had committed, unless the handler declares that gap.
+// Measures whether a quiet scope stores a message with its write, and reports one that it does not, unless the handler
+// declares that gap.
 import { captureStack, listSitesInScope } from '../../prove/trace-text.js';
 import { findLastSite, findTracedRow, isTracing } from '../../prove/trace.js';
-import { reportUnprotected } from '../../telemetry/scope-reports.js';
+import { noteWriteSeen, reportNoWrite, reportUnprotected } from '../../telemetry/scope-reports.js';
 import type { EarlyReason } from '../../telemetry/scope-reports.js';
 import type { OuterTransaction } from '../connection/outer-transaction.js';
+import { addCommitNote, noWrite } from '../state/commit-note.js';
+import type { NotedRow } from '../state/commit-note.js';
+import { rowsOf } from '../state/deferred.js';
 import { frames } from '../state/frames.js';
 import { nameOf } from '../state/scope.js';
 import type { Frame, QuietMessage, Scope } from '../state/scope.js';
@@ -19,6 +23,8 @@ export interface Commit {
   readonly outer?: OuterTransaction | null;
   /** What the handler did before it, if that was watched. */
   readonly stacks: readonly Error[];
+  /** Caches the line that those stacks lead to. */
+  cause?: string;
 }
 
 export class ProtectionCheck {
@@ -26,6 +32,9 @@ export class ProtectionCheck {
   private commit: Commit | null = null;
   /** The level that has made the last write. */
   private writer: Frame | undefined;
+  private hasSeenWrite = false;
+  /** Whether a message without a stated gap was stored by itself. */
+  private expectsWrite = false;
   private readonly stacks = new WeakMap<QuietMessage, Error>();
 
   private readonly scope: Scope;
@@ -43,6 +52,8 @@ export class ProtectionCheck {
   noteWriter(): void {
     const frame = frames.getStore();
     this.writer = frame?.scope === this.scope ? frame : undefined;
+    if (!this.hasSeenWrite) noteWriteSeen(this.scope.options.origin?.site ?? '');
+    this.hasSeenWrite = true;
   }
 
   /** A later write takes the place of the one that has committed, whether or not it succeeds. */
@@ -61,7 +72,7 @@ export class ProtectionCheck {
 
   /** Called in the context of the code that publishes. A message that is stored with its write costs no stack. */
   notePublish(message: QuietMessage): void {
-    const isSuspect = this.commit !== null && this.isStatedProtected(message);
+    const isSuspect = this.commit !== null && this.findStated(message) !== 'gap';
     if (isSuspect || isTracing()) this.stacks.set(message, captureStack());
   }
 
@@ -72,18 +83,50 @@ export class ProtectionCheck {
     return this.listSites(message).pop() ?? '';
   }
 
-  /** Reports the messages that were stored after `commit`, although they are stated to be protected. */
-  check(messages: readonly QuietMessage[], { reason, site, stacks }: Commit): void {
-    for (const message of messages.filter((each) => this.isStatedProtected(each))) {
+  /** Returns the rows of some messages, each with the note of whether it commits with a write. */
+  toRows(messages: readonly QuietMessage[], isWithWrite: boolean): readonly NotedRow[] {
+    const { commit } = this;
+    return messages
+      .filter(({ rows }) => rows.length > 0)
+      .flatMap((message) => {
+        const [rows, level] = [rowsOf(message), this.findLevel(message)];
+        if (isWithWrite) return addCommitNote(rows, level, null);
+        this.expectsWrite ||= this.findStated(message) !== 'gap';
+        return addCommitNote(rows, level, commit ? { reason: commit.reason, cause: this.findCause(commit) } : noWrite);
+      });
+  }
+
+  /** Reports the messages that were stored after `commit`, unless they are stated to have a gap. */
+  check(messages: readonly QuietMessage[], commit: Commit): void {
+    const { reason, site } = commit;
+    for (const message of messages) {
+      const stated = this.findStated(message);
+      if (stated === 'gap') continue;
       const sites = this.listSites(message);
       if (sites.some(isInFailurePath)) continue;
-      const cause = reason === 'scope-end' ? '' : findCause(this.scope, stacks);
-      const isWait = reason === 'idle' || reason === 'output';
+      const cause = this.findCause(commit);
+      const commitSite = reason === 'idle' || reason === 'output' ? cause : site;
+      const isConditional = stated === 'conditional';
+      const publish = sites[sites.length - 1];
       for (const row of message.rows) {
-        reportUnprotected(nameOf(this.scope), row.type, reason, { publish: sites[sites.length - 1], cause });
-        findTracedRow(row)?.update({ afterEarlyCommit: reason, commitSite: isWait ? cause : site, sites });
+        reportUnprotected(nameOf(this.scope), row.type, reason, { publish, cause, isConditional });
+        findTracedRow(row)?.update({ afterEarlyCommit: reason, commitSite, sites });
+        if (isConditional) findTracedRow(row)?.update({ isConditional });
       }
     }
+  }
+
+  /** Called when the scope has ended. Its handler may write through a pool that is not joined. */
+  checkWriteSeen(): void {
+    if (this.expectsWrite && !this.hasSeenWrite)
+      reportNoWrite(nameOf(this.scope), this.scope.options.origin?.site ?? '');
+    this.expectsWrite = false;
+  }
+
+  private findCause(commit: Commit): string {
+    const hasNoLine = commit.reason === 'scope-end' || commit.reason === 'not-held';
+    commit.cause ??= hasNoLine ? '' : findCause(this.scope, commit.reason, commit.stacks);
+    return commit.cause;
   }
 
   private listSites(message: QuietMessage): string[] {
@@ -91,14 +134,22 @@ export class ProtectionCheck {
     return stack === undefined ? [] : listSitesInScope(stack);
   }
 
-  /** Reads the option `protection` of the innermost level that contains both the write and the publish. */
-  private isStatedProtected({ frame, rows: [row] }: QuietMessage): boolean {
-    if (row === undefined) return false;
-    const [levels, aroundWrite] = [listLevels(frame), listLevels(this.writer)];
-    const common = levels.find((level) => aroundWrite.includes(level)) ?? frame;
-    const statesGap = ({ options: { protection } }: Frame): boolean =>
-      (typeof protection === 'object' ? protection[row.type] : protection) === 'gap';
-    return common.options.events.some(({ type }) => type === row.type) && !statesGap(common) && !statesGap(frame);
+  /** Returns the innermost level that contains both the write and the publish. */
+  private findLevel({ frame }: QuietMessage): Frame {
+    const aroundWrite = listLevels(this.writer);
+    return listLevels(frame).find((level) => aroundWrite.includes(level)) ?? frame;
+  }
+
+  /** Reads the option `protection` of that level and of the publish's own. The weaker one counts. */
+  private findStated(message: QuietMessage): 'protected' | 'conditional' | 'gap' {
+    const [row] = message.rows;
+    const level = this.findLevel(message);
+    if (row === undefined || !level.options.events.some(({ type }) => type === row.type)) return 'gap';
+    const stated = [level, message.frame].map(({ options: { protection } }) =>
+      typeof protection === 'object' ? protection[row.type] : protection,
+    );
+    if (stated.includes('gap')) return 'gap';
+    return stated.includes('conditional') ? 'conditional' : 'protected';
   }
 }
 

@@ -21,7 +21,6 @@ import { SharedConnection } from '../connection/shared-connection.js';
 import { Turns } from '../connection/turns.js';
 import { yieldToNotes } from '../sends/mark-sent.js';
 import { holdDuring } from '../sends/recovery-link.js';
-import { rowsOf } from '../state/deferred.js';
 import { frames, openFrame, outside } from '../state/frames.js';
 import { insertCompleted } from '../state/incomplete-rows.js';
 import { nameOf } from '../state/scope.js';
@@ -271,7 +270,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   /** Stores a message in a transaction on another connection, and sends it after that has committed. */
   private follow(outer: OuterTransaction, message: QuietMessage): void {
-    const rows = rowsOf(message);
+    const rows = this.protection.toRows([message], true);
     let [isStored, isDue] = [true, true];
     const onFailure = (error: unknown): void => {
       reportStoreFailure(nameOf(this.scope), rows.length, error);
@@ -340,9 +339,9 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   /** Stores the rows and commits. Resolves to null if no row is stored. Rejects only if writes are lost. */
   private async store(messages: readonly QuietMessage[]): Promise<Stored | null> {
-    const rows = messages.flatMap(rowsOf);
-    if (rows.length === 0) return this.hasBegun ? this.runAndCommit(null, null).then((): null => null) : null;
     const outer = this.hasBegun || this.isParallel || !this.isOpen ? null : this.outer.current;
+    const rows = this.protection.toRows(messages, this.hasBegun || outer !== null);
+    if (rows.length === 0) return this.hasBegun ? this.runAndCommit(null, null).then((): null => null) : null;
     const pool =
       (this.hasBegun ? this.quietTransaction?.shared.pool : outer?.pool) ?? this.lastWrite.pool ?? findProcessPool();
     this.lastWrite.pool ??= pool;
@@ -429,7 +428,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (!own.hasWritten) return shared.commit();
     await shared.restoreSettings(own.settings);
     if (own.canWait) return transaction.adopt(own);
-    const rows = own.messages.flatMap(rowsOf);
+    const rows = this.protection.toRows(own.messages, true);
     let stored: Stored | null = rows.length === 0 ? null : this.storedIn(shared.pool);
     const onFailure = (error: unknown): void => {
       if (endsTransaction(shared.pool, error)) throw error;
@@ -485,6 +484,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (this.isUncommitted) await this.commitInTurn(this.waiting.isEmpty ? 'scope-end' : 'earlier-message');
     else if (!this.isOpen && !this.turns.isFree) void this.commitInTurn('scope-end');
     await this.finishSends();
+    if (!this.isOpen) this.protection.checkWriteSeen();
     if (this.sends.hasNoted) await yieldToNotes();
   }
 }

@@ -6,6 +6,7 @@ import { findTracedRow } from '../../prove/trace.js';
 import type { OutboxRow } from '../../store/shared/types.js';
 import { notConfirmed, unconfirmable } from '../sends/mark-sent.js';
 import { findRecovery, heldRows, isRepeated, releaseRows, repeatedRows } from '../sends/recovery-link.js';
+import { addCommitNote, noWrite } from './commit-note.js';
 import { outside } from './frames.js';
 import { insertCompleted } from './incomplete-rows.js';
 import type { Deferred } from './scope.js';
@@ -14,7 +15,11 @@ export async function storeAll(
   handle: Parameters<typeof insertCompleted>[0],
   deferred: readonly Deferred[],
 ): Promise<void> {
-  const rows = deferred.flatMap(rowsOf);
+  const rows = deferred.flatMap((message) => {
+    const { transaction, deliveries } = message.frame.scope;
+    const hasWrite = transaction.writes > 0 || deliveries.length > 0;
+    return addCommitNote(rowsOf(message), message.frame, hasWrite ? null : noWrite);
+  });
   if (rows.length > 0) await insertCompleted(handle, rows);
 }
 

@@ -3,9 +3,11 @@ import { clearTimeout, setTimeout } from 'timers';
 import { insertRows } from '../../store/rows.js';
 import type { OutboxRow } from '../../store/shared/types.js';
 import { log } from '../../telemetry/logger.js';
+import { embedCommitNote } from './commit-note.js';
+import type { NotedRow } from './commit-note.js';
 import { outside } from './frames.js';
 
-interface IncompleteRow extends OutboxRow {
+interface IncompleteRow extends NotedRow {
   /** Set while a serializer runs. It resolves to the fields to store, and never rejects. */
   readonly completed?: Promise<OutboxRow>;
 }
@@ -32,7 +34,7 @@ export function insertCompleted(
   handle: Parameters<typeof insertRows>[0],
   rows: readonly IncompleteRow[],
 ): Promise<void> {
-  if (rows.every(({ completed }) => completed === undefined)) return insertRows(handle, rows);
+  if (rows.every(({ completed }) => completed === undefined)) return insertRows(handle, rows.map(embedCommitNote));
   const completing = rows.map(async (row) => ({ ...row, ...(await row.completed) }));
-  return Promise.all(completing).then((whole) => insertRows(handle, whole));
+  return Promise.all(completing).then((whole) => insertRows(handle, whole.map(embedCommitNote)));
 }

@@ -40,7 +40,7 @@ export interface QuietOptions {
   /**
    * Declares which writes commit together with a message, for all events or by type. The default is all writes. It
    * affects only reporting: unless it is `gap`, a message that is stored after its write has committed is logged and
-   * counted.
+   * counted. `conditional` says that this is expected in some runs, so it fails no proof and raises no alert.
    */
   readonly protection?:
     | 'last-write'
@@ -116,7 +116,7 @@ export interface LevelOptions extends ScopeOptions {
   readonly record?: 'before' | 'last';
   /** Set for a level that `OUTBOX_SCOPES` has switched off inside an open scope. It stores no messages. */
   readonly isOff?: boolean;
-  /** In a trace: where the application opens the scope. */
+  /** Where the application opens the scope. */
   readonly origin?: Origin;
 }
 
