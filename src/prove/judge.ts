@@ -5,6 +5,7 @@ import { count } from '../report/figures.js';
 import { findCause, type Cite } from './causes.js';
 import { compareCalls, type Difference } from './compare.js';
 import { hasRow, hasWritten, isWithheld, messagesOf, type TraceRecord } from './record.js';
+import { findRepeatFault } from './repeats.js';
 import type { ProofRuleId } from './rules.js';
 import { findAllowedApart, findStoredApart } from './stored-apart.js';
 
@@ -95,8 +96,10 @@ function findLoss({ on, crash }: Calls, { cite, unrouted, protection }: Surround
       }),
   );
   const checked = messagesOf(crash).filter(({ row }) => row !== undefined);
-  const undeliverable = checked.flatMap(({ type, destination, row = '' }) => {
-    const fault = rowFaults[row] ?? (unrouted.includes(type) ? "is not among the relay's routes" : null);
+  const undeliverable = checked.flatMap((message) => {
+    const { type, destination, row = '' } = message;
+    const fault =
+      rowFaults[row] ?? (unrouted.includes(type) ? "is not among the relay's routes" : findRepeatFault(message, on));
     return fault === null ? [] : [`'${type}' to '${destination}' ${fault}`];
   });
   const apart = on.flatMap((call) => findStoredApart(call, cite, protection));
@@ -127,9 +130,11 @@ function judgeCrash({ on, crash }: Calls, { cite, protection }: Surroundings): J
     : 'no statement in its scope, same message fields';
   const apart = on.flatMap((call) => findAllowedApart(call, cite));
   const early = `${apart.length} of ${count(messagesOf(on).filter(hasRow).length, 'message')}`;
+  const repeats = messagesOf(crash).filter(({ repeatedSends }) => repeatedSends !== undefined).length;
   const parts = [
     `${compared}, values not compared`,
     `${rows.length} of ${count(rows.length, 'outbox row')} deliverable`,
+    ...(repeats > 0 ? [`${count(repeats, 'stored call')} repeated`] : []),
     ...describeConditions(on, cite),
     ...(protection === 'gap' ? [`its stated gap remains: ${CRASH_LEAVES.gap}`] : []),
     ...(protection === 'conditional' ? [`its protection is conditional: a crash could have lost ${early}`] : []),

@@ -97,6 +97,13 @@ export interface TracedMessage {
   readonly commitSite?: string;
   /** With that: its scope states conditional protection, which allows such a commit. */
   readonly isConditional?: boolean;
+  /** For a stored call: the destination and shape of each message that its function has sent. */
+  readonly sends?: readonly string[];
+  /** With that: the class and code of what the function threw. */
+  readonly error?: string;
+  /** Only in a crash pass: the same for the repeat of a stored call. */
+  readonly repeatedSends?: readonly string[];
+  readonly repeatError?: string;
   /** Only in a crash pass: what was found when the row was read back. */
   readonly row?: 'deliverable' | 'missing' | 'refused' | 'changed' | 'unreadable';
 }

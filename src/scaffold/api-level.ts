@@ -28,6 +28,7 @@ const FEATURES = {
   repeatOnRequest: 8,
   storedCalls: 8,
   heldOutput: 9,
+  storedInstances: 9,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

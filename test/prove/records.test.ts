@@ -7,6 +7,7 @@ import { findErrorLines } from '../../src/prove/error-lines.js';
 import { judge } from '../../src/prove/judge.js';
 import { matchRecord } from '../../src/prove/match.js';
 import { readTrace } from '../../src/prove/read-trace.js';
+import { findRepeatFault } from '../../src/prove/repeats.js';
 import { runCommand } from '../../src/workspace/run-command.js';
 import { createLocator } from '../../src/workspace/source-maps.js';
 import { temporaryProject } from '../project.js';
@@ -43,6 +44,15 @@ it('does not count a message that was rolled back as published', () => {
   expect(compareCalls([publishing(true), publishing(true)], [publishing(false), call()])).toMatchObject([
     { what: "'a' was published", counts: [2, 0] },
   ]);
+});
+
+it('compares the sends of a repeated call with those of its request', () => {
+  const on = [{ ...call(), messages: [{ type: 'tell', sends: ['a', 'b', 'a'] }] }];
+  const judge = (repeat) => findRepeatFault({ type: 'tell', ...repeat }, on);
+
+  expect(judge({ repeatedSends: ['b', 'a'] })).toBeNull();
+  expect(judge({ repeatedSends: ['a'] })).toBe('sends a when it is repeated, but a and b in its request');
+  expect(judge({ repeatedSends: [], repeatError: 'TypeError' })).toBe('throws TypeError when it is repeated');
 });
 
 it.each([

@@ -5,8 +5,6 @@ import type { Escaped } from './delivery.js';
 export function unpack(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map(unpack);
-  // Only the arguments of a stored call keep this value.
-  if ((value as Record<string, unknown>)['@'] === 'undefined') return undefined;
   if ('@' in value) return restore(value as Escaped);
   return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, unpack(field)]));
 }

@@ -30,6 +30,8 @@ export type UpdateStep = (fields: Step) => void;
 
 /** The step of a stored message, and the place of its scope. */
 export interface TracedMessage {
+  /** For a stored call: runs its function as recovery would. Never rejects. */
+  repeat?: () => Promise<void>;
   readonly site: string;
   readonly update: UpdateStep;
 }

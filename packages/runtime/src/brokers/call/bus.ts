@@ -5,6 +5,7 @@ import type { Bus, StoredCallOptions } from '../shared/bus.js';
 import { answerCallback, cannotStore, logFailure, toMessage } from '../shared/captured-message.js';
 import { isObject, setField, snapshot } from '../../message/snapshot.js';
 import { packArguments } from './arguments.js';
+import { knownClasses } from './classes.js';
 
 export interface CallShape {
   /** The path to the message inside its argument, such as `data` or `args.0`. False if the message must not get an id. */
@@ -47,7 +48,7 @@ export function callBus(name: string, bodyAt = 0, { idIn, hasCallback, result }:
 }
 
 /**
- * Returns a bus for a function of your own that publishes. It stores all arguments, which have to be plain data, and
+ * Returns a bus for a function of your own that publishes. It stores all arguments, with their classes, and
  * recovery or the relay calls the function again. A captured send inside it carries the row's id, and decides whether
  * the row is sent. `name` is the route's destination, and ends with the function's name.
  */
@@ -61,6 +62,14 @@ export function storedCall(name: string, options: StoredCallOptions = {}): Bus {
       return { messages: [message], args, result: Promise.resolve() };
     },
   };
+}
+
+/**
+ * Names classes whose instances are passed to stored calls, so that a restarted process can restore them:
+ * `storedClasses(() => [OrderPlaced])`. A class that a loaded CommonJS module exports is found without it.
+ */
+export function storedClasses(list: () => readonly unknown[]): void {
+  knownClasses.lists.push(list);
 }
 
 function withIdAt(value: unknown, [field, ...rest]: readonly string[], id: string): unknown {

@@ -4,7 +4,7 @@ import { isObject } from '../../message/snapshot.js';
 import { toFault } from '../classify-error.js';
 import type { StoredCallOptions } from '../shared/bus.js';
 import { toCallFault } from '../shared/client-errors.js';
-import { BrokerFault, reasonOf } from '../shared/publisher.js';
+import { BrokerDown, BrokerFault, reasonOf } from '../shared/publisher.js';
 import type { Publisher } from '../shared/publisher.js';
 import { optionsOf, valueOf } from '../shared/stored-message.js';
 import { unpackArguments } from './arguments.js';
@@ -96,7 +96,10 @@ async function repeatStoredCall(
   const outcome = await running.findOutcome();
   if (outcome.kind === 'sent') return;
   if (outcome.error === undefined) throw new BrokerFault('the function has returned without sending its message');
-  throw toFault(undefined, outcome.error);
+  const fault = toFault(undefined, outcome.error);
+  // An error of the function's other work counts as an attempt, unless a server is certainly down.
+  const mayWait = outcome.kind === 'unsent' || options.onlyUsesBroker === true || fault instanceof BrokerDown;
+  throw mayWait ? fault : new Error(fault.message);
 }
 
 function untilCallback(call: (done: (error: unknown) => void) => unknown): Promise<void> {

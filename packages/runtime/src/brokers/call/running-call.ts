@@ -2,7 +2,7 @@
 // sends inside it report here, and they decide whether the row is sent.
 import { AsyncLocalStorage } from 'async_hooks';
 import { createHash } from 'crypto';
-import type { StoredCallOptions } from '../shared/bus.js';
+import type { CapturedMessage, StoredCallOptions } from '../shared/bus.js';
 import type { OnSent } from '../shared/send-outcome.js';
 
 export type CallOutcome =
@@ -47,6 +47,12 @@ export class RunningCall {
   isRunning = true;
   /** Called when the function begins to wait for its client, and when it stops. */
   onWaiting: ((isWaiting: boolean) => void) | undefined;
+  /** Set for `prove`, which lists the messages of a run, and lets none of a repeat reach its client. */
+  onMessage: ((message: CapturedMessage) => void) | undefined;
+  onThrown: ((error: unknown) => void) | undefined;
+  dropsSends = false;
+  /** A scope inside the function has taken a message, and answers for it. */
+  hasInnerScope = false;
   /** By message. Another attempt at a message that has failed takes its place. */
   private readonly attempts = new Map<string, CallOutcome | null>();
   private readonly answers: Promise<void>[] = [];
@@ -69,6 +75,7 @@ export class RunningCall {
       return await running.run(this, () => enter(call));
     } catch (error) {
       this.thrown = { kind: 'thrown', error };
+      this.onThrown?.(error);
       throw error;
     } finally {
       this.isRunning = false;
@@ -108,7 +115,7 @@ export class RunningCall {
     if (hasSent) noteAttempt(this.id, failure === undefined);
     if (failure) return failure;
     if (this.thrown !== null && (sendsSeveral || !hasSent)) return this.thrown;
-    if (mustSend && !hasSent) return { kind: 'unsent' };
+    if (mustSend && !hasSent && !this.hasInnerScope) return { kind: 'unsent' };
     // The function may remember its first run, and take the message for sent.
     if (!storedCalls.unsent.has(this.id)) return { kind: 'sent' };
     return { kind: 'thrown', error: new Error('the function has skipped the message that it failed to send before') };

@@ -27,7 +27,7 @@ import { warnOfMissingId, warnOfSharedId } from './id-warnings.js';
 import { publishQuietly } from './quiet-publish.js';
 import { modeOf, newId, readRows } from './read-rows.js';
 import type { Call, ReadRows, Send } from './read-rows.js';
-import { prepareStoredCall, sendInStoredCall } from './stored-call.js';
+import { mustRunInPlace, prepareStoredCall, sendInStoredCall } from './stored-call.js';
 
 export type { Bus, ClientCall };
 
@@ -169,16 +169,24 @@ function traceFor({ transport }: Bus): Trace | null {
 }
 
 function publish(frame: Frame | null, bus: Bus, call: Call, send: Send): unknown {
-  const running = frame === null ? findRunningCall() : null;
-  if (running !== null)
+  const running = findRunningCall();
+  if (running !== null && frame === null)
     return bus.storedCall === undefined ? sendInStoredCall(running, bus, call, send) : send(call.args);
+  if (running !== null) running.hasInnerScope = true;
   if (frame === null || bus.storedCall === undefined) return publishTraced(frame, bus, call, send);
-  const [ownBus, run] = prepareStoredCall(bus, bus.storedCall, send);
-  return publishTraced(frame, ownBus, call, run);
+  if (mustRunInPlace(frame, bus.storedCall, call)) return send(call.args);
+  const prepared = prepareStoredCall(bus, bus.storedCall, send);
+  return publishTraced(frame, prepared.bus, call, prepared.send, prepared.onTraced);
 }
 
 /** Defers a call, or makes it if there is no scope. A trace records it in the same way in both cases. */
-function publishTraced(frame: Frame | null, bus: Bus, written: Call, sendWritten: Send): unknown {
+function publishTraced(
+  frame: Frame | null,
+  bus: Bus,
+  written: Call,
+  sendWritten: Send,
+  onTraced?: (row: OutboxRow) => void,
+): unknown {
   const trace = traceFor(bus);
   const given = { bus, call: written, send: sendWritten, routes: trace?.routes ?? [], marks: {} };
   const { call, send, marks } = findPreload()?.adapt(given) ?? given;
@@ -188,7 +196,12 @@ function publishTraced(frame: Frame | null, bus: Bus, written: Call, sendWritten
   const traced = traceMessages(trace, previewRows(trace.routes, bus, call), { isMocked, ...marks });
   if (frame === null) return traced.send(sendAtOnce);
   const sendTraced: Send = (args, onSent) => traced.send(() => send(args, onSent));
-  if (isQuiet(frame.scope)) return sendQuietly(frame, bus, call, sendTraced, (rows) => traced.link(rows));
+  const link = (rows: readonly OutboxRow[]): void => {
+    traced.link(rows);
+    // A function that a test has stubbed must not run.
+    if (!isMocked && send === sendWritten) for (const row of rows) onTraced?.(row);
+  };
+  if (isQuiet(frame.scope)) return sendQuietly(frame, bus, call, sendTraced, link);
   const before = frame.scope.deferred.length;
   const result = defer(frame, bus, call, sendTraced);
   traced.link(frame.scope.deferred.slice(before).flatMap(({ rows }) => rows));

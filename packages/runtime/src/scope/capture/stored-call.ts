@@ -7,11 +7,24 @@ import type { Bus, StoredCall } from '../../brokers/shared/bus.js';
 import type { OnSent } from '../../brokers/shared/send-outcome.js';
 import { findMock } from '../../common/mocks.js';
 import { hashBody } from '../../message/body-hash.js';
+import type { TracedRow } from '../../prove/trace.js';
+import { reportStoreFailure } from '../../telemetry/scope-reports.js';
 import { outside } from '../state/frames.js';
+import { findQuiet, nameOf } from '../state/scope.js';
+import type { Frame } from '../state/scope.js';
+import { offerRepeat, traceSends } from './proved-calls.js';
 import type { Call, Send } from './read-rows.js';
 
-/** Returns the bus and the send for one stored call. The send runs the function under the id that the bus has stored. */
-export function prepareStoredCall(bus: Bus, { name, options }: StoredCall, send: Send): [Bus, Send] {
+export interface PreparedCall {
+  readonly bus: Bus;
+  /** Runs the function under the id that the bus has stored. */
+  readonly send: Send;
+  /** Takes the call's row, if `prove` traces it. */
+  readonly onTraced: (row: TracedRow) => void;
+}
+
+export function prepareStoredCall(bus: Bus, { name, options }: StoredCall, send: Send): PreparedCall {
+  let traced: TracedRow | null = null;
   let stored: { readonly id: string; readonly json: string } | null = null;
   const read: Bus['read'] = (call, newId) => {
     const found = bus.read(call, newId);
@@ -21,12 +34,41 @@ export function prepareStoredCall(bus: Bus, { name, options }: StoredCall, send:
   const run: Send = (originals, onSent) => {
     if (stored === null) return send(originals);
     // The handler may have changed an argument while this call waited for the commit.
-    const args = toJson(name, originals) === stored.json ? originals : unpackArguments(JSON.parse(stored.json));
+    const args = toJson(name, originals) === stored.json ? originals : restore(stored.json, originals);
     const running = new RunningCall(stored.id, options);
+    if (traced !== null) traceSends(running, traced, 'sends');
     const call = (): unknown => outside(() => send(args));
     return onSent === undefined ? running.run(call) : watchCall(running, call, onSent);
   };
-  return [{ ...bus, read }, run];
+  const onTraced = (row: TracedRow): void => {
+    traced = row;
+    offerRepeat(row, stored?.json ?? '', options, send);
+  };
+  return { bus: { ...bus, read }, send: run, onTraced };
+}
+
+function restore(json: string, originals: readonly unknown[]): readonly unknown[] {
+  try {
+    return unpackArguments(JSON.parse(json));
+  } catch {
+    return originals;
+  }
+}
+
+/**
+ * True, after a report, for a call that cannot be stored and must not wait for the commit either: it may have been given
+ * the open transaction, or a callback.
+ */
+export function mustRunInPlace(frame: Frame, { name }: StoredCall, { args }: Call): boolean {
+  const isInTransaction = findQuiet(frame.scope)?.isInTransaction(frame) === true && frame.ahead === undefined;
+  if (!isInTransaction && typeof args[args.length - 1] !== 'function') return false;
+  try {
+    packArguments(name, args);
+    return false;
+  } catch (error) {
+    reportStoreFailure(nameOf(frame.scope), 1, error);
+    return true;
+  }
 }
 
 function toJson(name: string, args: readonly unknown[]): string {
@@ -81,7 +123,10 @@ export function sendInStoredCall(running: RunningCall, bus: Bus, call: Call, sen
     );
   };
   const { newId, onSent } = running.begin(running.options.sendsSeveral === true ? describeContent() : '');
-  const withIds = tryRead(newId)?.args;
+  const found = tryRead(newId);
+  for (const message of found?.messages ?? []) running.onMessage?.(message);
+  if (running.dropsSends && found !== null) return bus.read(call, newId).result;
+  const withIds = found?.args;
   const args = withIds === undefined ? call.args : [...withoutCallback(withIds), ...callbacks];
   if (call.notesSend === true && reportsResult(call.method, args)) return send(args, onSent);
   try {

@@ -35,6 +35,7 @@ export async function traceCommit(deferred: readonly Deferred[], { runAlone }: N
   for (const row of deferred.flatMap(({ rows }) => rows)) findTracedRow(row)?.update({ isStored: true });
   const dropped = deferred.filter(({ rows }) => rows.some(dropsSend));
   for (const { rows, frame } of dropped) await outside(() => checkRows(rows, frame.options.events, runAlone));
+  for (const row of dropped.flatMap(({ rows }) => rows)) await findTracedRow(row)?.repeat?.();
   return dropped;
 }
 
