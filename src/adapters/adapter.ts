@@ -121,6 +121,8 @@ export interface PublishMatcher {
   readonly unless?: ArgumentPath;
   /** Only where the project calls one of these members somewhere: `commit` of an aggregate tells nobody before `mergeObjectContext` has connected it. */
   readonly connectedBy?: readonly string[];
+  /** An argument that makes up for a missing call of `connectedBy`, such as the name of a queue. */
+  readonly connectedIf?: { readonly argument: ArgumentPath; readonly matches: RegExp };
   /** What the project has put there publishes in its place, `bus.publisher = …`: its method for each call. */
   readonly through?: {
     readonly on: ExternalName;

@@ -145,6 +145,8 @@ export interface Finding {
   readonly bypassesOwnOutbox?: true;
   /** The handler makes several writes for the event that share no transaction. Internal. */
   readonly hasSeparateWrites?: true;
+  /** The writes by which its publisher notes the event in a log table. They are not among `writes`. Internal. */
+  readonly logWrites?: readonly Span[];
   /** Its quiet scope states `all-writes`, and the code gives only `last-write`. Internal. */
   readonly isProtectionLowered?: true;
 }

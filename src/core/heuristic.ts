@@ -33,7 +33,8 @@ export const assumptions = {
   'lock-table': "A table such as 'job_locks' only says which worker runs a job.",
   'idempotency-table': "A table such as 'idempotency_keys' only records earlier requests.",
   'migration-table': "A table such as 'schema_migrations' belongs to a migration tool.",
-  'audit-table': "No event announces a row of a table such as 'audit_log' that is committed after the publish.",
+  'audit-table':
+    "No event announces a row of a table such as 'audit_log' that is committed after the publish, or that a publisher adds for a caller that writes.",
   'processed-messages-table':
     "A message is delivered again unless it is recorded, after the publish, in a table such as 'processed_events'.",
   'checkpoint-table': "Work is repeated unless it is recorded, after the publish, in a table such as 'checkpoints'.",

@@ -1,22 +1,31 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** Calls that wait for something to take off a list. */
-const BLOCKING = [
-  'blpop',
-  'brpop',
-  'brpoplpush',
-  'blmove',
-  'blmpop',
+const POPS = [
   'blPop',
   'brPop',
   'brPopLPush',
   'blMove',
   'blmPop',
-  'BLPOP',
-  'BRPOP',
+  'lPop',
+  'rPop',
+  'lPopCount',
+  'rPopCount',
+  'rPopLPush',
+  'lMove',
+  'lmPop',
 ];
-/** Names of lists that are looked at, and not worked off. */
-const NO_CACHE = /^(?!.*(?:cache|recent|latest|history|timeline|feeds?\b|logs?\b))/i;
+
+/** A list is a queue where the project takes items off one, or where its name says so. Otherwise it is a cache. */
+export const redisLists = {
+  pushes: ['lpush', 'rpush', 'lPush', 'rPush'],
+  /** Calls that wait for an item, or poll for one. */
+  pops: POPS.flatMap((name) => [name, name.toLowerCase(), name.toUpperCase()]),
+  /** Such a list may be polled by a script, or by another service. */
+  queueName: /queue|(?<![a-z])(?:jobs?|tasks)(?::pending)?$/i,
+  /** Leaves out the names of lists that are looked at, and not worked off. */
+  noCache: /^(?!.*(?:cache|recent|latest|history|timeline|feeds?\b|logs?\b))/i,
+};
+
 /** Calls that are told a command of Redis by its name, or a list of such. */
 const SPELLED = ['call', 'sendCommand', 'send_command', 'addCommand', 'multi', 'pipeline', 'batch'];
 
@@ -112,17 +121,17 @@ const redisMessaging = {
       destination: [0],
       message: 1,
     },
-    // A list is a queue where somebody waits for what is pushed, and else a cache.
     {
       effect: 'publish',
       on: ['ioredis:Redis', 'redis:RedisClientType', 'ioredis:Pipeline'],
-      call: ['lpush', 'rpush', 'lPush', 'rPush'],
+      call: redisLists.pushes,
       bus: 'redis',
       transport: 'broker',
       destination: [0],
       message: 1,
-      connectedBy: BLOCKING,
-      only: { argument: 0, matches: NO_CACHE },
+      connectedBy: redisLists.pops,
+      connectedIf: { argument: 0, matches: redisLists.queueName },
+      only: { argument: 0, matches: redisLists.noCache },
     },
     {
       effect: 'publish',

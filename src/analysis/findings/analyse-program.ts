@@ -99,7 +99,12 @@ export function analyseProgram({
     isJavaScript,
     slice,
   });
-  const groups = findingGroups(isAboutWriteIn(program), isShortcutIn(program));
+  const groups = findingGroups(
+    isAboutWriteIn(program),
+    isShortcutIn(program),
+    scopeCallsOf(state),
+    state.disabledHeuristics,
+  );
   const entries = runEntries(state, groups, onProgress);
   const textOf = ({ file, start, end }: Span): string => shorten((workspace.read(file) ?? '').slice(start, end));
   const isObserved = observedEvents(state, { trustsNames: !state.disabledHeuristics.has(OBSERVING_SUBSCRIBER.id) });

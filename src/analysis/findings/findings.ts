@@ -11,11 +11,13 @@ import type {
   Write,
 } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
+import type { DisabledHeuristics } from '../../core/heuristic.js';
 import { mergeJobs, UNNAMED_JOB } from '../../core/jobs.js';
 import { isWithin, type CallSite, type Span } from '../../core/place.js';
 import { withSeparateWrites } from '../../core/protection.js';
 import type { CallNode, PublishEffect, WriteEffect } from '../domain/effects.js';
 import type { Occurrence, Pair } from '../domain/occurrences.js';
+import type { ScopeCalls } from '../models/libraries/scope-calls.js';
 import { isOnlyDeclared } from '../interpreter/transaction-handles.js';
 import type { Walk } from '../paths/walk-result.js';
 import { spanKey } from '../symbols/keys.js';
@@ -24,6 +26,7 @@ import { atDepths, depthsOf, isCallersWrite, meetingDepth } from './depths.js';
 import { whereWritten } from './kept-callbacks.js';
 import type { IsObserved } from './observers.js';
 import { oneOfEach, type Way } from './one-of-several.js';
+import { splitPairs, writesApart } from './publisher-writes.js';
 import type { IsShortcut } from './shortcuts.js';
 import { isBehindLookup, isIncidental, isOfUnitOfWork } from './units-of-work.js';
 import { witnessOf, type Source } from './witness.js';
@@ -51,6 +54,7 @@ interface Group {
   readonly known: Map<WriteEffect, number[]>;
   /** In every run, only a setting puts the publish in the place of a write to the project's own outbox. */
   isShortcut: boolean;
+  logWrites?: readonly Span[];
 }
 
 /** What all entries are found to do wrong, as far as they were added. */
@@ -62,24 +66,36 @@ export interface FindingGroups {
 }
 
 /** Starts with none. */
-export function findingGroups(isAboutWrite: IsAboutWrite, isShortcut: IsShortcut): FindingGroups {
+export function findingGroups(
+  isAboutWrite: IsAboutWrite,
+  isShortcut: IsShortcut,
+  scopeCalls: ScopeCalls,
+  disabled: DisabledHeuristics,
+): FindingGroups {
   const groups = new Map<string, Group>();
   const settled = new Set<string>();
   /** Callers whose own write is lost with the event of a helper that is a finding itself. */
   const callers = new Set<Group>();
+  /** The publishers that only note their event in a log table, and whose callers are the handlers. */
+  const loggers = new Set<string>();
   return {
     add(entry, pairs) {
       const pairsOf = groupBy(pairs, ({ publish }) => publish);
       for (const publish of entry.walk.publishes) {
         if (publish.effect.isRequest || !pairsOf.has(publish)) continue;
-        for (const met of whereWritten(publish, (pairsOf.get(publish) ?? []).filter(isOneOperation))) {
-          const add = (found: { depth: number; pairs: readonly Pair[] }): Group => {
-            const group = addTo(groups, entry, met.publish, found);
+        for (const found of whereWritten(publish, (pairsOf.get(publish) ?? []).filter(isOneOperation))) {
+          const { announced, logged } = splitPairs(found.pairs, scopeCalls, disabled);
+          const met = { ...found, pairs: announced };
+          const add = (own: { depth: number; pairs: readonly Pair[] }): Group => {
+            const group = addTo(groups, entry, met.publish, own);
+            if (logged.length > 0) group.logWrites = logged.map(({ write }) => write.effect.span);
             group.isShortcut &&= isShortcut(publish, entry.walk.publishes);
             return group;
           };
           const { depths, isSettled } = depthsOf(met.pairs);
           const handlerOf = (depth: number): Span => handlerAt(entry, met.publish.stack, depth).span;
+          for (const pair of logged)
+            loggers.add(settledKey(met.publish.effect, { span: handlerOf(meetingDepth(pair)) }));
           if (isSettled) settled.add(settledKey(met.publish.effect, { span: handlerOf(depths[0] as number) }));
           for (const each of atDepths(met.pairs, depths, handlerOf)) add(each);
           const innermost = depths[0] as number;
@@ -95,9 +111,11 @@ export function findingGroups(isAboutWrite: IsAboutWrite, isShortcut: IsShortcut
       }
     },
     findings(source, isObserved) {
+      for (const key of loggers) settled.delete(key);
       const ordinals = new Map<string, number>();
       const isOpen = ({ effects, entry, publish, depth, pairs }: Group): boolean => {
         const handler = refAt(entry, publish.stack, depth);
+        if (loggers.has(settledKey(publish.effect, handler))) return false;
         return [...effects].some(
           (effect) =>
             !isObserved(effect, pairs.every((pair) => isGivenWork(pair, depth, handler)) ? undefined : handler),
@@ -124,7 +142,9 @@ export function findingGroups(isAboutWrite: IsAboutWrite, isShortcut: IsShortcut
         toCallKey,
       );
       return [...kept]
-        .map((group) => withJobs(toFinding(group, source, ordinals), [group, ...(dropped.get(toCallKey(group)) ?? [])]))
+        .map((group) =>
+          withJobs(toFinding(group, source, ordinals, scopeCalls), [group, ...(dropped.get(toCallKey(group)) ?? [])]),
+        )
         .sort(byPlace);
     },
   };
@@ -255,9 +275,10 @@ function refAt({ ref }: EntryWalk, stack: readonly CallNode[], depth: number): F
 }
 
 function toFinding(
-  { entry, publish, effects, depth, pairs: all, isShortcut }: Group,
+  { entry, publish, effects, depth, pairs: all, isShortcut, logWrites }: Group,
   source: Source,
   ordinals: Map<string, number>,
+  scopeCalls: ScopeCalls,
 ): Finding {
   const handler = handlerAt(entry, publish.stack, depth);
   const pairs = all.filter((pair) => !isOpenAfterAll(pair, all));
@@ -274,7 +295,7 @@ function toFinding(
       ? (publish.quiet?.stage ?? 'dual-publish')
       : ('legacy' as const);
   const protection = stage === 'legacy' ? undefined : publish.quiet?.protection;
-  const hasSeparateWrites = pairs.some((pair) => (pair.publish.splitDepth ?? -1) >= depth);
+  const hasSeparateWrites = writesApart(pairs, depth, scopeCalls);
   const calls = publish.stack.slice(depth);
   const isGuess =
     [...calls, ...decisive.flatMap((pair) => pair.write.stack.slice(depth))].some((call) => call.isGuess) ||
@@ -291,6 +312,7 @@ function toFinding(
     stage,
     ...withSeparateWrites(protection, hasSeparateWrites),
     ...(hasSeparateWrites && { hasSeparateWrites }),
+    ...(logWrites !== undefined && { logWrites }),
     ...(isShortcut && { bypassesOwnOutbox: true }),
     severity:
       stage === 'legacy' &&

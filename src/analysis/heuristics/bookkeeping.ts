@@ -46,6 +46,24 @@ export const AUDIT_TABLE = byPattern(
   /(?:^|[-_.])audits?$|audit[-_]?(?:logs?|trails?|entr(?:y|ies)|records?)$/i,
 );
 
+/** A table such as `order_history` or `EventLog` only notes what has happened to other rows. */
+export const HISTORY_TABLE = byPattern(
+  'history-table',
+  /(?:[hH]istor(?:y|ies)|(?:^|[-_.])logs?|Logs?)(?:[-_]?[eE]ntr(?:y|ies))?(?:Entity|Model)?$/,
+);
+
+/** A table such as `events` is such a log if a publisher fills it. Elsewhere it may hold concerts. */
+export const ACTIVITY_TABLE = byPattern(
+  'activity-table',
+  /(?:events?|activit(?:y|ies)|journals?|timelines?)(?:entity|model)?$/i,
+);
+
+/** A function such as `announce` or `Events.record` tells of what its caller has done. */
+export const PUBLISHER_NAME = byPattern(
+  'publisher-name',
+  /(?:^|\.)(?:publish|emit|announce|dispatch|notify|track|record|log|send|trigger|fire|raise|broadcast)(?![a-z])\w*$/,
+);
+
 /** A table such as `processed_events` only records which messages a consumer has handled. */
 export const PROCESSED_MESSAGES_TABLE = byPattern(
   'processed-messages-table',

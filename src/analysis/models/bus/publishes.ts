@@ -54,7 +54,8 @@ export function pushPublish(
   )
     return;
   if (matcher.only !== undefined && !matchesOnlyPattern(matcher.only, call)) return;
-  if (matcher.connectedBy?.every((member) => !isCalledAnywhere(state, `.${member}`)) === true) return;
+  const isNamed = matcher.connectedIf !== undefined && matchesOnlyPattern(matcher.connectedIf, call);
+  if (!isNamed && matcher.connectedBy?.every((member) => !isCalledAnywhere(state, `.${member}`)) === true) return;
   const sendsRecorded = matcher.tellsNoted?.includes(call.method as string) === true; // `aggregate.commit()` publishes recorded events
   if (sendsRecorded && !mayRecordEvents(state, receiver)) return;
   const body = bodyOf(frame, matcher.message, call);

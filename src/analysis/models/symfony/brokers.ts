@@ -1,7 +1,9 @@
-/** Models PHP clients that publish straight to a broker, without Messenger: php-amqplib, ext-amqp and Enqueue. */
+/** Models PHP clients that publish straight to a broker, without Messenger: php-amqplib, ext-amqp, Enqueue and Redis. */
+import { redisLists } from '../../../adapters/redis-messaging/index.js';
 import { UNKNOWN, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
-import type { Frame } from '../../interpreter/state.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { isCalledAnywhere } from '../../interpreter/call-sites.js';
 import { toPublish } from './effects.js';
 import { libraryValue, type LibraryType } from './library-types.js';
 
@@ -18,6 +20,7 @@ const PUBLISHERS: Partial<Record<LibraryType, Publisher>> = {
   'amqp-exchange': { bus: 'ext-amqp', methods: ['publish'], destination: [1] },
   'enqueue-client': { bus: 'enqueue', methods: ['sendEvent', 'sendCommand'], destination: [0] },
   'enqueue-producer': { bus: 'enqueue', methods: ['send'], destination: [] },
+  redis: { bus: 'redis-list', methods: redisLists.pushes, destination: [0] },
 };
 
 /** @internal For the scripts that write the manual's tables. */
@@ -30,6 +33,13 @@ export const CONSUMERS: readonly { readonly type: string; readonly method: strin
   { type: 'OldSound\\RabbitMqBundle\\RabbitMq\\ConsumerInterface', method: 'execute', bus: 'php-amqplib' },
   { type: 'Interop\\Queue\\Processor', method: 'process', bus: 'enqueue' },
 ];
+
+export function pushesOntoQueue(state: InterpreterState, { method, args: [list] }: Call): boolean {
+  const { pushes, pops, queueName, noCache } = redisLists;
+  const name = list?.kind === 'string' ? list.value : '';
+  if (!pushes.includes(method ?? '') || !noCache.test(name)) return false;
+  return queueName.test(name) || pops.some((each) => isCalledAnywhere(state, `.${each}`));
+}
 
 /** Evaluates a call on a broker's client, and adds a publish for `$channel->basic_publish(…)` and the like. Null for unknown methods. */
 export function callBroker(frame: Frame, type: LibraryType, call: Call): Value | null {

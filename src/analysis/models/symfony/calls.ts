@@ -11,7 +11,7 @@ import type { Frame, InterpreterState, SpecialFunction } from '../../interpreter
 import { pushWrapperPublish } from '../bus/publishes.js';
 import { ancestorsOf } from '../php/classes.js';
 import { projectOf, settingsOf } from './application.js';
-import { callBroker } from './brokers.js';
+import { callBroker, pushesOntoQueue } from './brokers.js';
 import { callBundle } from './bundles.js';
 import { argumentValue, namedService } from './container.js';
 import { noteDispatch } from './dispatches.js';
@@ -100,6 +100,8 @@ function callKnownType(state: InterpreterState, frame: Frame, receiver: External
       if (call.method === 'getDoctrine') return libraryValue('registry');
       if (call.method === 'dispatchMessage') return dispatchMessage(state, frame, null, call);
       return call.method === 'get' && first?.kind === 'string' ? namedService(state, frame, first.value) : null;
+    case 'redis':
+      return pushesOntoQueue(state, call) ? callBroker(frame, type, call) : null;
     default:
       return callBroker(frame, type, call);
   }

@@ -104,6 +104,7 @@ const TYPES = {
   ],
   'enqueue-context': ['Interop\\Queue\\Context', 'Interop\\Amqp\\AmqpContext'],
   'enqueue-producer': ['Interop\\Queue\\Producer', 'Interop\\Amqp\\AmqpProducer'],
+  redis: ['Redis', 'RedisCluster', 'Predis\\Client', 'Predis\\ClientInterface'],
 } as const;
 
 export type LibraryType = keyof typeof TYPES;

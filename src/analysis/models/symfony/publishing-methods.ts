@@ -1,3 +1,4 @@
+import { redisLists } from '../../../adapters/redis-messaging/index.js';
 import type { SymfonySettings } from '../../../ir/symfony-settings.js';
 import { HANDLE_TRAIT } from './calls.js';
 import { BROKER_METHODS } from './brokers.js';
@@ -14,8 +15,10 @@ export function publishingMethods(
   const hasMessenger =
     [...imported].some((name) => name.startsWith('Symfony\\Component\\Messenger\\')) ||
     applications.some(({ problems, messenger }) => problems.length + messenger.transports.size > 0);
-  if (!hasClient && !hasMessenger) return [];
+  const pushes = types.includes('redis') ? redisLists.pushes : [];
+  if (!hasClient && !hasMessenger) return pushes.length === 0 ? [] : [...pushes, 'publishThrough', 'publishWith'];
   return [
+    ...pushes,
     'dispatch',
     'dispatchMessage',
     'store',

@@ -141,7 +141,7 @@ export function checkClientCall(plan: ScopePlan, call: ClientCall, bus: string):
   requireGenerated(plan, 'Routing/ConfirmedCalls.php');
   requireGenerated(plan, 'ClientCall.php');
   if (call.route !== null) checkPortInKernels(plan, call.route.owner);
-  const isAmqp = bus !== 'enqueue' && stepsBelow(plan.steps, call).length === 0;
+  const isAmqp = bus.includes('amqp') && stepsBelow(plan.steps, call).length === 0;
   plan.verdict.ask(
     questionId('duplicates', plan.subject.file, plan.subject.name),
     clientDuplicatesText({ call: describe(call), isAmqp }),
