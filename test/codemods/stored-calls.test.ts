@@ -33,27 +33,26 @@ it('offers a stored call only where a row can repeat it, and recommends it only 
     arrow: ['entry yes', 'await notify(id);'],
     withEffect: ['entry', 'await mail(id);'],
     withRemoval: ['entry undo', 'await replace(id);'],
-    instance: ['gap as-is', 'await tell({ loan: new Loan() });'],
-    mapped: ['gap as-is', 'await tell([id].map(() => new Loan()));'],
-    filtered: ['gap as-is', 'await tell([...[new Loan()].filter(Boolean)]);'],
-    pushed: ['gap as-is', 'const loans = []; loans.push(new Loan()); await tell(loans);'],
-    mappedToIds: ['entry yes', 'await tell([new Loan()].map((loan) => loan.id));'],
+    instance: ['entry yes', 'await tell({ loan: new Loan() });'],
+    unawaited: ['entry again', 'note(id).catch(console.error);'],
+    writes: ['entry again', 'await note(id);'],
     callback: ['gap as-is', 'await tell(() => id);'],
-    method: ['gap as-is', 'await useMethod(flag);'],
+    method: ['entry yes', 'await useMethod(flag);'],
     asyncContext: ['gap as-is', 'await useContext();'],
     objectOfRequest: ['gap as-is', 'const desk = new Desk(flag); await desk.tell(id);'],
     closure: ['gap as-is', `async function own() { ${lookUp} ${send} } await own();`],
-    skipsQueued: ['gap as-is', 'await unlessQueued(id);'],
-    skipsSeen: ['gap as-is', 'await unlessSeen(id);'],
-    changesArgument: ['gap as-is', 'await count({ count: 0 });'],
+    skipsQueued: ['entry behind', 'await unlessQueued(id);'],
+    skipsSeen: ['entry behind', 'await unlessSeen(id);'],
+    changesArgument: ['entry behind', 'await count({ count: 0 });'],
     otherGap: ['gap as-is', `${lookUp} await tell(id);`],
   };
   const mapCases = (pick) => Object.fromEntries(Object.entries(cases).map(([name, each]) => [name, each[pick]]));
-  const { run } = await project(script(head, mapCases(1)), ['bullmq']);
+  const note = `async function note(id) { await db('history').insert({ id }); ${send} }`;
+  const { run } = await project(script(`${head}\n${note}`, mapCases(1)), ['bullmq']);
 
   const asked = (await run('scan')).findings.map(({ handler, rewrite: { questions } }) => {
     const [{ id, recommended, text }] = questions;
-    const words = [id.split(':')[0], recommended?.value, /undo/.exec(text)?.[0]];
+    const words = [id.split(':')[0], recommended?.value, /undo|again|behind/.exec(text)?.[0]];
     return [handler.name, words.filter(Boolean).join(' ')];
   });
 
@@ -110,8 +109,80 @@ it('restores plain arguments exactly, and names one that it cannot store', () =>
   circular.self = circular;
 
   expect(unpackArguments(JSON.parse(JSON.stringify(packArguments('tell', args))))).toStrictEqual(args);
-  for (const loan of [new Map(), new (class {})(), () => 1, circular])
+  class Secret {
+    #code = 1;
+    read() {
+      return this.#code;
+    }
+  }
+  for (const loan of [new WeakMap(), new Secret(), () => 1, circular])
     expect(() => packArguments('tell', [1, { loan }])).toThrow(/argument 2\.loan\S* of 'tell' is/);
+});
+
+it('restores an instance with its class, and with no other class of that name', () => {
+  class Loan {
+    items = [{ loan: this }];
+    tags = new Map([['due', new Set([new Date(7)])]]);
+  }
+  const makeClass = () => class Fine {};
+  const store = (value) => JSON.stringify(packArguments('tell', [value]));
+  const restore = (json) => unpackArguments(JSON.parse(json))[0];
+
+  const loan = restore(store(new Loan()));
+
+  expect(loan).toStrictEqual(new Loan());
+  expect(loan.items[0].loan).toBe(loan);
+  expect(() => restore(store(loan).replace(/Loan#\w+/, 'Loan#0'))).toThrow(/'Loan' of an argument has changed/);
+  expect(() => restore(store([new (makeClass())(), new (makeClass())()]))).toThrow(/several classes/);
+});
+
+it('moves a stored call before a gap, once its owner has agreed to both', async () => {
+  const { rewrite, read } = await project(script(head, { lend: `${lookUp}\n  await tell(id);` }), ['bullmq']);
+
+  const [gap] = (await rewrite('lend')).questions;
+  const { questions } = await rewrite('lend', '--answer', 'gap=publish-first');
+  await rewrite('lend', '--answer', 'gap=publish-first', '--answer', 'entry=yes');
+
+  expect(gap.choices.map(({ value }) => value)).toContain('publish-first');
+  expect(questions.map(({ id }) => id)).toEqual(['entry:src/loans.js:tell']);
+  expect(read('src/loans.js')).toMatch(/storedCall\('tell'[^]*fetch\('\/price'\)/);
+});
+
+it('stores the call of a client that has no bus', async () => {
+  const clients = `const { Client } = require('@temporalio/client');
+const { EventPublisher } = require('@acme/kafka-client');
+const temporal = new Client();
+const publisher = new EventPublisher();`;
+  const handlers = {
+    signal: "await temporal.workflow.signalWithStart('lend', { workflowId: id, signal: 'lent', signalArgs: [flag] });",
+    publish: "await publisher.publish('lent', { id }, { flag });",
+  };
+  const { agree, read } = await project(script(clients, handlers), ['@temporalio/client', '@acme/kafka-client']);
+
+  for (const name of Object.keys(handlers)) expect(await agree(name)).toMatch(/"written".*Protection: all-writes/);
+  expect(read('src/loans.js').match(/storedCall\(/g)).toHaveLength(2);
+});
+
+it('says nothing of a rollback where a send follows an optional transaction', async () => {
+  const source = `const { Sequelize } = require('sequelize');
+const sequelize = new Sequelize('postgres://localhost/library');
+const Loan = sequelize.define('loan', {});
+const queue = new (require('bullmq').Queue)('loans');
+async function tell(id) { ${send} }
+async function lend(id, transaction) {
+  await Loan.create({ id }, { transaction });
+  if (transaction) transaction.afterCommit(() => tell(id));
+  else await tell(id);
+}
+exports.alone = (id) => lend(id);
+exports.inside = (id) => sequelize.transaction((transaction) => lend(id, transaction));`;
+  const manifest = JSON.stringify({ name: 'library', dependencies: { sequelize: '6', pg: '8', bullmq: '5' } });
+  const { agree } = await project({ 'package.json': manifest, 'src/loans.js': source }, []);
+
+  const report = await agree('lend');
+
+  expect(report).toContain('"outcome":"written"');
+  expect(report).not.toMatch(/bypasses it|was sent inside a transaction/);
 });
 
 it('does not mark a call as sent if its repeat skips a send that has failed', async () => {
@@ -132,7 +203,7 @@ it('does not mark a call as sent if its repeat skips a send that has failed', as
   expect(outcomes).toEqual(['unsent', 'thrown', 'sent', 'sent']);
 });
 
-it('judges arguments by their types before set-up, and warns of those that are stored whole', async () => {
+it('offers a stored call before set-up, and warns of arguments that are stored whole', async () => {
   const source = `import { Queue } from 'bullmq';
 import knex from 'knex';
 import { Loan, Slip } from '@/types';
@@ -155,36 +226,6 @@ export class Desk {
   const { agree } = await project(files, []);
 
   const asked = JSON.parse(stdout).findings.map(({ rewrite }) => rewrite.questions.map(({ id }) => id.split(':')[0]));
-  expect(asked).toEqual([['gap'], ['entry']]);
+  expect(asked).toEqual([['entry'], ['entry']]);
   expect(await agree('Desk.withData')).toContain("The fields of 'slip'");
-});
-
-it("offers no stored call for a Decimal in one of Prisma's rows", async () => {
-  const cases = {
-    row: ['gap', 'fine.create({})', 'row'],
-    copy: ['gap', 'fine.create({})', '{ ...row }'],
-    field: ['gap', 'fine.create({})', 'row.amount'],
-    included: ['gap', 'member.create({ include: { fines: true } })', 'row'],
-    otherField: ['entry', 'fine.create({})', 'row.id'],
-    selected: ['entry', 'fine.create({ select: { id: true } })', 'row'],
-    otherModel: ['entry', 'member.create({})', 'row'],
-  };
-  const handlers = Object.entries(cases).map(
-    ([name, [, write, value]]) =>
-      `exports.${name} = async function ${name}() { const row = await db.${write}; await tell(${value}); };`,
-  );
-  const files = {
-    'package.json': JSON.stringify({ name: 'library', dependencies: { '@prisma/client': '6', bullmq: '*' } }),
-    'prisma/schema.prisma': `datasource db {\n provider = "postgresql"\n url = env("DATABASE_URL")\n}
-model Fine {\n id Int @id\n amount Decimal?\n}\nmodel Member {\n id Int @id\n fines Fine[]\n}\n`,
-    'src/loans.js': [
-      "const { PrismaClient } = require('@prisma/client');\nconst db = new PrismaClient();",
-      head,
-      ...handlers,
-    ].join('\n'),
-  };
-
-  const { obstacles } = await project(files, []);
-
-  expect(await obstacles()).toEqual(Object.fromEntries(Object.entries(cases).map(([name, [kind]]) => [name, kind])));
 });

@@ -71,7 +71,8 @@ it.skipIf(!redis.available || !batches[0].database.available).each(batches)(
 
       const killed = Object.entries(runs).filter(([id]) => id.startsWith(`${name} `));
       expect(new Set(killed.map(([, { isSaved }]) => isSaved)), label).toEqual(new Set([true, false]));
-      for (const [id, { isSaved, jobs, eventIds }] of killed) {
+      for (const [id, { isSaved, jobs, eventIds, notes }] of killed) {
+        expect.soft(notes > 0, `${id} ${label}`).toBe(isSaved && program.writes);
         const behindInbox = jobs.filter((_, at) => eventIds.indexOf(eventIds[at]) === at);
         expect.soft(behindInbox.sort(), `${id} ${label}`).toEqual(isSaved ? before.none.jobs.toSorted() : []);
         if (!isFanOut) expect(rowIds, label).toEqual(expect.arrayContaining(eventIds));

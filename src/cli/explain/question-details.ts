@@ -20,7 +20,7 @@ export const questionDetails: Readonly<Record<string, readonly string[]>> = {
   subscriptions: [
     'This happens with a loop, a factory or a base class. Answer `yes` if each event reaches only one of the subscriptions. Otherwise give each its own function.',
   ],
-  entry: ['Answer `yes` if its arguments are plain data, and recovery or the relay may repeat the call.'],
+  entry: ['Answer `yes` if recovery or the relay may repeat the call, with all that the question lists.'],
   loader: ['Answer `yes` if each request has its own loader.'],
   callback: ['Answer `yes` if the function only calls its callback and waits for it.'],
   'request-context': ['Answer `yes` if the code always runs in a RequestContext or on a fork.'],

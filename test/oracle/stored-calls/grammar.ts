@@ -2,6 +2,7 @@
 import { createRandom } from '../grammar.js';
 
 const work = {
+  note: "await db('history').insert({ id });",
   connect: 'await queue.waitUntilReady();',
   lookUp: "extra = (await db('loans').where({ id }).count())[0].count;",
   fetch: 'extra = await (await fetch(`${process.env.SHOP_URL}/price/${id}`)).text();',
@@ -30,23 +31,45 @@ export function drawProgram(seed) {
     use: pick('once', 'once', 'twice', 'read'),
   };
   const reaction = Object.keys(reactions)[seed % 5];
-  return { ...drawn, reaction, name: `lend${seed}`, publisher: `tell${seed}` };
+  // Any five seeds in a row have each of these.
+  const traits = { writes: seed % 3 !== 0, takesInstance: seed % 2 === 0, ...(seed % 4 === 2 && { use: 'unawaited' }) };
+  return { ...drawn, ...traits, reaction, name: `lend${seed}`, publisher: `tell${seed}` };
 }
 
-export function renderProgram({ name, publisher, obstacle, more, reaction, isFanOut, isMethod, use }) {
+export function renderProgram({
+  name,
+  publisher,
+  obstacle,
+  more,
+  reaction,
+  isFanOut,
+  isMethod,
+  use,
+  writes,
+  takesInstance,
+}) {
   const add = (job) => `await queue.add(${job}, { id, note, extra, due: due.getTime(), keys: Object.keys(rest) });`;
   const send = isFanOut ? `for (const who of ['owner', 'guest']) ${add('who')}` : add("'lent'");
-  const before = [...more, obstacle].map((each) => work[each]).join('\n');
+  const before = [...(writes ? ['note'] : []), ...more, obstacle].map((each) => work[each]).join('\n');
   const tail = `${publisher}(id, note = 'none', due, rest) {\nlet extra;\n${reactions[reaction](before, send)}\nreturn true;\n}`;
   const exported = isMethod ? 'teller' : publisher;
-  const call = (note) =>
-    `await ${isMethod ? 'teller.' : ''}${publisher}(id, ${note}, new Date(7), { z: undefined, a: 1 })`;
+  // The patch names the first class. The runtime has to find the second among the exports.
+  const due = takesInstance ? 'new Due(toDay(7))' : 'new Date(7)';
+  const start = (note) => `${isMethod ? 'teller.' : ''}${publisher}(id, ${note}, ${due}, { z: undefined, a: 1 })`;
+  const call = (note) => `await ${start(note)}`;
   const uses = {
     once: `${call('undefined')};\n  return 'done';`,
     twice: `${call('undefined')};\n  ${call('null')};\n  return 'done';`,
+    unawaited: `${start('undefined')}.catch(console.debug).finally(() => console.info('told'));\n  return 'started';`,
     read: `const isTold = ${call('undefined')};\n  return { isTold };`,
   };
   return {
+    'src/day.js': `class Day {
+  constructor(at) { this.at = new Date(at); }
+  toMs() { return this.at.getTime(); }
+}
+module.exports = { Day, toDay: (at) => new Day(at) };
+`,
     [`src/${publisher}.js`]: `const { db } = require('./db');
 const { queue } = require('./queue');
 ${isMethod ? `class Teller {\nasync ${tail}\n}\nconst teller = new Teller();` : `async function ${tail}`}
@@ -54,6 +77,12 @@ module.exports = { ${exported} };
 `,
     [`src/${name}.js`]: `const { db } = require('./db');
 const { ${exported} } = require('./${publisher}');
+const { toDay } = require('./day');
+
+class Due {
+  constructor(day) { this.day = day; }
+  getTime() { return '${name} ' + this.day.toMs(); }
+}
 
 async function ${name}(id) {
   await db('loans').insert({ id });

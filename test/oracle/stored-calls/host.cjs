@@ -47,6 +47,15 @@ globalThis.fetch = async (url) => {
   return asStep(Promise.resolve(new globalThis.Response('9')));
 };
 
+/** Runs a handler, and waits for a publisher that it has only started. That one reports to the console. */
+async function request(name, id) {
+  let error = null;
+  console.debug = ({ message }) => (error = message);
+  const told = new Promise((resolve) => (console.info = resolve));
+  const result = await handlers[name](id);
+  return result === 'started' ? told.then(() => ({ result, error })) : result;
+}
+
 async function drain() {
   while ((await db('outbox').where({ status: 'pending' })).length > 0) await pause(20);
 }
@@ -56,6 +65,7 @@ async function describe(id, result) {
   return {
     result,
     isSaved: (await db('loans').where({ id })).length > 0,
+    notes: (await db('history').where({ id })).length,
     jobs: jobs.map(({ name, data }) => JSON.stringify([name, { ...data, id: null }])),
     eventIds: jobs.map(({ opts }) => opts.eventId),
     calls: calls.filter((call) => call.id === id).map(({ kind, isCommitted }) => `${kind} ${isCommitted}`),
@@ -68,7 +78,7 @@ async function runWithFaults() {
     const results = {};
     fault = each;
     for (const name of names)
-      results[name] = await handlers[name](`${phase} ${each} ${name}`).catch(({ message }) => ({ error: message }));
+      results[name] = await request(name, `${phase} ${each} ${name}`).catch(({ message }) => ({ error: message }));
     fault = null;
     await drain();
     for (const name of names) (runs[name] ??= {})[each] = await describe(`${phase} ${each} ${name}`, results[name]);
@@ -78,7 +88,7 @@ async function runWithFaults() {
 
 const phases = {
   async original() {
-    await db.raw('CREATE TABLE loans (id text)');
+    await db.raw('CREATE TABLE loans (id text); CREATE TABLE history (id text)');
     for (const file of readdirSync('migrations')) await require(`./migrations/${file}`).up(db);
     return runWithFaults();
   },
@@ -91,7 +101,7 @@ const phases = {
         ids.push(`${name} ${step}`);
         isStopped = await new Promise((resolve) => {
           onStopped = resolve;
-          handlers[name](ids.at(-1)).then(() => resolve(false));
+          request(name, ids.at(-1)).then(() => resolve(false));
         });
       }
     writeSync(1, JSON.stringify(ids));

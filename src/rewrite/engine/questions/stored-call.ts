@@ -1,6 +1,8 @@
 /** The wording of the question whether the call of a publisher may be stored and repeated. */
-import type { Question, SourceLine } from '../../../core/outcome.js';
+import { note, type Note } from '../../../core/note.js';
+import type { CodemodResult, Question, SourceLine } from '../../../core/outcome.js';
 import type { Decision } from '../verdict.js';
+import { PUBLISH_FIRST } from './protection.js';
 
 const MAX_LISTED_CALLS = 5;
 
@@ -11,23 +13,31 @@ export interface StoredCallFacts {
   readonly harmless: readonly string[];
   readonly removals: readonly string[];
   readonly effects: readonly string[];
+  readonly writes: readonly string[];
+  /** Describes the code in it that was not followed. */
+  readonly unfollowed: readonly string[];
+  /** The runtime restores the class of an argument. */
+  readonly takesInstances: boolean;
   /** The runtime sees the answer of the client inside. */
   readonly isWatched: boolean;
   readonly hasFallback: boolean;
-  /** A failure before the send looks like a decision not to send. */
+  /** It may return without a send, also after a failure, or because it remembers its first run. */
   readonly maySkipSilently: boolean;
+  /** It changes an argument or a list, or asks the broker whether to send. */
+  readonly mayRemember: boolean;
 }
 
 export function storedCallQuestion(id: string, facts: StoredCallFacts): Decision {
-  const { name, lines, harmless, removals, effects } = facts;
+  const { name, lines, harmless, removals, effects, writes, unfollowed } = facts;
   const work = [...removals, ...effects, ...harmless];
-  const rest = work.length - MAX_LISTED_CALLS;
-  const listed = `${work.slice(0, MAX_LISTED_CALLS).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`;
   const sentences = [
     `The call of '${name}' can be stored with the write, so that recovery can repeat it.`,
-    work.length > 0 ? `Besides its send, it runs ${listed}.` : '',
+    work.length > 0 ? `Besides its send, it runs ${listCalls(work)}.` : '',
+    writes.length > 0 ? `Each repeat writes again: ${listCalls(writes)}.` : '',
     removals.length > 0 ? 'It removes or replaces something, so a late run can undo a later request.' : '',
-    'Are its arguments plain data, and may it run twice, late, and outside the request?',
+    facts.mayRemember ? 'What a run leaves behind may change what a repeat sends.' : '',
+    unfollowed.length > 0 ? `Not followed: ${listCalls(unfollowed)}.` : '',
+    `${facts.takesInstances ? 'May' : 'Are its arguments plain data, and may'} it run twice, late, and outside the request?`,
   ];
   return {
     id,
@@ -41,6 +51,31 @@ export function storedCallQuestion(id: string, facts: StoredCallFacts): Decision
   };
 }
 
+/** Adds the choice `publish-first` to the usual question about the gap, if it can move a stored call. */
+export function withMoveOf(stored: CodemodResult, usual: CodemodResult, gapId: string): CodemodResult {
+  if (stored.kind !== 'blocked' || usual.kind !== 'blocked') return usual;
+  const isMoveChoice = ({ value }: { readonly value: string }): boolean => value === PUBLISH_FIRST;
+  const move = stored.questions.find(({ id }) => id === gapId)?.choices.find(isMoveChoice);
+  const questions = usual.questions.map((each) => {
+    if (move === undefined || each.id !== gapId || each.choices.some(isMoveChoice)) return each;
+    const choice = { ...move, text: `${move.text} Its call is then stored, which takes one more answer.` };
+    const notOffered = (each.notOffered ?? []).filter((other) => !isMoveChoice(other));
+    return { ...each, choices: each.choices.toSpliced(-1, 0, choice), notOffered };
+  });
+  return { ...usual, questions };
+}
+
+/** Names the answer for a gap that is stated without a question. */
+export function describeOffer(id: string, call: string): Note {
+  const text = `To close the gap, store the call ${call}, if it may run twice and late: --answer ${id}=yes`;
+  return { ...note('task', text), questionId: id };
+}
+
+function listCalls(calls: readonly string[]): string {
+  const rest = calls.length - MAX_LISTED_CALLS;
+  return `${calls.slice(0, MAX_LISTED_CALLS).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`;
+}
+
 function describeOutcome({ isWatched, hasFallback, maySkipSilently }: StoredCallFacts): string {
   if (!isWatched)
     return 'The call is done once it has returned, so an error that it hides loses the event, as today. Its message carries no event id.';
@@ -49,7 +84,13 @@ function describeOutcome({ isWatched, hasFallback, maySkipSilently }: StoredCall
   return `The call is done once its client has confirmed the send.${limit}`;
 }
 
-function recommend({ removals, effects }: StoredCallFacts): Pick<Question, 'recommended'> {
-  if (removals.length > 0 || effects.length > 0) return {};
+function recommend({
+  removals,
+  effects,
+  writes,
+  unfollowed,
+  mayRemember,
+}: StoredCallFacts): Pick<Question, 'recommended'> {
+  if (mayRemember || [...removals, ...effects, ...writes, ...unfollowed].length > 0) return {};
   return { recommended: { value: 'yes', reason: 'Apart from its send, a second run changes nothing.' } };
 }

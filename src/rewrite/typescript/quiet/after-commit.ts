@@ -7,11 +7,18 @@
  */
 import { transactionsOf, type Finding, type Write } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
+import {
+  callsIn,
+  enclosingFunction,
+  findIn,
+  isFunctionNode,
+  isInside,
+  type FunctionNode,
+} from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Code } from '../shared/code/code.js';
 import { methodOf } from '../shared/code/method-name.js';
-import { describe, isInFrame, isPublish, rangeOf, levelsOf } from '../shared/code/steps.js';
+import { ancestorsOf, describe, isInFrame, isPublish, rangeOf, levelsOf, type Level } from '../shared/code/steps.js';
 import { useOf } from '../shared/code/uses.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { seesOtherValues } from '../shared/rules/changed-values.js';
@@ -75,6 +82,19 @@ function runsAfterCommit(code: Code, fn: FunctionNode): boolean {
     findCatchWithEffects(code, call) === null;
   const callers = code.callersOf(fn).filter((call) => call !== registration);
   return callers.length > 0 && callers.every(isAfterSuccess);
+}
+
+/** True for the second send of `if (unit) unit.afterCommit(send); else send()`, which runs only without a transaction. */
+export function replacesCallback(step: Level): boolean {
+  return levelsOf(step).some((level) =>
+    ancestorsOf(level).some((branch) => {
+      if (!ts.isIfStatement(branch) && !ts.isConditionalExpression(branch)) return false;
+      const tested = (ts.isIfStatement(branch) ? branch.expression : branch.condition).getText();
+      const arm = ts.findAncestor(level.node, ({ parent }) => parent === branch) ?? branch;
+      const callee = `${tested.replace(/^!/, '')}.afterCommit`;
+      return callsIn(branch).some((call) => call.expression.getText() === callee && !isInside(call, arm));
+    }),
+  );
 }
 
 /** Wraps the callback of a send, or refuses if the code could tell that it begins early. */

@@ -26,7 +26,7 @@ import { defer, isDeferrable } from '../shared/rules/deferral.js';
 import { checkExpectations } from '../shared/rules/expected-messages.js';
 import { handlerQuestionId } from '../shared/rules/plan-state.js';
 import { flowOf } from '../shared/trace/flow.js';
-import { writeStoreAhead } from './after-commit.js';
+import { replacesCallback, writeStoreAhead } from './after-commit.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import { isPrivate } from './commit-places.js';
 import type { Draft } from './draft.js';
@@ -89,7 +89,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   // A marker is the innermost wrap, and has to be there before a capture copies the text around it.
   writeMarkers(state, draft);
   writeCaptures(state, blocks);
-  for (const { step } of sends) if (isStoredCall(step)) writeStoredCall(state, step);
+  for (const send of sends) if (isStoredCall(send.step)) writeStoredCall(state, send);
   checkFound(state);
   const events = planEvents(state, modes);
   const deferredTypes = planRoutes(state, [...modes.keys()])
@@ -158,6 +158,7 @@ function checkSend(state: ScopeState, send: Send): void {
   if (!send.isInTransaction) return checkCatch(state, send);
   checkCallback(state, step);
   askAboutCompensation(state, step);
+  if (replacesCallback(step)) return;
   if (hasFallback(state.code, step))
     return verdict.notes.add(`${describe(step.call)} ran inside a transaction, and now follows the commit.`);
   verdict.notes.addAbout(

@@ -34,6 +34,7 @@ import { findExpectation } from '../shared/rules/expected-messages.js';
 import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
 import { catchesAround, isLogOnly, type Catch } from './catches.js';
 import { isInLoop, isRepeatedWith, leavesLoop, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
+import { isSeenByLaterCode } from './publishers.js';
 import { mayOvertake } from './races.js';
 import { isOnlyReported, routeError } from './send-errors.js';
 import { readSend, readsStoredResult, type Send } from './sends.js';
@@ -215,7 +216,7 @@ function canDoWithoutAnswer(state: ScopeState, send: Send, deferred: readonly Se
   const { code } = state;
   const { step, flow, block, isScoped, isInTransaction, lostWork } = send;
   if (isScoped || isInTransaction || callbackOf(step) !== undefined) return false;
-  if (readsStoredResult(code, send)) return false;
+  if (readsStoredResult(code, send) || isSeenByLaterCode(state, step)) return false;
   // A promise that cannot be followed may have a reader, unless it only ends in an `emit(…)` statement.
   if (flow.lost !== null && (lostWork !== null || !dropsListenersResult(flow.lost.node))) return false;
   if (flow.reader !== null || step.bus.transport === 'nest') {

@@ -27,6 +27,7 @@ import { findCommitBetween } from './deferral.js';
 import { listWaitingConnects } from './early-connects.js';
 import { isAfterHook, listHookWrites, type HookEffect } from './hook-effects.js';
 import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
+import { listLogWrites } from './publishers.js';
 import { mayOvertake } from './races.js';
 import { isAwaitedBy, type Send } from './sends.js';
 
@@ -138,6 +139,8 @@ export function findGaps(
   if (send.isPhantom) return [step];
   if (send.isInTransaction) return indexOf(steps).queries.before(step).length === 0 ? [step] : [];
   if (!writes.some((write) => mayPrecede(steps, write, step))) return [];
+  const logWrites = listLogWrites(state, step);
+  if (logWrites.length > 0) return logWrites;
   if (send.lostWork !== null) return [send.lostWork];
   // A barrier leaves no gap if another write follows it, since that write commits with the message.
   const isFollowedByWrite = (barrier: TraceStep): boolean => {

@@ -149,6 +149,7 @@ function findOtherWork(move: Move): string | null {
 function findObjection(move: Move, moves: readonly Move[]): string | null {
   const { draft, frame, publish } = move;
   const { code, steps } = draft.state;
+  const writes = findIn(publish, (node) => code.resolved(node)?.effects.write === true) !== undefined;
   for (const statement of listPassed(move, moves)) {
     const passed = stepsUnder(steps, { frame, node: statement });
     // The answer accepts that the event goes out although an outside call then fails, whoever throws its error.
@@ -160,6 +161,8 @@ function findObjection(move: Move, moves: readonly Move[]): string | null {
       return CANNOT_MOVE.passesWork(describe(statement));
     if (findExits(frame.fn, [statement]).length > 0 || passed.some(skips))
       return CANNOT_MOVE.passesExit(describe(statement));
+    // A read would see what a stored call writes.
+    if (writes && passed.some(isQuery)) return CANNOT_MOVE.notAlone(describe(publish));
     const value = findSharedValue(code, statement, publish);
     if (value !== null) return CANNOT_MOVE.depends(describe(statement), value);
   }

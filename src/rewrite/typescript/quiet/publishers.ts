@@ -1,18 +1,11 @@
 /**
- * Reads a publisher: a function of the project that leads to a send and writes nothing. Its call can be stored in place
- * of the message, and recovery then calls the function again. That is a stored call.
+ * Reads a publisher: a function that leads to a send. Its call can be stored in place of the message, and recovery then
+ * calls the function again. The live call is the original, so what is read here only informs the owner and the runtime.
  */
+import { getOrMake, oncePerObject } from '../../../core/memo.js';
+import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import {
-  isAsync,
-  isFunctionNode,
-  unwrap,
-  findIn,
-  enclosingFunction,
-  isInside,
-  type FunctionNode,
-} from '../../../editing/ast.js';
-import { findVariable, identifiersIn } from '../../../editing/scope.js';
+import { isAsync, isFunctionNode, unwrap, findIn, isInside, type FunctionNode } from '../../../editing/ast.js';
 import { Verdict } from '../../engine/verdict.js';
 import { findBuffer } from '../shared/calls/buffers.js';
 import { testsClientState } from '../shared/calls/client-publish.js';
@@ -24,12 +17,16 @@ import {
   isInFailurePath,
   isPublish,
   isQuery,
+  isStoredCall,
+  isWrite,
   levelsOf,
+  rangeOf,
   type PublishStep,
   type TraceStep,
 } from '../shared/code/steps.js';
 import { useOf } from '../shared/code/uses.js';
-import { changedBy, changesArgument } from '../shared/rules/changed-values.js';
+import { changesArgument } from '../shared/rules/changed-values.js';
+import type { PlanState } from '../shared/rules/plan-state.js';
 import { isBrokerModule } from '../shared/stacks/buses.js';
 import { readDecorators, readForeignCall } from '../shared/trace/actions.js';
 import { flowOf } from '../shared/trace/flow.js';
@@ -40,13 +37,18 @@ import { catchesAround, passesOn } from './catches.js';
 import { findReaction } from './compensation.js';
 import { isRetryLoop, addsToOuterList } from './failed-sends.js';
 import { loopsAround, mayPrecede } from './order.js';
-import { hasPlainArguments, readsRequest } from './stored-arguments.js';
+import { returnsValue } from './sends.js';
+import { isUnstorable, listGivenValues, readsRequest } from './stored-arguments.js';
+
+const MAX_TRACED_CALLS = 1_500;
+const MAX_COMPARED_SENDS = 12;
 
 export interface Publisher {
-  readonly fn: FunctionNode;
+  /** Null for a method of a client that has no bus. */
+  readonly fn: FunctionNode | null;
   /** The sends whose client the runtime can watch. */
   readonly sends: readonly PublishStep[];
-  /** Its reads and outside calls, apart from sends. */
+  /** Its queries and outside calls, apart from sends. */
   readonly work: readonly Work[];
   /** The code that does something else if a send fails. */
   readonly fallback: ts.Node | null;
@@ -55,24 +57,51 @@ export interface Publisher {
   /** Only a failure keeps it from sending. */
   readonly alwaysSends: boolean;
   readonly sendsSeveral: boolean;
+  /** It changes an argument or a list, or asks the broker whether to send. */
+  readonly mayRemember: boolean;
+  /** It writes or changes an argument, or may do so, which the code after it could see. */
+  readonly changesState: boolean;
 }
 
 export interface Work {
   readonly node: ts.Node;
   /** A `removal` changes what the broker has, and a pause counts as a `read`. An `effect` is anything else that others can observe. */
-  readonly kind: 'broker' | 'removal' | 'read' | 'effect';
+  readonly kind: 'broker' | 'removal' | 'read' | 'write' | 'effect' | 'unfollowed';
 }
+
+const knownPublishers = oncePerObject((_: Code['view']) => new Map<string, Publisher | null>());
 
 /** Returns the publisher that a call runs, or null if that call cannot be stored. */
 export const findPublisher = oncePerView((code, call: ts.CallExpression): Publisher | null => {
-  const [fn, other] = calleeFunctions(code, call).filter(isFunctionNode);
-  const effects = code.resolved(call)?.effects;
-  if (fn === undefined || other !== undefined || effects?.publish !== true) return null;
-  if (effects.write || effects.transaction || effects.store || !hasPlainCallee(call)) return null;
+  const resolved = code.resolved(call);
+  if (resolved?.effects.publish !== true || resolved.effects.store || !hasPlainCallee(call)) return null;
+  const functions = calleeFunctions(code, call).filter(isFunctionNode);
+  const parameters = functions.flatMap((fn) => fn.parameters.slice(0, call.arguments.length));
+  if ([...listGivenValues(code, call), ...parameters].some((each) => isUnstorable(code, each))) return null;
   // The stored call returns a promise.
-  if (!isAsync(fn) && useOf(call).kind !== 'awaited') return null;
-  return hasPlainArguments(code, call, fn) ? readPublisher(code, fn) : null;
+  const { kind, isStarted } = useOf(call);
+  const isPromised = kind === 'awaited' || isStarted;
+  const returnsPromise = (fn: FunctionNode): boolean => isAsync(fn) || (kind === 'returned' && returnsValue(fn));
+  if (!isPromised && !(functions.length === 0 ? kind === 'returned' : functions.every(returnsPromise))) return null;
+  if (functions.length === 0 && resolved.deliveries !== undefined) return null;
+  const key = JSON.stringify(functions.map(rangeOf));
+  return getOrMake(knownPublishers(code.view), key, () => readPublisher(code, functions));
 });
+
+/** True for a stored call that cannot wait for a later commit: the code after it could miss what it changes. */
+export function isSeenByLaterCode({ code, steps }: PlanState, step: PublishStep): boolean {
+  const publisher = isStoredCall(step) ? findPublisher(code, step.call) : null;
+  if (publisher?.changesState !== true || publisher.fn === null) return false;
+  return changesArgument(code, publisher.fn) || steps.some((each) => isQuery(each) && mayPrecede(steps, step, each));
+}
+
+/** Returns the rows in which a publisher notes the event before its send. Each commits the announced write without it. */
+export function listLogWrites({ steps, findings }: PlanState, send: PublishStep): readonly TraceStep[] {
+  const spans = findings.flatMap(({ stage, logWrites = [] }) => (stage === 'legacy' ? logWrites : []));
+  if (spans.length === 0) return [];
+  const last = steps.slice(0, steps.indexOf(send)).findLast(isWrite);
+  return last !== undefined && spans.some((span) => isWithin(span, rangeOf(last.node))) ? [last] : [];
+}
 
 function hasPlainCallee(call: ts.CallExpression): boolean {
   const callee = unwrap(call.expression);
@@ -82,22 +111,25 @@ function hasPlainCallee(call: ts.CallExpression): boolean {
   );
 }
 
-const readPublisher = oncePerView((code, fn: FunctionNode): Publisher | null => {
-  if (fn.body === undefined || fn.asteriskToken !== undefined || readDecorators(fn).decorator !== undefined)
-    return null;
-  if (readsRequest(code, fn) || changesArgument(code, fn)) return null;
-  const verdict = new Verdict({});
-  const root = { parent: null, site: null, kind: 'root', fn, statements: [fn.body] } as const;
-  const steps = new Tracer(code, [], verdict).trace(root, { isBounded: false });
-  if (verdict.reasons.some((reason) => verdict.hidesWork(reason))) return null;
-  if (steps.some((step) => isQuery(step) && step.action !== 'read')) return null;
-  const sends = steps.filter(isPublish);
-  if (!sends.every(beginsInCall) || sends.some(mayKeepMessage)) return null;
+/** `functions` are the drivers of which a call runs one. There is none for a method of a client that has no bus. */
+function readPublisher(code: Code, functions: readonly FunctionNode[]): Publisher | null {
+  if (functions.some((fn) => fn.asteriskToken !== undefined || readsRequest(code, fn))) return null;
+  const unfollowed: ts.Node[] = functions.flatMap((fn) => readDecorators(fn).decorator ?? []);
+  const steps = functions.flatMap((fn) => {
+    const verdict = new Verdict({});
+    const root = { parent: null, site: null, kind: 'root', fn, statements: fn.body ? [fn.body] : [] } as const;
+    const traced = new Tracer(code, [], verdict).traceUpTo(root, MAX_TRACED_CALLS);
+    if (!traced.isWhole || verdict.reasons.some((reason) => verdict.hidesWork(reason))) unfollowed.push(fn);
+    return traced.steps;
+  });
+  const sends = steps.filter(isPublish).filter(beginsInCall);
   const work = steps.flatMap((step) => listWork(code, step));
+  for (const node of unfollowed) work.push({ node, kind: 'unfollowed' });
+  // It would count as done before any send has begun.
+  if (sends.length === 0 && steps.some(isPublish)) return null;
   // Its caller counts on the job's end, and would go on without it during a backlog.
   if (work.some(({ node }) => waitsForJob(node))) return null;
   const regular = sends.filter((send) => !isInFailurePath(send));
-  if (regular.some((send) => maySkipRepeat(send, work))) return null;
   const fallbackCall = steps
     .filter((step) => step.kind === 'external' && step.role !== 'timer' && isInFailurePath(step))
     .filter((step) => regular.some((send) => isInHidingCatch(code, step, send)))
@@ -105,53 +137,30 @@ const readPublisher = oncePerView((code, fn: FunctionNode): Publisher | null => 
     .find(({ kind }) => kind === 'read');
   const isRepeated = (send: PublishStep): boolean =>
     regular.some((each) => each !== send && mayPrecede(steps, each, send)) || isInLoopOfMessages(send);
+  const isCertain = (send: PublishStep): boolean =>
+    !isInLoopOfMessages(send) && listConditions(send).every((each) => testsClientState(code, send, each));
+  const isKnown = unfollowed.length === 0 && functions.length === 1;
+  const alwaysSends = isKnown && regular.some(isCertain);
+  const changesGiven = functions.some((fn) => changesArgument(code, fn));
+  const maySkipSeen = !alwaysSends && functions.some((fn) => /\.(?:has|getJobs?)\(/.test(fn.getText()));
   return {
-    fn,
+    fn: functions[0] ?? null,
     sends,
     work,
     fallback:
       regular.map((send) => findReaction(code, send)).find((found) => found !== null) ?? fallbackCall?.node ?? null,
     hidesFailure: regular.some((send) => mayHideFailure(code, send)),
-    alwaysSends: regular.some(
-      (send) => !isInLoopOfMessages(send) && listConditions(send).every((each) => testsClientState(code, send, each)),
-    ),
-    sendsSeveral: regular.some(isRepeated),
+    alwaysSends,
+    sendsSeveral: regular.length > (isKnown ? MAX_COMPARED_SENDS : 1) || regular.some(isRepeated),
+    mayRemember: changesGiven || maySkipSeen || functions.some((fn) => findIn(fn, addsToOuterList) !== undefined),
+    changesState: changesGiven || unfollowed.length > 0 || work.some(({ kind }) => kind === 'write'),
   };
-});
+}
 
 /** False for a send that may begin after its publisher has returned, or that sends the messages of other calls. */
 function beginsInCall(send: PublishStep): boolean {
   const { detached, lost } = flowOf(send, send.bus.isAsync);
   return findBuffer(send) === null && [...detached, lost ?? send].every(({ node }) => node === send.node);
-}
-
-/** True if the publisher may put the message on a list of its own, to send it later. Recovery would send it too. */
-function mayKeepMessage(send: PublishStep): boolean {
-  return levelsOf(send).some(({ frame }) => findIn(frame.fn, addsToOuterList) !== undefined);
-}
-
-/** True if a send depends on what a first run may change, as in `if (seen.has(id)) return`. A repeat would send nothing. */
-function maySkipRepeat(send: PublishStep, work: readonly Work[]): boolean {
-  const isChanged = (object: ts.Node): boolean => {
-    const changes = (each: ts.Node): boolean => changedBy(each)?.getText().split('[')[0] === object.getText();
-    return levelsOf(send).some(({ frame }) => findIn(frame.fn, changes) !== undefined);
-  };
-  const readsOwnChange = (node: ts.Node): boolean => {
-    if (ts.isElementAccessExpression(node)) return isChanged(node.expression);
-    if (!ts.isCallExpression(node) || node.arguments.length === 0 || node === send.call) return false;
-    if (work.some((each) => each.node === node && /^(?:effect|removal)$/.test(each.kind))) return true;
-    return ts.isPropertyAccessExpression(node.expression) && isChanged(node.expression.expression);
-  };
-  const tested = new Set(listConditions(send));
-  for (const node of tested) for (const value of listLocalValues(node)) tested.add(value);
-  return [...tested].some((node) => findIn(node, readsOwnChange) !== undefined);
-}
-
-/** Returns the initial values of the local variables that an expression reads. */
-function listLocalValues(node: ts.Node): readonly ts.Node[] {
-  return identifiersIn(node)
-    .flatMap((name) => findVariable(name, name.text) ?? [])
-    .flatMap((variable) => (enclosingFunction(variable) === null ? [] : (variable.initializer ?? [])));
 }
 
 function isInHidingCatch(code: Code, step: TraceStep, send: PublishStep): boolean {
@@ -191,7 +200,7 @@ function listConditions(send: PublishStep): readonly ts.Node[] {
 }
 
 function listWork(code: Code, step: TraceStep): readonly Work[] {
-  if (isQuery(step)) return [{ node: step.node, kind: 'read' }];
+  if (isQuery(step)) return [{ node: step.node, kind: step.action === 'write' ? 'write' : 'read' }];
   if (step.kind !== 'external' || isCallOnLocalValue(code, step)) return [];
   const isSend = (node: ts.Node): boolean =>
     code.resolved(node)?.effects.publish === true && code.resolved(node)?.deliveries === undefined;
@@ -202,11 +211,14 @@ function listWork(code: Code, step: TraceStep): readonly Work[] {
 
 function classifyWork(code: Code, node: ts.Node): Work['kind'] {
   if (!ts.isCallExpression(node)) return 'read';
+  if (code.resolved(node)?.effects.write === true) return 'write';
   const role = readForeignCall(code, node).usual;
   if (role === 'broker') return 'broker';
   if (role === 'timer') return 'read';
   if (role === 'queue') return 'removal';
   if (isBrokerModule(findPackage(code, node) ?? ''))
     return /^(?:get|is|count)/.test(methodOf(node)) ? 'broker' : 'removal';
-  return isReadEffect(effectOfCall(code, node)) ? 'read' : 'effect';
+  const effect = effectOfCall(code, node);
+  if (effect === 'unknown') return 'unfollowed';
+  return isReadEffect(effect) ? 'read' : 'effect';
 }

@@ -6,7 +6,8 @@
  */
 import { note, type Note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction } from '../../../editing/ast.js';
+import { enclosingFunction, isFunctionNode, isInside } from '../../../editing/ast.js';
+import { declaredNames, findVariable } from '../../../editing/scope.js';
 import { quoted } from '../../../editing/style.js';
 import { storedCallQuestion } from '../../engine/questions/stored-call.js';
 import { listLines } from '../../engine/questions/protection.js';
@@ -20,38 +21,54 @@ import { describe, fileOf, levelsOf, isStoredCall, type PublishStep } from '../s
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { findHome, mayBeMadeLate, runsInRequest } from '../shared/recovery/offer.js';
 import { findRecipe } from '../shared/recovery/recipe.js';
+import { importOf } from '../shared/values/client-source.js';
 import { findPublisher, type Publisher, type Work } from './publishers.js';
+import type { Send } from './sends.js';
+import { listGivenValues } from './stored-arguments.js';
 
 export function storedCallId({ fn }: Publisher, call: ts.CallExpression): string {
-  return questionId('entry', fileOf(fn), methodOf(call));
+  return questionId('entry', fileOf(fn ?? call), methodOf(call));
 }
 
-export function writeStoredCall(state: ScopeState, step: PublishStep): void {
+export function writeStoredCall(state: ScopeState, { step, isInTransaction, ahead }: Send): void {
   const { code, edits, verdict } = state;
   const { call } = step;
   const publisher = step.isCaptured ? null : findPublisher(code, call);
   if (publisher === null) return;
   if (!outlivesRequest(state, step, publisher))
     verdict.refuse('client-unknown', `Recovery cannot repeat ${describe(call)} outside its request.`);
+  if (publisher.changesState && isInTransaction && ahead === null)
+    verdict.refuse('publisher-does-more', `What ${describe(call)} changes would no longer be part of its transaction.`);
+  const takesInstances = edits.hasFeature('storedInstances', [call]);
+  if (publisher.changesState) edits.needNewer(call, 'storedInstances', 'storedCall');
   const { fn, sends, work, fallback, hidesFailure, alwaysSends, sendsSeveral } = publisher;
   const listWork = (...kinds: readonly Work['kind'][]): readonly string[] => [
-    ...new Set(work.filter(({ kind }) => kinds.includes(kind)).map(({ node }) => describe(node))),
+    ...new Set(
+      work
+        .filter(({ kind }) => kinds.includes(kind))
+        .map(({ node }) => (isFunctionNode(node) ? `parts of ${describe(node.name ?? node)}` : describe(node))),
+    ),
   ];
   const mustSend = hidesFailure && alwaysSends && fallback === null;
   verdict.decide(
     storedCallQuestion(storedCallId(publisher, call), {
       name: step.method,
-      lines: listLines(fileOf(fn), fn.getSourceFile().text, fn.getStart(), fn.end),
+      lines: fn === null ? [] : listLines(fileOf(fn), fn.getSourceFile().text, fn.getStart(), fn.end),
       harmless: listWork('broker', 'read'),
       removals: listWork('removal'),
       effects: listWork('effect'),
+      writes: listWork('write'),
+      unfollowed: listWork('unfollowed'),
+      takesInstances,
+      mayRemember: publisher.mayRemember,
       isWatched: sends.length > 0,
       hasFallback: fallback !== null,
-      maySkipSilently: hidesFailure && !mustSend,
+      maySkipSilently: (hidesFailure || !alwaysSends) && !mustSend,
     }),
   );
   if (!edits.isNew(call, 'send')) return;
-  const onlyUsesBroker = (work.length > 0 || sends.length === 0) && listWork('read', 'effect').length === 0;
+  const onlyUsesBroker =
+    (work.length > 0 || sends.length === 0) && listWork('read', 'write', 'effect', 'unfollowed').length === 0;
   const options = Object.entries({ onlyUsesBroker, mustSend, hasFallback: fallback !== null, sendsSeveral })
     .filter(([, isSet]) => isSet)
     .map(([name]) => `${name}: true`);
@@ -64,6 +81,37 @@ export function writeStoredCall(state: ScopeState, step: PublishStep): void {
   edits.needNewer(call, 'storedCalls', 'storedCall');
   edits.need(call, 'storedCall', 'buses/call');
   writeCaptures(state, new Map(sends.map((send) => [send, null])));
+  writeClasses(state, call);
+}
+
+/** Names the classes that are constructed for the call, since the runtime cannot search an ES module or a bundle. */
+function writeClasses({ code, edits }: ScopeState, call: ts.CallExpression): void {
+  const source = call.getSourceFile();
+  const made = listGivenValues(code, call)
+    .filter(ts.isNewExpression)
+    .map(({ expression }) => expression);
+  if (made.some((each) => each.getText() !== 'Date')) edits.needNewer(call, 'storedInstances', 'storedClasses');
+  const isOfModule = (node: ts.Node): boolean => {
+    const [name = ''] = node.getText().split('.');
+    if (node.getSourceFile() !== source || enclosingFunction(findVariable(node, name) ?? source) !== null) return false;
+    return (
+      importOf(code, source, name) !== null || source.statements.some((each) => declaredNames(each).includes(name))
+    );
+  };
+  const names = made
+    .filter(isOfModule)
+    .map((each) => each.getText())
+    .filter((name) => edits.isNew(source, `class ${name}`));
+  const statement = source.statements.find((each) => isInside(call, each));
+  if (names.length === 0 || statement === undefined) return;
+  const { text, style } = edits.set.open(source.fileName);
+  const end = ts.getTrailingCommentRanges(text, statement.end)?.at(-1)?.end ?? statement.end;
+  edits.set.insert(
+    source.fileName,
+    end,
+    `${style.eol.repeat(2)}storedClasses(() => [${names.join(', ')}])${style.semicolon}`,
+  );
+  edits.need(call, 'storedClasses', 'buses/call');
 }
 
 export function hasFallback(code: Code, step: PublishStep): boolean {
@@ -83,13 +131,17 @@ export function describeFallbacks({ code }: ScopeState, sends: readonly { readon
 
 /** True if a restarted process has the function, and its object, without a request. */
 function outlivesRequest({ code, steps }: ScopeState, step: PublishStep, { fn }: Publisher): boolean {
-  const host = enclosingFunction(fn);
+  const host = fn && enclosingFunction(fn);
   // A closure may read the variables of its request, and a local function cannot be named elsewhere.
   const isLocal =
-    host !== null && ts.isFunctionDeclaration(fn) && isPlainFunction(step) && fileOf(fn) === fileOf(step.call);
+    fn !== null &&
+    host !== null &&
+    ts.isFunctionDeclaration(fn) &&
+    isPlainFunction(step) &&
+    fileOf(fn) === fileOf(step.call);
   if (isLocal || levelsOf(step).some(({ frame }) => frame.fn === host)) return false;
   const recipe = findRecipe(code, steps, step);
   const home = recipe && findHome(recipe);
   if (home === null || runsInRequest(home, step)) return false;
-  return ![home, ts.findAncestor(fn, ts.isClassLike) ?? home].some((each) => mayBeMadeLate(code, each));
+  return ![home, ts.findAncestor(fn ?? undefined, ts.isClassLike) ?? home].some((each) => mayBeMadeLate(code, each));
 }

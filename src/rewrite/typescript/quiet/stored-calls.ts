@@ -3,20 +3,18 @@
  * plan is taken only if it protects more messages, and the owner is asked once for each publisher.
  */
 import type { Finding } from '../../../core/finding.js';
-import { note, type Note } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import type { ts } from '../../../core/typescript.js';
 import { supports } from '../../../scaffold/api-level.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { kindOf } from '../../engine/questions/kinds.js';
-import { isHarmless } from '../../engine/questions/protection.js';
+import { isHarmless, PUBLISH_FIRST } from '../../engine/questions/protection.js';
+import { describeOffer, withMoveOf } from '../../engine/questions/stored-call.js';
 import { guarded } from '../../engine/refusal.js';
-import { Verdict } from '../../engine/verdict.js';
-import { findPublishWrapper } from '../shared/calls/repeated-calls.js';
+import { findHeldBack, lacksBus, passesThrough } from '../shared/calls/repeated-calls.js';
 import { Code } from '../shared/code/code.js';
 import { describe, rangeOf } from '../shared/code/steps.js';
 import { useOf } from '../shared/code/uses.js';
-import { Tracer } from '../shared/trace/tracer.js';
 import { findPublisher, type Publisher } from './publishers.js';
 import { storedCallId } from './stored-call-edits.js';
 
@@ -36,10 +34,10 @@ export function planWithStoredCalls(
 ): CodemodResult {
   const { context } = code;
   const gapAnswer = context.answers[gapId];
-  const usual = plan(code);
+  const usual = guarded(() => plan(code));
   const isDone = countProtected(usual, findings) === findings.length && !isHarmless(gapAnswer);
   if (isDone || isMove(usual) || !supports(context.workspace, context.service, 'storedCalls')) return usual;
-  const paths = findings.map((finding) => listCandidates(code, finding));
+  const paths = findings.map((finding) => listCandidates(code, finding, isRefused(usual)));
   const answerTo = ({ id }: Candidate): string | undefined => context.answers[id];
   const declined = paths.flat().filter((each) => answerTo(each) === 'no');
   const withDeclined = (result: CodemodResult): CodemodResult => {
@@ -47,48 +45,62 @@ export function planWithStoredCalls(
     return 'answers' in result ? { ...result, answers: { ...result.answers, ...answers } } : result;
   };
   // An owner who has answered for the gap is asked nothing more.
-  const isSettled = gapAnswer !== undefined && context.answers['entry'] === undefined && !isRefused(usual);
+  const isSettled =
+    gapAnswer !== undefined &&
+    gapAnswer !== PUBLISH_FIRST &&
+    context.answers['entry'] === undefined &&
+    !isRefused(usual);
   const isOpen = (each: Candidate): boolean => (isSettled ? answerTo(each) === 'yes' : !declined.includes(each));
-  for (const chosen of listChoices(paths.map((path) => path.filter(isOpen)))) {
+  let fallback = usual;
+  const open = paths.map((path) => path.filter(isOpen));
+  for (const chosen of listChoices(open)) {
     const storedCalls = chosen.map(({ call }) => rangeOf(call));
-    const stored = guarded(() => plan(new Code({ ...context, storedCalls }, true)));
+    const planWith = (answers: typeof context.answers): CodemodResult =>
+      guarded(() => plan(new Code({ ...context, answers, storedCalls }, true)));
+    const stored = planWith(context.answers);
+    if (isMove(stored)) {
+      // A move is planned before anything is asked, and the moved code needs the owner's word for these calls.
+      const asked = planWith({ ...context.answers, [gapId]: '' });
+      if (asked.kind !== 'blocked' || isRefused(asked)) continue;
+      const questions = asked.questions.filter(({ id }) => kindOf(id) === 'entry');
+      return withDeclined(questions.length === 0 ? stored : { ...asked, questions });
+    }
     const needsClient = stored.kind === 'blocked' && stored.questions.some(({ id }) => kindOf(id) === 'client');
     // That answer was given for what these calls leave of the gap. `harmless` must not cover the calls inside them too.
-    const isAnswered = isSettled && !isRefused(stored) && (isMove(stored) || isHarmless(gapAnswer));
+    const isAnswered = isSettled && !isRefused(stored) && isHarmless(gapAnswer);
     if (isAnswered && !needsClient) return withDeclined(stored);
     if (!needsClient && countProtected(stored, findings) > countProtected(usual, findings)) {
       if (usual.kind !== 'edits' || chosen.some((each) => answerTo(each) === 'yes')) return withDeclined(stored);
       // A gap that is stated without a question stays so.
-      return withDeclined({ ...usual, followUps: [...usual.followUps, ...describeOffers(chosen)] });
+      const offers = new Map(chosen.map(({ id, call }) => [id, describeOffer(id, describe(call))]));
+      return withDeclined({ ...usual, followUps: [...usual.followUps, ...offers.values()] });
     }
+    if (needsClient || isRefused(stored)) continue;
+    fallback = isRefused(fallback) ? stored : withMoveOf(stored, fallback, gapId);
     // Calls further in leave more in the way, so they help only where recovery cannot reach these.
-    if (!needsClient && !isRefused(stored)) break;
+    if (open.flatMap((path) => findWhole(path) ?? []).every((each) => chosen.includes(each))) break;
   }
-  return withDeclined(usual);
+  return withDeclined(fallback);
 }
 
 /**
- * Returns the sets of calls to try. The first has, for each publish, the innermost call with all that is in its way, so
- * that a repeat does no more than it must. The second has the innermost with any of it.
+ * Returns the sets of calls to try, so that a repeat does no more than it must. They have, for each publish, the innermost
+ * call with all that is in its way: first among those that change nothing, then among all. The last has the innermost.
  */
 function listChoices(paths: readonly (readonly Candidate[])[]): readonly (readonly Candidate[])[] {
-  const whole = paths.flatMap((path) => {
-    const most = Math.max(...path.map(countObstacles));
-    return path.findLast((each) => countObstacles(each) === most) ?? [];
-  });
-  const innermost = paths.flatMap((path) => path.at(-1) ?? []);
-  if (whole.length === 0) return [];
-  return innermost.every((each) => whole.includes(each)) ? [whole] : [whole, innermost];
+  const choices = [
+    paths.flatMap((path) => findWhole(path.filter(({ publisher }) => !publisher.changesState)) ?? path.at(-1) ?? []),
+    paths.flatMap((path) => findWhole(path) ?? []),
+    paths.flatMap((path) => path.at(-1) ?? []),
+  ];
+  const isFirst = (chosen: readonly Candidate[], at: number): boolean =>
+    choices.findIndex((other) => chosen.every((each) => other.includes(each))) === at;
+  return choices.filter((chosen, at) => chosen.length > 0 && isFirst(chosen, at));
 }
 
-function describeOffers(chosen: readonly Candidate[]): readonly Note[] {
-  return [...new Map(chosen.map(({ id, call }) => [id, call]))].map(([id, call]) => ({
-    ...note(
-      'task',
-      `To close the gap, store the call ${describe(call)}, if its arguments are plain data and it may run twice and late: --answer ${id}=yes`,
-    ),
-    questionId: id,
-  }));
+function findWhole(path: readonly Candidate[]): Candidate | undefined {
+  const most = Math.max(...path.map(countObstacles));
+  return path.findLast((each) => countObstacles(each) === most);
 }
 
 function isMove(result: CodemodResult): boolean {
@@ -104,17 +116,19 @@ export function countProtected(result: CodemodResult, findings: HandlerFindings)
   return findings.filter(({ id }) => (result.protections?.[id] ?? result.protection) !== 'gap').length;
 }
 
-/** Returns the calls on the way to a publish that can be stored and do more than send, outermost first. */
-function listCandidates(code: Code, { publish }: Finding): readonly Candidate[] {
+/** Returns the calls on the way to a publish that can be stored, outermost first. One that only sends closes no gap. */
+function listCandidates(code: Code, { publish, writes }: Finding, isUsualRefused: boolean): readonly Candidate[] {
   const send = code.callAt(publish.span);
   if (send === null || publish.isCommand) return [];
   const path = publish.path.flatMap(({ span }) => code.callAt(span) ?? []).filter((call) => call !== send);
-  const candidates = path.flatMap((call, at) => {
-    const publisher = findPublisher(code, call);
-    if (publisher === null || !waitsForSend(code, publisher, path.slice(at), send)) return [];
+  const isAnnounced = (call: ts.Node): boolean => writes.every((write) => passesThrough(write, call));
+  const calls = isUsualRefused && lacksBus(code, send) ? [...path, send] : path;
+  const candidates = calls.flatMap((call, at) => {
+    const publisher = isAnnounced(call) ? null : findPublisher(code, call);
+    if (publisher === null || (call !== send && !waitsForSend(code, publisher, path.slice(at), send))) return [];
     return { call, publisher, id: storedCallId(publisher, call) };
   });
-  return candidates.filter((each) => countObstacles(each) > 0);
+  return candidates.filter((each) => isUsualRefused || countObstacles(each) > 0);
 }
 
 function countObstacles({ publisher: { work, sends, fallback, hidesFailure, sendsSeveral } }: Candidate): number {
@@ -123,14 +137,9 @@ function countObstacles({ publisher: { work, sends, fallback, hidesFailure, send
 }
 
 /** Where the runtime cannot watch the client, the publisher's own promise has to end with the send. */
-function waitsForSend(code: Code, { sends }: Publisher, path: readonly ts.CallExpression[], send: ts.Node): boolean {
+function waitsForSend(code: Code, { sends }: Publisher, path: readonly ts.Node[], send: ts.CallExpression): boolean {
   if (sends.some(({ call }) => call === send)) return true;
-  const isAwaited = (call: ts.Node): boolean => /^(?:awaited|returned)$/.test(useOf(call).kind);
-  const innermost = path.at(-1);
-  if (innermost === undefined || !path.slice(1).every(isAwaited)) return false;
-  const wrapper = findPublishWrapper(code, innermost, (root) =>
-    new Tracer(new Code(code.context), [], new Verdict({})).trace(root),
-  );
-  if (wrapper?.at === 'entry') return wrapper.holdsBack === null;
-  return isAwaited(send) && path.every((call) => code.resolved(call)?.callee.kind === 'project');
+  if (findHeldBack(code, send) !== null) return false;
+  if (path.some((call) => code.resolved(call)?.callee.kind !== 'project')) return false;
+  return path.slice(1).every((call) => /^(?:awaited|returned)$/.test(useOf(call).kind));
 }

@@ -35,7 +35,7 @@ export function findPackagePublish(
     isOfPackage(publish) &&
     (isSameSpan(publish.span, rangeOf(call)) ||
       (resolved?.callee.kind === 'external' && resolved.callee.module === publish.bus));
-  if (resolved?.effects.publish !== true || resolved.effects.write) return null;
+  if (resolved?.effects.publish !== true) return null;
   const callee = unwrap(call.expression);
   if (!ts.isPropertyAccessExpression(callee) && !ts.isIdentifier(callee)) return null;
   const [client, method] = ts.isIdentifier(callee) ? [callee, callee.text] : [callee.expression, callee.name.text];
@@ -47,6 +47,7 @@ export function findPackagePublish(
   const chosen = findings.length === 0 ? [] : (code.context.storedCalls ?? []);
   if (isCapturedWith('storedCall') || chosen.some((span) => isSameSpan(span, rangeOf(call))))
     return { ...step, repeated: { at: 'function' } };
+  if (resolved.effects.write) return null;
   // A bound or promisified method, as in `const send = promisify(…); send(event)`, has no client at its call.
   const isBound = ({ publish }: Finding): boolean =>
     ts.isIdentifier(callee) && !publish.isCommand && isSameSpan(publish.span, rangeOf(call));

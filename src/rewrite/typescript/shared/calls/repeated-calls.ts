@@ -120,7 +120,7 @@ function readSendingWrapper(
 ): Repeated | null {
   const [send] = sends;
   if (send === undefined || !traced.every(({ call }) => sends.includes(call))) return null;
-  return { at: 'entry', holdsBack: connectionAround(send) ?? (isLeftRunning(code, send) ? send : null) };
+  return { at: 'entry', holdsBack: findHeldBack(code, send) };
 }
 
 /** Recognises a wrapper that adds its message to a buffer, and publishes only by draining that. */
@@ -138,12 +138,12 @@ const publishesByFile = oncePerPair(({ findings }: ScanResult, file: string) =>
 );
 
 /** True if `call` is on the call path from a handler to its publish. */
-export function passesThrough({ path }: Publish, call: ts.Node): boolean {
+export function passesThrough({ path }: Pick<Publish, 'path'>, call: ts.Node): boolean {
   return path.some(({ span }) => isSameSpan(span, rangeOf(call)));
 }
 
 /** True for a send on a package's client that neither stacks/buses.ts nor stacks/repeated-clients.ts can capture. */
-function lacksBus(code: Code, send: ts.CallExpression): boolean {
+export function lacksBus(code: Code, send: ts.CallExpression): boolean {
   const type = clientTypeOf(code, send);
   return (
     type !== '' &&
@@ -164,10 +164,10 @@ function connectionAround(send: ts.Node): ts.Node | null {
   return ts.findAncestor(send, (node) => isFunctionNode(node) && isOpener(node.parent))?.parent ?? null;
 }
 
-/** True if the wrapper may return before the broker has the message: the send only queues it, or is not awaited. */
-function isLeftRunning(code: Code, send: ts.CallExpression): boolean {
-  if (/^(?:write|enqueueEvents?)$/.test(methodOf(send))) return true;
-  return code.resolved(send)?.awaited !== true && !isSettledByCallback(send);
+/** Returns what may still have the message after its wrapper has returned: a connect, or a send that only queues it or is not awaited. */
+export function findHeldBack(code: Code, send: ts.CallExpression): ts.Node | null {
+  const isAwaited = code.resolved(send)?.awaited === true || isSettledByCallback(send);
+  return connectionAround(send) ?? (isAwaited && !/^(?:write|enqueueEvents?)$/.test(methodOf(send)) ? null : send);
 }
 
 /**

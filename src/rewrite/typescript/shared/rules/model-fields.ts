@@ -111,7 +111,7 @@ const findModel = oncePerService((code, stem: string): Model | null => {
 });
 
 /** Reads the text of each model from the service's `.prisma` files, or else from the workspace's. */
-export const readPrismaModels = oncePerService(
+const readPrismaModels = oncePerService(
   ({ context: { workspace, service } }, _: null): readonly { readonly name: string; readonly body: string }[] => {
     const isSchema = (file: string): boolean => file.endsWith('.prisma');
     const inService = filesIn(workspace, service.root).filter(isSchema);

@@ -10,7 +10,7 @@
  * - A state's `kind` says whose code the scope wraps: a handler's, a subscriber's, or that of a handler's caller.
  */
 import { transactionsOf, type Write } from '../../../../core/finding.js';
-import { isWithin } from '../../../../core/place.js';
+import { isSameSpan, isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
 import { referencedNames } from '../../../../editing/scope.js';
@@ -325,9 +325,12 @@ const OUTER_TRANSACTION_NOTE =
 
 /** Refuses if one write is in an outer transaction and another bypasses it: two connections cannot commit with one event. */
 function checkOuter({ findings, verdict }: Pick<PlanState, 'findings' | 'verdict'>, inside: Write): void {
-  const beside = findings
-    .flatMap(({ writes }) => writes)
-    .find((write) => transactionsOf(write).every((each) => each === null));
+  const all = findings.flatMap(({ writes }) => writes);
+  // A write whose transaction is optional may be in one for one publish, and in none for another.
+  const isAlone = (write: Write): boolean => transactionsOf(write).every((each) => each === null);
+  const isSame = (one: Write, other: Write): boolean =>
+    isSameSpan(one.span, other.span) && one.path[0]?.span.start === other.path[0]?.span.start;
+  const beside = all.find((write) => all.every((each) => !isSame(each, write) || isAlone(each)));
   if (beside === undefined) verdict.notes.add(OUTER_TRANSACTION_NOTE);
   else
     verdict.refuse('mixed-transactions', {

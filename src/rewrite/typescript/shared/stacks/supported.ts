@@ -47,7 +47,7 @@ export function hasCodemod(finding: Finding): boolean {
     capturedBuses.has(publish.bus) ||
     repeatedBuses.test(publish.bus) ||
     isOfPackage(publish) ||
-    (needsWrapper(publish) && publish.path.length > 0) ||
+    (needsWrapper(publish) && (publish.path.length > 0 || publish.awaited)) ||
     publish.route.transport !== 'unknown';
   const isEnlistable = ({ orm }: Write): boolean =>
     ormRewriters.some(({ id, modules }) => [id, ...modules].some((name) => name.replace(/2$/, '') === orm));

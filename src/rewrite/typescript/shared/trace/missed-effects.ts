@@ -6,7 +6,7 @@ import type { ResolvedCall } from '../../../../core/finding.js';
 import type { ts } from '../../../../core/typescript.js';
 import { isFunctionNode } from '../../../../editing/ast.js';
 import type { Code } from '../code/code.js';
-import { isQuery, type TraceStep } from '../code/steps.js';
+import { isQuery, isStoredCall, type TraceStep } from '../code/steps.js';
 import { useOf } from '../code/uses.js';
 import { callbackKind } from './callbacks.js';
 
@@ -26,7 +26,7 @@ export function findMissedEffect(
   // With `joinPool`, an untraced read joins the transaction anyway, and the user is asked about the external call that
   // makes it.
   const isAsked = code.isJoined && steps.some(({ kind }) => kind === 'external');
-  const lacksQuery = (write || (read && !isAsked)) && !steps.some(isQuery);
+  const lacksQuery = (write || (read && !isAsked)) && !steps.some((step) => isQuery(step) || isStoredCall(step));
   // Any step will do for a publish: the tracer may have recorded it as an outside call. A call whose result is a
   // plain value, as in `const send = publish.bind(bus)`, is taken to stay in the process, as it is in `externalRole`.
   const shouldHaveStep = publish && useOf(node).kind !== 'value';

@@ -85,6 +85,7 @@ export class Tracer {
   private allowsSeparateWork = false;
   private steps: TraceStep[] = [];
   private calls = 0;
+  private maxCalls = MAX_UNBOUNDED_CALLS;
   private actions = 0;
   private isBounded = true;
   /** Counts the calls whose steps depend on the call stack. A function that has one is not cached in `withoutSteps`. */
@@ -143,6 +144,12 @@ export class Tracer {
   startingAt(path: WritePath): this {
     this.start = path;
     return this;
+  }
+
+  /** Traces no more than `maxCalls` calls of `root`. */
+  traceUpTo(root: TraceFrame, maxCalls: number): { readonly steps: readonly TraceStep[]; readonly isWhole: boolean } {
+    this.maxCalls = maxCalls;
+    return { steps: this.trace(root, { isBounded: false }), isWhole: this.calls < maxCalls };
   }
 
   /** Returns the steps of `root`. Refuses a region with too many statements, unless `isBounded` is false. */
@@ -333,7 +340,7 @@ export class Tracer {
    * library.
    */
   private visitCall(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: TraceFrame): void {
-    if (!this.isBounded && (this.calls += 1) >= MAX_UNBOUNDED_CALLS) return;
+    if (!this.isBounded && (this.calls += 1) >= this.maxCalls) return;
     const ahead = ts.isCallExpression(node) ? findCallbackAhead(this.code, node) : null;
     if (ahead !== null && this.findings.length > 0)
       return this.visit(ahead.body, { parent: frame, fn: ahead, site: node, kind: 'call', isAhead: true });
