@@ -204,8 +204,18 @@ function findCandidates(workspace: Workspace): readonly Candidate[] {
       found.push(...projects.map((project) => candidate(project.root, withOwn(project.root), project.name)));
     else if (found.length === 0 || hasSource(workspace, '.')) found.push(candidate('.', root, root.name));
   }
-  if (found.length === 0) found.push(candidate('.', root, root.name));
+  if (found.length === 0) {
+    const main = findMainManifest(workspace, manifests);
+    found.push(candidate(main.root, main, main.name));
+  }
   return distinctNames(found);
+}
+
+/** Returns the root's manifest, unless only the package in its source folder, such as `server`, has an ORM. */
+function findMainManifest(workspace: Workspace, manifests: readonly Manifest[]): Manifest {
+  const hasOrm = ({ dependencies }: Manifest): boolean => declaredOrms(dependencies).candidates.length > 0;
+  const [root, inner] = [manifestOf(manifests, '.'), manifestOf(manifests, sourceFolder(workspace, '.'))];
+  return !hasOrm(root) && hasOrm(inner) ? inner : root;
 }
 
 /** A package that is named although nothing tells that it is a service: one that just writes. Null: there is none of this name or in this folder. */

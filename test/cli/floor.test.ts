@@ -118,7 +118,7 @@ describe('below the floor', () => {
     ["pg 7.0 or later, and 'package.json' has 6", { pg: '^6.1.0' }, {}],
     [
       "bluebird 3.7 or later, and 'package-lock.json' has 3.5.5",
-      { bluebird: '^3.5.0' },
+      { bluebird: '^3.5.0', bookshelf: '^1.1.0' },
       { 'package-lock.json': locked },
     ],
     ["typescript 3.8 or later, and 'package.json' has 3.7", { typescript: '~3.7.2' }, { 'tsconfig.json': {} }, 'ts'],
@@ -128,6 +128,10 @@ describe('below the floor', () => {
     const setUp = await run(`${migrate} --write`);
     expect([rewrite.possible, setUp.outcome, setUp.reasons.length]).toEqual([false, 'refused', 1]);
     for (const each of [rewrite, setUp]) expect(messages(each)).toContain(upgrade);
+  });
+
+  test('an old Bluebird that no ORM runs on is no obstacle', async () => {
+    expect((await open({ bluebird: '3.5.3' }, {}).run(migrate)).outcome).toBe('dry-run');
   });
 
   test('a range of Node that only begins there gets a warning', async () => {
@@ -190,21 +194,31 @@ describe('the package', () => {
     expect((await run('rewrite lend --to dual-publish')).outcome).toBe('dry-run');
   });
 
-  test('is no way out for a service that other code imports', async () => {
+  test.each([
+    ['goes to a service that other code imports', 'loans/', '@outboxify/runtime'],
+    [
+      'is no way out for such a service if another one needs it too',
+      '',
+      "old-compiler  A copy of the runtime needs a target of ES2015 or later in 'tsconfig.json'",
+    ],
+  ])('%s', async (_, folder, text) => {
     const cwd = temporaryProject(
       texts({
         'package.json': { workspaces: ['*'] },
-        ...tsconfig('es5'),
+        [`${folder}tsconfig.json`]: tsconfig('es5')['tsconfig.json'],
         'desk/package.json': { name: 'desk', dependencies: { loans: '*' } },
         'desk/index.ts': "import 'loans';",
-        'loans/package.json': { name: 'loans', dependencies: { pg: '*', bull: '*' }, scripts: { start: 'node lend' } },
+        'loans/package.json': {
+          name: 'loans',
+          private: true,
+          dependencies: { pg: '*', bull: '*' },
+          scripts: { start: 'node lend' },
+        },
         'loans/src/lend.ts': handler,
       }),
     );
     const { stdout } = await outboxify([...migrate.split(' '), '--service', 'loans'], { cwd });
-    expect(stdout).toContain(
-      "old-compiler  A copy of the runtime needs a target of ES2015 or later in 'tsconfig.json'",
-    );
+    expect(stdout).toContain(text);
   });
 });
 
@@ -273,4 +287,15 @@ describe('an image', () => {
     };
     expect(detectServices(memoryWorkspace(texts(files)))[0]?.outbox).toBe(outbox);
   });
+});
+
+test.each([
+  ['in the package of its source folder', 'server/', { pg: '*' }],
+  ['that only its handlers show', '', {}],
+])('init finds an ORM %s', async (_, folder, dependencies) => {
+  const cwd = temporaryProject(
+    texts({ [`${folder}package.json`]: { dependencies }, [`${folder}src/lend.js`]: handler }),
+  );
+  const { stdout } = await outboxify(['init', '--database', 'postgresql', '--format', 'json'], { cwd });
+  expect(JSON.parse(stdout).config.services).toMatchObject([{ root: folder.slice(0, -1) || '.', orm: 'pg' }]);
 });

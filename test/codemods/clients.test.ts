@@ -80,10 +80,10 @@ describe('Prisma', () => {
   });
 
   test.each([
-    ['the same words', 'process.env.URL', 'process.env.URL', ''],
-    ['another address', 'process.env.URL', 'process.env.ARCHIVE_URL', 'database?'],
-    ['a variable', 'url', 'url', 'database?'],
-  ])('a server and a worker that make their clients with %s', async (_, server, worker, verdict) => {
+    ['the same words', 'process.env.URL', 'process.env.URL', false],
+    ['another address', 'process.env.URL', 'process.env.ARCHIVE_URL', true],
+    ['a variable', 'url', 'url', true],
+  ])('a server and a worker that make their clients with %s', async (_, server, worker, isInDoubt) => {
     const entry = (url) =>
       `${head}${broker}const db = new PrismaClient({ adapter: new PrismaPg({ connectionString: ${url} }) });\n`;
     const { run } = await project(['@prisma/client', 'bullmq'], {
@@ -91,7 +91,10 @@ describe('Prisma', () => {
       'src/server.ts': `${entry(server)}export async function place(order) {\nawait db.order.create({ data: order });\nawait queue.add('placed', { id: order.id });\n}\n`,
       'src/worker.ts': `${entry(worker)}new Worker('mail', async (job) => { await db.order.delete({ where: job.data }); });\n`,
     });
-    expect((await run('scan')).findings.map(({ rewrite }) => verdictOf(rewrite))).toEqual([verdict]);
+    expect((await run('scan')).findings.map(({ rewrite }) => verdictOf(rewrite))).toEqual(['']);
+    await run('migration', 'outbox', '--tool', 'sql', '--write');
+    const planned = JSON.stringify(await run('rewrite', 'place', '--to', 'dual-publish'));
+    expect(planned.includes('says that the scope saw no write')).toBe(isInDoubt);
   });
 
   test('without a join, an extension that opens a transaction is refused where it is used', async () => {

@@ -32,9 +32,12 @@ it.each([
 ])('allows an early commit only for a message with conditional protection (%s)', (isConditional, expected) => {
   const early = { afterEarlyCommit: 'output', sites: ['a.js'], commitSite: 'b.js', isConditional };
   const messages = [{ type: 'a', destination: 'a', isSent: true, isStored: true, row: 'deliverable', ...early }];
-  const calls = [{ ...call({ text: 'insert', isWrite: true }), earlyCommits: ['output'], messages }];
+  const calls = [{ ...call({ text: 'insert', isWrite: true }), scope: 'on', earlyCommits: ['output'], messages }];
   const surroundings = { cite: (site) => ` (${site})`, unrouted: [], protection: 'conditional' };
-  const judgement = judge({ off: calls, on: calls, offAgain: null, crash: calls }, surroundings);
+  const judgement = judge(
+    { off: [{ ...calls[0], scope: 'off' }], on: calls, offAgain: null, crash: calls },
+    surroundings,
+  );
   expect(judgement).toMatchObject({ ...expected, summary: expect.stringMatching(expected.summary) });
 });
 

@@ -6,12 +6,12 @@ import { generatedFile } from '../../workspace/generated.js';
 import { completeServices, ormsOf, serviceOf } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
-/** Whether a service has several ORMs or drivers, and neither the configuration nor generated code says which has the outbox. */
+/** Whether a service declares several ORMs or drivers or none, and neither the configuration nor generated code says which has the outbox. */
 export function hasOpenOrm(workspace: Workspace, config: Pick<Config, 'services'>, service: ServiceConfig): boolean {
   return (
     config.services.length === 0 &&
     workspace.read(generatedFile(service)) === null &&
-    ormsOf(workspace, service).length > 1
+    ormsOf(workspace, service).length !== 1
   );
 }
 
@@ -30,7 +30,9 @@ export function withWrittenOrms(
       const writing = own.filter(({ writes }) => writes.some((write) => names.includes(write.orm)));
       return new Set(writing.map(({ handler }) => `${handler.file}:${handler.line}`)).size;
     };
-    const orm = ormsOf(workspace, service).reduce(
+    // A service may get its ORM from a package that is not in the project.
+    const declared = ormsOf(workspace, service);
+    const orm = (declared.length > 0 ? declared : ormRewriters.map(({ id }) => id)).reduce(
       (best, each) => (countHandlers(each) > countHandlers(best) ? each : best),
       service.orm,
     );

@@ -1,6 +1,7 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
+import { listCopyNeeds } from '../../scaffold/node/copy-limits.js';
 import { hasCodeFor } from '../../scaffold/node/variants.js';
 import { editJson, manifestIn, parseLooseJson, toObject } from '../../workspace/json.js';
 import { version } from '../../workspace/package.js';
@@ -122,9 +123,20 @@ export function findPackageObstacle(
   if (recorded !== null && usesPackage(recorded)) return null;
   if (hasGeneratedCode(workspace, service))
     return `'${service.name}' has generated code already, which cannot be moved to the package.`;
-  if (all.length > 1 && service.root !== '.' && isLoadedByOthers(workspace, service))
+  const holder = findSoleHolder(workspace, all);
+  if (holder !== null && holder.root !== service.root)
+    return `'${service.name}' may load '${holder.name}', which needs the package, and that serves one service in a process.`;
+  if (holder === null && all.length > 1 && service.root !== '.' && isLoadedByOthers(workspace, service))
     return `'${service.name}' can be loaded by another service, and the package serves one service in a process.`;
   return wouldPublishTarball(workspace, service) ? describePublished(service) : null;
+}
+
+/** A service that others load gets the package if it cannot compile a copy, and all others can do with one. */
+function findSoleHolder(workspace: Workspace, all: readonly ServiceConfig[]): ServiceConfig | null {
+  const needsPackage = (each: ServiceConfig): boolean => usesPackage(each) || listCopyNeeds(workspace, each).length > 0;
+  const [only, other] = all.length > 1 ? all.filter(hasCodeFor).filter(needsPackage) : [];
+  if (only === undefined || other !== undefined || only.root === '.') return null;
+  return isLoadedByOthers(workspace, only) && !wouldPublishTarball(workspace, only) ? only : null;
 }
 
 /** A library may depend on the runtime from the team's own registry. */

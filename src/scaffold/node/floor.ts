@@ -34,9 +34,6 @@ const floors: readonly Floor[] = [
   { name: 'aws-sdk', oldest: [2, 0] },
 ];
 
-/** Its `asyncHooks` came with this version. */
-const oldestBluebird: Version = [3, 7];
-
 /** These run on Bluebird before the given version. */
 const usersOfBluebird: Readonly<Record<string, Version>> = { sequelize: [6, 0], knex: [0, 21], bookshelf: [2, 0] };
 
@@ -47,14 +44,16 @@ export const findOldLibraries = whileUnchanged((workspace: Workspace, service: S
   const messages = floors
     .filter(applies)
     .flatMap(({ name, oldest }) => askForUpgrade(name, oldest, findDependencyVersion(workspace, root, name)));
-  if (hasBluebird(workspace, root))
+  const oldestBluebird = findOldestBluebird(workspace, root);
+  if (oldestBluebird !== null)
     messages.push(...askForUpgrade('bluebird', oldestBluebird, findVersion(workspace, root, 'bluebird')));
   return messages.map((message) => ({ code: 'database-unsupported', message }));
 });
 
-function hasBluebird(workspace: Workspace, root: string): boolean {
-  if (findRange(workspace, root, 'bluebird') !== null) return true;
-  return Object.entries(usersOfBluebird).some(([name, until]) => isOlder(workspace, root, name, until));
+/** An ORM that runs on Bluebird needs its `asyncHooks`. For the service's own code, the runtime can make up for them. */
+function findOldestBluebird(workspace: Workspace, root: string): Version | null {
+  if (Object.entries(usersOfBluebird).some(([name, until]) => isOlder(workspace, root, name, until))) return [3, 7];
+  return findRange(workspace, root, 'bluebird') === null ? null : [3, 0];
 }
 
 /** Whether a service depends on a package, and can only have it in a version before this one. */

@@ -90,7 +90,7 @@ export function planQuietly(
   const scopes = parts.map((part) => {
     const state = { ...part.draft.state, verdict, edits };
     checkPart(part, verdict);
-    const checked = checkDatabase(state);
+    const checked = checkDatabase(state, { isQuiet: true });
     if (checked !== null && code.context.service.database === 'mongodb' && state.region.isInTransaction !== true)
       checkReplicaSet(checked.state);
     checkCallers(state);

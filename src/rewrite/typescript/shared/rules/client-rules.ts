@@ -25,6 +25,7 @@ import {
   sourcesWith,
 } from '../code/sources.js';
 import { describe, fileOf, type QueryStep } from '../code/steps.js';
+import { isJoinedAt } from '../pools/pool-choice.js';
 import { findPools, runsPerElement } from '../pools/pools.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import { follow } from '../values/constants.js';
@@ -73,8 +74,13 @@ const setups: readonly Setup[] = [
 ];
 
 /** Checks that the clients of `queries`, which the rewrite puts into the transaction, can take part in one. */
-export function checkClients(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[]): void {
-  for (const setup of setups) checkSetup(state, orm, queries, setup);
+export function checkClients(
+  state: PlanState,
+  orm: OrmRewriter,
+  queries: readonly QueryStep[],
+  isQuiet: boolean,
+): void {
+  for (const setup of setups) checkSetup(state, orm, queries, setup, isQuiet);
   if (orm.id === 'kysely' && !state.code.isJoined) checkDerivedKysely(state, queries);
   if (orm.id === 'mikro-orm') checkGlobalManager(state, queries);
   if (orm.id === 'prisma' && isInSources(state.code, /\b(?:accelerateUrl|withAccelerate)\b/))
@@ -84,7 +90,13 @@ export function checkClients(state: PlanState, orm: OrmRewriter, queries: readon
 }
 
 /** Refuses if the queries' client has this setup, and asks if the client cannot be traced to its creation (`isComplete` is false). */
-function checkSetup(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[], setup: Setup): void {
+function checkSetup(
+  state: PlanState,
+  orm: OrmRewriter,
+  queries: readonly QueryStep[],
+  setup: Setup,
+  isQuiet: boolean,
+): void {
   const { code, verdict } = state;
   // `joinPool` turns an extension's transaction into a savepoint. Yates, found as a call, still counts: it shares one between requests.
   const places = setup
@@ -103,7 +115,8 @@ function checkSetup(state: PlanState, orm: OrmRewriter, queries: readonly QueryS
       setup.isOfPool ? 'database-unsupported' : 'hook',
       `${describe(used)} ${setup.fault}. ${setup.advice}`,
     );
-  else if (!isComplete)
+  // A quiet scope does not see a query over HTTP, and reports that it saw no write.
+  else if (!isComplete && !(isQuiet && setup.kind === 'http-driver' && !places.some(isJoinedAt)))
     verdict.decide({
       id: questionId(setup.kind, code.context.service.name, clientNamesOf(queries).join('+').replaceAll('this.', '')),
       ...clientSetupQuestion({

@@ -3,6 +3,7 @@
  * refuses, for example, SQLite, a handler that writes through two ORMs, and one that uses two named connections.
  */
 import { transactionsOf } from '../../../../core/finding.js';
+import { ts } from '../../../../core/typescript.js';
 import { hasScope, upgradeCommand } from '../../../../scaffold/node/delivery.js';
 import { findOldLibraries } from '../../../../scaffold/node/floor.js';
 import { hasMongoose5 } from '../../../../scaffold/node/mongoose-5.js';
@@ -15,7 +16,7 @@ import { poolQuestion } from '../../../engine/questions/databases.js';
 import { questionId, type Decision, type Verdict } from '../../../engine/verdict.js';
 import type { Code } from '../code/code.js';
 import { isInSources, sourcesWith, type Source } from '../code/sources.js';
-import { describe, fileOf, isQuery, isWrite, type QueryStep } from '../code/steps.js';
+import { describe, fileOf, isPublish, isQuery, isWrite, levelsOf, type Level, type QueryStep } from '../code/steps.js';
 import { findInjectedConnection } from '../pools/injected-connections.js';
 import { choosePool } from '../pools/pool-choice.js';
 import { findClients, findPools } from '../pools/pools.js';
@@ -23,7 +24,7 @@ import { ormRewriters } from '../stacks/orms.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import { checkClients, describeClients, clientNamesOf, rootOf } from './client-rules.js';
 import { checkIndirectWrites } from './indirect-writes.js';
-import type { PlanState } from './plan-state.js';
+import { writesBefore, type PlanState } from './plan-state.js';
 import {
   areOnJoinedPool,
   checkForeignScopes,
@@ -34,8 +35,14 @@ import {
   pointsToOtherPool,
 } from './pool-rules.js';
 
-/** Checks that all queries go to the outbox's database. Returns their ORM and the state from `withPoolLibrary`; null if no one ORM fits. */
-export function checkDatabase(initial: PlanState): { readonly state: PlanState; readonly orm: OrmRewriter } | null {
+/**
+ * Checks that all queries go to the outbox's database. Returns their ORM and the state from `withPoolLibrary`; null if no one ORM fits.
+ * With `isQuiet`, only the queries of a hold count, and a database that cannot be told is left to the runtime.
+ */
+export function checkDatabase(
+  initial: PlanState,
+  { isQuiet = false } = {},
+): { readonly state: PlanState; readonly orm: OrmRewriter } | null {
   checkForeignScopes(initial);
   checkSharedLibrary(initial);
   checkTenants(initial);
@@ -45,7 +52,7 @@ export function checkDatabase(initial: PlanState): { readonly state: PlanState; 
   const state = withPoolLibrary(initial);
   const { code, steps, verdict } = state;
   const { service } = code.context;
-  const queries = steps.filter(isQuery);
+  const queries = (isQuiet ? listHeldSteps(state) : steps).filter(isQuery);
   const serviceOrm = ormRewriters.find(({ id }) => id === service.orm);
   const ormOf = (step: QueryStep): OrmRewriter | undefined => {
     if (step.orm.id === service.orm) return serviceOrm;
@@ -53,7 +60,7 @@ export function checkDatabase(initial: PlanState): { readonly state: PlanState; 
     return step.orm;
   };
   const fallback = state.kind === 'subscriber' ? serviceOrm : undefined;
-  const [orm = fallback] = steps.filter(isWrite).map(ormOf);
+  const [orm = fallback] = queries.filter(isWrite).map(ormOf);
   if (orm === undefined) return null;
   const foreign = queries.find((step) => ormOf(step) !== serviceOrm && state.edits.isEnlisted(step));
   if (foreign !== undefined) {
@@ -75,9 +82,29 @@ export function checkDatabase(initial: PlanState): { readonly state: PlanState; 
       `'${ambient.file}' sets up an ambient transaction, which a caller may have open. Put the handler's writes into that transaction, and call 'store' in it.`,
     );
   const enlisted = queries.filter((step) => state.edits.isEnlisted(step));
-  checkConnections(state, orm, enlisted);
-  checkClients(state, orm, enlisted);
+  checkConnections(state, orm, enlisted, isQuiet);
+  checkClients(state, orm, enlisted, isQuiet);
   return { state, orm };
+}
+
+/** Returns the steps from the last unconditional write before each publish up to it. Without one, all steps count. */
+function listHeldSteps(state: PlanState): PlanState['steps'] {
+  const { steps } = state;
+  const holds = steps.filter(isPublish).map((publish) => {
+    const [before, writes] = [steps.slice(0, steps.indexOf(publish)), writesBefore(state, publish)];
+    const around = levelsOf(publish).map(({ node }) => findBranch(node));
+    const isSure = ({ node }: Level): boolean => [undefined, ...around].includes(findBranch(node));
+    const start = before.findLastIndex((step) => writes.includes(step) && levelsOf(step).every(isSure));
+    return start < 0 ? steps : before.slice(start);
+  });
+  return holds.length === 0 ? steps : [...new Set(holds.flat())];
+}
+
+function findBranch(node: ts.Node): ts.Node | undefined {
+  const tests = [ts.isIfStatement, ts.isConditionalExpression, ts.isCaseBlock, ts.isCatchClause, ts.isBinaryExpression];
+  const isBranch = ({ parent }: ts.Node): boolean =>
+    ts.isIterationStatement(parent, false) || tests.some((test) => test(parent));
+  return ts.findAncestor(node, (each) => (ts.isSourceFile(each) ? 'quit' : isBranch(each)));
 }
 
 /** Adds imported workspace libraries to the sources if one creates the pool: it also holds the settings, models and hooks. */
@@ -175,7 +202,7 @@ export function checkOutbox({ workspace, service, advise }: CodemodContext, verd
 }
 
 /** Refuses or asks if the queries may use a connection other than the outbox's, as with `@InjectRepository(Order, 'reports')`. */
-function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[]): void {
+function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[], isQuiet: boolean): void {
   const { code, verdict } = state;
   const connectionOf = (step: QueryStep): string | undefined => {
     // A variable can have several sources, so it only shows that a named connection is among them.
@@ -216,10 +243,10 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
     }),
   };
   // A precondition is enough: other pools stay outside the transaction, and messages are sent directly if it has seen no write.
-  if (code.isJoined && state.kind === 'handler' && !isNamed && !pointsToOtherPool(state, queries))
+  if (code.isJoined && (isQuiet || state.kind === 'handler') && !isNamed && !pointsToOtherPool(state, queries, isQuiet))
     verdict.require(
       question,
-      `check that the queries on ${describeClients(queries)} use the joined pool: the service has several connections (${[...new Set(pools)].join(', ')}). A write on another one commits by itself, as it does today, and a crash can still lose its event. A read there misses the handler's writes.`,
+      `check that the queries on ${describeClients(queries)} use the joined pool: the service has several connections (${[...new Set(pools)].join(', ')}). A write on another one commits by itself, as it does today, and a crash can still lose its event. ${isQuiet ? "'outboxify status --db' then says that the scope saw no write." : "A read there misses the handler's writes."}`,
     );
   else verdict.decide(question);
 }
