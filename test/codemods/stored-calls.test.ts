@@ -87,6 +87,15 @@ it('promises no later event where a publisher makes another call after a failed 
   expect(report).not.toContain('recovery sends the event later');
 });
 
+it('sends no event later for a write that its publisher takes back', async () => {
+  const undo = `async function orUndo(id) { ${lookUp} try { ${send} } catch (error) { await db('loans').del(); throw error; } }`;
+  const { agree, read } = await project(script(`${head}\n${undo}`, { lend: 'await orUndo(id);' }), ['bullmq']);
+
+  await agree('lend');
+
+  expect(read('src/loans.js')).toMatch(/withdraw: true[^]*storedCall\('orUndo'/);
+});
+
 it('stores the call of a private method, moves it to outbox-only, and undoes both', async () => {
   const files = nest("@Inject('BUS') private readonly bus: ClientProxy", { lend: 'await this.tell(id);' });
   const tell = `private async tell(id: number) {\n    ${lookUp}\n    this.bus.emit('lent', { id });\n  }\n  async lend`;

@@ -64,7 +64,7 @@ describe('a publish through a package that no adapter knows', { timeout: 120_000
     await runOk(root, ['migration', 'outbox', '--write']);
     const { findings } = JSON.parse((await run(root, ['scan'])).stdout);
     const verdicts = Object.fromEntries(findings.map(({ handler, rewrite }) => [handler.name, rewrite]));
-    expect(verdicts['vague'].reasons).toMatchObject([{ code: 'by-name' }]);
+    expect(verdicts['vague'].questions).toMatchObject([{ id: expect.stringMatching(/^entry:/) }]);
     expect(verdicts['hidden'].reasons).toMatchObject([{ code: 'client-unknown' }]);
     for (const name of ['place', 'cancel']) {
       const answer = `${verdicts[name].questions[0].id}=yes`;

@@ -14,6 +14,7 @@ import type { HandlerCodemod, CodemodContext, HandlerFindings } from '../engine/
 import { kindOf } from '../engine/questions/kinds.js';
 import { publishFirstQuestion } from '../engine/questions/sends.js';
 import { guarded } from '../engine/refusal.js';
+import { countProtected, isRefused } from '../engine/results.js';
 import { questionId } from '../engine/verdict.js';
 import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
 import { guardAbsentWrites } from './quiet/absent-writes.js';
@@ -21,7 +22,7 @@ import { withCallbacksAhead } from './quiet/after-commit.js';
 import { findCatchWithEffects } from './quiet/compensation.js';
 import { planQuietly } from './quiet/quiet-scope.js';
 import { isEarlier } from './quiet/regions.js';
-import { countProtected, isRefused, planWithStoredCalls } from './quiet/stored-calls.js';
+import { planWithStoredCalls } from './quiet/stored-calls.js';
 import { Code } from './shared/code/code.js';
 import { checkPublishCount } from './shared/code/limits.js';
 import { anchorsOf } from './shared/region/region.js';

@@ -38,6 +38,7 @@ import { findCompensation, isDropped, isEffect, isSameSend } from './compensatio
 import { describeEarlyConnect } from './early-connects.js';
 import { readsStoredResult, returnsValue, type Send } from './sends.js';
 import { describeFallbacks } from './stored-call-edits.js';
+import { findPublisher } from './publishers.js';
 import { separatePaths } from './withdrawn-paths.js';
 
 /** The option that a scope gets. With `withdraw`, `cause` says why the code has to get the error. */
@@ -87,7 +88,8 @@ function hasRecovery({ code: { context } }: ScopeState): boolean {
 
 /** Returns why the code has to get the error of a send, or null. */
 function findCause(state: ScopeState, send: Send, stop: ts.Node | null): string | null {
-  const compensation = findCompensation(state, [send]);
+  const publisher = isStoredCall(send.step) ? findPublisher(state.code, send.step.call) : null;
+  const compensation = publisher?.undoing ?? findCompensation(state, [send]);
   if (compensation !== null) return `${describeReaction(compensation)} may undo or replace the work.`;
   const buffer = findBuffer(send);
   if (buffer !== undefined) return `${describe(buffer)} may keep the message and send it later.`;

@@ -52,6 +52,8 @@ export interface Publisher {
   readonly work: readonly Work[];
   /** The code that does something else if a send fails. */
   readonly fallback: ts.Node | null;
+  /** Code that may undo the work or keep the message after a failed send, so that recovery must not send it. */
+  readonly undoing: ts.Node | undefined;
   /** A `catch` or a test of the client can make it return without its message. */
   readonly hidesFailure: boolean;
   /** Only a failure keeps it from sending. */
@@ -91,6 +93,7 @@ export const findPublisher = oncePerView((code, call: ts.CallExpression): Publis
 /** True for a stored call that cannot wait for a later commit: the code after it could miss what it changes. */
 export function isSeenByLaterCode({ code, steps }: PlanState, step: PublishStep): boolean {
   const publisher = isStoredCall(step) ? findPublisher(code, step.call) : null;
+  if (publisher?.undoing !== undefined) return true;
   if (publisher?.changesState !== true || publisher.fn === null) return false;
   return changesArgument(code, publisher.fn) || steps.some((each) => isQuery(each) && mayPrecede(steps, step, each));
 }
@@ -105,10 +108,8 @@ export function listLogWrites({ steps, findings }: PlanState, send: PublishStep)
 
 function hasPlainCallee(call: ts.CallExpression): boolean {
   const callee = unwrap(call.expression);
-  if (ts.isOptionalChain(call) || /^(?:call|apply)$/.test(methodOf(call))) return false;
-  return (
-    ts.isIdentifier(callee) || (ts.isPropertyAccessExpression(callee) && !/^super\b|\.#\w+$/.test(callee.getText()))
-  );
+  if (ts.isOptionalChain(call) || /^super\b|\.(?:#\w+|call|apply)$/.test(callee.getText())) return false;
+  return ts.isIdentifier(callee) || ts.isPropertyAccessExpression(callee);
 }
 
 /** `functions` are the drivers of which a call runs one. There is none for a method of a client that has no bus. */
@@ -128,7 +129,7 @@ function readPublisher(code: Code, functions: readonly FunctionNode[]): Publishe
   // It would count as done before any send has begun.
   if (sends.length === 0 && steps.some(isPublish)) return null;
   // Its caller counts on the job's end, and would go on without it during a backlog.
-  if (work.some(({ node }) => waitsForJob(node))) return null;
+  if (work.some(({ node }) => /\.(?:finished|waitUntilFinished)\(/.test(node.getText()))) return null;
   const regular = sends.filter((send) => !isInFailurePath(send));
   const fallbackCall = steps
     .filter((step) => step.kind === 'external' && step.role !== 'timer' && isInFailurePath(step))
@@ -142,6 +143,7 @@ function readPublisher(code: Code, functions: readonly FunctionNode[]): Publishe
   const isKnown = unfollowed.length === 0 && functions.length === 1;
   const alwaysSends = isKnown && regular.some(isCertain);
   const changesGiven = functions.some((fn) => changesArgument(code, fn));
+  const [ownList] = sends.flatMap(levelsOf).flatMap(({ frame }) => findIn(frame.fn, addsToOuterList) ?? []);
   const maySkipSeen = !alwaysSends && functions.some((fn) => /\.(?:has|getJobs?)\(/.test(fn.getText()));
   return {
     fn: functions[0] ?? null,
@@ -149,10 +151,11 @@ function readPublisher(code: Code, functions: readonly FunctionNode[]): Publishe
     work,
     fallback:
       regular.map((send) => findReaction(code, send)).find((found) => found !== null) ?? fallbackCall?.node ?? null,
+    undoing: steps.filter(isWrite).find(isInFailurePath)?.node ?? ownList ?? unfollowed.find(isFunctionNode),
     hidesFailure: regular.some((send) => mayHideFailure(code, send)),
     alwaysSends,
     sendsSeveral: regular.length > (isKnown ? MAX_COMPARED_SENDS : 1) || regular.some(isRepeated),
-    mayRemember: changesGiven || maySkipSeen || functions.some((fn) => findIn(fn, addsToOuterList) !== undefined),
+    mayRemember: changesGiven || maySkipSeen || ownList !== undefined,
     changesState: changesGiven || unfollowed.length > 0 || work.some(({ kind }) => kind === 'write'),
   };
 }
@@ -166,10 +169,6 @@ function beginsInCall(send: PublishStep): boolean {
 function isInHidingCatch(code: Code, step: TraceStep, send: PublishStep): boolean {
   const hiding = catchesAround(send).filter((each) => !passesOn(code, each));
   return hiding.some(({ body }) => levelsOf(step).some(({ node }) => isInside(node, body)));
-}
-
-function waitsForJob(node: ts.Node): boolean {
-  return ts.isCallExpression(node) && /^(?:finished|waitUntilFinished)$/.test(methodOf(node));
 }
 
 function isInLoopOfMessages(send: PublishStep): boolean {

@@ -11,6 +11,7 @@ import { kindOf } from '../../engine/questions/kinds.js';
 import { isHarmless, PUBLISH_FIRST } from '../../engine/questions/protection.js';
 import { describeOffer, withMoveOf } from '../../engine/questions/stored-call.js';
 import { guarded } from '../../engine/refusal.js';
+import { countProtected, isMove, isRefused } from '../../engine/results.js';
 import { findHeldBack, lacksBus, passesThrough } from '../shared/calls/repeated-calls.js';
 import { Code } from '../shared/code/code.js';
 import { describe, rangeOf } from '../shared/code/steps.js';
@@ -45,11 +46,8 @@ export function planWithStoredCalls(
     return 'answers' in result ? { ...result, answers: { ...result.answers, ...answers } } : result;
   };
   // An owner who has answered for the gap is asked nothing more.
-  const isSettled =
-    gapAnswer !== undefined &&
-    gapAnswer !== PUBLISH_FIRST &&
-    context.answers['entry'] === undefined &&
-    !isRefused(usual);
+  const keepsOrder = gapAnswer !== undefined && gapAnswer !== PUBLISH_FIRST;
+  const isSettled = keepsOrder && context.answers['entry'] === undefined && !isRefused(usual);
   const isOpen = (each: Candidate): boolean => (isSettled ? answerTo(each) === 'yes' : !declined.includes(each));
   let fallback = usual;
   const open = paths.map((path) => path.filter(isOpen));
@@ -101,19 +99,6 @@ function listChoices(paths: readonly (readonly Candidate[])[]): readonly (readon
 function findWhole(path: readonly Candidate[]): Candidate | undefined {
   const most = Math.max(...path.map(countObstacles));
   return path.findLast((each) => countObstacles(each) === most);
-}
-
-function isMove(result: CodemodResult): boolean {
-  return result.kind === 'edits' && result.isMoveOnly === true;
-}
-
-export function isRefused(result: CodemodResult): boolean {
-  return result.kind !== 'edits' && (result.kind !== 'blocked' || result.reasons.length > 0);
-}
-
-export function countProtected(result: CodemodResult, findings: HandlerFindings): number {
-  if (isRefused(result) || !('protection' in result)) return 0;
-  return findings.filter(({ id }) => (result.protections?.[id] ?? result.protection) !== 'gap').length;
 }
 
 /** Returns the calls on the way to a publish that can be stored, outermost first. One that only sends closes no gap. */

@@ -1,0 +1,16 @@
+/** Reads the result of a plan, so that two plans of one handler can be compared. */
+import type { CodemodResult } from '../../core/outcome.js';
+import type { HandlerFindings } from './codemod.js';
+
+export function isMove(result: CodemodResult): boolean {
+  return result.kind === 'edits' && result.isMoveOnly === true;
+}
+
+export function isRefused(result: CodemodResult): boolean {
+  return result.kind !== 'edits' && (result.kind !== 'blocked' || result.reasons.length > 0);
+}
+
+export function countProtected(result: CodemodResult, findings: HandlerFindings): number {
+  if (isRefused(result) || !('protection' in result)) return 0;
+  return findings.filter(({ id }) => (result.protections?.[id] ?? result.protection) !== 'gap').length;
+}
