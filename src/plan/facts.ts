@@ -259,13 +259,18 @@ export function outboxFigures(
 /** Whether the relay has published a row of this type, by the live figures or by any of the last week. */
 export function hasRelayed(facts: ProjectFacts, service: string, type: string): boolean {
   if (facts.figures.get(service)?.outbox?.relayedTypes.includes(type) === true) return true;
+  return listRecordedTypes(facts, service, 'relayedTypes').includes(type);
+}
+
+/** Returns the types that the records of the last week list in a field. */
+export function listRecordedTypes(
+  facts: ProjectFacts,
+  service: string,
+  field: 'relayedTypes' | 'storedTypes',
+): readonly string[] {
   return facts.evidence
     .filter((record) => record.kind === 'outbox-figures' && record.service === service && isRecent(facts, record))
-    .some(({ details }) =>
-      String(details['relayedTypes'] ?? '')
-        .split('\n')
-        .includes(type),
-    );
+    .flatMap(({ details }) => String(details[field] ?? '').split('\n'));
 }
 
 function toConnectorFields(connector?: ConnectorFacts): Pick<ServiceFacts, 'connectorTypes' | 'connectorProblems'> {

@@ -25,6 +25,7 @@ import { gateReason } from './reasons.js';
 import { isRepeated, listServiceCopies } from './copies.js';
 import { bearsCopiesOf, isSubscribed } from './route-subscribers.js';
 import { toUnconfirmedReasons } from './unconfirmed-routes.js';
+import { findUnusedRoutes } from './unused-drivers.js';
 import type { RouteEntry } from '../scaffold/node/routes.js';
 import { missingTableCode } from '../scaffold/node/table-code.js';
 import { classFile, placedName } from '../scaffold/common/php-layout.js';
@@ -263,16 +264,22 @@ export function cutOver(service: string, facts: ProjectFacts): Gate {
 }
 
 export function relayStable(
-  handler: Pick<HandlerState, 'service' | 'subscribers'> & Partial<Pick<HandlerState, 'events' | 'storedTypes'>>,
+  handler: Pick<HandlerState, 'service' | 'subscribers'> &
+    Partial<Pick<HandlerState, 'events' | 'storedTypes' | 'findings'>>,
   facts: ProjectFacts,
 ): Gate {
   const known = serviceFacts(facts, handler.service);
   if (known !== null && !repeatsAll(known)) {
     const types = handler.storedTypes ?? listServiceCopies(known, facts).map(({ route }) => route.type);
+    const unused = findUnusedRoutes(handler, facts).map(({ type }) => type);
     return {
       id: 'relay-stable',
       title: 'a relay that can send it',
-      reasons: checkSending(known, [...new Set(types)], facts),
+      reasons: checkSending(
+        known,
+        [...new Set(types)].filter((type) => !unused.includes(type)),
+        facts,
+      ),
     };
   }
   const ways = [

@@ -16,7 +16,7 @@ export function isProtected({ stage, service, storedTypes }: HandlerState, facts
     stage === 'dual-publish' &&
     recovery !== null &&
     !recovery.unrecoveredTypes.some((type) => storedTypes.includes(type)) &&
-    !recovery.unoffered.some(({ type }) => storedTypes.includes(type))
+    !recovery.unoffered.some(({ type, takesNewest }) => takesNewest !== true && storedTypes.includes(type))
   );
 }
 

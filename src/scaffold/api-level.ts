@@ -28,6 +28,7 @@ const FEATURES = {
   repeatOnRequest: 8,
   storedCalls: 8,
   heldOutput: 9,
+  newestClients: 9,
   storedInstances: 9,
 } as const;
 

@@ -361,6 +361,24 @@ require('./scope.js')
     expect(run('down', 'exit')).toMatchObject({ status: 0, stderr: expect.stringContaining('not sent') });
   });
 
+  const resender = '{ send: async (client) => console.log(`sent by ${client.name}`) }';
+
+  it.each([
+    `{ client: 'own', resender: ${resender}, takesNewestClient: true }`,
+    `{ publisher() { throw new Error('not set'); }, fallback: ${resender} }`,
+  ])('takes the client that has last published to the destination of a row (%#)', async (way) => {
+    const code = `${serve}
+const read = ({ args }, id) => ({ messages: [{ id: id(), payload: '{}', delivery: { destination: args[0], encoding: 'json' } }], args, result: Promise.resolve() });
+for (const [name, to] of [['old', 'loans'], ['new', 'loans'], ['other', 'fees']])
+  require('./scope.js').dualPublish({ type: 'lent', transport: 'test', destinations: ['*'] }, () =>
+    require('./capture.js').capture({ transport: 'test', read }, { name, send: async () => {} }).send(to));
+require('./recovery/routes.js').recoverRoute({ type: 'unused', transport: 'sqs' }, { client: 'sqs', resender: {} });`;
+    const run = await start(code, way);
+    await printed(run, 'sent by');
+    expect(run.output).toContain('sent by new');
+    expect(run.output).not.toMatch(/sent by o|does not recover/);
+  });
+
   it.each([
     ['client', undefined, "it has not called recoverWith('own')."],
     ['variable', "{ publisher() { throw new Error('AMQP_URL is not set.'); } }", 'AMQP_URL is not set.'],

@@ -5,6 +5,7 @@ import { bearsStoredCopies, describeSubscriber, gateFor, repeatsAll, uncountedNo
 import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { describeMeasured, measureProtection } from '../../plan/measured.js';
+import { findUnusedRoutes } from '../../plan/unused-drivers.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { printable } from '../../report/text.js';
 import type { CommandContext } from '../context.js';
@@ -55,13 +56,18 @@ function describeProtection(handler: HandlerState, facts: ProjectFacts): readonl
 }
 
 /** Returns what the gate does not check. */
-function listAdvice({ service: name, subscribers }: HandlerState, facts: ProjectFacts): readonly string[] {
+function listAdvice(handler: HandlerState, facts: ProjectFacts): readonly string[] {
+  const { service: name, subscribers } = handler;
   const service = serviceFacts(facts, name);
   if (repeatsAll(service)) return [uncountedNote(subscribers) ?? []].flat();
   const open = subscribers.filter((each) => !bearsStoredCopies(each, facts)).map(describeSubscriber);
   const sender = service?.config.orm === 'doctrine' ? "a Messenger worker or 'app:outbox:dispatch'" : 'the service';
   const cutOver = service?.recovery?.needsCutOver === true ? ' and OUTBOX_CUT_OVER_AT set' : '';
   return [
+    ...findUnusedRoutes(handler, facts).map(
+      ({ type, transport }) =>
+        `The route '${type}' is untried: this database shows no row for ${transport}, so that driver counts as unused. Try it in each installation that uses it.`,
+    ),
     ...(open.length === 0
       ? []
       : [`An inbox is advised for ${open.join(', ')}: after a crash, the relay can send an event again.`]),

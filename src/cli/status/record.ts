@@ -1,6 +1,7 @@
 import { UsageError } from '../../core/errors.js';
 import { displayName } from '../../sql/identifiers.js';
 import type { Figures, OutboxFigures } from '../../ops/figures.js';
+import { listStoredTypes } from '../../plan/unused-drivers.js';
 import { addEvidence, evidenceFile, readEvidence, type EvidenceRecord } from '../../workspace/evidence.js';
 import type { CommandContext } from '../context.js';
 import { saveChanges } from '../git/save.js';
@@ -64,14 +65,9 @@ export async function recordFigures(
   return readEvidence({ read: () => after });
 }
 
-function outboxDetails({
-  pending,
-  failed,
-  sent,
-  oldestPendingSeconds,
-  lastSentAt,
-  relayedTypes,
-}: OutboxFigures): EvidenceRecord['details'] {
+function outboxDetails(figures: OutboxFigures): EvidenceRecord['details'] {
+  const { pending, failed, sent, oldestPendingSeconds, lastSentAt, relayedTypes } = figures;
+  const storedTypes = listStoredTypes(figures);
   return {
     pending: pending.count,
     failed: failed.count,
@@ -79,5 +75,6 @@ function outboxDetails({
     ...(oldestPendingSeconds === null ? {} : { oldestPendingSeconds: Math.round(oldestPendingSeconds) }),
     ...(lastSentAt === null ? {} : { lastSentAt }),
     ...(relayedTypes.length === 0 ? {} : { relayedTypes: relayedTypes.join('\n') }),
+    ...(storedTypes.length === 0 ? {} : { storedTypes: storedTypes.join('\n') }),
   };
 }

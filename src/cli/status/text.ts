@@ -138,10 +138,10 @@ function recoveryLines(service: ServiceFacts): readonly string[] {
   if (lacksRecovery(service))
     return [line('recovery', `none, so nothing sends a missed event yet: '${recoveryCommand(config.name)}' adds it`)];
   if (recovery === null || (service.hasRelay && recovery.relay !== 'inside')) return [];
-  const unoffered = recovery.unoffered.map(({ type, client }) =>
+  const unoffered = recovery.unoffered.map(({ type, client, takesNewest }) =>
     line(
       'recovery',
-      `has no client for '${printable(type)}': where the service makes it, add recoverWith('${client}', (send) => send(client))`,
+      `has no client for '${printable(type)}'${takesNewest === true ? ' after a restart, until its next publish' : ''}: where the service makes it, add recoverWith('${client}', (send) => send(client))`,
     ),
   );
   if (unoffered.length > 0 || service.hasRelay) return unoffered;

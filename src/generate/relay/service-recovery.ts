@@ -12,8 +12,8 @@ import { needsSymfonyCutOver, readSymfonyRecoveryMode } from '../../scaffold/sym
 export interface ServiceRecovery extends Recovery {
   /** The types that only a relay process can send. */
   readonly unrecoveredTypes: readonly string[];
-  /** The routes whose client no call of `recoverWith` offers yet. */
-  readonly unoffered: readonly { readonly type: string; readonly client: string }[];
+  /** The routes whose client no call of `recoverWith` offers yet. With `takesNewest`, their rows wait only for the next publish. */
+  readonly unoffered: readonly { readonly type: string; readonly client: string; readonly takesNewest?: true }[];
 }
 
 /** Returns null for a service without recovery. */
@@ -36,7 +36,10 @@ export function readServiceRecovery(workspace: Workspace, service: ServiceConfig
   ];
   const unoffered = routes.flatMap(({ type, text }) => {
     const client = /^recoverRoute\([^]*?\bclient:\s*['"]([\w:-]+)['"]/m.exec(text)?.[1];
-    return client === undefined || isOffered(workspace, client) ? [] : [{ type, client }];
+    const takesNewest = /^\s*takesNewestClient:\s*true\b/m.test(text);
+    return client === undefined || isOffered(workspace, client)
+      ? []
+      : [{ type, client, ...(takesNewest && { takesNewest }) }];
   });
   // Once a relay runs, a route that is added later has no backlog.
   const hasBacklog =

@@ -9,6 +9,7 @@ import { settlesWithin } from '../../common/clock.js';
 import type { Clock } from '../../common/clock.js';
 import type { CapturedRoute } from '../../message/delivery.js';
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
+import { findNewestClient } from './newest-clients.js';
 import { findClients } from './recover-with.js';
 import type { OpenClient } from './recover-with.js';
 import type { RecoveredRoute, Way } from './routes.js';
@@ -138,7 +139,7 @@ export class ClientPublisher implements Publisher {
     // Routes with one connection share a publisher, as they do in the relay.
     const offers: readonly (readonly [OpenClient | string, OpenClient])[] =
       'client' in way
-        ? findClients(way.client).map((open) => [open, open] as const)
+        ? listOffers(way.client, message).map((open) => [open, open] as const)
         : [[`${transport} ${connection}`, lendPublisher(way.publisher)]];
     const resender = 'client' in way ? way.resender : throughPublisher;
     const needsAll = resender.identify !== undefined && offers.length > 1;
@@ -169,6 +170,11 @@ export class ClientPublisher implements Publisher {
     if (failure !== undefined) throw failure;
     return loan.client;
   }
+}
+
+function listOffers(name: string, { type, delivery }: CapturedOutboxMessage): readonly OpenClient[] {
+  const named = findClients(name);
+  return named.length > 0 ? named : findNewestClient(type, delivery.destination);
 }
 
 function openLoan(open: OpenClient, openedAt: number): Loan {

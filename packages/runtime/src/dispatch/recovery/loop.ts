@@ -28,6 +28,8 @@ export class RecoveryLoop implements LaneOwner {
   readonly heartbeat: Heartbeat;
   readonly reports: Reports;
   readonly publishedAt = new Map<string, number>();
+  /** The types that this process has published, or has seen a waiting row of. */
+  readonly usedTypes = new Set<string>();
   /** By the note of the backlog, or by type. */
   private readonly lanes = new Map<string, Lane>();
   /** By backlog. A row may stay stuck for longer than its lane runs, and must not hold the next one up. */
@@ -128,7 +130,9 @@ export class RecoveryLoop implements LaneOwner {
 
   async tick(): Promise<void> {
     const { host } = this;
-    const routes = Array.from(host.routes.values());
+    const all = Array.from(host.routes.values());
+    // A route may belong to a driver that this installation never uses. A process that does not poll cannot tell.
+    const routes = this.findTypes().length > 0 ? all.filter(({ route }) => this.usedTypes.has(route.type)) : all;
     if (this.isService) host.reportLacks(routes);
     else if (host.hasOtherWork()) host.reportLacks(routes.filter(({ way }) => 'publisher' in way));
     const backOffMs = Math.min(this.failedPolls, maxBackOffTicks) * this.settings.tickMs;
@@ -222,6 +226,7 @@ export class RecoveryLoop implements LaneOwner {
       this.failedPolls = 0;
       if (!this.hasStored && !host.hasOtherWork()) return;
       this.hasPolled = true;
+      for (const { type, dueCount } of groups) if (dueCount > 0) this.usedTypes.add(type);
       this.reports.surveyed(groups, startedAt, 2 * settings.graceMs);
       this.startLanes(groups.filter(({ type, isFailed }) => !isFailed && types.includes(type)));
       if (host.clock.now() >= this.upkeepAt) void this.keepUp(settings);

@@ -4,7 +4,9 @@ import { reasonOf } from '../../brokers/shared/publisher.js';
 import type { Publisher } from '../../brokers/shared/publisher.js';
 import type { Resender } from '../../brokers/shared/resender.js';
 import { processWide } from '../../common/process-wide.js';
-import type { CapturedRoute } from '../../message/delivery.js';
+import type { CapturedRoute, Delivery } from '../../message/delivery.js';
+import type { OutboxRow } from '../../store/shared/types.js';
+import { hasNewestClient, keepNewestClient } from './newest-clients.js';
 import { warnOnce } from './options.js';
 import { findClients, makesClient } from './recover-with.js';
 
@@ -14,9 +16,18 @@ import { findClients, makesClient } from './recover-with.js';
  */
 export type Way =
   /** Through the service's own client, which `recoverWith` offers under this name. */
-  | { readonly client: string; readonly resender: Resender }
+  | {
+      readonly client: string;
+      readonly resender: Resender;
+      /** Without such an offer, recovery takes the client that has last published to a row's destination. */
+      readonly takesNewestClient?: boolean;
+    }
   /** Through a publisher of the relay, which is opened for each batch. */
-  | { readonly publisher: () => Publisher };
+  | {
+      readonly publisher: () => Publisher;
+      /** If the publisher lacks a variable, recovery uses this with the client that has last published to a row's destination. */
+      readonly fallback?: Resender;
+    };
 
 export interface RecoveredRoute {
   readonly route: CapturedRoute;
@@ -31,19 +42,38 @@ export function recoverRoute(route: CapturedRoute, way: Way): void {
   recoveredRoutes.set(route.type, { route, way });
 }
 
+/** Called for each row that a scope has read from a call of this client. */
+export function offerClient({ type, delivery = '{}' }: OutboxRow, client: unknown): void {
+  const recovered = recoveredRoutes.get(type);
+  if (recovered === undefined || client === undefined || client === null) return;
+  const { route, way } = recovered;
+  if ('client' in way) {
+    if (way.takesNewestClient !== true) return;
+  } else {
+    if (way.fallback === undefined || canSend(recovered)) return;
+    recoverRoute(route, { client: `${route.transport}:${type}`, resender: way.fallback, takesNewestClient: true });
+  }
+  keepNewestClient(type, (JSON.parse(delivery) as Delivery).destination, client);
+}
+
 /** The ways whose publisher could be made, so that their variables are set. */
 const checked = new WeakSet<Way>();
 
 /** Returns what this process lacks for a route, or null. Another process of the service may have it. */
-export function findLack({ way }: RecoveredRoute): string | null {
-  if ('client' in way)
-    return findClients(way.client).length > 0 ? null : `it has not called recoverWith('${way.client}').`;
+export function findLack({ route, way }: RecoveredRoute): string | null {
+  if ('client' in way) {
+    if (findClients(way.client).length > 0 || hasNewestClient(route.type)) return null;
+    const until = way.takesNewestClient === true ? ', so the rows wait for its next publish to their destination' : '';
+    return `it has not called recoverWith('${way.client}')${until}.`;
+  }
   if (checked.has(way)) return null;
   try {
     // A publisher connects on its first send.
     way.publisher();
   } catch (error) {
-    return reasonOf(error).replace('The outbox relay does not start: ', '');
+    const until =
+      way.fallback === undefined ? '' : ' Without it, the rows wait for the next publish to their destination.';
+    return reasonOf(error).replace('The outbox relay does not start: ', '') + until;
   }
   checked.add(way);
   return null;

@@ -17,6 +17,7 @@ import { findBacklog, isRecovered } from './backlog.js';
 import { RecoveryLoop } from './loop.js';
 import { isSwitchedOff, marksSent } from './options.js';
 import type { RecoveryOptions } from './options.js';
+import { offerClient } from './routes.js';
 import { watchSignals } from './signals.js';
 
 /** Bull's name for a job that was given none. */
@@ -52,6 +53,12 @@ export function startRecovery(options: RecoveryOptions): () => Promise<number> {
           ids.map((id) => ({ id, reason: repeatNote, attempts: 0, retryInMs: 0 })),
         ),
       wake: () => wakeRelay(loop),
+    },
+    onPublish(rows, client) {
+      for (const row of rows) {
+        loop.usedTypes.add(row.type);
+        offerClient(row, client);
+      }
     },
     onHold: () => (isTest() ? undefined : watchSignals()),
     retry: (note) => loop.heartbeat.retry(note),

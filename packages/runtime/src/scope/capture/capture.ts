@@ -227,6 +227,7 @@ function sendQuietly(
   const { options } = frame;
   const read = (given: Call): ReadRows => {
     const found = readRows(options, bus, given);
+    findRecovery()?.onPublish?.(found.rows, call.client);
     for (const row of found.rows) warnOfSharedId(frame, row);
     for (const row of found.rows) warnOfMissingId(row);
     onRead?.(found.rows);
@@ -249,6 +250,7 @@ function defer(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   const isUnitTest = (): boolean => isTestRun && !usesDatabase(frame);
   try {
     const { rows, mode, args, result } = readRows(options, bus, call);
+    findRecovery()?.onPublish?.(rows, call.client);
     for (const row of rows) warnOfSharedId(frame, row);
     for (const row of rows) warnOfMissingId(row);
     scope.deferred.push({

@@ -43,6 +43,8 @@ export interface RecoveryHooks {
   readonly closeRows: ((handle: Handle, ids: readonly string[]) => Promise<void>) | null;
   /** The exceptions to `closeRows`. Missing if a runtime of an earlier release has started recovery. */
   readonly repeats?: Repeats;
+  /** Called with the client of each publish. Missing if a runtime of an earlier release has started recovery. */
+  onPublish?(rows: readonly OutboxRow[], client: unknown): void;
   /** Called when a row is held. */
   onHold(): void;
   /** Schedules a failed row update to run again. */

@@ -18,6 +18,7 @@ import { isPlainFunction, callName } from '../calls/package-publish.js';
 import type { Code } from '../code/code.js';
 import { describe, fileOf, rangeOf, type PublishStep } from '../code/steps.js';
 import type { ScopeState } from '../edits/scope-edits.js';
+import { isGivenMethod } from '../recovery/ways.js';
 import type { RepeatedClient } from '../stacks/repeated-clients.js';
 import { ANY_STRING, toPattern } from '../values/constants.js';
 
@@ -64,7 +65,7 @@ export function wrapCall({ edits }: ScopeState, step: PublishStep, bus: string):
   // A plain function has no client to wrap, so its whole call goes into `captureCall`.
   if (isPlainFunction(step)) {
     const { file, start, end } = rangeOf(call);
-    const head = `captureCall(${bus}, { method: ${quoted(style, method)}, args: [`;
+    const head = `captureCall(${bus}, { ${isGivenMethod(step) ? `client: { ${method} }, ` : ''}method: ${quoted(style, method)}, args: [`;
     edits.set.replace(file, { start, end: call.arguments.pos }, head);
     edits.set.replace(
       file,

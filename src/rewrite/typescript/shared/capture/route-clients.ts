@@ -21,6 +21,7 @@ import type { Code } from '../code/code.js';
 import { describe, fileOf, isStoredCall, type PublishStep } from '../code/steps.js';
 import { findHome } from '../recovery/offer.js';
 import { findRecipe } from '../recovery/recipe.js';
+import { canTakeNewest } from '../recovery/ways.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { findClientSource } from '../values/client-source.js';
@@ -67,7 +68,7 @@ function locateCalledObject(state: PlanState, step: PublishStep, origin: ts.Expr
     if (isFunction) return { findClient: { ...source, text: `({ ${step.method} })` } };
     return { findClient: source };
   }
-  if (findPassedPublisher(code, step) !== null) return askForClient(state, step, object);
+  if (findPassedPublisher(code, step) !== null || isGiven(code, step, origin)) return askForClient(state, step, object);
   if (isLongLived(origin) && (!isFunction || isStoredCall(step))) return askForClient(state, step, object);
   verdict.refuse(
     'client-unknown',
@@ -99,7 +100,7 @@ function locateInjectedClient(
   if (client !== undefined && client !== 'unknown') return { client };
   const source = findClientSource(code, receiver.node, fileOf(region.fn));
   if (source !== null) return { findClient: source };
-  if (isLongLived(origin)) return askForClient(state, step, origin);
+  if (isLongLived(origin) || isGiven(code, step, origin)) return askForClient(state, step, origin);
   verdict.refuse(
     'client-unknown',
     `The relay cannot get at ${describe(receiver.node)}. Inject it with '@Inject(token)', where the token is a string or an exported constant.`,
@@ -131,6 +132,11 @@ function isLongLived(client: ts.Expression): boolean {
   return identifiersIn(unwrap(client)).every(isGlobal) && findIn(client, ts.isElementAccessExpression) === undefined;
 }
 
+/** True for a parameter or variable. A client that is seen to be made or looked up from a request's values is none. */
+function isGiven(code: Code, step: PublishStep, origin: ts.Expression): boolean {
+  return ts.isIdentifier(origin) && canTakeNewest(code, step);
+}
+
 /** Whether the service hands this client to recovery, and has no relay process that would have to find it. */
 function isServedByRecovery({ code, steps }: PlanState, step: PublishStep): boolean {
   const { workspace, service, recovery } = code.context;
@@ -139,7 +145,7 @@ function isServedByRecovery({ code, steps }: PlanState, step: PublishStep): bool
   if (recovery === 'none' || relay === undefined || relay === 'process') return false;
   // Recovery needs the statements that get the client (the recipe), and a place outside a request for them (the home).
   const recipe = findRecipe(code, steps, step);
-  return recipe !== null && findHome(recipe) !== null;
+  return (recipe !== null && findHome(recipe) !== null) || canTakeNewest(code, step);
 }
 
 /**

@@ -3,6 +3,7 @@
  * sent, so it needs a way to the broker. In order of preference:
  * - the service's own client, which an offer lends it: `recoverWith('amqp', (send) => send(this.channel))`;
  * - a connection of its own, through one of the relay's publishers;
+ * - the client of the newest publish, which the runtime keeps;
  * - an offer that the user adds by hand, for which a note asks.
  *
  * If these edits fail the verification, the rewrite is planned again with `context.recovery` set to 'no-client' (no
@@ -24,7 +25,7 @@ import { describe, isStoredCall, type PublishStep } from '../code/steps.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { findHome, mayBeMadeLate, runsInRequest, type Offer, type RecoveryEdits } from './offer.js';
 import { findRecipe } from './recipe.js';
-import { clientName, throughClient, throughPublisher } from './ways.js';
+import { canTakeNewest, clientName, throughClient, throughPublisher } from './ways.js';
 
 type State = Pick<PlanState, 'code' | 'steps' | 'verdict'> & { readonly edits: RecoveryEdits };
 
@@ -165,32 +166,36 @@ function offerClients(
   return way;
 }
 
+const NEWEST =
+  'it takes the client that has last published to the same destination. After a restart, events wait for such a publish.';
+
 /** Without an offer, recovery opens a connection of its own, or else waits for the owner to add `recoverWith`. */
 function fallBack(state: State, route: RouteToRecover['route'], step: PublishStep, file: string): RouteWay | null {
   const { code, verdict } = state;
   const unreached = `Recovery cannot get at ${describe(step.client)}`;
   const publisher = throughPublisher(code, route);
+  const takesNewest = canTakeNewest(code, step);
   if (publisher !== null) {
+    const otherwise = takesNewest ? ` Without that, ${NEWEST}` : '';
     const needs = publisher.variables.length === 0 ? "the SDK's usual settings" : publisher.variables.join(' and ');
     verdict.notes.addAbout(`'${file}'`, (files) =>
       note(
         'deploy',
-        `${unreached}, so it opens a connection of its own, which needs ${needs} in the service's environment. Add other settings of your client in ${files}.`,
+        `${unreached}, so it opens a connection of its own, which needs ${needs} in the service's environment. Add other settings of your client in ${files}.${otherwise}`,
       ),
     );
-    return publisher;
+    if (!takesNewest) return publisher;
+    const imports = [...publisher.imports, { name: 'jobResender', from: 'recovery/resend/jobs' }];
+    return { fields: [...publisher.fields, 'fallback: jobResender'], imports };
   }
   const way = throughClient(route, step.bus);
-  if (way === null)
-    verdict.notes.addAbout(`'${route.type}'`, (types) =>
-      note('unrecovered', `${unreached}, so only a relay can protect ${types}.`),
-    );
-  else
-    verdict.notes.addAbout(`'${route.type}'`, (types) =>
-      note(
-        'unrecovered',
-        `${unreached}. Where the service makes that client, add: recoverWith('${clientName(route)}', (send) => send(client)). Until then, events of ${types} that were not sent wait in the outbox.`,
-      ),
-    );
-  return way;
+  const offer = `Where the service makes that client, add: recoverWith('${clientName(route)}', (send) => send(client)).`;
+  verdict.notes.addAbout(`'${route.type}'`, (types) => {
+    if (way === null) return note('unrecovered', `${unreached}, so only a relay can protect ${types}.`);
+    const text = takesNewest
+      ? `${unreached} at start-up, so for ${types} ${NEWEST} That is wrong if requests use different brokers or accounts. To avoid the wait, add recoverWith('${clientName(route)}', (send) => send(client)) where the service makes that client.`
+      : `${unreached}. ${offer} Until then, events of ${types} that were not sent wait in the outbox.`;
+    return note('unrecovered', text);
+  });
+  return way !== null && takesNewest ? { ...way, fields: [...way.fields, 'takesNewestClient: true'] } : way;
 }

@@ -5,12 +5,17 @@
  *     client: 'amqp', resender: amqpResender   // through a client that the service lends with `recoverWith('amqp', …)`
  *     publisher: () => …                       // through one of the relay's publishers, with a connection of its own
  */
+import { ts } from '../../../../core/typescript.js';
+import { findVariable } from '../../../../editing/scope.js';
+import { supports } from '../../../../scaffold/api-level.js';
 import { readTemplate } from '../../../../scaffold/common/files.js';
 import { findBrokerVariables, withBrokerVariables } from '../../../../scaffold/node/broker-variables.js';
 import { entryOf, publishers, relayTransports, serves, settingsIn } from '../../../../scaffold/node/publishers.js';
 import type { RouteWay } from '../../../../scaffold/node/recovery.js';
 import { wordsOf, type NewRoute } from '../../../../scaffold/node/route-file.js';
+import { isPlainFunction } from '../calls/package-publish.js';
 import type { Code } from '../code/code.js';
+import type { PublishStep } from '../code/steps.js';
 import type { BusRewriter } from '../stacks/seams.js';
 
 type Address = Pick<NewRoute, 'transport' | 'connection' | 'client' | 'findClient' | 'heldClient'> & {
@@ -101,4 +106,19 @@ export function throughPublisher(
     ],
     variables,
   };
+}
+
+/** Whether the runtime gets this publish's client. An object of the project may hold a request's data, so no other can replace it. */
+export function canTakeNewest({ context: { workspace, service } }: Code, step: PublishStep): boolean {
+  const isClient = isPlainFunction(step) ? isGivenMethod(step) : (step.repeated?.at ?? 'client') === 'client';
+  return (
+    isClient && /^(?:call|nest|bull|bullmq)$/.test(step.bus.transport) && supports(workspace, service, 'newestClients')
+  );
+}
+
+/** True for a client's method that is taken from a parameter, as in `(payload, { addJob }) => addJob(…)`. */
+export function isGivenMethod({ call, method, repeated }: PublishStep): boolean {
+  return (
+    repeated === undefined && ts.findAncestor(findVariable(call, method) ?? undefined, ts.isParameter) !== undefined
+  );
 }
