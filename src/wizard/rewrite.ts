@@ -1,6 +1,7 @@
 import type { Question, RiskList } from '../core/outcome.js';
 import { formatSourceLines } from '../report/source-lines.js';
 import { printable, type TextStyle } from '../report/text.js';
+import { kindOf } from '../rewrite/engine/questions/kinds.js';
 import { answersAccepting, isRisk, listRisks, riskLines } from '../rewrite/engine/risks.js';
 import { PROVE, proveRewrite } from './prove.js';
 import { chooseSaving, runAndSave } from './saving.js';
@@ -13,6 +14,8 @@ export async function proposeRewrite(session: Session, view: ProjectView, { step
   print(view.describe(step, target));
   const answers: Record<string, string> = {};
   let proposal = await view.prepare(step, target, answers);
+  const earlier = proposal.questions.length > 0 ? (session.answers ?? {}) : {};
+  if (Object.keys(earlier).length > 0) proposal = await view.prepare(step, target, earlier);
   while (proposal.reasons.length === 0 && proposal.questions.length > 0) {
     // An answer can add or remove risks, so those come last.
     const questions = proposal.questions.filter((each) => !isRisk(each));
@@ -26,7 +29,7 @@ export async function proposeRewrite(session: Session, view: ProjectView, { step
       if (answer === null) return showRefusal(session, proposal);
       answers[question.id] = answer;
     }
-    proposal = await view.prepare(step, target, answers);
+    proposal = await view.prepare(step, target, { ...earlier, ...answers });
   }
   if (proposal.reasons.length > 0) {
     const wasOffered = view.steps.some(({ targets }) => targets.includes(target));
@@ -43,7 +46,8 @@ export async function proposeRewrite(session: Session, view: ProjectView, { step
   if (uncommitted.length > 0)
     print(style.yellow(`To commit this change, first commit the files that it needs: ${listSome(uncommitted)}`));
   const offered: readonly Saving[] = uncommitted.length > 0 ? ['write'] : ['pr', 'branch', 'commit', 'write'];
-  const flags = Object.entries(answers).flatMap(([id, value]) => ['--answer', `${id}=${value}`]);
+  const reused = Object.entries(earlier).filter(([id]) => !(id in answers) && proposal.answers?.[id] !== undefined);
+  const flags = [...reused, ...Object.entries(answers)].flatMap(([id, value]) => ['--answer', `${id}=${value}`]);
   const { nameToProve: name = '' } = proposal;
   const question = { message: 'Keep this change?', offered, others: name === '' ? [] : [PROVE] };
   let saving = await chooseSaving(session, question);
@@ -54,15 +58,19 @@ export async function proposeRewrite(session: Session, view: ProjectView, { step
   }
   if (saving === null) return;
   const args = [...target.args, ...flags];
-  await runAndSave(session, {
+  const isKept = await runAndSave(session, {
     title: `${step === 'inbox' ? 'Inbox' : `Rewrite to ${step}`} of ${target.label}`,
     args,
     saving,
   });
+  if (isKept) session.answers = { ...session.answers, ...proposal.answers };
 }
 
 /** The first choice leaves the code alone, so that a hasty Enter accepts no change in behaviour. */
-async function ask({ asker, print }: Session, { text, lines, choices, recommended }: Question): Promise<string | null> {
+async function ask(
+  { asker, print }: Session,
+  { id, text, lines, choices, recommended }: Question,
+): Promise<string | null> {
   print(
     [
       '',
@@ -71,7 +79,9 @@ async function ask({ asker, print }: Session, { text, lines, choices, recommende
       ...choices.map((choice) => `  ${choice.value}: ${printable(choice.text)}`),
     ].join('\n'),
   );
-  if (recommended !== undefined) print(`Recommended: ${recommended.value}. ${printable(recommended.reason)}`);
+  // Only the owner can weigh a lost event against the other answers to a gap.
+  if (recommended !== undefined && kindOf(id) !== 'gap')
+    print(`Recommended: ${recommended.value}. ${printable(recommended.reason)}`);
   const offered = choices.map(({ value }, index) => ({ value: String(index), label: value }));
   const answer = await asker.choose({
     message: 'Your answer?',

@@ -29,6 +29,8 @@ export interface Session {
   readonly refused: Rewrite[];
   /** How the person last chose to save a change. */
   lastSaving?: Saving;
+  /** The answers of the rewrites that were kept. Those on a branch are not in the work tree. */
+  answers?: Readonly<Record<string, string>>;
 }
 
 export interface Repository {
@@ -96,6 +98,8 @@ export interface Proposal {
   readonly notes: readonly string[];
   readonly reasons: readonly Reason[];
   readonly questions: readonly RewriteQuestion[];
+  /** The answers that it rests on. */
+  readonly answers?: Readonly<Record<string, string>> | undefined;
   /** How `prove` names the rewritten handler. Missing if it has no scope. */
   readonly nameToProve?: string | undefined;
   /** What an earlier run of `prove` saw. */

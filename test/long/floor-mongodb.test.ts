@@ -82,7 +82,7 @@ module.exports = { connect, Hive };
 });
 
 const driver = (promises = ''): OldService => ({
-  dependencies: { mongodb: '3.6.0', bluebird: '3.7.2', ...common },
+  dependencies: { mongodb: '3.6.0', bluebird: '3.5.3', ...common },
   files: {
     ...config,
     'src/db.js': `${promises}

@@ -32,3 +32,22 @@ test.each([
   expect(session.print).toHaveBeenCalledWith(expect.stringMatching(/Risks[^]*Observed: 3 ms/));
   expect(prepare.mock.lastCall[2]).toEqual(expected);
 });
+
+test('a publisher is asked about once, although the first answer is not in the work tree', async () => {
+  const choose = vi.fn().mockResolvedValueOnce('0').mockResolvedValue('write');
+  const prepare = (_step, _target, answers) => ({
+    questions: 'entry:tell' in answers ? [] : [question('entry:tell', 'yes', 'no')],
+    answers,
+    reasons: [],
+    patch: '',
+    newFiles: [],
+    notes: [],
+  });
+  const run = vi.fn().mockResolvedValue(true);
+  const style = { dim: String, bold: String, cyan: String };
+  const session = { asker: { choose }, print: vi.fn(), git: null, run, style, flags: [], done: [] };
+  for (const name of ['lend', 'renew'])
+    await proposeRewrite(session, { describe: () => '', prepare }, { step: 'dual-publish', target: { args: [name] } });
+  expect(choose.mock.calls.filter(([{ message }]) => message === 'Your answer?')).toHaveLength(1);
+  expect(run.mock.lastCall[0]).toEqual(['renew', '--answer', 'entry:tell=yes']);
+});

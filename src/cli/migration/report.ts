@@ -5,7 +5,8 @@ import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import type { MigrationPlan } from '../../generate/set-up/plan.js';
 import { count } from '../../report/figures.js';
 import type { TableRole } from '../../sql/tables.js';
-import { isRuntimeFile } from '../../workspace/layout.js';
+import { isRuntimeFile, ownRuntime } from '../../workspace/layout.js';
+import { usesPackage } from '../../workspace/runtime-package.js';
 import type { CommandContext } from '../context.js';
 import type { MigrationOptions } from '../options.js';
 import { layoutOf } from '../../scaffold/legacy/layouts.js';
@@ -59,7 +60,8 @@ function runtimeLine(service: ServiceConfig, files: ChangeOutcome['files']): rea
   const generated = files.filter(({ path }) => isRuntimeFile(service, path));
   if (generated.length === 0) return [];
   const change = generated.every((each) => each.change === 'created') ? 'created' : 'modified';
-  return [`${change}  ${service.runtime ?? ''}/ (${count(generated.length, 'file')} of the generated runtime)`];
+  const folder = usesPackage(service) ? ownRuntime(service) : (service.runtime ?? '');
+  return [`${change}  ${folder}/ (${count(generated.length, 'file')} of the generated runtime)`];
 }
 
 /** Returns the patch with the team's edited files first, and without the runtime and its record. */

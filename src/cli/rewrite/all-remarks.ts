@@ -10,6 +10,7 @@ import { isRisk } from '../../rewrite/engine/risks.js';
 import { oneLine } from '../git/description.js';
 
 interface Source {
+  readonly name: string;
   readonly reasons?: readonly Reason[];
   readonly questions?: readonly Question[];
   readonly notes?: readonly Note[];
@@ -21,7 +22,7 @@ export interface Remark {
   readonly number: number;
   readonly text: string;
   readonly rows: ReadonlySet<Source>;
-  /** The questions that have this text, each under its own id. */
+  /** The questions that it stands for, each under its own id. All gaps are one remark. */
   readonly questions: readonly Question[];
 }
 
@@ -60,7 +61,13 @@ export function collectRemarks(rows: readonly Source[]): readonly Remark[] {
 }
 
 function numbered(noun: string, entries: readonly Entry[]): readonly Remark[] {
-  const alike = groupBy(entries, ({ text, question }) => text + (question === undefined ? '' : choicesKey(question)));
+  // One id has one answer, although its text may quote another call for each handler.
+  const byId = groupBy(entries, ({ question }) => question?.id);
+  const alike = groupBy(entries, ({ text, question }) => {
+    if (question === undefined) return text;
+    const shared = byId.get(question.id)?.[0]?.text ?? text;
+    return (isGap(question) ? '' : isAboutPublisher(question) ? shared : text) + choicesKey(question);
+  });
   return [...alike.values()].map((group, index) => ({
     noun,
     number: index + 1,
@@ -70,10 +77,20 @@ function numbered(noun: string, entries: readonly Entry[]): readonly Remark[] {
   }));
 }
 
-function choicesKey({ id, choices, recommended }: Question): string {
-  // The recommendation for a gap is printed once, with the choices.
-  return JSON.stringify([kindOf(id), choices, kindOf(id) === 'gap' ? recommended?.value : null]);
+function isGap({ id }: Question): boolean {
+  return kindOf(id) === 'gap';
 }
+
+function isAboutPublisher({ id }: Question): boolean {
+  return /^(?:entry|repeat|client)$/.test(kindOf(id));
+}
+
+function choicesKey(question: Question): string {
+  return isGap(question) ? 'gap' : JSON.stringify([kindOf(question.id), question.choices]);
+}
+
+/** With more questions than this, their code would bury the table. */
+const MAX_WITH_CODE = 2;
 
 /** Remarks with the same choices form one paragraph, which ends with those choices. */
 export function remarkLines(remarks: readonly Remark[]): readonly string[] {
@@ -83,36 +100,75 @@ export function remarkLines(remarks: readonly Remark[]): readonly string[] {
     const key = question === undefined ? remark.noun : choicesKey(question);
     getOrMake(paragraphs, key, (): Remark[] => []).push(remark);
   }
-  return [...paragraphs.values()].flatMap((paragraph) => {
-    const question = paragraph[0]?.questions[0];
-    return ['', ...paragraph.flatMap(textLines), ...(question === undefined ? [] : choiceLines(question))];
+  const withCode = remarks.filter(({ questions }) => questions[0]?.lines !== undefined);
+  const showsCode = withCode.length <= MAX_WITH_CODE;
+  const lines = [...paragraphs.values()].flatMap((paragraph) => {
+    const [first] = paragraph;
+    if (first !== undefined && hasSeveralGaps(first)) return ['', ...gapLines(first)];
+    const question = first?.questions[0];
+    const texts = paragraph.flatMap((remark) => textLines(remark, showsCode));
+    return ['', ...texts, ...(question === undefined ? [] : choiceLines(question))];
   });
+  if (showsCode && !remarks.some(hasSeveralGaps)) return lines;
+  return [
+    ...lines,
+    '',
+    "'outboxify rewrite <name> --to dual-publish' shows a handler's code, and what each answer does to it.",
+  ];
 }
 
-function textLines({ noun, number, text, questions }: Remark): readonly string[] {
+function hasSeveralGaps({ questions }: Remark): boolean {
+  return new Set(questions.filter(isGap).map(({ text, choices }) => JSON.stringify([text, choices]))).size > 1;
+}
+
+/** The answers that not every gap offers. */
+const GAP_REMEDIES: Readonly<Record<string, string>> = {
+  harmless:
+    'The write stays uncommitted during those calls, which is right only if nobody can tell. Given for one handler, it serves all that make the same calls.',
+  'publish-first': 'The publish moves before those calls, so the event goes out even if they then fail.',
+};
+
+/** One line for each cause, with its handlers, and then the choices once. */
+function gapLines({ number, rows, questions }: Remark): readonly string[] {
+  const describe = ({ text, choices }: Question): string => {
+    const remedies = choices.map(({ value }) => value).filter((value) => value in GAP_REMEDIES);
+    const cause = oneLine(text).replace(/, which others can observe| Keep that gap\?$/g, '');
+    return `${remedies.length === 0 ? '' : ` [${remedies.join(', ')}]`}: ${cause}`;
+  };
+  const causes = groupBy([...rows], (row) => (row.questions ?? []).filter(isGap).map(describe).join(''));
+  const choices = new Map(questions.flatMap((each) => each.choices.map(({ value, text }) => [value, text] as const)));
+  const remedies = Object.entries(GAP_REMEDIES).filter(([value]) => choices.has(value));
+  const general = [...choices].filter(([value]) => !(value in GAP_REMEDIES));
+  return [
+    `Question ${number} (gap): In ${rows.size} handlers the write commits before the event is stored. What should become of these gaps?`,
+    ...[...causes].map(([cause, own]) => `  ${own.map(({ name }) => oneLine(name)).join(', ')}${cause}`),
+    ...remedies.map(([value, text]) => `  --answer gap=${value}, where listed: ${text}`),
+    ...general.map(([value, text]) => `  --answer gap=${value}: ${text}`),
+    FOR_EVERY_HANDLER,
+  ];
+}
+
+const FOR_EVERY_HANDLER = "  With '--all', that answer is for every handler. To answer for one, name it instead.";
+
+function textLines({ noun, number, text, questions }: Remark, showsCode: boolean): readonly string[] {
   const [first] = questions;
   const kind = first === undefined ? '' : ` (${kindOf(first.id)})`;
   const flags = questions
-    .filter((each) => each.choices.length > 1 && kindOf(each.id) !== 'gap')
+    .filter((each) => each.choices.length > 1 && !isGap(each))
     .map(({ id, choices, recommended }) => {
       const advice = recommended === undefined ? '' : `  Recommended: ${recommended.value}. ${recommended.reason}`;
       return `  --answer ${shellWord(id)}=<${choices.map(({ value }) => value).join('|')}>${advice}`;
     });
   return [
     `${noun.charAt(0).toUpperCase()}${noun.slice(1)} ${number}${kind}: ${oneLine(text)}`,
-    ...formatSourceLines(first?.lines),
+    ...(showsCode ? formatSourceLines(first?.lines) : []),
     ...new Set(flags),
   ];
 }
 
 function choiceLines(question: Question): readonly string[] {
-  const { id, choices, recommended } = question;
+  const { choices } = question;
   if (isRisk(question)) return choices.map(({ value, text }, at) => `  ${at === 0 ? 'If so' : value}: ${text}`);
-  if (kindOf(id) !== 'gap') return choices.map(({ value, text }) => `  ${value}: ${text}`);
-  return [
-    ...choices.map(
-      ({ value, text }) => `  --answer gap=${value}${value === recommended?.value ? ' (recommended)' : ''}: ${text}`,
-    ),
-    "  With '--all', that answer is for every handler. To answer for one, name it instead.",
-  ];
+  if (!isGap(question)) return choices.map(({ value, text }) => `  ${value}: ${text}`);
+  return [...choices.map(({ value, text }) => `  --answer gap=${value}: ${text}`), FOR_EVERY_HANDLER];
 }

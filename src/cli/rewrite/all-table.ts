@@ -2,6 +2,7 @@ import { textsOf, toSentence, type Note } from '../../core/note.js';
 import { groupBy } from '../../core/group.js';
 import { invocation } from '../../core/invocation.js';
 import type { Protection, Question, Reason, RiskList } from '../../core/outcome.js';
+import { CRASH_LEAVES } from '../../core/protection.js';
 import { oneLine } from '../git/description.js';
 import { wantsCommit } from '../git/flags.js';
 import type { ChangeOptions } from '../options.js';
@@ -74,6 +75,8 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
   const width = Math.max(...cells.map(([name = '']) => name.length));
   for (const [name = '', status = '', more = ''] of cells)
     out.print(`${name.padEnd(width)}  ${status.padEnd(9)}  ${oneLine(more)}`.trimEnd());
+  if (rows.some(({ protection }) => protection === 'conditional'))
+    out.print(`\nconditional: ${CRASH_LEAVES.conditional}. 'outboxify status --db <url>' counts such runs.`);
   for (const line of remarkLines(remarks)) out.print(line);
   for (const { name, notes = [] } of rows)
     for (const text of textsOf(notes, 'observed')) out.print(`\n${oneLine(name)}: ${text}`);

@@ -211,6 +211,7 @@ function toProposal(file: string, prepared: Prepared): Omit<Proposal, 'needs'> {
     reasons,
     notes: prepared.followUps.map(toSentence),
     questions,
+    answers: prepared.answers,
     snippet,
   };
 }
