@@ -42,8 +42,8 @@ test('the id of a list survives the rewrite of another handler, and that of 0.4 
 test('--all begins with its table, and says once what handlers share', async () => {
   const names = Array.from({ length: 20 }, (_, index) => `lend${index}`);
   const head = `${kafka}\nasync function charge(id) { await fetch('https://pay.example', { method: 'POST' }); ${send} }`;
-  // A call with an instance cannot be stored, so the question is about the gap.
-  const bodies = Object.fromEntries(names.map((name) => [name, 'await charge(new Map());']));
+  // A call with a function cannot be stored, so the question is about the gap.
+  const bodies = Object.fromEntries(names.map((name) => [name, 'await charge(() => id);']));
   const { cwd } = await project(script(head, bodies), ['kafkajs']);
   const { stdout } = await outboxify(['rewrite', '--all'], { cwd });
   expect(stdout).toMatch(/^Name +Result +Details\n(?:lend\d+ +asks +question 1\n){20}\nQuestion 1 \(gap\)/);

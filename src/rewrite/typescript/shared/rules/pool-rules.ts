@@ -54,10 +54,10 @@ export function areOnJoinedPool({ code, region }: PlanState, queries: readonly Q
 
 /** Whether the source shows a sign that one of these queries uses a pool other than the joined one. */
 export function pointsToOtherPool({ code }: PlanState, queries: readonly QueryStep[], needsFact: boolean): boolean {
-  const { chosen, others, isSingle, hasRival } = choosePool(code);
+  const { chosen, others, isSingle, hasRival, hasTwin } = choosePool(code);
   if (chosen.length === 0) return !needsFact;
   if (!chosen.some(isPassedToJoin) && isInSources(code, 'joinPool(')) return true;
-  if ((!isSingle || hasRival) && !needsFact) return true;
+  if (needsFact ? hasTwin : !isSingle || hasRival) return true;
   return queries.some((step) => {
     const root = rootOf(code, step);
     const { nodes } = originOf(code.withLibraries(), root);
