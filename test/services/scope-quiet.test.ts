@@ -155,6 +155,20 @@ describe.skipIf(!mongo.available)('a quiet scope on MongoDB', () => {
     expect([await kit.amount(), kit.sent.length, kit.earlyCommits()]).toEqual([7, 6, 0]);
   });
 
+  it('lets a connection open during a hold, since the commit may need it', async () => {
+    const other = new (kit.runtime.load('mongodb').MongoClient)(kit.database.url);
+    await kit
+      .scope(
+        () =>
+          addOne()
+            .then(() => other.connect())
+            .then(() => kit.publish('a')),
+        quiet,
+      )
+      .finally(() => other.close());
+    expect([kit.sent, kit.earlyCommits()]).toEqual([['a'], 0]);
+  });
+
   it('applies a write once that it has sent again after a conflict, as the server does without a transaction', async () => {
     const rival = await new (kit.runtime.load('mongodb').MongoClient)(kit.database.url).connect();
     const session = rival.startSession();

@@ -20,7 +20,7 @@ export function hookSockets(): void {
     if (isHolding() && !isStandardStream(socket)) {
       const queue = queues.get(socket) ?? new SocketQueue(socket, write);
       queues.set(socket, queue);
-      queue.mark(findWait(queue));
+      queue.mark(isMongodbHandshake(args[0]) ? null : findWait(queue));
     }
     return original.apply(socket, args);
   };
@@ -54,6 +54,20 @@ function bindWrite(writeOne: Method, writeMany: Method): WriteChunks {
     if (chunks.length > 1) writeMany.call(socket, chunks, done);
     else if (first !== undefined) writeOne.call(socket, first.chunk, first.encoding, done);
   };
+}
+
+/** Where the name of a command begins in MongoDB's OP_QUERY on `admin.$cmd`, and in its OP_MSG. */
+const commandOffsets: Readonly<Record<number, number | undefined>> = { 2004: 44, 2013: 26 };
+
+/**
+ * MongoDB's pool opens a connection in the context of whichever request last used it, and a commit may wait for that
+ * connection. A handshake tells of no write, so it need not wait.
+ */
+function isMongodbHandshake(chunk: unknown): boolean {
+  if (!Buffer.isBuffer(chunk) || chunk.length < 16 || chunk.readInt32LE(0) !== chunk.length) return false;
+  const at = commandOffsets[chunk.readInt32LE(12)];
+  const [name = ''] = at === undefined ? [] : chunk.toString('latin1', at, at + 16).split('\0');
+  return /^(?:hello|ismaster|saslStart|saslContinue|authenticate)$/i.test(name);
 }
 
 function isStandardStream(socket: Socket): boolean {
