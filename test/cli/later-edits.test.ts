@@ -4,6 +4,7 @@ import { globSync } from 'tinyglobby';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Problem } from '../../src/core/problem.js';
 import { project, saveAnswers } from '../codemods/publish-kit.js';
+import { toCommonJs } from '../drivers/runtime.js';
 import { copyOfProject } from '../project.js';
 import { copyProject, editFile, fifthPackageRelease } from '../release/fixture.js';
 import { FLUSH, HTTP, open, SEND } from '../symfony/rules.js';
@@ -92,7 +93,6 @@ exports.takeBack = async function takeBack(id) {
     );
     await made.rewrite('lend');
     await made.rewrite('takeBack');
-    expect(made.read('src/loans.js')).toMatch(/holdWrites[^]*holdsOnly/);
     rewritten = made.cwd;
   });
 
@@ -167,6 +167,18 @@ exports.takeBack = async function takeBack(id) {
     expect(await check(cwd)).toEqual({ code: 0, problems: [] });
   });
 
+  it('lets a conditional scope wait on some paths, but not on all', async () => {
+    const stated = edit(rewritten, [
+      'src/loans.js',
+      /(?<=dualPublish\(\w+, )async/,
+      "{ protection: 'conditional' }, async",
+    ]);
+    expect((await check(withHelper('if (id) await redis.incr(id); await tools.notify(id);', stated))).problems).toEqual(
+      [],
+    );
+    expect(listRules((await check(withHelper('await redis.incr(id);', stated))).problems)).toBe('protection-untrue');
+  });
+
   it('accepts a problem through the baseline, and no further one', async () => {
     const cwd = withHelper("fs.writeFileSync('last', id);\nreturn id;");
     await outboxify(['check', '--update-baseline'], { cwd });
@@ -182,13 +194,31 @@ exports.takeBack = async function takeBack(id) {
     expect(listRules((await check(withHelper("await fetch('x');", cwd))).problems)).toBe('protection-untrue');
   });
 
+  /** Gives `takeBack` the patch that 0.8.0 wrote for it. */
+  function withMarks(): string {
+    const cwd = edit(
+      rewritten,
+      ['src/loans.js', "protection: 'last-write'", "protection: 'last-write', holdsOnly: 'saveReturn'"],
+      ['src/loans.js', "db('returns').insert({ id })", "holdWrites('saveReturn', () => db('returns').insert({ id }))"],
+      ['src/loans.js', 'dualPublish,', 'dualPublish, holdWrites,'],
+      [
+        'src/outbox/index.js',
+        /$/,
+        "\nmodule.exports.holdWrites = require('./runtime/scope/hold-writes').holdWrites;\n",
+      ],
+    );
+    const module = toCommonJs(readFileSync('packages/runtime/src/scope/hold-writes.ts', 'utf8'));
+    writeFileSync(path.join(cwd, 'src/outbox/runtime/scope/hold-writes.js'), module);
+    return cwd;
+  }
+
   const MARKED = /await holdWrites\(.*\);/;
   it.each([
     ['a removed holdWrites', MARKED, "await db('returns').insert({ id });", /outside holdWrites/],
     ['an unmarked write after it', /(?<=await holdWrites\(.*\);)/, " await db('audit').insert({ id });", /'audit'/],
     ['a write before the scope', /(?=await dualPublish\()/, "await db('audit').insert({ id }); ", /several writes/],
   ])('fails for %s', async (_, from, to, message) => {
-    const { code, problems } = await check(edit(rewritten, ['src/loans.js', from, to]));
+    const { code, problems } = await check(edit(withMarks(), ['src/loans.js', from, to]));
     expect(problems).toMatchObject([{ rule: 'protection-untrue', message: expect.stringMatching(message) as string }]);
     expect(code).toBe(1);
   });

@@ -65,17 +65,18 @@ const layouts: Record<string, (code: string) => readonly [string, string]> = {
   'in the helper that makes the last write': (code) => [`${code}\n${write}`, `await helper(id);\n${publish}`],
 };
 
-it.each(Object.entries(layouts))('awkward code before the last write, %s', async (_, layOut) => {
+it.each(Object.entries(layouts))('awkward code before the last write, %s', async (layout, layOut) => {
   const outcomes = await listUnprotected(Object.keys(awkward), layOut);
 
-  expect(outcomes).toEqual([]);
+  // A query that loses a race would keep the scope's connection busy.
+  expect(outcomes).toEqual(layout.includes('makes the last write') ? ['race: gap', 'truncate: conditional'] : []);
 });
 
 it.each([
   ['after the last write', (code: string) => `${write}\n${code}`],
   ['before a write that may not run', (code: string) => `${code}\nif (id > 1) ${write}`],
 ])('a write that commits by itself is not called protected %s', async (_, toHelper) => {
-  const names = ['otherPool', 'otherOrm', 'otherStore', 'transactionWithOptions', 'promiseChain'];
+  const names = ['otherPool', 'otherOrm', 'otherStore', 'transactionWithOptions'];
 
   const outcomes = await listUnprotected(names, (code) => [toHelper(code), `await helper(id);\n${publish}`]);
 
@@ -84,7 +85,6 @@ it.each([
     'otherOrm: several-data-sources',
     'otherStore: gap',
     'transactionWithOptions: gap',
-    'promiseChain: gap',
   ]);
 });
 
@@ -109,6 +109,8 @@ exports.${name} = async function ${name}(id) {\n${handler.replace('helper', `${n
     const { rewrite } = findings.find(({ handler, publish }) => handler.name === name && publish.bus === 'bullmq');
     const objections = [...(rewrite.questions ?? []), ...(rewrite.reasons ?? [])];
     const isProtected = objections.length === 0 && /^(?:last-write|all-writes)$/.test(rewrite.protection);
-    return isProtected ? [] : `${name}: ${objections[0]?.id?.split(':')[0] ?? objections[0]?.code}`;
+    return isProtected
+      ? []
+      : `${name}: ${objections[0]?.id?.split(':')[0] ?? objections[0]?.code ?? rewrite.protection}`;
   });
 }

@@ -129,9 +129,10 @@ it('asks about an everyday call only if it can do harm', async () => {
     ...Object.entries(publishes).map((each) => each.flat()),
   ];
   const { cwd, obstacles } = await project(script(head, Object.fromEntries(cases)), ['bullmq']);
-  const waiting = ['signedUrl', 'cachedRequest', 'requestInHelper', 'requestByOptions', 'requestByConfig', 'body'];
+  const waiting = ['cachedRequest', 'requestInHelper', 'requestByOptions', 'requestByConfig', 'body'];
+  const unknown = ['givenOptions', 'mappedPromises', 'keptPromises', 'mappedRequests', 'awaitedAudit'];
   expect(Object.entries(await obstacles()).filter(([, kind]) => kind !== '')).toEqual([
-    ...[...waiting, ...Object.keys(hazards)].map((name) => [name, 'gap']),
+    ...[...waiting, ...Object.keys(hazards)].filter((name) => !unknown.includes(name)).map((name) => [name, 'gap']),
     ['ownHook', expect.stringContaining('closure')],
   ]);
   closeGaps(cwd);

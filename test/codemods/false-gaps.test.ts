@@ -38,7 +38,7 @@ async function expectProtections(...args: Parameters<typeof createLibrary>) {
   const weakest = (name: string): string | undefined => {
     const offers = findings.filter(({ handler, publish }) => handler.name === name && publish.transport === 'broker');
     const all = offers.map(({ rewrite }) => rewrite.protection ?? 'refused');
-    return ['refused', 'gap', 'last-write', 'all-writes'].find((each) => all.includes(each));
+    return ['refused', 'gap', 'conditional', 'last-write', 'all-writes'].find((each) => all.includes(each));
   };
   expect(Object.fromEntries(Object.keys(handlers).map((name) => [name, weakest(name)]))).toEqual(
     Object.fromEntries(Object.entries(handlers).map(([name, [, protection]]) => [name, protection])),
@@ -83,10 +83,10 @@ async function addCopy(id: number, { trx }: any = {}) {
         `await db.transaction(async (trx) => { ${loan} await addLine(id, { transacting: trx }); });\n${add}`,
         'all-writes',
       ],
-      forgotten: [`await db.transaction(async (trx) => { ${loan} await addCopy(id, {}); });\n${add}`, 'gap'],
+      forgotten: [`await db.transaction(async (trx) => { ${loan} await addCopy(id, {}); });\n${add}`, 'conditional'],
       overridden: [
         `await db.transaction(async (trx) => { ${loan} await addCopy(id, { trx, ...given }); });\n${add}`,
-        'gap',
+        'conditional',
       ],
       thenCall: [`await atomically(async (trx: any) => { ${loan} }, given);\nawait fetch('/');\n${add}`, 'gap'],
     });
@@ -134,7 +134,10 @@ ${rest}`;
         `await managed(given, async (transaction: any) => { ${loan} await addCopy(id, { ...given, transaction }); });\n${add}`,
         'last-write',
       ],
-      forgotten: [`await sequelize.transaction(async (transaction) => { ${loan} await addCopy(id); });\n${add}`, 'gap'],
+      forgotten: [
+        `await sequelize.transaction(async (transaction) => { ${loan} await addCopy(id); });\n${add}`,
+        'conditional',
+      ],
       thenCall: [own(`await fetch('/');\n${add}`), 'gap'],
     } as const;
     await expectProtections(head, handlers, ['sequelize']);
@@ -162,7 +165,7 @@ const loans = new Loans();`;
       opened: [`await loans.renew(id);\n${add}`, 'all-writes'],
       passedOn: [`await loans.renew(id, given);\n${add}`, 'last-write'],
       nested: [within('loans.renew(id, { manager })'), 'all-writes'],
-      forgotten: [within('loans.renew(id)'), 'gap'],
+      forgotten: [within('loans.renew(id)'), 'conditional'],
     } as const;
     await expectProtections(head, handlers, ['typeorm']);
   });
@@ -232,7 +235,7 @@ ${publisher('finishing', 'await job.waitUntilFinished(null as any);', 'report(er
   await expectProtections(head, handlers, ['knex', '@sentry/node']);
 });
 
-it("takes a publisher's set-up on first use for no outside call", async () => {
+it("takes a publisher's set-up on first use for no gap, unlike a request in every run", async () => {
   const open = "queues.set('loans', new Queue('loans', await loadSettings()));";
   const head = `${onKnex}
 import { loadSettings, track } from 'settings';
@@ -249,56 +252,58 @@ function start() { starting ??= build(); return starting; }
 async function announce() { await fetch('/', { method: 'POST' }); await init(); }`;
   const around = (setUp: string): string => `${save}\n${setUp}\nawait queues.get('loans')!.add('lent', { id });`;
   const handlers = {
-    flag: [around('if (!isReady) await init();'), 'all-writes'],
-    guardInHelper: [around('await prepare();'), 'all-writes'],
+    flag: [around('if (!isReady) await init();'), 'conditional'],
+    guardInHelper: [around('await prepare();'), 'conditional'],
     keptPromise: [around('await start();'), 'all-writes'],
-    keptInPlace: [around('if (starting === undefined) starting = build();\nawait starting;'), 'all-writes'],
-    missingKey: [around(`if (!queues.has('loans')) ${open}`), 'all-writes'],
-    always: [around('await init();'), 'gap'],
-    neverSet: [around('if (!isReady) await build();'), 'gap'],
-    ofRequest: [around('if (!given.isReady) { await build(); given.isReady = true; }'), 'gap'],
-    lock: [around('if (!isBusy) { isBusy = true; await build(); isBusy = false; }'), 'gap'],
-    noClient: [around('if (!isTracked) { await track(id); isTracked = true; }'), 'gap'],
-    withRequest: [around('if (!isReady) await announce();'), 'gap'],
+    keptInPlace: [around('if (starting === undefined) starting = build();\nawait starting;'), 'conditional'],
+    missingKey: [around(`if (!queues.has('loans')) ${open}`), 'conditional'],
+    always: [around('await init();'), 'conditional'],
+    neverSet: [around('if (!isReady) await build();'), 'conditional'],
+    ofRequest: [around('if (!given.isReady) { await build(); given.isReady = true; }'), 'conditional'],
+    lock: [around('if (!isBusy) { isBusy = true; await build(); isBusy = false; }'), 'conditional'],
+    noClient: [around('if (!isTracked) { await track(id); isTracked = true; }'), 'conditional'],
+    alwaysRequests: [around('await announce();'), 'gap'],
+    withRequest: [around('if (!isReady) await announce();'), 'conditional'],
   } as const;
   await expectProtections(head, handlers, ['knex', 'settings']);
 });
 
-it('takes a call on a branch that excludes the publish for no gap, and commits only on that branch', async () => {
+it('takes a change to a file on a branch that excludes the publish for no gap, and commits only on that branch', async () => {
   const head = `${onKnex}
+import { rm } from 'fs/promises';
 async function saveOrCleanUp(id: number) {
-  try { ${save} } catch (error) { await fetch('/clean'); throw error; }
+  try { ${save} } catch (error) { await rm('/clean'); throw error; }
 }
 async function check(id: number) {
-  if (!(await db('readers').first())) { await fetch('/alarm'); throw new Error('no reader'); }
+  if (!(await db('readers').first())) { await rm('/alarm'); throw new Error('no reader'); }
 }
 async function route(id: number, given: any) {
-  if (given) { await fetch('/route'); return; }
+  if (given) { await rm('/route'); return; }
   ${add}
 }
 async function tellThenCall(id: number, given: any) {
   if (given) ${add}
-  await fetch('/after');
+  await rm('/after');
 }`;
   const { rewrite, read } = await expectProtections(head, {
     rethrown: [`await saveOrCleanUp(id);\n${add}`, 'all-writes'],
     thrown: [`${save}\nawait check(id);\n${add}`, 'all-writes'],
     routed: [`${save}\nawait route(id, given);`, 'all-writes'],
     calledAfter: [`${save}\nawait tellThenCall(id, given);`, 'all-writes'],
-    skipped: [`for (const id of given) { ${save} if (id > 1) { await fetch('/'); continue; } ${add} }`, 'all-writes'],
-    otherwise: [`for (const id of given) { ${save} if (id > 1) await fetch('/'); else ${add} }`, 'all-writes'],
-    opposite: [`${save}\nif (given) await fetch('/');\nif (!given) ${add}`, 'all-writes'],
-    otherValue: [`${save}\nif (given === 'a') await fetch('/');\nif (given === 'b') ${add}`, 'all-writes'],
+    skipped: [`for (const id of given) { ${save} if (id > 1) { await rm('/'); continue; } ${add} }`, 'all-writes'],
+    otherwise: [`for (const id of given) { ${save} if (id > 1) await rm('/'); else ${add} }`, 'all-writes'],
+    opposite: [`${save}\nif (given) await rm('/');\nif (!given) ${add}`, 'all-writes'],
+    otherValue: [`${save}\nif (given === 'a') await rm('/');\nif (given === 'b') ${add}`, 'all-writes'],
     caught: [`${save}\ntry { await check(id); } catch {}\n${add}`, 'gap'],
-    reassigned: [`${save}\nif (given) { await fetch('/'); given = null; }\nif (!given) ${add}`, 'gap'],
-    ofField: [`${save}\nif (given.isNew) await fetch('/', given);\nif (!given.isNew) ${add}`, 'gap'],
-    nextRound: [`${save}\nfor (const id of given) { if (id > 1) { await fetch('/'); continue; } ${add} }`, 'gap'],
+    reassigned: [`${save}\nif (given) { await rm('/'); given = null; }\nif (!given) ${add}`, 'conditional'],
+    ofField: [`${save}\nif (given.isNew) await rm('/', given);\nif (!given.isNew) ${add}`, 'gap'],
+    nextRound: [`${save}\nfor (const id of given) { if (id > 1) { await rm('/'); continue; } ${add} }`, 'conditional'],
   });
   await rewrite('routed');
   await rewrite('thrown');
   await rewrite('calledAfter');
   await rewrite('otherwise');
-  expect(read('src/loans.ts').match(/(?<=commitSoFar\(.*\);\s+await fetch\(\s*')[^']+/g)).toEqual([
+  expect(read('src/loans.ts').match(/(?<=commitSoFar\(.*\);\s+await rm\(\s*')[^']+/g)).toEqual([
     '/alarm',
     '/route',
     '/after',
@@ -316,10 +321,10 @@ const at = (level: string) => (entry: unknown) => { sink[level](entry); };
 const lines = { info: at('info') };`;
   const around = (call: string): string => `${save}\n${call}\n${add}`;
   const handlers = {
-    byName: [around("logger[given.level]('lent');"), 'all-writes'],
+    byName: [around("await logger[given.level]('lent');"), 'all-writes'],
     ofChild: [around("logger.child({ id })[given ? 'warn' : 'info']('lent');"), 'all-writes'],
     byPackage: [around('lines.info(id);'), 'all-writes'],
-    noLogger: [around("hooks[given.level]('lent');"), 'gap'],
+    noLogger: [around("await hooks[given.level]('lent');"), 'conditional'],
   } as const;
   await expectProtections(head, handlers, ['knex', 'log4js', 'house']);
 });

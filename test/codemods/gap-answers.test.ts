@@ -3,6 +3,7 @@ import { outboxify } from '../cli/in-process.js';
 import { nest, nestPackages, project, save, script } from './publish-kit.js';
 
 const head = `const { EventEmitter } = require('events');
+const fs = require('fs');
 const { Queue } = require('bullmq');
 const { enrich } = require('loan-stats');
 const redis = new (require('ioredis'))();
@@ -10,8 +11,8 @@ const queue = new Queue('loans');
 const mail = new Queue('mail');
 const events = new EventEmitter();
 events.on('audited', (id) => db('audit').insert({ id }));
-events.on('seen', () => fetch('/seen'));
-events.on('paid', () => fetch('/paid'));
+events.on('seen', () => fs.rmSync('seen'));
+events.on('paid', () => fs.rmSync('paid'));
 let rate = 1;
 async function note(line) { await redis.rpush('log', line); }
 async function noteTwice(line) { await note(line); await note(line); }
@@ -48,11 +49,11 @@ describe("the answer 'publish-first'", () => {
       twoCalls: [/^offered/, hook, "await note('lent');", add],
       twoPublishes: [/^offered/, hook, add, hook, "await mail.add('lent', { id });"],
       secondPublish: [/^offered/, add, hook, "await mail.add('lent', { id });"],
-      guarded: [/^offered/, `if (flag) ${hook}`, `if (id > 1) ${add}`],
+      guarded: [/^offered/, hook, `if (id > 1) ${add}`],
       caught: [/^offered/, hook, `try { ${add} } catch (error) { console.error(error); }`],
       inBranch: [/^offered/, 'if (flag) {', hook, 'await announce(id);', '}'],
       readOnly: [/^offered/, 'await show(flag);', addLoan],
-      onlyId: [/^offered/, 'await enrich(flag);', "await queue.add('lent', { id: flag.id });"],
+      onlyId: [/^offered/, hook, 'await enrich(flag);', "await queue.add('lent', { id: flag.id });"],
       builtBefore: [/^offered/, 'const body = { id };', hook, "await queue.add('lent', body);"],
       builtBetween: [
         /^offered/,
@@ -75,7 +76,7 @@ describe("the answer 'publish-first'", () => {
       destructured: [/'id'/, "[id] = await fetch('/id');", add],
       mutated: [/'flag.fee'/, 'await price(flag);', addLoan],
       mutatedBelow: [/'flag'/, 'await priceAll({ loan: flag });', addLoan],
-      handedOut: [/'flag'/, 'await enrich(flag);', addLoan],
+      handedOut: [/'flag'/, hook, 'await enrich(flag);', addLoan],
       aliased: [/'flag.fee'/, 'const body = { flag };', 'await price(flag);', "await queue.add('lent', body);"],
       moduleState: [/'rate'/, 'await refreshRate();', 'await announce(id);'],
       earlyReturn: [/can skip it/, hook, 'if (flag) return;', add],
@@ -83,7 +84,7 @@ describe("the answer 'publish-first'", () => {
       returned: [/returns/, hook, 'return announce(id);'],
       moreInGuard: [/more than publish/, hook, `if (flag) { rate = 2; ${add} }`],
       inHelper: [/runs inside/, 'await hookAndAnnounce(() => id);'],
-      passesWrite: [/writes or publishes/, hook, `if (flag) ${save}`, add],
+      passesWrite: [/writes or publishes/, hook, "events.emit('audited', id);", add],
       oneLine: [/shares its line/, `${hook} ${add}`],
     };
     const { previews } = await open(
@@ -190,7 +191,10 @@ describe("the answer 'harmless'", () => {
 
   it('is offered for a call before which no commit fits', async () => {
     const { rewrite, read } = await open({
-      lend: [`await db('loans').update({ id }).then(() => note('lent')).then(() => db('audit').insert({ id }));`, add],
+      lend: [
+        `await db('loans').update({ id }).then(() => fs.promises.rm('lent')).then(() => db('audit').insert({ id }));`,
+        add,
+      ],
     });
 
     expect(await rewrite('lend')).toMatchObject({ questions: [{ text: expect.stringContaining('No commit fits') }] });

@@ -37,18 +37,18 @@ describe('what is no outside call', () => {
     const handlers = {
       paging: ["await paginate({}, loans.createQueryBuilder('loan'), { limit: 5 });", 'all-writes'],
       pagingOfRepository: ['await paginate({}, loans);', 'all-writes'],
-      pagingWithCallback: ['await paginate({}, loans, () => given.tell());', 'gap'],
-      upload: ['await uploadRows(loans.createQueryBuilder());', 'gap'],
+      pagingWithCallback: ['await paginate({}, loans, () => given.tell());', 'conditional'],
+      upload: ['await uploadRows(loans.createQueryBuilder());', 'conditional'],
       getter: ['await given.count;', 'all-writes'],
       getterThatCalls: ['await given.rate;', 'gap'],
-      getterOfKeptPromise: ['await given.pending;', 'gap'],
+      getterOfKeptPromise: ['await given.pending;', 'conditional'],
       lazyRelation: ['await given.reader;', 'all-writes'],
       typedList: ['for await (const each of ids) console.log(each);', 'all-writes'],
       rows: ['for await (const each of await loans.find()) console.log(each);', 'all-writes'],
-      stream: ['for await (const each of given.body) console.log(each);', 'gap'],
-      keptConnect: ['await connecting;', 'gap'],
+      stream: ['for await (const each of given.body) console.log(each);', 'conditional'],
+      keptConnect: ['await connecting;', 'conditional'],
       loggingListener: ["events.emit('seen', id);", 'all-writes'],
-      callingListener: ["events.emit('told', id);", 'gap'],
+      callingListener: ["events.emit('told', id);", 'all-writes'],
       publishingListener: ["events.emit('lent', id);", 'all-writes'],
     };
     const source = `${queues}
@@ -78,8 +78,8 @@ ${toFunctions(handlers, 'await loans.update(id, {});')}`;
 
   it('is a read that runs no hook which reaches outside', async () => {
     const handlers = {
-      ofHook: ['await source.getRepository(Photo).find();', 'gap'],
-      withRelations: ["await source.getRepository(Loan).find({ relations: ['photos'] });", 'gap'],
+      ofHook: ['await source.getRepository(Photo).find();', 'conditional'],
+      withRelations: ["await source.getRepository(Loan).find({ relations: ['photos'] });", 'conditional'],
       ofOther: ['await source.getRepository(Loan).find();', 'all-writes'],
     };
     const source = `${queues}
@@ -131,9 +131,9 @@ ${toFunctions(handlers)}`;
 
   it.each([
     ["await context.transaction.raw('select 1');", '', 'last-write'],
-    ["await context.mailer.send('lent');", '', 'gap'],
+    ["await context.mailer.send('lent');", '', 'conditional'],
     ['', 'export const isOpen = (trx: { executionPromise?: unknown }) => Boolean(trx.executionPromise);', 'all-writes'],
-    ['', "export const later = (trx: any) => trx.executionPromise.then(() => fetch('/'));", 'gap'],
+    ['', "export const later = (trx: any) => trx.executionPromise.then(() => fetch('/'));", 'conditional'],
   ])('on Objection, with the hook %s%s', async (hook, rest, protection) => {
     const write =
       hook === '' ? 'db.transaction((trx) => Loan.query(trx).insert({ id }))' : 'Loan.query().insert({ id })';
@@ -149,9 +149,9 @@ ${toFunctions({ lend: [`await ${write};\nawait given.$relatedQuery('books').wher
 });
 
 it.each([
-  ['typeorm', 'Loan', 'gap'],
+  ['typeorm', 'Loan', 'conditional'],
   ['typeorm', 'Book', 'all-writes'],
-  ['mongoose', 'Loan', 'gap'],
+  ['mongoose', 'Loan', 'conditional'],
   ['mongoose', 'Book', 'all-writes'],
 ])(
   'on %s, a hook of %s that reaches outside gives a write of Loan the protection %s',
@@ -204,7 +204,7 @@ it("takes 'only-reads' as another name for 'harmless'", async () => {
     const { questions = [] } = await run('rewrite', name, '--to', 'dual-publish');
     return questions.flatMap(({ choices }) => choices.map(({ value }) => value));
   };
-  expect(await choicesOf('one')).toEqual(['as-is', 'harmless', 'publish-first', 'close']);
+  expect(await choicesOf('known')).toEqual(['as-is', 'harmless', 'publish-first', 'close']);
   expect(await rewrite('one', '--answer', 'gap=only-reads')).toMatchObject({ outcome: 'written' });
   expect(JSON.parse(readFile('outboxify.json')).answers).toEqual({ 'gap:loan-stats:summarize': 'only-reads' });
   expect(await choicesOf('two')).toEqual([]);
@@ -246,7 +246,7 @@ it('leaves the write and the call in the way outside a scope with a gap', async 
   );
 });
 
-it('takes a cache of clients for no outside call, unlike a cache of rows', async () => {
+it('takes no cache in memory for a gap', async () => {
   const provider = `import { Queue } from 'bullmq';
 const db = require('knex')({ client: 'pg' });
 class Jobs {
@@ -271,10 +271,10 @@ class Jobs {
   }
 }
 export const jobs = new Jobs();`;
-  expect(await protectionsOf({ 'src/jobs.ts': provider }, [])).toEqual({ lend: 'all-writes', remember: 'gap' });
+  expect(await protectionsOf({ 'src/jobs.ts': provider }, [])).toEqual({ lend: 'all-writes', remember: 'all-writes' });
 });
 
-it('takes a client that is made on first use for no outside call', async () => {
+it('takes a client that is made on first use for no gap', async () => {
   const helpers = `${head}
 let late;
 async function open() {
@@ -287,10 +287,10 @@ async function refresh() {
   const send = "await late.add('lent', { id });";
   const handlers = { once: `await open();\n  ${send}`, always: `await refresh();\n  ${send}` };
   const { findings } = await (await project(script(helpers, handlers), packages)).run('scan');
-  expect(findings.map(({ rewrite }) => rewrite.protection)).toEqual(['all-writes', 'gap']);
+  expect(findings.map(({ rewrite }) => rewrite.protection)).toEqual(['conditional', 'conditional']);
 });
 
-it('states a gap for a connect that stays between the write and its publish', async () => {
+it('states a condition for a connect that stays between the write and its publish', async () => {
   const getter = `const amqp = require('amqplib');
 let opened;
 async function getChannel() { opened ??= await (await amqp.connect('')).createChannel(); return opened; }`;
@@ -304,9 +304,9 @@ async function getChannel() { opened ??= await (await amqp.connect('')).createCh
   };
   expect(await protectionsOf(script(getter, handlers), ['amqplib'])).toEqual({
     moves: 'all-writes',
-    stays: 'gap',
+    stays: 'conditional',
     precedesWrite: 'last-write',
-    inline: 'gap',
+    inline: 'conditional',
   });
 });
 
@@ -324,10 +324,10 @@ async function send(id) {
   };
   const { closes, tells } = await protectionsOf(script(publisher, handlers), ['amqplib']);
   expect(closes).toBe('all-writes');
-  expect(tells).toBe('gap');
+  expect(tells).toBe('all-writes');
 });
 
-it('names the hook that writes last, or that makes a gap', async () => {
+it('names the hook that writes last, or that calls outside', async () => {
   const handlers = {
     writing: ['await Loan.create({});'],
     calling: ['await Loan.update({}, { where: { id } });'],
@@ -378,7 +378,10 @@ ${toFunctions(Object.fromEntries(names.map((name) => [`add${name}`, [`await ${na
     { 'package.json': manifest('sequelize', 'sequelize-cli'), 'src/loans.ts': source },
     [],
   );
-  expect(stated).toEqual({ ...Object.fromEntries(names.map((name) => [`add${name}`, 'gap'])), addPlain: 'all-writes' });
+  expect(stated).toEqual({
+    ...Object.fromEntries(names.map((name) => [`add${name}`, 'conditional'])),
+    addPlain: 'all-writes',
+  });
 });
 
 it("follows a helper's event into a listener that only publishes, and a wrapper's transaction into a related query", async () => {
@@ -386,9 +389,9 @@ it("follows a helper's event into a listener that only publishes, and a wrapper'
 await together(undefined, async (trx) => { await loan.$relatedQuery('book'${trx}).patch({}); });`;
   const handlers = {
     enqueuing: ['await remove(id);', 'all-writes'],
-    calling: ['await archive(id);', 'gap'],
+    calling: ['await archive(id);', 'conditional'],
     givenTransaction: [related(', trx'), 'all-writes'],
-    bypassing: [related(''), 'gap'],
+    bypassing: [related(''), 'conditional'],
   };
   const source = `${queues}
 import { EventEmitter } from 'events';

@@ -27,7 +27,9 @@ it('sees the call of a known client, whatever the client is named', async () => 
   const { findings } = await library.run('scan');
 
   const stated = findings.map(({ handler, rewrite }) => [handler.file, rewrite.protection]);
-  expect(Object.fromEntries(stated)).toEqual(Object.fromEntries(files.map(([file]) => [file, 'gap'])));
+  expect(Object.fromEntries(stated)).toEqual(
+    Object.fromEntries(files.map(([file]) => [file, file.endsWith('2.js') ? 'all-writes' : 'gap'])),
+  );
 });
 
 it('prints each guess that a protection rests on, and has a gap if that guess is turned off', async () => {
@@ -36,11 +38,11 @@ it('prints each guess that a protection rests on, and has a gap if that guess is
     'metric-call': 'await metrics.increment(id);',
     'computing-call': 'await flag.validate(id);',
     'set-up-call': "thing.configure('a');",
-    'unshared-state': 'latest.set(id, 1);',
+    'unshared-state': 'remember(id);',
     'database-name': "await thing.page(db('loans'));",
   };
-  const head = `${queue}\nconst { logger, metrics, thing } = require('@acme/kit');\nconst log = require('pino')();\nconst latest = new Map();`;
-  const handlers = Object.fromEntries(guessIds.map((id, at) => [`lend${at}`, `${calls[id]} ${add}`]));
+  const head = `${queue}\nconst { logger, metrics, thing } = require('@acme/kit');\nconst log = require('pino')();\nconst latest = new Map();\nfunction remember(id) { latest.set(id, 1); }`;
+  const handlers = Object.fromEntries(guessIds.map((id, at) => [`lend${at}`, `${add} ${calls[id]} ${add}`]));
   const known = `console.log(id); log.info(id); ${add} ${add} logger.info(id);`;
   const library = await project(script(head, { ...handlers, known }), ['bullmq', 'pino', '@acme/kit']);
   const preview = (name: string) => library.run('rewrite', name, '--to', 'dual-publish');

@@ -53,6 +53,21 @@ test.each([
   expect(plan('hold').possible).toBe(true);
 });
 
+test('a handler that has spent its budget gets the plain plan, which still commits before a file is written', async () => {
+  const levels = [1, 2, 3, 4, 5, 6].map(
+    (at) => `async function level${at}(id) { ${`await level${at - 1}(id);`.repeat(9)} }`,
+  );
+  const plan = await open(
+    "import { rm } from 'fs/promises';\nasync function level0(id) { await pool.query('SELECT 1'); }",
+    ...levels,
+    'async function tidy(id) { await level6(id); await rm(id); }',
+    handler('book', `${write} await level6(id);`),
+    handler('cancel', `${write} await tidy(id);`),
+  );
+  expect(plan('book')).toMatchObject({ possible: true, protection: 'conditional' });
+  expect(plan('cancel')).toMatchObject({ possible: false, protection: 'gap' });
+});
+
 test('comparisons that are reused are made once, and count towards the limit each time', () => {
   const [fn] = projectOf(memoryWorkspace({ 'book.ts': 'function book() {}' })).source('book.ts').statements;
   const [frame, known] = [rootFrame(fn, []), new Map()];
@@ -79,7 +94,7 @@ test('handlers that share a helper get the same plans in either order', async ()
     handler('pay', `${write} await run(async () => { await http.post(id); });`),
   ];
   const forward = ['book', 'pay'].map(await open(...parts));
-  expect(forward.map(({ possible }) => possible)).toEqual([true, false]);
+  expect(forward.map(({ protection }) => protection)).toEqual(['all-writes', 'conditional']);
   expect(['pay', 'book'].map(await open(...parts)).reverse()).toEqual(forward);
 });
 

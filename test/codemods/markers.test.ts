@@ -118,9 +118,12 @@ describe('the marker of a call that is awaited during a hold', () => {
     expect(read(file)).toBe(original);
   });
 
-  it.each(['redis.get', 'sample'])('does not fit around %s with an await in it, which leaves a gap', async (name) => {
+  it.each([
+    ['redis.get', 'gap'],
+    ['sample', 'conditional'],
+  ])('does not fit around %s with an await in it', async (name, protection) => {
     const { run } = await open({ lend: `await ${name}(await db('keys').first());\n  ${add}` });
-    expect((await run('scan')).findings).toMatchObject([{ rewrite: { protection: 'gap' } }]);
+    expect((await run('scan')).findings).toMatchObject([{ rewrite: { protection } }]);
   });
 
   it('is left out where the runtime holds no output', async () => {
@@ -157,7 +160,7 @@ ${handler('renew', 'loan.key && (await redis.get(loan.key))')}
     },
     ['bullmq', 'ioredis', 'typescript'],
   );
-  expect((await run('scan')).findings.map(({ rewrite }) => rewrite.protection)).toEqual(['all-writes', 'gap']);
+  expect((await run('scan')).findings.map(({ rewrite }) => rewrite.protection)).toEqual(['all-writes', 'conditional']);
   await rewrite('lend');
   expect(listMarked(read('src/loans.ts'))).toEqual(["redis.get('rate'))) ?? 1;"]);
 });

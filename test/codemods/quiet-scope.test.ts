@@ -76,7 +76,7 @@ const cases = {
   throwing: [`if (flag) throw new Error('late');\n  ${add}`, 'all-writes'],
   callBeforeLastWrite: [`${call}\n  ${second}\n  ${add}`, 'last-write'],
   bothBranches: [`${call}\n  if (flag) ${second}\n  else await db('books').del();\n  ${add}`, 'last-write'],
-  callInBranch: [`if (flag) {\n    ${call}\n    ${second}\n  }\n  ${add}`, 'last-write', '', 1],
+  callInBranch: [`if (flag) {\n    ${call}\n    ${second}\n  }\n  ${add}`, 'last-write'],
   loopOfWrites: [`for (const each of flag) await db('books').insert(each);\n  ${add}`, 'last-write'],
   unawaitedWrite: [`db('books').insert({ id }).then(logger.info);\n  ${add}`, 'last-write'],
   ownTransaction: [`await db.transaction((trx) => trx('books').insert({ id }));\n  ${add}`, 'last-write'],
@@ -86,19 +86,19 @@ const cases = {
   changedNotice: [`await mailer.sendMail({ to: flag.address });\n  flag.address = '';\n  ${add}`, 'gap'],
   gap: [`${call}\n  ${add}`, 'gap'],
   twoCalls: [`${call}\n  await axios.get('/rates');\n  ${add}`, 'gap'],
-  optionalLastWrite: [`${call}\n  if (flag) ${second}\n  ${add}`, 'gap', '', 1],
-  eviction: [`byId.delete(id);\n  ${add}`, 'gap'],
-  cacheFill: [`byId.set(id, flag);\n  ${add}`, 'gap'],
-  responseInHelper: [`const sent = answer(flag, id);\n  ${add}\n  return sent;`, 'gap'],
-  plainResponse: [`flag.json({ id });\n  ${add}`, 'gap'],
-  keptResponse: [`const sent = flag.status(200).json(id);\n  ${add}\n  return sent;`, 'gap'],
+  optionalLastWrite: [`${call}\n  if (flag) ${second}\n  ${add}`, 'conditional'],
+  eviction: [`byId.delete(id);\n  ${add}`, 'all-writes'],
+  cacheFill: [`byId.set(id, flag);\n  ${add}`, 'all-writes'],
+  responseInHelper: [`const sent = answer(flag, id);\n  ${add}\n  return sent;`, 'all-writes'],
+  plainResponse: [`flag.json({ id });\n  ${add}`, 'all-writes'],
+  keptResponse: [`const sent = flag.status(200).json(id);\n  ${add}\n  return sent;`, 'all-writes'],
   fileInHelper: [`const written = writeReceipt(id);\n  ${add}\n  return written;`, 'gap'],
   readWithTimeout: [`await db('books').first().timeout(200);\n  ${add}`, 'gap'],
   racedRead: [`await Promise.race([db('books').first(), flag]);\n  ${add}`, 'gap'],
   readInTime: [`await inTime(db('books').first(), flag);\n  ${add}`, 'gap'],
   writeWithTimeout: [`await db('books').del().timeout(200, { cancel: true });\n  ${add}`, 'last-write'],
   callInSharedHelper: [`await saveAndTell(id);\n  ${add}`, 'gap'],
-  callBeforeLastWriteOfSharedHelper: [`await saveTellAndMark(id);\n  ${add}`, 'last-write', '', 1],
+  callBeforeLastWriteOfSharedHelper: [`await saveTellAndMark(id);\n  ${add}`, 'last-write'],
   twoSends: [`${add}\n  await mail.add('lent', { id });`, 'all-writes', "defer: ['loans']"],
   loopOfSends: ["for (const each of flag) await queue.add('lent', each);", 'all-writes', 'defer: true'],
   parallelSends: ["await Promise.all(flag.map((each) => queue.add('lent', each)));", 'all-writes'],
@@ -113,11 +113,11 @@ const cases = {
     'gap',
     'withdraw: true',
   ],
-  writeAfterSendInHelper: ['await enqueueAndMark(id);', 'all-writes', "holds: 'until-send'"],
+  writeAfterSendInHelper: ['await enqueueAndMark(id);', 'all-writes'],
   undone: [
     `try {\n    ${add}\n  } catch (error) {\n    await db('loans').del();\n    throw error;\n  }`,
     'all-writes',
-    "holds: 'until-send', withdraw: true",
+    'withdraw: true',
   ],
   retried: [
     `for (let n = 0; n < 3; n += 1) {\n    try {\n      ${add}\n      break;\n    } catch (error) {\n      logger.warn(error);\n    }\n  }`,
@@ -146,8 +146,8 @@ const cases = {
     `channel.sendToQueue('lent', Buffer.from(id));\n  try {\n    ${add}\n  } catch (error) {\n    logger.error(error);\n  }`,
     'gap',
   ],
-  callAfterSynchronousSend: ['await sendAndTell(id);', 'gap', "holds: 'none', sendFirst: true"],
-  callAfterLateSynchronousSend: ['sendLaterAndTell(id).catch(logger.error);', 'gap', "holds: 'none', sendFirst: true"],
+  callAfterSynchronousSend: ['await sendAndTell(id);', 'gap', 'sendFirst: true'],
+  callAfterLateSynchronousSend: ['sendLaterAndTell(id).catch(logger.error);', 'all-writes', '', 1],
   outcomeIsChecked: [
     "const isSent = await queue.add('lent', { id }).then(() => true, () => false);\n  if (!isSent) await axios.post('/lent');",
     'all-writes',
@@ -160,9 +160,10 @@ const cases = {
   responseInCatch: [
     `try {\n    ${second}\n  } catch {\n    return void (await axios.post('/failed'));\n  }\n  ${add}`,
     'last-write',
-    '',
-    1,
   ],
+  unknownCall: [`await flag.run(id);\n  ${add}`, 'conditional'],
+  unawaitedCall: [`axios.post('/hook').catch(logger.error);\n  ${add}`, 'all-writes'],
+  callInBothBranches: [`if (flag) ${call}\n  else await redis.incr(id);\n  ${add}`, 'gap'],
   unawaitedPublisher: ['announceLater(id).catch(logger.error);', 'all-writes'],
 };
 
@@ -202,11 +203,12 @@ describe('the default rewrite', async () => {
 });
 
 it('commits where the code has just waited, so that no other request comes between two of its statements', async () => {
-  const post = "await axios.post('/letters', letter);";
+  const post = "await fs.promises.writeFile('letter', letter);";
+  const last = `if (flag) ${second}\n  ${add}`;
   const { run } = await project(
     script(head, {
-      filled: `letter.to = id;\n  flag && (${post.slice(0, -1)});\n  ${add}`,
-      guarded: `if (!letter.isBusy) {\n    letter.isBusy = true;\n    ${post}\n  }\n  ${add}`,
+      filled: `letter.to = id;\n  flag && (${post.slice(0, -1)});\n  ${last}`,
+      guarded: `if (!letter.isBusy) {\n    letter.isBusy = true;\n    ${post}\n  }\n  ${last}`,
     }),
     packages,
   );
@@ -384,7 +386,7 @@ describe('with Sequelize', () => {
   const patchOf = async (helpers, work) => {
     const source = `const { Sequelize } = require('sequelize');
 const { Queue } = require('bullmq');
-const axios = require('axios');
+const fs = require('fs/promises');
 const sequelize = new Sequelize('postgres://localhost/library');
 const Loan = sequelize.define('Loan', {});
 const Entry = sequelize.define('Entry', {});
@@ -403,40 +405,35 @@ exports.lend = async function lend(req) {
   };
   const register = (body) => `async function register(card) {\n  ${body}\n  await Loan.create({});\n}`;
   const registers = 'await register(await req.user.getCard());';
-  const post = "await axios.post('/cards');";
+  const post = "await fs.rm('card');";
 
   it.each([
     ['a write', `await card.update({ used: true });\n  ${post}`],
     ['an unresolved call', `await card.addOwner({ used: true });\n  ${post}`],
     ['one in the round before', `for (const each of card.ids) {\n    ${post}\n    await card.addOwner(each);\n  }`],
-  ])('commits %s on a row of unknown origin before an outside call', async (_, body) => {
+  ])('commits %s on a row of unknown origin before a change to a file', async (_, body) => {
     const patch = await patchOf(register(body), registers);
-    expect(patch).toMatch(/\+ +await commitSoFar\(\);\n +await axios\.post/);
+    expect(patch).toMatch(/\+ +await commitSoFar\(\);\n +await fs\.rm/);
     expect(patch).toContain("protection: 'last-write'");
   });
 
   it('commits in a shared helper only for quiet scopes', async () => {
     const shared = `${register(`await card.addOwner(1);\n  ${post}`)}\nexports.other = (card) => register(card);`;
-    expect(await patchOf(shared, registers)).toMatch(/\+ +await commitSoFar\(\{ ifQuiet: true \}\);\n +await axios/);
+    expect(await patchOf(shared, registers)).toMatch(/\+ +await commitSoFar\(\{ ifQuiet: true \}\);\n +await fs/);
   });
 
-  it('holds only the last write if no commit fits after an unresolved call in its helper', async () => {
+  it('holds no write if no commit fits after an unresolved call in its helper', async () => {
     const body = 'await attach(card);';
     const attach = `async function attach(card) {\n  await card.addOwner(1);\n  ${post}\n}`;
     const other = 'exports.other = (card) => Promise.all([register(card), attach(card)]);';
     const patch = await patchOf(`${attach}\n${register(body)}\n${other}`, registers);
-    expect(patch).toContain("holdsOnly: 'register'");
-    expect(patch.match(/holdWrites\('.*/g)).toEqual(["holdWrites('register', () => Loan.create({}));"]);
+    expect(patch).toMatch(/^ +await register.*\n[^]*protection: 'gap'/m);
   });
 
   it.each([
-    ['clears a cache', 'Loan.afterCreate((loan) => { titles.delete(loan.id); });', 'gap'],
-    ['is named', "function forget(loan) { titles.delete(loan.id); }\nLoan.addHook('afterCreate', forget);", 'gap'],
-    [
-      'fills a cache',
-      'const keep = (id) => titles.set(id, 1);\nLoan.afterCreate((loan) => { keep(loan.id); });',
-      'gap',
-    ],
+    ['removes a file', 'Loan.afterCreate((loan) => fs.rm(loan.id));', 'gap'],
+    ['is named', "function forget(loan) { fs.rm(loan.id); }\nLoan.addHook('afterCreate', forget);", 'gap'],
+    ['makes a request', "Loan.afterCreate(() => fetch('/'));", 'conditional'],
     ['writes', 'Loan.afterCreate(async () => { await Entry.create({}); });', 'last-write'],
   ])('does not state all-writes beside a hook that %s', async (_, hook, protection) => {
     expect(await patchOf(hook, 'await Loan.create({});')).toContain(`protection: '${protection}'`);
@@ -503,11 +500,11 @@ it("does not take one statement's timeout for the pool's", async () => {
 
 it.each([
   ['a list', "tagSchema.post(['save', 'updateOne'], forget);", ''],
-  ['a pattern', 'tagSchema.post(/^update/, () => { names.clear(); });', ''],
+  ['a pattern', 'tagSchema.post(/^update/, () => names.del(1));', ''],
   [
     'a plugin',
     "tagSchema.plugin(require('./plugin'));",
-    "module.exports = (schema) => { schema.post('updateOne', () => { names.clear(); }); };",
+    "module.exports = (schema) => { schema.post('updateOne', () => names.del(1)); };",
   ],
 ])('sees the cache that a hook of Mongoose clears, if %s registers it', async (_, registration, plugin) => {
   const cache = "const { names } = require('./cache');";
@@ -516,7 +513,7 @@ const { Queue } = require('bullmq');
 ${cache}
 const queue = new Queue('tags');
 const tagSchema = new mongoose.Schema({});
-function forget() { names.clear(); }
+function forget() { return names.del('all'); }
 ${registration}
 const Tag = mongoose.model('Tag', tagSchema);
 exports.start = () => mongoose.connect(process.env.MONGO_URL);
@@ -526,12 +523,13 @@ exports.rename = async function rename(id) {
 };`;
   const files = {
     'package.json': JSON.stringify({ name: 'tags', dependencies: { mongoose: '8', bullmq: '5' } }),
-    'src/cache.js': 'const names = new Map();\nmodule.exports = { names, nameOf: (id) => names.get(id) };',
+    'src/cache.js':
+      'const names = new (require("ioredis"))();\nmodule.exports = { names, nameOf: (id) => names.get(id) };',
     'src/plugin.js': `${cache}\n${plugin}`,
     'src/tags.js': source,
   };
   const { findings } = await (await project(files, [])).run('scan');
-  expect(findings.map(({ rewrite }) => rewrite.protection)).toEqual(['gap']);
+  expect(findings.map(({ rewrite }) => rewrite.protection)).toEqual(['conditional']);
 });
 
 it('names the call of a gap and the call that passes a secret, and mentions no relay that the service lacks', async () => {

@@ -429,7 +429,7 @@ test('work that can deadlock is repeated only if it has no other effect, and a s
   ]);
 });
 
-test('only the hooks of the written model and operation are asked about, until one of them writes', async () => {
+test('only the hooks of the written model and operation count, until one of them writes', async () => {
   const model = (name, hooks) => `class ${name} extends Model {\n${hooks}\n}\n`;
   const handler = (name, write) =>
     `exports.${name} = async function ${name}(row) {\nawait ${write};\nawait queue.add('${name}', row);\n};\n`;
@@ -449,8 +449,8 @@ test('only the hooks of the written model and operation are asked about, until o
     ].join(''),
   });
   const { findings } = JSON.parse((await outboxify(['scan', '--format', 'json'], { cwd })).stdout);
-  const asked = findings.map(({ handler, rewrite }) => [handler.name, rewrite.questions?.length ?? 0]);
-  expect(Object.fromEntries(asked)).toEqual({ place: 0, change: 1, audit: 1 });
+  const asked = findings.map(({ handler, rewrite }) => [handler.name, rewrite.protection]);
+  expect(Object.fromEntries(asked)).toEqual({ place: 'all-writes', change: 'conditional', audit: 'conditional' });
 });
 
 test.each([
@@ -474,7 +474,7 @@ exports.place = async function place(order) {\nawait Order.create(order);\nawait
   await outboxify(['migration', 'outbox', '--write', '--tool', 'sql'], { cwd });
   const command = ['rewrite', 'place', '--to', 'dual-publish', '--format', 'json'];
   const quiet = JSON.parse((await outboxify(command, { cwd })).stdout);
-  expect((quiet.questions ?? []).map(({ id }) => id.split(':')[0])).toEqual(body.includes('Audit') ? [] : ['gap']);
+  expect(quiet.patch).toContain(body.includes('Audit') ? "protection: 'last-write'" : "protection: 'conditional'");
   const { stdout } = await outboxify([...command, '--answer', 'gap=close'], { cwd });
   const { reasons = [], questions = [], patch } = JSON.parse(stdout);
   expect(questions.length > 0 ? questions.map(({ id }) => id.split(':')[0]) : reasons.map(({ code }) => code)).toEqual(

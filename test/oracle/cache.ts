@@ -1,4 +1,5 @@
 import type { TestDatabase } from '../drivers/server.js';
+import { leaveProcess } from './network.js';
 
 /** Stands in for ioredis. Its keys are the ids of items, and each entry says whether that item exists. */
 export interface Cache {
@@ -11,7 +12,9 @@ export interface Cache {
 export function createCache(database: TestDatabase): Cache {
   const entries = new Map<string, boolean>();
   const readIds = async (): Promise<unknown[]> => (await database.rows('items')).map(({ id }) => id);
-  const answer = async <T>(key: string, result: T): Promise<T> => {
+  const answer = async <T>(key: string, run: () => T): Promise<T> => {
+    await leaveProcess();
+    const result = run();
     if (!entries.has(key)) entries.set(key, (await readIds()).includes(key));
     return result;
   };
@@ -19,9 +22,9 @@ export function createCache(database: TestDatabase): Cache {
     Redis: class {
       on = (): void => undefined;
       hget = async (): Promise<string> => '2';
-      get = (key: string): Promise<string | null> => answer(key, entries.has(key) ? 'item' : null);
-      keys = (key: string): Promise<string[]> => answer(key, entries.has(key) ? [key] : []);
-      del = (key: string): Promise<boolean> => answer(key, entries.delete(key));
+      get = (key: string): Promise<string | null> => answer(key, () => entries.has(key) ? 'item' : null);
+      keys = (key: string): Promise<string[]> => answer(key, () => entries.has(key) ? [key] : []);
+      del = (key: string): Promise<boolean> => answer(key, () => entries.delete(key));
     },
     async takeStale() {
       const ids = await readIds();

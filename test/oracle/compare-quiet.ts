@@ -122,6 +122,8 @@ function breaksProtection(runs: Runs): boolean {
   return sends.some(({ step, begun }, at) => {
     const protection = claims?.protections[idOf(step)] ?? runs.protection;
     if (protection === 'gap') return false;
+    // The rule 'measure-untrue' judges these by what their rows say.
+    if (protection === 'conditional') return false;
     const announced = sends.slice(0, at).findLast((earlier) => earlier.begun.length < begun.length)?.begun ?? [];
     // In a loop, a write that follows the publish belongs to the round before.
     const leading = handler.slice(0, handler.indexOf(idOf(step)));
@@ -199,5 +201,10 @@ export const quietRules = {
     if (failed === null || isLoose(runs, failed) || isInTransaction(runs, failed)) return false;
     return undisturbed.error === null && rewritten.error !== null && stepsOf(rewritten.stored).includes(failed);
   },
+  /** A row says that it is protected exactly if a kill would leave it together with a write. */
+  'measure-untrue': ({ fault, rewritten: { commits, items, stored, measured } }: Runs) =>
+    commits !== null &&
+    fault === null &&
+    stepsOf(stored).some((step) => measured.includes(step) !== items.some((id) => commits[id] === commits[step])),
   'protection-broken': breaksProtection,
 };

@@ -18,6 +18,9 @@ export type WriteShape =
   | 'promise-list'
   | 'timed'
   | 'cancelled'
+  | 'unknown-callback'
+  | 'unknown-call'
+  | 'applied'
   | 'unresolved-module'
   | 'unresolved-local'
   | 'unresolved-argument'
@@ -30,6 +33,7 @@ export type PublishShape =
   | 'registry'
   | 'hook'
   | 'guarded'
+  | 'unknown-callback'
   | 'at-once'
   | 'after-read'
   | 'after-read-chain';

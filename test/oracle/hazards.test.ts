@@ -68,12 +68,26 @@ describe.skipIf(!postgres.available)('the oracle of hazards', { timeout: 600_000
     );
     const { failures, refusals, covered } = await runBatch({ ...batch, programs });
     expect({ failures, refusals }).toEqual({ failures: [], refusals: [] });
-    expect(covered.filter((each) => /^(?:all-writes|last-write|gap)$/.test(each))).toEqual([
+    expect(covered.filter((each) => /^(?:all-writes|last-write|conditional|gap)$/.test(each))).toEqual([
       ...Array(4).fill('all-writes'),
       'gap',
       'last-write',
       'last-write',
     ]);
+  });
+
+  it('leaves to the runtime what the tracer cannot follow, and finds no difference', async () => {
+    const programs = toPrograms(
+      { body: [write('s1'), write('s2', 'unknown-callback'), publish] },
+      { body: [write('s1', 'unknown-call'), publish], breaksConnections: true },
+      { body: [write('s1'), write('s2', 'applied'), publish] },
+      { body: [write('s1'), { ...publish, shape: 'unknown-callback' }], bus: 'kafka' },
+      { body: [write('s1'), { kind: 'if', isTaken: true, body: [call] }, publish] },
+      { body: [write('s1'), { kind: 'if', isTaken: false, body: [call] }, publish] },
+    );
+    const { failures, refusals, covered } = await runBatch({ ...batch, programs });
+    expect({ failures, refusals }).toEqual({ failures: [], refusals: [] });
+    expect(covered.filter((each) => each === 'conditional')).toHaveLength(programs.length);
   });
 
   it('counts the hooks of the written model, and not those of others', async () => {
@@ -86,8 +100,8 @@ describe.skipIf(!postgres.available)('the oracle of hazards', { timeout: 600_000
       programs,
     });
     expect({ failures, refusals }).toEqual({ failures: [], refusals: [] });
-    const protections = covered.filter((each) => /^(?:all-writes|last-write|gap)$/.test(each));
-    expect(protections).toEqual(['last-write', 'gap', 'gap', 'gap', 'all-writes']);
+    const protections = covered.filter((each) => /^(?:all-writes|last-write|conditional|gap)$/.test(each));
+    expect(protections).toEqual(['last-write', 'conditional', 'conditional', 'conditional', 'all-writes']);
   });
 
   it('waits for the withdrawal of a publish that fails after the handler has returned', async () => {

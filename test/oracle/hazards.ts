@@ -55,6 +55,9 @@ export function withHazards(program: Program, allowed: readonly TriggerName[] = 
     () => [write(), racer(false), ...pick<Block>([], [], [call()], [write()]), racer(random() < 0.3), ...maybe(call())],
     () => [...maybe(write()), write(), ...together(racer(true), racer(true), ...maybe(racer(true)))],
     () => [write(), ...maybe(publish()), ...maybe(write()), maybeWrite(), ...maybe(maybeWrite()), publish()],
+    // The tracer cannot follow these.
+    () => [...maybe(write()), shaped('unknown-callback', 'unknown-call', 'applied'), ...maybe(publish()), publish()],
+    () => [write(), ...maybeCaught({ ...publish(), shape: 'unknown-callback' }), ...maybe(call())],
     // The call follows the unresolved write of the round before.
     () =>
       pick<Block>(

@@ -37,6 +37,8 @@ export interface Outcome {
   readonly early: readonly string[];
   /** The ids of the rows that say that their message was sent. */
   readonly noted: readonly string[];
+  /** The steps of the messages whose rows say that they committed with a write. */
+  readonly measured: readonly string[];
   readonly observed: readonly Observation[];
   /** The transaction that has committed each item, and the row of each message, by its step. Only on PostgreSQL. */
   readonly commits: Readonly<Record<string, string>> | null;
@@ -171,10 +173,11 @@ export async function createHost(
     void recorder.track(ended.then(() => Promise.all(scopes.map((scope) => settle(scope?.quiet?.transaction)))));
     return () => void setImmediate(end);
   };
-  /** An object that writes an item. The analysis never sees its source. */
+  /** An object that writes an item, calls outside or runs a callback. The analysis never sees its source. */
   const findPlugin = (): unknown => {
     const addItem = `addItem: async (id) => void (await ${setting.syntax.insert((root) => root, 'id')})`;
-    const text = `import { db, Item } from './db';\nexport const plugin = { ${addItem} };`;
+    const others = "tell: (id) => fetch('https://partner.invalid/' + id), andThen: async (work) => work()";
+    const text = `import { db, Item } from './db';\nexport const plugin = { ${addItem}, ${others} };`;
     return loadModule({ ...base, 'src/plugin.ts': text }, 'src/plugin', shared)['plugin'];
   };
   const timeoutOf = (step: string): number => statementTimeoutsMs[step === slowStep ? 'slow' : 'other'];
@@ -331,6 +334,7 @@ export async function createHost(
           stored,
           early,
           noted,
+          measured: stored.filter((_, at) => isCalledProtected(rows[at])).map(({ body }) => String(body['step'])),
           sent: record.sent,
           observed: record.observed.map((each) => ({ ...each, seen: each.seen.filter((id) => id !== taken) })),
           commits: setting.engine === 'postgresql' ? Object.fromEntries(commits) : null,
@@ -381,6 +385,11 @@ type Routes = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
 const parse = (value: unknown): Row => (typeof value === 'string' ? JSON.parse(value) : value) as Row;
 const isCall = (row: Row): boolean => 'bodyAt' in parse(parse(row['delivery'] ?? {})['options'] ?? {});
+
+function isCalledProtected(row: Row): boolean {
+  const note = parse(row['delivery'] ?? {})['commitNote'];
+  return note !== undefined && !('reason' in note);
+}
 
 function idOf({ id }: Row): string {
   return Buffer.isBuffer(id) ? id.toString('hex').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-') : String(id);

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Row, TestDatabase } from '../drivers/server.js';
+import { leaveProcess } from './network.js';
 import type { Break } from './proxy.js';
 import type { Slow } from './timeouts.js';
 
@@ -87,7 +88,13 @@ export function createRecorder(database: TestDatabase): Recorder {
   };
   const observe = async (kind: Observation['kind'], step: string, content: string): Promise<readonly string[]> => {
     const observation: Observation = { kind, step, content, begun: [...recording.begun], seen: [] };
-    recording.observed.push(observation);
+    const { observed } = recording;
+    observed.push(observation);
+    if (kind === 'call')
+      await leaveProcess().catch((error: unknown) => {
+        observed.splice(observed.indexOf(observation), 1);
+        throw error;
+      });
     return (observation.seen = (await database.rows('items')).map(({ id }) => String(id)));
   };
   /** `idBeside` is the id in a header, a property or a job's options. */
@@ -144,10 +151,11 @@ export function createRecorder(database: TestDatabase): Recorder {
       const id = url.slice(url.lastIndexOf('/') + 1);
       recording.external.push(id);
       const seen = track(observe('call', id, body ?? ''));
-      failAt('external', id);
       const { premature } = recording;
-      if (body !== undefined && !(await seen).includes(body)) premature.push(id);
+      // The other side has got a call that it fails.
       await seen;
+      failAt('external', id);
+      if (body !== undefined && !(await seen).includes(body)) premature.push(id);
       return { ok: true, text: async () => '3' };
     },
     begin(id) {

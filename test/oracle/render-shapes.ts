@@ -72,6 +72,12 @@ export function renderWrite(shape: WriteShape, step: string, id: string, syntax:
       const timed = findOwnTimeouts(syntax)?.insert(id, `timeoutOf('${step}')`, shape === 'cancelled');
       return { text: `await ${timed ?? syntax.insert((root) => root, id)};` };
     }
+    case 'unknown-callback':
+      return { text: `await input.owner.andThen(() => saveItem(${id}));` };
+    case 'unknown-call':
+      return { text: `await saveItem(${id});\nawait input.owner.tell('${step}');` };
+    case 'applied':
+      return { top: 'const saveOne = (id) => saveItem(id);', text: `await Reflect.apply(saveOne, null, [${id}]);` };
     case 'unresolved-module':
       return { top: "const plugin = findPlugin('items');", text: `await plugin.addItem(${id});` };
     case 'unresolved-local':
@@ -145,6 +151,8 @@ export function renderPublish(
         top: `async function sendLogged(message) {\nconst result = await ${send};\nconsole.warn('sent', result);\nreturn result;\n}`,
         text: finish(`sendLogged(${message})`),
       };
+    case 'unknown-callback':
+      return { text: finish(`input.owner.andThen(() => events.forwarding(${message}))`) };
     case 'at-once':
       return { top: `async function sendAtOnce(message) {\nawait ${send};\n}`, text: finish(`sendAtOnce(${message})`) };
     case 'after-read': {

@@ -39,10 +39,10 @@ describe.skipIf(!postgres.available)('the oracle of quiet scopes', () => {
 
   it.each([
     [
-      'calls outside with a write open',
+      'calls outside with a write open, if no output is held',
       [write, { kind: 'if', isTaken: true, body: [{ kind: 'payment', id: 's3' }] }, publish],
-      /await commitSoFar\(\);|(?<=quiet: true)/g,
-      (found) => (found === '' ? ', idleMs: 5000' : ''),
+      'quiet: true',
+      'quiet: true, idleMs: 5000',
       'other-visible-rows',
     ],
     ['stores two messages apart', [write, publish, second], 'defer: true', 'defer: []', 'protection-broken'],
@@ -50,7 +50,9 @@ describe.skipIf(!postgres.available)('the oracle of quiet scopes', () => {
     ['announces work that a catch undoes', [undone], 'withdraw: true', 'withdraw: false', 'announces-undone-work'],
   ] as const)('fails for code that %s', async (_, body, guard, replacement, rule) => {
     const sabotage = (text: string): string =>
-      text.includes('function place1') ? spellOut(text).replace(guard, replacement) : text;
+      text.includes('function place1')
+        ? spellOut(text).replace(guard, replacement)
+        : text.replace('output.holds.add(this);', rule === 'other-visible-rows' ? '' : '$&');
     const { failures } = await runBatch({ ...batch, programs: [programOf(...body)], sabotage });
     expect(failures.map(ruleOf)).toEqual([rule]);
   });

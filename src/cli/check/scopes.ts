@@ -37,7 +37,7 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
   const name = `'${handler.name}' (${handler.file}:${handler.line})`;
   const claim = `${name} states the protection ${stated}, but`;
   const loss = 'A crash there loses the event.';
-  const stateGap = "Or give the scope the option protection: 'gap'.";
+  const stateGap = "Or give the scope the option protection: 'gap', or 'conditional' if only some runs get there.";
   const harmless = isPhp(handler.file) ? '' : ' If it tells nobody of the write, wrap it in harmless(() => …).';
   switch (cause) {
     case 'early-commit':

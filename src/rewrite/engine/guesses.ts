@@ -2,7 +2,7 @@
 import type { Analysis } from '../../analysis/analysis.js';
 import { guesses, guessIds, type GuessId } from '../../core/guess.js';
 import { oncePerObject } from '../../core/memo.js';
-import { note, type Note } from '../../core/note.js';
+import { note, toNote, type Note } from '../../core/note.js';
 import type { CodemodResult, Protection, Protections } from '../../core/outcome.js';
 import { weakestOf } from '../../core/protection.js';
 import type { CodemodContext } from './codemod.js';
@@ -30,7 +30,7 @@ export function noteGuesses(
   plan: (context: CodemodContext) => CodemodResult,
 ): readonly Note[] {
   const all = [stated.protection, ...Object.values(stated.protections ?? {})];
-  if (all.every((each) => each === undefined || each === 'gap')) return [];
+  if (all.every((each) => each === undefined || each === 'gap' || each === 'conditional')) return [];
   const causes = new Map<GuessId, string>();
   const restsOn = (ids: readonly GuessId[]): boolean => {
     const result = plan({ ...context, disabledGuesses: [...(context.disabledGuesses ?? []), ...ids] });
@@ -50,10 +50,12 @@ export function noteGuesses(
   );
 }
 
-/** Returns the first code that a blocked plan quotes, with its file and line. */
+/** Returns the first code that a plan quotes as being in its way, with its file and line. */
 function findQuotedCode(result: CodemodResult): string | undefined {
-  if (result.kind !== 'blocked') return undefined;
-  const text = result.reasons[0]?.message ?? result.questions.find(({ id }) => kindOf(id) === 'gap')?.text;
+  let text: string | undefined;
+  if (result.kind === 'edits') text = result.followUps.map(toNote).find(({ kind }) => kind === 'protection')?.text;
+  if (result.kind === 'blocked')
+    text = result.reasons[0]?.message ?? result.questions.find(({ id }) => kindOf(id) === 'gap')?.text;
   return /'.+?' \([^()]+:\d+\)/.exec(text ?? '')?.[0];
 }
 

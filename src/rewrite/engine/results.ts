@@ -10,7 +10,9 @@ export function isRefused(result: CodemodResult): boolean {
   return result.kind !== 'edits' && (result.kind !== 'blocked' || result.reasons.length > 0);
 }
 
+/** A conditional protection counts half. */
 export function countProtected(result: CodemodResult, findings: HandlerFindings): number {
   if (isRefused(result) || !('protection' in result)) return 0;
-  return findings.filter(({ id }) => (result.protections?.[id] ?? result.protection) !== 'gap').length;
+  const all = findings.map(({ id }) => result.protections?.[id] ?? result.protection);
+  return all.filter((each) => each !== 'gap').length - all.filter((each) => each === 'conditional').length / 2;
 }

@@ -38,7 +38,7 @@ export function toRefused(reason: string): Stated {
   return { protections: {}, guesses: [], reasons: [reason] };
 }
 
-const RANKS = [undefined, 'gap', 'last-write', 'all-writes'];
+const RANKS = [undefined, 'gap', 'conditional', 'last-write', 'all-writes'];
 
 function statesMore(one: Stated, other: Stated): boolean {
   return Object.entries(one.protections).some(

@@ -20,7 +20,7 @@ export function installHooks(): boolean {
   } catch (error) {
     output.isHooked = false;
     log.warn(
-      "output cannot be held in this process. Scopes hold only what their rewrite has proved, and an outside call that is added later could tell of an uncommitted write. Run 'outboxify check' in CI.",
+      'output cannot be held in this process. So each write commits at once, and a crash before its publish still loses the event. Run the service on Node to prevent that.',
       error,
     );
   }

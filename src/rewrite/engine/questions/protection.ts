@@ -174,15 +174,26 @@ export function listAlternatives(writes: readonly string[]): string {
   return [...all.slice(0, MAX_LISTED_CALLS), ...(rest > 0 ? [`one of ${rest} more`] : [])].join(' or ');
 }
 
-/** `place` describes the writes that can be the last one for `last-write`, or else what commits that write. */
+/** `place` describes the writes that can be the last one for `last-write`, or the first call in a `gap`. */
 export function describeProtection(protection: Protection, place: string): Note {
+  if (protection === 'conditional') return describeConditions([place], []);
   const meanings = {
     'all-writes': 'A crash leaves all writes up to the publish with their event, or none.',
     'last-write': `The event commits together with the last write that runs before it${place === '' ? '' : `: ${place}`}. Each earlier write commits by itself, so a crash before the last one leaves it without an event, as today.`,
-    conditional: `The event commits together with the last write before it, unless that write has to commit earlier. That can happen at ${place}. A crash in such a run still loses the event; 'outboxify status --db' shows how often they occur.`,
     gap: `A crash between the write and its publish, where ${place} runs, loses the event, as today.`,
   };
   return note('protection', `Protection: ${protection}. ${meanings[protection]}`);
+}
+
+/** `calls` are those at which a run may commit early, and `doubts` are sentences about what could not be followed. */
+export function describeConditions(calls: readonly string[], doubts: readonly string[]): Note {
+  const sentences = [
+    'Protection: conditional. The event commits together with the last write before it, unless that write commits early.',
+    ...(calls.length > 0 ? [`That can happen at ${listAlternatives(calls)}.`] : []),
+    ...new Set(doubts),
+    "A crash in such a run still loses the event, as today. 'outboxify status --db' counts those runs.",
+  ];
+  return note('protection', sentences.join(' '));
 }
 
 /** For a gap that no outside call of the scope makes. `cause` names what does. */

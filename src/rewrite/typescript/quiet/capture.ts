@@ -26,18 +26,21 @@ import { defer, isDeferrable } from '../shared/rules/deferral.js';
 import { checkExpectations } from '../shared/rules/expected-messages.js';
 import { handlerQuestionId } from '../shared/rules/plan-state.js';
 import { flowOf } from '../shared/trace/flow.js';
+import { indexOf } from '../shared/trace/step-index.js';
 import { replacesCallback, writeStoreAhead } from './after-commit.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import { isPrivate } from './commit-places.js';
 import type { Draft } from './draft.js';
 import { planFailedSends, type FailedSend } from './failed-sends.js';
-import { writeMarks } from './marked-writes.js';
 import { writeMarkers } from './markers.js';
+import { mayNotHold } from './obstacles.js';
+import { mayPrecede } from './order.js';
 import { writeParallelCall } from './parallel-sends.js';
 import type { Part } from './regions.js';
 import type { Send } from './sends.js';
 import { spellScope, type Spelling } from './spelling.js';
 import { writeStoredCall, hasFallback } from './stored-call-edits.js';
+import { listCalls, runsHiddenQueries } from './waits.js';
 
 export interface QuietScope extends Spelling {
   readonly events: readonly ScopeEvent[];
@@ -85,7 +88,6 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   const mayRollBack =
     !sendsInTransaction && findings.some(({ writes }) => writes.some(({ order }) => order === 'pending'));
   const failedSend = keepsPhantoms || mayRollBack ? IN_TRANSACTION : planFailedSends(state, sends);
-  const holdsOnly = draft.marks === undefined ? null : writeMarks(state, draft.marks);
   // A marker is the innermost wrap, and has to be there before a capture copies the text around it.
   writeMarkers(state, draft);
   writeCaptures(state, blocks);
@@ -97,26 +99,27 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
     .map(({ route }) => route.type);
   const { style } = edits.set.open(fileOf(region.fn));
 
-  const hasQueries = state.steps.some(
-    (step) =>
-      step.kind !== 'publish' &&
-      step.kind !== 'await' &&
-      step.kind !== 'throw' &&
-      !sends.some(({ parts }) => parts.has(step)),
-  );
   const fields: string[] = [];
   if (part.protection !== 'all-writes') fields.push(`protection: ${renderProtection(state, part, events)}`);
-  const omitsHolds = commits.holds === 'all' || (commits.holds === 'none' && !hasQueries);
-  if (!omitsHolds) fields.push(`holds: ${quoted(style, commits.holds)}`);
-  if (holdsOnly !== null) fields.push(holdsOnly);
+  if (mayNotHold(draft, sendsFirst)) fields.push(`holds: ${quoted(style, 'none')}`);
   if (sendsFirst) fields.push('sendFirst: true');
   if (deferredTypes.length > 0) {
     const types = `[${deferredTypes.map((type) => quoted(style, type)).join(', ')}]`;
     fields.push(deferredTypes.length === events.length ? 'defer: true' : `defer: ${types}`);
   }
   fields.push(failedSend.option);
-  if (isInOuterTransaction || keepsPhantoms) fields.push(`inTransaction: ${String(!keepsPhantoms)}`);
+  // The runtime would take a transaction of work that nothing awaits for the handler's, and drop the message with it.
+  const ignoresTransactions = keepsPhantoms || (!sendsInTransaction && startsOtherWork(draft));
+  if (isInOuterTransaction || ignoresTransactions) fields.push(`inTransaction: ${String(!ignoresTransactions)}`);
   return { events, failedSend, ...spellScope(state, events, fields) };
+}
+
+function startsOtherWork({ state, sends }: Draft): boolean {
+  return indexOf(state.steps).externals.all.some(
+    (step) =>
+      listCalls(step).some((call) => runsHiddenQueries(state, call)) &&
+      sends.some((send) => mayPrecede(state.steps, step, send.step)),
+  );
 }
 
 /**
@@ -129,7 +132,7 @@ function renderProtection({ edits, region }: ScopeState, part: Part, events: rea
     type: route.type,
     protection: weakestOf(steps.map((step) => part.protections.get(step))) ?? part.protection,
   }));
-  const isMixed = part.protection === 'gap' && byType.some(({ protection }) => protection !== 'gap');
+  const isMixed = part.protection !== 'last-write' && byType.some(({ protection }) => protection !== part.protection);
   const calls = [...part.protections.keys()].map(({ call }) => call);
   if (!isMixed || !edits.hasFeature('oneOutcome', calls)) return quoted(style, part.protection);
   const keyOf = (type: string): string => (/^[A-Za-z_]\w*$/.test(type) ? type : quoted(style, type));

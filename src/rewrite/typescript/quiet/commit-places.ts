@@ -3,7 +3,7 @@
  *
  *   await orders.insert(order);    // open work: a write or a send that the commit has to complete
  *   await commitSoFar();           // inserted
- *   await payments.charge(order);  // the barrier: a step that others can observe
+ *   await writeFile(path, order);  // the barrier
  *
  * The place must be in an async function, and must not change the order in which concurrent requests see shared state.
  */
@@ -51,9 +51,8 @@ export function findPlace(state: PlanState, barrier: TraceStep, open: readonly T
     const statement = statementOf(node)?.statement;
     const canCommitBefore = (candidate: ts.Node): boolean => {
       const place = { frame, node: candidate };
-      const closesGap = (): boolean =>
-        (bypassing.length > 0 && open.every(isWrite)) || precedesOwnWrite(state, barrier, place);
-      if (!canCommitAt(state, place) && !(canCommitInHelper(state, place) && closesGap())) return false;
+      const isHelperOfWork = bypassing.length > 0 || open.some((step) => isInFrame(step, frame));
+      if (!canCommitAt(state, place) && !(isHelperOfWork && canCommitInHelper(state, place))) return false;
       if (bypassing.some((publish) => isOnWayTo(state, barrier, place, publish))) return false;
       return open.every((step) => (step === barrier ? isInLoopBody(candidate) : hasEnded(step, place)));
     };
@@ -188,7 +187,7 @@ function canAwaitAt({ frame, node }: Level): boolean {
   return isInRegion && isAsync(frame.fn) && enclosingFunction(node) === frame.fn;
 }
 
-/** True if a commit can stand in a helper with other callers. Such a helper is edited only where that closes a gap. */
+/** True if a commit can stand in a helper with other callers. */
 function canCommitInHelper({ code }: PlanState, place: Level): boolean {
   return canAwaitAt(place) && canCommitInFile(code, fileOf(place.node));
 }
@@ -197,12 +196,6 @@ const canCommitInFile = oncePerView(
   (code, file: string) =>
     reachesOutbox(code, file) && supports(code.context.workspace, code.context.service, 'oneOutcome'),
 );
-
-/** True if the function of a place writes again after the barrier. */
-function precedesOwnWrite({ steps }: PlanState, barrier: TraceStep, place: Level): boolean {
-  const writes = indexOf(steps).writes.after(barrier);
-  return writes.some((write) => isInFrame(write, place.frame) && runsWith(write, barrier));
-}
 
 /** True if only this handler reaches a place. A commit in a helper that has other callers would also end their transactions. */
 export function isPrivate({ code }: PlanState, place: Level): boolean {

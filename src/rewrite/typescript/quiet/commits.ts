@@ -1,20 +1,18 @@
 /**
- * Decides which writes a quiet scope holds in its transaction and where it commits them, so that no outside call runs
- * while that transaction is open:
+ * Finds the barriers of a quiet scope: the steps at which a held write commits, or may. The runtime does that by itself,
+ * so the patch needs a `commitSoFar()` only before output that it cannot hold, and where a call would overtake a send:
  *
- *   await orders.insert(order);
- *   await commitSoFar();           // planned here
- *   await payments.charge(order);  // a barrier
+ *   channel.publish('orders', 'placed', body);  // is made after the commit
+ *   await commitSoFar();                        // planned here
+ *   await payments.charge(order);
  *
- * A write or a send is open at a barrier unless every run passes a commit between the two. An unseen write is an
- * awaited call that the analysis could not resolve, and that may write.
+ * A write or a send is open at a step unless every run passes a commit between the two.
  */
 import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
 import { effectOfCall } from '../shared/calls/outside-effects.js';
 import type { Code } from '../shared/code/code.js';
 import {
-  isInFailurePath,
   isQuery,
   isUnder,
   sharesLoop,
@@ -32,24 +30,21 @@ import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
 import { calleeFunctions } from '../shared/values/origins.js';
 import { findPlace } from './commit-places.js';
 import { isFirstUse } from './first-use.js';
+import { holdsOutput } from './marker-places.js';
 import { dominates, leadsTo, mayPrecede, precedes, runsWith } from './order.js';
 import { isObservable } from './outside.js';
 import { isAwaitedBy, type Send } from './sends.js';
-
-/** The writes that a scope takes into a transaction. The others commit by themselves, as they did. */
-export type Holds = 'all' | 'until-send' | 'none';
+import { hasUnseenOutput } from './unseen-output.js';
+import { classifyWait, listCalls } from './waits.js';
 
 export interface Commits {
-  readonly holds: Holds;
   /** The writes that it holds and that the code waits for. */
   readonly writes: readonly QueryStep[];
-  /** The steps that must find the earlier writes committed. */
-  readonly barriers: readonly TraceStep[];
-  /** The steps that need a commit only because an unresolved call before them may have written. */
-  readonly afterUnseen: readonly TraceStep[];
+  /** The steps at which the earlier writes may commit, each with the code in it that is certain to commit them. */
+  readonly barriers: ReadonlyMap<TraceStep, readonly Level[]>;
   /** The statements that get `await commitSoFar()` before them. */
   readonly places: readonly Level[];
-  /** The barriers before which no commit fits. */
+  /** The steps before which no commit fits. */
   readonly stuck: readonly TraceStep[];
 }
 
@@ -59,19 +54,17 @@ interface CommitPoint {
   readonly step: TraceStep;
 }
 
-/**
- * Plans the commits in three passes: before barriers, before writes that follow an unfinished send, and after unseen
- * writes. With `stopsIfStuck`, it returns at the first barrier before which no commit can be inserted.
- */
+/** With `stopsIfStuck`, it returns at the first step before which no commit can be inserted. */
 export function planCommits(
   state: PlanState,
   sends: readonly Send[],
   holdsWrites: boolean,
   stopsIfStuck = false,
 ): Commits {
-  const { steps } = state;
-  const { holds, writes } = chooseWrites(state, sends, holdsWrites);
-  const barriers: TraceStep[] = [];
+  const { code, steps } = state;
+  // No code can count on a write that nothing waits for.
+  const writes = holdsWrites ? indexOf(steps).writes.all.filter((write) => isAwaited(steps, write, sends)) : [];
+  const barriers = new Map<TraceStep, readonly Level[]>();
   const places: CommitPoint[] = [];
   const stuck: TraceStep[] = [];
   const stillOpen = (earlier: readonly TraceStep[], step: TraceStep): readonly TraceStep[] => {
@@ -87,25 +80,29 @@ export function planCommits(
   };
 
   const observable = steps.filter((each) => isBarrier(state, sends, each));
+  const mayWrite = holdsWrites ? [...writes, ...observable.filter((step) => mayWriteUnseen(code, step))] : [];
   for (const step of observable) {
+    const isEarlier = (each: TraceStep): boolean => mayPrecede(steps, each, step) && !isHeldByCode(state, each, step);
+    const isSetUp = isConnect(state, sends, step);
+    const waits = listCertainWaits(state, step);
+    if (waits !== null && mayWrite.some(isEarlier)) barriers.set(step, isSetUp ? [] : waits);
+    if (step.kind !== 'external' || isSetUp) continue;
     // A send that the code does not wait for is still under way, and a deferred one has not begun.
     const pending = sends.filter(
       (send) =>
         !isAwaitedBy(send, step) && send.lateWork.every((work) => isUnder(step, work)) && send.lostWork === null,
     );
-    const unsent = isQuery(step) ? [] : pending.map((send) => send.step);
-    const earlier = [...writes, ...unsent].filter(
-      (each) => mayPrecede(steps, each, step) && !isHeldByCode(state, each, step),
+    const isUnheld = holdsWrites && (!holdsOutput(code) || hasUnseenOutput(code, step));
+    const open = stillOpen(
+      [...(isUnheld ? mayWrite : []), ...pending.map((send) => send.step)].filter(isEarlier),
+      step,
     );
-    if (earlier.length === 0) continue;
-    barriers.push(step);
-    const open = stillOpen(earlier, step);
-    // The runtime commits before a transaction of the code's own.
-    if (open.length === 0 || isQuery(step)) continue;
+    if (isUnheld && hidesUnseenWrite(code, step)) stuck.push(step);
+    if (open.length === 0) continue;
     const level = findPlace(state, step, open);
+    barriers.set(step, [level ?? step]);
     if (level !== undefined) places.push({ level, step });
-    else if (open.every(isQuery) && cleansUpClient(state, sends, step)) continue;
-    else if (stopsIfStuck) return { holds, writes, barriers, afterUnseen: [], stuck: [step], places: [] };
+    else if (stopsIfStuck) return { writes, barriers, stuck: [step], places: [] };
     else stuck.push(step);
   }
 
@@ -120,42 +117,22 @@ export function planCommits(
     places.push({ level, step: write });
     const isCommittedBySend = precedes(steps, pending, write) && runsWith(pending, write);
     if (isCommittedBySend || openers.includes(write)) continue;
-    if (writes.some((each) => mayPrecede(steps, each, write))) barriers.push(write);
+    if (writes.some((each) => mayPrecede(steps, each, write))) barriers.set(write, [level]);
   }
-
-  // An unresolved call may have written, so the outside calls after it need a commit too.
-  const unseen = holds === 'none' ? [] : observable.filter((step) => mayWriteUnseen(state, step));
-  const isHeld = (step: TraceStep): boolean => holds === 'all' || !followsSend(state, sends, step);
-  const afterUnseen: TraceStep[] = [];
-  for (const step of observable.filter((each) => !isQuery(each) && !stuck.includes(each))) {
-    if (unseen.includes(step) && isHeld(step) && hidesUnseenWrite(state, step)) {
-      stuck.push(step);
-      continue;
-    }
-    const earlier = unseen.filter(
-      (each) => isHeld(each) && mayPrecede(steps, each, step) && !isHeldByCode(state, each, step),
-    );
-    const open = stillOpen(earlier, step);
-    if (open.length === 0) continue;
-    const level = findPlace(state, step, open);
-    if (level === undefined) stuck.push(step);
-    else places.push({ level, step });
-    afterUnseen.push(step);
-  }
-  return { holds, writes, barriers, afterUnseen, stuck, places: places.map(({ level }) => level) };
+  return { writes, barriers, stuck, places: places.map(({ level }) => level) };
 }
 
-/**
- * True for `catch { await channel.close(); }` behind the last send. A write is open there only if the code has failed
- * before it published. The call tells nobody of that write, so it is enough that the runtime commits when it waits.
- */
-function cleansUpClient({ steps }: PlanState, sends: readonly Send[], step: TraceStep): boolean {
-  if (step.kind !== 'external' || step.role !== 'broker' || !isInFailurePath(step)) return false;
-  return !sends.some((send) => mayPrecede(steps, step, send.step));
+/** Returns the calls of a step that are certain to end a hold, or null if none of its calls can. */
+function listCertainWaits(state: PlanState, step: TraceStep): readonly Level[] | null {
+  // The runtime commits before a transaction of the code's own.
+  if (step.kind !== 'external') return [step];
+  const calls = listCalls(step);
+  const waits = calls.map((call) => classifyWait(state, call));
+  return waits.every((each) => each === 'none') ? null : calls.filter((_, at) => waits[at] === 'certain');
 }
 
 /** True for `await card.addOwner(user)` on an object of unknown origin. If it is a row, the joined pool holds that write too. */
-function mayWriteUnseen({ code }: PlanState, step: TraceStep): boolean {
+function mayWriteUnseen(code: Code, step: TraceStep): boolean {
   if (step.kind !== 'external' || step.role !== 'other') return false;
   return (step.parts ?? [step.node]).some((call) => isAwaitedUnresolved(code, call));
 }
@@ -165,9 +142,7 @@ function isAwaitedUnresolved(code: Code, call: ts.Node): boolean {
 }
 
 /** A helper without a known query is one step. True if it makes an outside call after an unresolved one, with no commit between. */
-function hidesUnseenWrite({ code }: PlanState, step: TraceStep): boolean {
-  if (step.kind !== 'external' || step.role === 'broker') return false;
-  const parts = step.parts ?? [];
+function hidesUnseenWrite(code: Code, { parts = [] }: ExternalStep): boolean {
   const first = parts.findIndex((call) => isAwaitedUnresolved(code, call));
   return first >= 0 && parts.slice(first + 1).some((call) => effectOfCall(code, call) !== 'unknown');
 }
@@ -192,24 +167,6 @@ function findPendingSend(state: PlanState, sends: readonly Send[], write: QueryS
   // The write is inside a transaction of the code's own.
   if (isUndoneWith(state, write, write)) return undefined;
   return last.step;
-}
-
-/** Chooses the writes to hold. One that follows the last message has nothing to commit with, hence `until-send`. */
-function chooseWrites(
-  state: PlanState,
-  sends: readonly Send[],
-  holdsWrites: boolean,
-): Pick<Commits, 'holds' | 'writes'> {
-  const { steps } = state;
-  // No code can count on a write that nothing waits for.
-  const awaited = indexOf(steps).writes.all.filter((write) => isAwaited(steps, write, sends));
-  if (!holdsWrites) return { holds: 'none', writes: [] };
-  const mayFollowSend = (write: TraceStep): boolean => sends.some(({ step }) => mayPrecede(steps, step, write));
-  const leadsToSend = (write: TraceStep): boolean => sends.some(({ step }) => leadsTo(steps, write, step));
-  const trailing = awaited.filter(mayFollowSend);
-  if (trailing.length === 0 || trailing.some(leadsToSend) || sends.some((send) => send.isInTransaction))
-    return { holds: 'all', writes: awaited };
-  return { holds: 'until-send', writes: awaited.filter((write) => !followsSend(state, sends, write)) };
 }
 
 /** True if no run reaches a step without having published a message. */
@@ -242,11 +199,13 @@ function isFlushedBefore({ flushAfter }: Send, step: TraceStep): boolean {
 
 export function isBarrier(state: PlanState, sends: readonly Send[], step: TraceStep): boolean {
   if (isQuery(step)) return step.action === 'transaction' && !isNested(state, step);
-  if (!isObservable(state, step) || sends.some(({ parts }) => parts.has(step))) return false;
-  return (
-    step.role !== 'broker' ||
-    !sends.some((send) => precedes(state.steps, step, send.step) && connectsOnce(state, step, send))
-  );
+  return isObservable(state, step) && !sends.some(({ parts }) => parts.has(step));
+}
+
+/** True for a step that sets up the client of a later send, on its first use. */
+function isConnect(state: PlanState, sends: readonly Send[], step: TraceStep): boolean {
+  if (step.kind !== 'external' || step.role !== 'broker') return false;
+  return sends.some((send) => precedes(state.steps, step, send.step) && connectsOnce(state, step, send));
 }
 
 /** True if `opener` begins a transaction inside another one of the region. */
@@ -260,8 +219,8 @@ function isNested({ steps }: PlanState, opener: QueryStep): boolean {
 }
 
 /**
- * True if a client's connect seems to do its work only on first use, as in `if (!this.channel) await connect()`. That
- * is no barrier: nobody observes it, and it rarely waits. If it does, the runtime commits: see early-connects.ts.
+ * True if a client's connect seems to do its work only on first use, as in `if (!this.channel) await connect()`. Nobody
+ * observes that, and it rarely waits.
  */
 function connectsOnce({ code, steps }: PlanState, step: ExternalStep, send: Send): boolean {
   const isCondition = (node: ts.Node): boolean =>

@@ -14,15 +14,14 @@ import { Refusal } from '../../../editing/refusal.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import type { Code } from '../shared/code/code.js';
-import { checkHeldSteps, isTooLarge, resetComparisons } from '../shared/code/limits.js';
-import { rangeOf, type ExternalStep, type TraceStep } from '../shared/code/steps.js';
+import { Budget, checkHeldSteps, resetComparisons } from '../shared/code/limits.js';
+import { rangeOf, type ExternalStep, type Level, type TraceStep } from '../shared/code/steps.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
 import { checkMovable } from '../shared/edits/wrap.js';
 import { findWaitingPromise } from '../shared/queries/query-callbacks.js';
 import { isTask } from '../shared/queries/tasks.js';
 import {
   anchorsOf,
-  covers,
   findPassingOf,
   findRegion,
   findRegionInTransaction,
@@ -33,17 +32,15 @@ import { findExpressionRegion, toSyncRegion, type ExpressionRegion } from '../sh
 import { withoutHarmlessCalls } from '../shared/rules/harmless-calls.js';
 import { traceRegion } from '../shared/trace/trace-region.js';
 import { Tracer } from '../shared/trace/tracer.js';
-import type { WritePath } from '../shared/trace/write-path.js';
 import { planCommits, type Commits } from './commits.js';
 import { planSends } from './deferral.js';
-import type { Marks } from './marked-writes.js';
 import { cannotBeMarked } from './marker-places.js';
 import { findMovableNotice } from './moves.js';
 import { withNamedQueriesInPlace } from './named-queries.js';
-import { findObstacle } from './obstacles.js';
+import { findObstacles } from './obstacles.js';
 import { withSharedState } from './outside.js';
 import { findCoverage, type Coverage } from './protection.js';
-import type { Send } from './sends.js';
+import { findUnreadPublisher, type Send } from './sends.js';
 
 export interface Draft {
   /** Its verdict and its edits are scratch copies. */
@@ -55,11 +52,8 @@ export interface Draft {
   readonly harmlessIds: readonly string[];
   /** The steps of `state`, and the calls that these answers have taken out of them. */
   readonly allSteps: readonly TraceStep[];
-  /** The work that it lets commit by itself (see earlier-work.ts). */
-  readonly separateWork: readonly ts.Node[];
-  /** The code before its marks, and those marks (see marked-writes.ts). */
-  readonly untraced: readonly ts.Node[];
-  readonly marks?: Marks;
+  /** The calls whose effect on the transaction the tracer could not tell. */
+  readonly unclear: readonly Level[];
   readonly sends: readonly Send[];
   readonly commits: Commits;
   readonly coverage: Coverage;
@@ -69,12 +63,8 @@ export interface Draft {
   readonly notice: ExternalStep | null;
   /** Why the scope cannot hold these writes, or null. */
   readonly obstacle: string | null;
-}
-
-/** How a trace treats the work before the last write. */
-interface EarlierWork {
-  readonly isSeparate?: boolean;
-  readonly from?: WritePath;
+  /** Why it may not hold them in every run, apart from its barriers. */
+  readonly doubt: string | null;
 }
 
 /** What a region does. Drafts share it if they differ only in the writes that they hold. */
@@ -89,43 +79,19 @@ interface TracedRegion extends Pick<
 
 type Plan = Pick<Draft, 'sends' | 'commits' | 'coverage'>;
 
-/** What the drafts of one handler have found out so far. */
-interface DraftCache {
-  readonly readings: TracedRegion[];
-  /** The regions that were too large to hold a write. */
-  readonly tooLarge: { readonly region: Draft['region']; readonly refusal: Refusal }[];
-}
-
-const getDraftCache = oncePerPair((_code: Code, _fn: FunctionNode): DraftCache => ({ readings: [], tooLarge: [] }));
+export const getBudget = oncePerPair((_code: Code, _fn: FunctionNode) => new Budget());
+const getReadings = oncePerPair((_code: Code, _fn: FunctionNode): TracedRegion[] => []);
 
 /**
  * Drafts the scope for `findings`, which list only the writes that it is to hold. Returns null if those writes and the
  * publishes are not statements of one function. Throws a `Refusal` if the region is too large to analyse.
  */
-export function draftScope(
-  code: Code,
-  fn: FunctionNode,
-  findings: HandlerFindings,
-  earlier?: EarlierWork,
-): Draft | null {
+export function draftScope(code: Code, fn: FunctionNode, findings: HandlerFindings): Draft | null {
   const region = chooseRegion(code, fn, findings);
   if (region === null) return null;
-  if (!holdsWrites(findings)) return toDraft(traceOnce(code, fn, region, findings), findings);
-  // A trace that leaves code out may be small enough.
-  const tooLarge = earlier?.from === undefined ? getDraftCache(code, fn).tooLarge : [];
-  // A region that contains one that was too large is too large as well.
-  const inner = tooLarge.find((each) => each.region.statements.every((statement) => covers(region, statement)));
-  if (inner !== undefined) throw inner.refusal;
-  try {
-    const reading = earlier
-      ? traceNewRegion(code, fn, region, findings, earlier)
-      : traceOnce(code, fn, region, findings);
-    checkHeldSteps(reading.state.steps);
-    return toDraft(reading, findings);
-  } catch (error) {
-    if (isTooLarge(error)) tooLarge.push({ region, refusal: error });
-    throw error;
-  }
+  const reading = traceOnce(code, fn, region, findings);
+  if (holdsWrites(findings)) checkHeldSteps(reading.state.steps);
+  return toDraft(reading, findings);
 }
 
 function holdsWrites(findings: HandlerFindings): boolean {
@@ -134,8 +100,10 @@ function holdsWrites(findings: HandlerFindings): boolean {
 
 /** Traces each region once for a list of publishes. */
 function traceOnce(code: Code, fn: FunctionNode, region: Draft['region'], findings: HandlerFindings): TracedRegion {
-  const { readings } = getDraftCache(code, fn);
-  const known = readings.find((each) => canReuseTrace(each, region, findings));
+  const readings = getReadings(code, fn);
+  const known = getBudget(code, fn).isSpent
+    ? undefined
+    : readings.find((each) => canReuseTrace(each, region, findings));
   const reading = known ?? traceNewRegion(code, fn, region, findings);
   if (known === undefined) readings.push(reading);
   const [step] = reading.state.steps;
@@ -176,19 +144,17 @@ function traceNewRegion(
   fn: FunctionNode,
   region: Draft['region'],
   findings: HandlerFindings,
-  { isSeparate = false, from = [] }: EarlierWork = {},
 ): TracedRegion {
   const { answers } = code.context;
   const [traced, verdict] = [new Verdict(answers), new Verdict(answers)];
   const tracers: Tracer[] = [];
+  const budget = getBudget(code, fn);
   const steps = traceRegion(() => {
-    const tracer = new Tracer(code, findings, traced)
-      .withBridgesOfHelpers()
-      .allowingSeparateWork(isSeparate)
-      .startingAt(from);
+    const tracer = new Tracer(code, findings, traced).forQuietScope(budget);
     tracers.push(tracer);
     return tracer;
   }, region);
+  if (steps[0] !== undefined) budget.spend(steps[0].frame, { steps: steps.length });
   const edits = new ScopeEdits(code, verdict, true);
   const base = {
     code,
@@ -201,7 +167,7 @@ function traceNewRegion(
     edits,
   } as const;
   const known = withNamedQueriesInPlace(steps);
-  const shared = withSharedState({ ...base, steps: known }, from);
+  const shared = withSharedState({ ...base, steps: known });
   const harmless = withoutHarmlessCalls(code, shared, (step) => !cannotBeMarked(code, shared, step));
   const { steps: kept, allSteps, ids: harmlessIds } = harmless;
   const state = { ...base, steps: kept };
@@ -211,7 +177,7 @@ function traceNewRegion(
 
 /** A send waits for a later one only so that both commit with the write. */
 function chooseSends({ state, isInOuterTransaction }: TracedRegion, hasWrites: boolean): readonly Send[] {
-  const together = planSends(state, isInOuterTransaction, hasWrites);
+  const together = planSends(state, isInOuterTransaction, hasWrites && findUnreadPublisher(state) === undefined);
   // A call before which no commit fits would overtake a deferred send.
   const isOvertaken =
     together.some(({ isDeferred }) => isDeferred) && planCommits(state, together, false, true).stuck.length > 0;
@@ -243,24 +209,9 @@ function toDraft(reading: TracedRegion, findings: HandlerFindings): Draft {
   const state =
     notice === null ? fullState : { ...fullState, steps: fullState.steps.filter((step) => step !== notice) };
   const { commits, coverage } = notice === null ? plan : planFor(state, sends);
-  const untraced = reading.tracers.flatMap((tracer) => tracer.untraced);
-  const obstacle = hasWrites ? findObstacle({ state, traced, commits, untraced }, moveVerdict) : null;
-  const separateWork = reading.tracers.flatMap((tracer) => tracer.separateWork);
-  return {
-    state,
-    region,
-    traced,
-    harmlessIds,
-    allSteps,
-    separateWork,
-    untraced,
-    sends,
-    commits,
-    coverage,
-    isInOuterTransaction,
-    notice,
-    obstacle,
-  };
+  const planned = { state, traced, commits, coverage, unclear: reading.tracers.flatMap((tracer) => tracer.unclear) };
+  const obstacles = hasWrites ? findObstacles(planned, moveVerdict) : { obstacle: null, doubt: null };
+  return { ...planned, ...obstacles, region, harmlessIds, allSteps, sends, isInOuterTransaction, notice };
 }
 
 /**

@@ -36,7 +36,7 @@ import { stepsUnder } from '../shared/trace/step-index.js';
 import { catchesAt, isLogOnly, passesOn } from './catches.js';
 import { findCompensation, isDropped, isEffect, isSameSend } from './compensation.js';
 import { describeEarlyConnect } from './early-connects.js';
-import { readsStoredResult, returnsValue, type Send } from './sends.js';
+import { findUnreadPublisher, readsStoredResult, returnsValue, type Send } from './sends.js';
 import { describeFallbacks } from './stored-call-edits.js';
 import { findPublisher } from './publishers.js';
 import { separatePaths } from './withdrawn-paths.js';
@@ -93,6 +93,12 @@ function findCause(state: ScopeState, send: Send, stop: ts.Node | null): string 
   if (compensation !== null) return `${describeReaction(compensation)} may undo or replace the work.`;
   const buffer = findBuffer(send);
   if (buffer !== undefined) return `${describe(buffer)} may keep the message and send it later.`;
+  const unread = findUnreadPublisher(state);
+  if (unread !== undefined)
+    return `${describe(unread)} publishes too, and is too large to tell whether it needs that error.`;
+  const caller = listLevels(send).find(({ frame }) => frame.kind === 'for-each' && frame.site === send.flow.lost?.node);
+  const site = caller?.frame.site ?? null;
+  if (site !== null && useOf(site).kind !== 'discarded') return `${describe(site)} may react to it.`;
   const reader = findReader(state, send, stop);
   if (reader === send.step.call) return `it uses the result of ${describe(reader)}.`;
   if (reader !== undefined) return `${describe(reader)} uses the result of ${describe(send.step.call)}.`;

@@ -14,7 +14,14 @@ import { findVariable } from '../../../editing/scope.js';
 import { effectsOf, findPackage } from '../shared/calls/outside-effects.js';
 import { oncePerView, type Code } from '../shared/code/code.js';
 import { methodOf } from '../shared/code/method-name.js';
-import { isUnder, levelsOf, type ExternalStep, type PublishStep, type TraceStep } from '../shared/code/steps.js';
+import {
+  isUnder,
+  levelsOf,
+  type ExternalStep,
+  type Level,
+  type PublishStep,
+  type TraceStep,
+} from '../shared/code/steps.js';
 import { indexOf } from '../shared/trace/step-index.js';
 import { listGuards, toPresence, type Guard } from '../shared/values/guards.js';
 import { calleeFunctions } from '../shared/values/origins.js';
@@ -38,26 +45,11 @@ export function isFirstUse(code: Code, steps: readonly TraceStep[], step: Extern
   const publishes = indexOf(steps).publishes.all;
   const makesClient = (setUp: SetUp): boolean => publishes.some((publish) => usesPackageOf(code, setUp, publish));
   const isGuarded = (node: ts.Node): boolean => findSetUps(code, node).some(makesClient);
-  const leadsToPublish = (level: (typeof levels)[number]): boolean => publishes.some((each) => isUnder(each, level));
-  const levels = levelsOf(step);
-  if (levels.some((level) => isGuarded(level.node) && !leadsToPublish(level))) return true;
-  const isOnce = (part: ts.Node): boolean =>
-    isGuarded(part) ||
-    findAwaitedSetUps(code, part).some(makesClient) ||
-    isReachedOnce(code, step.node, part, isGuarded);
-  return (step.parts ?? [step.node]).every(isOnce);
-}
-
-/** True if each way from a call of the project's own code down to `part` passes a guard. */
-function isReachedOnce(code: Code, call: ts.Node, part: ts.Node, isGuarded: (node: ts.Node) => boolean): boolean {
-  const listWays = (from: ts.Node, depth: number): readonly boolean[] => {
-    if (from === part) return [false];
-    if (depth > MAX_DEPTH) return calleeFunctions(code, from).length > 0 ? [false] : [];
-    const inner = calleeFunctions(code, from).flatMap(listCalls);
-    return inner.flatMap((each) => listWays(each, depth + 1).map((isPassed) => isPassed || isGuarded(each)));
-  };
-  const ways = listWays(call, 0);
-  return ways.length > 0 && ways.every(Boolean);
+  const leadsToPublish = (level: Level): boolean => publishes.some((each) => isUnder(each, level));
+  const isOnce = (call: ExternalStep): boolean =>
+    levelsOf(call).some((level) => isGuarded(level.node) && !leadsToPublish(level)) ||
+    findAwaitedSetUps(code, call.node).some(makesClient);
+  return (step.merged ?? [step]).every(isOnce);
 }
 
 /** Returns the set-ups whose promise a node is, as `this.starting` is after `this.starting ??= this.start()`. */

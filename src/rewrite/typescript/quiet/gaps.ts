@@ -25,8 +25,8 @@ export interface Gap {
   readonly cause: string | null;
   /** Empty if the answer `harmless` cannot cover it. */
   readonly declarable: readonly DeclarableCall[];
-  /** See `isWaitingConnect`. */
-  readonly isConnect: boolean;
+  /** True if the write commits there in every run. */
+  readonly isCertain: boolean;
   /** The draft in which it was found. */
   readonly draft: Draft;
 }
@@ -36,15 +36,15 @@ export function explainGaps(draft: Draft, gaps: readonly Level[]): readonly Gap[
     node: gap.node,
     cause: explainCause(draft, gap),
     declarable: isWaitingConnect(draft, gap) ? [] : listDeclarableCalls(draft.state.code, draft.state.steps, gap),
-    isConnect: isWaitingConnect(draft, gap),
+    isCertain: draft.coverage.messages.some(({ certainGaps }) => certainGaps.includes(gap)),
     draft,
   }));
 }
 
-/** True for a gap of early-connects.ts. No answer can make it harmless, and no publish can move before it. */
+/** True for a client's first connect. No answer can make it harmless, and no publish can move before it. */
 export function isWaitingConnect({ state, commits }: Draft, gap: Level): boolean {
   const step = findStep(state.steps, gap);
-  return step?.kind === 'external' && step.role === 'broker' && !commits.barriers.includes(step);
+  return step?.kind === 'external' && step.role === 'broker' && commits.barriers.get(step)?.length === 0;
 }
 
 /** Returns a gap as a step, if it is one. */
@@ -58,9 +58,9 @@ function explainCause(draft: Draft, gap: Level): string | null {
   const own = findStep(steps, gap);
   const call = own?.kind === 'external' ? own : undefined;
   if (isWaitingConnect(draft, gap))
-    return `The write commits whenever ${describe(gap.node)} has to wait for a connection. To close the gap, move that before the write.`;
+    return `The write commits whenever ${describe(gap.node)} has to wait for a connection. To prevent that, move it before the write.`;
   const hook = call?.read === undefined ? null : describeObservableReadHook(state, call.read);
-  if (hook !== null) return `The write has to commit before ${describe(gap.node)}. That read may run ${hook}.`;
+  if (hook !== null) return `${describe(gap.node)} may run ${hook}.`;
   if (call?.read !== undefined && opensCursorOnWrite(code, steps, call.read))
     return `The write has to commit before ${describe(gap.node)}, whose cursor runs outside the transaction and could miss it.`;
   if (own !== undefined && isQuery(own) && own.action === 'transaction')

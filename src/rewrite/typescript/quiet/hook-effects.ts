@@ -1,8 +1,7 @@
 /**
  * Finds ORM hooks, such as TypeORM's `@AfterInsert()` or Sequelize's `afterCreate`, that make outside calls or write.
  *
- * If a scope held the write, an outside call in its hook would run before the commit, and no longer after it. A hook
- * that writes matters for the protection: the handler then has more than one write.
+ * They matter for the stated protection: an awaited call ends the hold, and with a write, the handler has more than one.
  */
 import { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
@@ -25,7 +24,9 @@ import { findCacheChangesIn } from '../shared/rules/cache-changes.js';
 import { mayWrite } from '../shared/rules/hook-owners.js';
 import { hookNames, findCommitHooks, stepsOf, isCommitHook } from '../shared/rules/hooks.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
+import { holdsOutput } from './marker-places.js';
 import { describeHook, listNestedHooks, listReadHooks, listWriteHooks, findUnreadHook } from './triggered-hooks.js';
+import { findUnseenOutput } from './unseen-output.js';
 
 /** A call or a write in a hook. */
 export interface HookEffect {
@@ -55,19 +56,33 @@ export function describeObservableHook(state: PlanState, writes: readonly QueryS
   const commitHook = findCommitHooks(code, null).find(
     ({ text }) => opensTransaction || text === 'afterTransactionCommit',
   );
-  return commitHook === undefined ? null : `a hook, and others can observe ${describe(commitHook)}`;
+  return commitHook === undefined ? null : `a hook of ${describe(commitHook)}`;
 }
 
-/** The same for a read, as with an `@AfterLoad()` that has a URL signed. The scope commits before such a read. */
+/** The same for a read, as with an `@AfterLoad()` that has a URL signed. */
 export function describeObservableReadHook(state: PlanState, read: QueryStep): string | null {
   const direct = listReadHooks(state.code, read);
   return describeFirstEffect(state.code, [...direct, ...listNestedHooks(state, read, direct)]);
 }
 
+/** Describes a hook of some writes, or of a read, whose output the runtime cannot hold. No commit fits before that. */
+export function describeUnseenHook(state: PlanState, writes: readonly QueryStep[]): string | null {
+  const { code, steps } = state;
+  const reads = steps.flatMap((step) => (step.kind === 'external' ? (step.read ?? []) : []));
+  for (const query of [...writes, ...reads]) {
+    const direct = mayWrite(query) ? listWriteHooks(state, query) : listReadHooks(code, query);
+    for (const hook of [...direct, ...listNestedHooks(state, query, direct)]) {
+      const output = findUnseenOutput(code, hook);
+      if (output !== null) return `${describeHook(code, hook)}, and the runtime cannot delay ${describe(output)}`;
+    }
+  }
+  return null;
+}
+
 function describeFirstEffect(code: Code, hooks: readonly FunctionNode[]): string | null {
   for (const hook of hooks) {
     const [effect] = findEffectsOfHook(code, hook);
-    if (effect !== undefined) return `${describeHook(code, hook)}, and others can observe ${describe(effect)}`;
+    if (effect !== undefined) return `${describeHook(code, hook)}, which calls ${describe(effect)}`;
   }
   return null;
 }
@@ -82,7 +97,7 @@ const findEffectsOfHook = oncePerView((code, hook: FunctionNode): readonly ts.No
     .filter((step) => isPublish(step) || (step.kind === 'external' && !isCallOnLocalValue(code, step)))
     .filter((step) => !runsOnlySql(code, step) && !isContinuation(hook, step))
     .filter((step) => !levelsOf(step).some(({ node }) => isCommitHook(node)));
-  return [...effects.map(({ node }) => node), ...findCacheChangesIn(code, hook)];
+  return [...effects.map(({ node }) => node), ...(holdsOutput(code) ? [] : findCacheChangesIn(code, hook))];
 });
 
 /** True for `next()` in a Mongoose hook, which is passed no other function. */

@@ -2,6 +2,7 @@
  * Finds the expression that `harmless(() => …)` has to wrap so that the output of one outside call leaves during a hold.
  * The runtime holds all other output, and commits as soon as the handler waits for some.
  */
+import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, unwrap } from '../../../editing/ast.js';
 import { supports } from '../../../scaffold/api-level.js';
@@ -47,9 +48,9 @@ export function cannotBeMarked(code: Code, steps: readonly TraceStep[], step: Ex
   return holdsOutput(code) && lacksMarker(code, steps, step) && findMarkerPlace(code, steps, step) === undefined;
 }
 
-export function holdsOutput({ context }: Code): boolean {
-  return supports(context.workspace, context.service, 'heldOutput');
-}
+export const holdsOutput = oncePerObject(({ context }: Code) =>
+  supports(context.workspace, context.service, 'heldOutput'),
+);
 
 /** Returns the innermost expression around a call that can move into the marker's callback. */
 export function findMarkerPlace(code: Code, steps: readonly TraceStep[], step: ExternalStep): Level | undefined {

@@ -45,7 +45,7 @@ export function writeMarkers(state: ScopeState, { allSteps, commits, sends, noti
   const { code, edits } = state;
   if (commits.writes.length === 0 || !holdsOutput(code)) return;
   const listCommits = (call: ExternalStep): readonly TraceStep[] => [
-    ...commits.barriers,
+    ...[...commits.barriers].flatMap(([step, certain]) => (certain.includes(step) ? step : [])),
     ...sends.filter((send) => isAwaitedBy(send, call)).map(({ step }) => step),
   ];
   const hold = { writes: commits.writes, publishes: sends.map(({ step }) => step), listCommits };

@@ -1,71 +1,149 @@
 /**
- * Finds an obstacle: a reason why a quiet scope cannot hold the writes of a region, that is, keep them uncommitted until
- * the message is stored. Examples are a write that nothing awaits, and a hook that makes an outside call.
+ * Finds what is in the way of a hold, apart from barriers.
  *
- * An obstacle is no refusal: the scope then begins later, and those writes commit by themselves, as before.
+ * An obstacle is a fact that keeps a scope from holding a region's writes, such as a write that nothing awaits. The scope
+ * then begins later. A doubt is code that could not be followed. The write is held, and its protection is `conditional`.
  */
 import { ts } from '../../../core/typescript.js';
-import { callsIn, isInside } from '../../../editing/ast.js';
+import { callsIn, isFunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { Verdict } from '../../engine/verdict.js';
 import { findChain, isInvocation } from '../shared/code/chains.js';
 import { oncePerView } from '../shared/code/code.js';
-import { describe, isUnder, nodeIn, type TraceStep } from '../shared/code/steps.js';
+import { describe, type Level, type QueryStep, type TraceStep } from '../shared/code/steps.js';
+import { useOf } from '../shared/code/uses.js';
 import { checkCollections } from '../shared/rules/mongodb-rules.js';
-import { checkSharedConnection } from '../shared/rules/own-transactions.js';
+import { checkCommit, checkSharedConnection } from '../shared/rules/own-transactions.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
 import { withPoolLibrary } from '../shared/rules/service-rules.js';
-import { listSharedPromises, type SharedPromise } from '../shared/rules/shared-promises.js';
+import { listSharedPromises } from '../shared/rules/shared-promises.js';
+import { backgroundCalls } from '../shared/trace/background.js';
+import { commonFrameOf } from '../shared/trace/branches.js';
+import { flowOf } from '../shared/trace/flow.js';
+import { isInOtherStore } from '../shared/trace/separate-work.js';
 import { framesOf, indexOf } from '../shared/trace/step-index.js';
 import { calleeFunctions } from '../shared/values/origins.js';
 import type { Draft } from './draft.js';
-import { describeObservableHook } from './hook-effects.js';
-import { mayPrecede } from './order.js';
+import { describeObservableHook, describeUnseenHook } from './hook-effects.js';
+import { holdsOutput } from './marker-places.js';
+import { mayPrecede, runsWith } from './order.js';
+import { hasUnseenOutput } from './unseen-output.js';
 
-/** Returns the first obstacle as a sentence, or null. `traced` has what the tracer could not follow, and `moved` what cannot move into a callback. */
-export function findObstacle(
-  { state, traced, commits: { stuck, writes }, untraced }: Pick<Draft, 'state' | 'traced' | 'commits' | 'untraced'>,
-  moved: Verdict,
-): string | null {
-  const { externals, publishes, writes: allWrites } = indexOf(state.steps);
+type Plan = Pick<Draft, 'state' | 'commits' | 'coverage' | 'unclear' | 'traced'>;
+
+/** Returns the first obstacle and the first doubt, as sentences. `moved` has what cannot move into a callback. */
+export function findObstacles(plan: Plan, moved: Verdict): Pick<Draft, 'obstacle' | 'doubt'> {
+  const { state } = plan;
   const verdict = new Verdict({});
-  checkSharedConnection({ ...state, verdict });
+  const findings = state.findings.map((each) => ({
+    ...each,
+    writes: each.writes.filter((write) => !isInOtherStore(write)),
+  }));
+  checkSharedConnection({ ...state, findings, verdict });
   if (state.code.context.service.database === 'mongodb') checkCollections({ ...state, verdict });
+  const doubt = verdict.firstCause() ?? findDoubt(plan);
+  const boundaries = new Verdict({});
+  checkCommit({ ...state, verdict: boundaries });
   // A question about the move is no obstacle: the owner is asked once the scope is chosen.
   const unmovable = moved.reasons.length > 0 ? moved.firstCause() : undefined;
-  const cause = unmovable ?? traced.firstCause() ?? verdict.firstCause();
-  if (cause !== undefined) return cause;
+  const obstacle = unmovable ?? boundaries.firstCause() ?? findObstacle(plan);
+  if (obstacle !== null || holdsOutput(state.code)) return { obstacle, doubt };
+  const isProved =
+    doubt === null &&
+    plan.unclear.length + backgroundCalls(state.steps).length + listSharedPromises(state.steps).length === 0 &&
+    describeObservableHook(withPoolLibrary(state), plan.commits.writes) === null;
+  return { obstacle: isProved ? null : OLD_RUNTIME, doubt };
+}
+
+const OLD_RUNTIME = "The runtime is too old to hold it here: run 'outboxify update --write' first.";
+
+function findObstacle({ state, commits: { stuck, writes }, coverage, traced, unclear }: Plan): string | null {
+  const { steps } = state;
   // The code's own transaction is as open as it was.
   if (state.region.isInTransaction === true) return null;
-  const shared = listSharedPromises(state.steps).find((each) => settlesBeforeCommit(each, publishes.all));
-  if (shared !== undefined) return `${describe(shared.keeper)} lets other requests wait for it.`;
-  const leadsToSend = (step: TraceStep): boolean =>
-    publishes.all.some((publish) => mayPrecede(state.steps, step, publish));
-  const background = externals.all.find((step) => step.role === 'background' && leadsToSend(step));
-  if (background !== undefined) return `Nothing waits for ${describe(background.node)}.`;
-  const unawaited = writes.some(leadsToSend) ? undefined : allWrites.all.find(leadsToSend);
-  if (unawaited !== undefined) return `Nothing waits for ${describe(unawaited.node)}.`;
-  const race = findRace(state, untraced);
+  const announced = listAnnounced(steps, indexOf(steps).writes.all);
+  const isDropped = (write: TraceStep): boolean =>
+    flowOf(write, true).detached.some(({ node }) => useOf(node).kind === 'discarded');
+  const [first] = announced;
+  if (first !== undefined && listAnnounced(steps, writes).length === 0 && announced.every(isDropped))
+    return `Nothing waits for ${describe(first.node)}.`;
+  const elsewhere = state.findings.flatMap((each) => each.writes).find(isInOtherStore);
+  if (elsewhere !== undefined && !coverage.hasLastWrites)
+    return `'${elsewhere.operation}' (${elsewhere.file}:${elsewhere.line}) goes to another store than the outbox's.`;
+  const unsupported = traced.reasons.filter(({ code }) => code === 'query-unsupported').map(({ message }) => message);
+  // On MongoDB, the tracer says that of any transaction, which a quiet scope does hold.
+  const unheld = (state.code.context.service.database === 'mongodb' ? [] : unclear).find(
+    (call) =>
+      unsupported.some((message) => message.includes(describe(call.node))) &&
+      coverage.messages.every(({ send }) => endsBefore(call, send.step) && runsWith(call, send.step)) &&
+      !precedesLastWrites(coverage, call),
+  );
+  if (unheld !== undefined) return `A scope cannot hold ${describe(unheld.node)} in its transaction.`;
+  const race = findRace(state);
   if (race !== undefined) return `A query that ${describe(race)} stops waiting for would still hold up the message.`;
-  const hook = describeObservableHook(withPoolLibrary(state), writes);
-  if (hook !== null) return `The write may run ${hook}.`;
-  // An outside call that needs a commit before it, where none fits.
-  const [barrier] = stuck;
-  if (barrier === undefined) return null;
-  return `No commit fits between the write and ${describe(barrier.node)}, which others can observe.`;
+  const serializable = indexOf(steps).controls.all.findLast(({ node }) => isSerializable(node));
+  const followsCommit = coverage.messages.some(({ send }) => !send.isInTransaction);
+  if (serializable !== undefined && followsCommit && !precedesLastWrites(coverage, serializable))
+    return `${describe(serializable.node)} is serializable, so its commit may fail.`;
+  const hook = describeUnseenHook(withPoolLibrary(state), writes);
+  if (hook !== null) return `A query may run ${hook}.`;
+  return stuck[0] === undefined ? null : `No commit fits before ${describe(stuck[0].node)}, which others can observe.`;
 }
 
-/** A quiet scope commits at a publish, so a promise that also covers one settles after the commit. */
-function settlesBeforeCommit({ call, keeper }: SharedPromise, publishes: readonly TraceStep[]): boolean {
-  if (publishes.some((publish) => isUnder(publish, call))) return false;
-  return publishes.some((publish) => keeper.pos < (nodeIn(publish, call.frame)?.end ?? Infinity));
+/**
+ * True for a scope around a publish alone, if the publisher also writes, and holding that write would not be safe. With
+ * `sendFirst`, the runtime holds nothing anyway.
+ */
+export function mayNotHold({ state, sends }: Draft, sendsFirst: boolean): boolean {
+  const { code, steps, findings } = state;
+  if (findings.some(({ writes }) => writes.length > 0)) return false;
+  const { externals, queries, writes } = indexOf(steps);
+  const calls = externals.all.filter((step) => !sends.some(({ parts }) => parts.has(step)));
+  if (!holdsOutput(code)) return calls.length + queries.all.length > 0;
+  if (sendsFirst) return false;
+  if (findRace(state) !== undefined || describeUnseenHook(withPoolLibrary(state), writes.all) !== null) return true;
+  return writes.all.length + calls.length > 1 && calls.some((call) => hasUnseenOutput(code, call));
 }
 
-function findRace({ code, steps }: PlanState, untraced: readonly ts.Node[]): ts.Node | undefined {
+function findRace({ code, steps }: PlanState): ts.Node | undefined {
   const roots = [...framesOf(steps)].flatMap(({ fn, statements = [fn] }) => statements);
-  return roots
-    .flatMap((root) => listRacesIn(code, root))
-    .find((race) => !untraced.some((each) => isInside(race, each)));
+  return roots.flatMap((root) => listRacesIn(code, root))[0];
+}
+
+function findDoubt({ state, commits, coverage, unclear }: Plan): string | null {
+  const call = unclear.find((each) => !precedesLastWrites(coverage, each));
+  if (call !== undefined) return `What ${describe(call.node)} does to the transaction is known only at run time.`;
+  if (state.region.isInTransaction === true) return null;
+  const { steps } = state;
+  const [write] = listAnnounced(steps, indexOf(steps).writes.all);
+  if (write === undefined && !coverage.hasLastWrites) return 'The source does not show when the write runs.';
+  if (write !== undefined && listAnnounced(steps, commits.writes).length === 0)
+    return `The source does not show whether ${describe(write.node)} is awaited.`;
+  const lastWrites = new Set(coverage.messages.flatMap((each) => each.lastWrites));
+  const hook = describeObservableHook(withPoolLibrary(state), [...lastWrites]);
+  return hook === null ? null : `The write may run ${hook}.`;
+}
+
+function listAnnounced(steps: readonly TraceStep[], writes: readonly TraceStep[]): readonly TraceStep[] {
+  return writes.filter((write) => indexOf(steps).publishes.all.some((publish) => mayPrecede(steps, write, publish)));
+}
+
+/** True for a call that has ended when the last write of any message begins. */
+function precedesLastWrites({ hasLastWrites, messages }: Plan['coverage'], call: Level): boolean {
+  const isLater = (write: QueryStep): boolean => endsBefore(call, write) && write.enlistment !== 'handle';
+  return hasLastWrites && messages.every(({ lastWrites }) => lastWrites.every(isLater));
+}
+
+function endsBefore(call: Level, later: Level): boolean {
+  const [one, other] = commonFrameOf(call, later) ?? [];
+  return one !== undefined && other !== undefined && one.node.end <= other.node.pos;
+}
+
+function isSerializable(call: ts.Node): boolean {
+  return (
+    ts.isCallExpression(call) &&
+    call.arguments.some((each) => !isFunctionNode(each) && /serializable/i.test(each.getText()))
+  );
 }
 
 /** Returns each `Promise.race` with a query among its arguments, and each call of a helper such as `withTimeout`. */

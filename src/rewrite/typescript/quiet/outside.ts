@@ -1,19 +1,20 @@
 /**
- * Decides which steps of a region others can observe. None of those may run while the scope's transaction is open.
+ * Decides which steps of a region others can observe. None of those may overtake a send, and waits.ts tells
+ * which of them end a hold.
  *
  * The tracer lists plain outside calls, such as HTTP, as `external` steps. This file adds less obvious ones, such as
  * `lock.release()`, and rules out harmless ones, such as a read of a cache. An `external` step has the role `broker` if
  * it connects or disconnects, and `other` if it has no special role.
  */
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, isAssignment, isFunctionNode, isInside } from '../../../editing/ast.js';
+import { enclosingFunction, isAssignment, isInside } from '../../../editing/ast.js';
 import { bindingNames } from '../../../editing/scope.js';
 import { effectsOf, isCallOnLocalValue } from '../shared/calls/outside-effects.js';
+import { findChain, isInvocation } from '../shared/code/chains.js';
 import type { Code } from '../shared/code/code.js';
 import { isQuietScope, findScopeDecorator } from '../shared/code/scope-syntax.js';
 import { findInSources, oncePerService } from '../shared/code/sources.js';
 import {
-  ancestorsOf,
   isPublish,
   isQuery,
   isUnder,
@@ -34,20 +35,21 @@ import type { PlanState } from '../shared/rules/plan-state.js';
 import { findSharedChanges } from '../shared/rules/shared-state.js';
 import type { StateChange } from '../shared/rules/state-sites.js';
 import { commonFrameOf } from '../shared/trace/branches.js';
+import { usesOtherPool } from '../shared/trace/separate-work.js';
 import { framesOf, indexOf } from '../shared/trace/step-index.js';
-import { precedesPath, type WritePath } from '../shared/trace/write-path.js';
-import { calleeFunctions, keyOf } from '../shared/values/origins.js';
+import { keyOf } from '../shared/values/origins.js';
 import { opensCursorOnWrite } from './cursors.js';
 import { isFirstUse } from './first-use.js';
 import { describeObservableReadHook } from './hook-effects.js';
 import { cannotBeMarked } from './marker-places.js';
+import type { Wait } from './waits.js';
 
 /**
  * Returns the steps with those added that a trace does not list: the release of a lock, a change to a cache in memory, and a
  * scope that is not quiet. A read becomes an outside call if it goes through another data layer, if its client may time it out,
  * if it opens a MongoDB cursor on the write, or if it runs a hook that reaches outside.
  */
-export function withSharedState(state: PlanState, start: WritePath = []): readonly TraceStep[] {
+export function withSharedState(state: PlanState): readonly TraceStep[] {
   const { code, region, steps } = state;
   const writes = steps.filter(isWrite);
   const { releases, marks } = findSharedChanges(code, region.statements, new Set(writes.map(({ node }) => node)));
@@ -63,28 +65,30 @@ export function withSharedState(state: PlanState, start: WritePath = []): readon
     change.calls.some((call) => stored.has(call)) ? [] : locate(change, frames);
   // A getter that keeps its clients in a map fills no cache that depends on a write.
   const cacheChanges = findCacheChanges(state).flatMap(place);
-  const levels = [
-    ...[...releases, ...marks].flatMap(place),
-    ...cacheChanges.filter((level) => !getsClient(steps, toOutsideCall(level))),
-    ...frames.filter(isNonQuietScope).map((frame) => ({ frame, node: frame.fn.body ?? frame.fn })),
+  const added = [
+    ...[...releases, ...marks].flatMap(place).map((level) => toOutsideCall(level, 'none')),
+    ...cacheChanges.map((level) => toOutsideCall(level, 'none')).filter((step) => !getsClient(steps, step)),
+    ...frames
+      .filter(isNonQuietScope)
+      .map((frame) => toOutsideCall({ frame, node: frame.fn.body ?? frame.fn }, 'certain')),
   ];
-  const needsCommit = (step: QueryStep): boolean => {
-    if (step.action !== 'read' || writes.length === 0) return false;
-    const usesOtherOrm = writes.every(({ orm }) => orm !== step.orm);
-    const mustFollowCommit =
-      mayTimeOut(code, step) ||
-      opensCursorOnWrite(code, steps, step) ||
-      describeObservableReadHook(state, step) !== null;
-    return usesOtherOrm || (mustFollowCommit && !isUndoneWith(state, step, step));
+  const classifyRead = (step: QueryStep): Wait => {
+    if (step.action !== 'read' || writes.length === 0) return 'none';
+    const chain = isInvocation(step.node) ? findChain(code, step.node) : null;
+    if (chain !== null && usesOtherPool(code, chain)) return 'certain';
+    if (writes.every(({ orm }) => orm !== step.orm)) return 'possible';
+    const isCertain = mayTimeOut(code, step) || opensCursorOnWrite(code, steps, step);
+    if ((!isCertain && describeObservableReadHook(state, step) === null) || isUndoneWith(state, step, step))
+      return 'none';
+    return isCertain ? 'certain' : 'possible';
   };
-  const isSetUp = (step: ExternalStep): boolean => makesClientOnce(code, steps, step) || isFirstUse(code, steps, step);
   const all = steps.map((step): TraceStep => {
-    if (isQuery(step) && needsCommit(step)) return Object.assign(toOutsideCall(step), { read: step });
-    if (step.kind === 'external' && (getsClient(steps, step) || isSetUp(step))) return { ...step, role: 'broker' };
-    return step;
+    const wait = isQuery(step) ? classifyRead(step) : 'none';
+    if (isQuery(step) && wait !== 'none') return { ...toOutsideCall(step, wait), read: step };
+    const isSetUp = step.kind === 'external' && (getsClient(steps, step) || isFirstUse(code, steps, step));
+    return isSetUp ? { ...step, role: 'broker' } : step;
   });
-  for (const step of levels.filter((level) => !precedesPath(start, level)).map(toOutsideCall))
-    if (!isFirstUse(code, steps, step)) all.splice(findPosition(all, step), 0, step);
+  for (const step of added) if (!isFirstUse(code, steps, step)) all.splice(findPosition(all, step), 0, step);
   return all;
 }
 
@@ -135,40 +139,8 @@ function getsClient(steps: readonly TraceStep[], { frame, node, role }: External
   );
 }
 
-/** True for `await this.init()` before a publish, if it runs only while the publish's client is missing. */
-function makesClientOnce(code: Code, steps: readonly TraceStep[], step: ExternalStep): boolean {
-  if (step.role !== 'other') return false;
-  const clients = indexOf(steps)
-    .publishes.all.filter(({ frame }) => frame === step.frame)
-    .map(({ client }) => client.getText());
-  if (clients.length === 0) return false;
-  const testsClient = (statement: ts.Node | undefined, prefix: string): statement is ts.IfStatement =>
-    statement !== undefined &&
-    ts.isIfStatement(statement) &&
-    clients.some((client) => statement.expression.getText() === `${prefix}${client}`);
-  const skipsIfClientExists = (fn: ts.Node): boolean => {
-    if (!isFunctionNode(fn) || fn.body === undefined || !ts.isBlock(fn.body)) return false;
-    const [first, second] = fn.body.statements;
-    // The body is `if (!this.client) { … }`, or begins with `if (this.client) return;`.
-    if (testsClient(first, '!')) return first.elseStatement === undefined && second === undefined;
-    return testsClient(first, '') && /^[{\s]*return\b[^(]*$/.test(first.thenStatement.getText());
-  };
-  const functions = calleeFunctions(code, step.node);
-  if (functions.length > 0 && functions.every(skipsIfClientExists)) return true;
-  const assignsClient = (statement: ts.IfStatement): boolean =>
-    clients.some((client) => statement.thenStatement.getText().includes(`${client} = `));
-  return ancestorsOf(step).some(
-    (node) => testsClient(node, '!') && isInside(step.node, node.thenStatement) && assignsClient(node),
-  );
-}
-
-/** The steps that `withSharedState` has made. All of them are observable. */
-const addedSteps = new WeakSet<TraceStep>();
-
-function toOutsideCall({ frame, node }: Level): ExternalStep {
-  const step = { kind: 'external', role: 'other', frame, node: node as ts.Expression } as const;
-  addedSteps.add(step);
-  return step;
+function toOutsideCall({ frame, node }: Level, wait: Wait): ExternalStep {
+  return { kind: 'external', role: 'other', frame, node: node as ts.Expression, wait };
 }
 
 /** Returns where a change happens, in the innermost function that also writes or publishes. */
@@ -200,14 +172,14 @@ function isNonQuietScope({ kind, fn, site, parent }: TraceFrame): boolean {
 }
 
 /**
- * True for an outside call that needs a commit before it. False for a read of a cache, if the marker
+ * True for an outside call that others can observe. False for a read of a cache, if the marker
  * `harmless` can let it through, and for a call on the function's own data, such as `order.addLine(line)` on an object whose class is
  * not known.
  */
 export function isObservable(state: PlanState, step: TraceStep): step is ExternalStep {
   const { code } = state;
   if (step.kind !== 'external') return false;
-  if (addedSteps.has(step)) return true;
+  if (step.wait !== undefined) return true;
   if (readsCache(code, step)) return guardsEviction(state, step) || cannotBeMarked(code, state.steps, step);
   const isLocal = isCallOnLocalValue(code, step) && useOf(step.node).kind !== 'returned' && !isRelease(step);
   return !isLocal;

@@ -12,7 +12,9 @@ import { groupBy } from '../../../core/group.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import type { Code } from '../shared/code/code.js';
+import { isTooLarge } from '../shared/code/limits.js';
 import { anchorsOf, covers } from '../shared/region/region.js';
+import { getBudget } from './draft.js';
 import { type Part, startsOf, endOf, toList, tryWhole, choosePart, overlap } from './regions.js';
 import { splitAtGap } from './split-at-gap.js';
 
@@ -21,6 +23,18 @@ import { splitAtGap } from './split-at-gap.js';
  * publish fit into no scope.
  */
 export function chooseParts(code: Code, fn: FunctionNode, findings: HandlerFindings): readonly Part[] | null {
+  try {
+    return divide(code, fn, findings);
+  } catch (error) {
+    if (!isTooLarge(error)) throw error;
+    // The plain plan: one scope from the last writes to the publishes.
+    getBudget(code, fn).isSpent = true;
+    const part = choosePart(code, fn, findings);
+    return part && [part];
+  }
+}
+
+function divide(code: Code, fn: FunctionNode, findings: HandlerFindings): readonly Part[] | null {
   // A publish that follows no write gets a negative key, by its own position.
   const nearestWrite = (finding: Finding): number => startsOf(code, fn, [finding])[0] ?? -1 - endOf(fn, finding);
   const groups = [...groupBy([...findings], nearestWrite).values()].flatMap(toList);

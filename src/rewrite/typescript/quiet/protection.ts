@@ -3,9 +3,10 @@
  *
  * - `all-writes`: the message commits together with all of its writes.
  * - `last-write`: it commits with its last write, and earlier writes have committed before.
+ * - `conditional`: the same, but some runs may commit that write before the message is stored.
  * - `gap`: the last write commits before the message is stored, so a crash in between loses the event.
  *
- * A barrier between the last write and its publish is the usual cause of a gap.
+ * A gap needs a barrier that is certain to commit, on every path from the last write to the publish.
  */
 import { oncePerObject } from '../../../core/memo.js';
 import type { Protection } from '../../../core/outcome.js';
@@ -24,7 +25,6 @@ import { isUndoneWith } from '../shared/rules/own-transactions.js';
 import { indexOf } from '../shared/trace/step-index.js';
 import type { Commits } from './commits.js';
 import { findCommitBetween } from './deferral.js';
-import { listWaitingConnects } from './early-connects.js';
 import { isAfterHook, listHookWrites, type HookEffect } from './hook-effects.js';
 import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { listLogWrites } from './publishers.js';
@@ -35,6 +35,8 @@ export interface MessageCoverage {
   readonly send: Send;
   readonly protection: Protection;
   readonly gaps: readonly Level[];
+  /** Those of them that commit in every run. */
+  readonly certainGaps: readonly Level[];
   /** True if it follows a write of the region on every path. */
   readonly hasLastWrite: boolean;
   /** The writes that can be the last one before it, latest first. */
@@ -46,7 +48,7 @@ export interface Coverage {
   readonly protection: Protection;
   /** Those that announce a write. */
   readonly messages: readonly MessageCoverage[];
-  /** The steps between a last write and its publish at which the write is committed already. */
+  /** The steps between a last write and its publish at which the write commits, or may. */
   readonly gaps: readonly Level[];
   /** True if each publish follows a write of the region on every path. Earlier writes cannot be the last one then. */
   readonly hasLastWrites: boolean;
@@ -65,17 +67,16 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
     const commitsByItself = (write: QueryStep): boolean => !writes.includes(write) && !isInFailurePath(write);
     return (
       indexOf(steps).writes.all.some((write) => commitsByItself(write) && isEarlier(write)) ||
-      commits.afterUnseen.some(isEarlier) ||
-      barriers.some((barrier) => isEarlier(barrier) && !followsSend(state, sends, barrier)) ||
+      [...barriers.keys()].some((barrier) => isEarlier(barrier) && !followsSend(state, sends, barrier)) ||
       writes.some((write) => mayOvertake(state, write, send)) ||
       !followsOneWrite(state, sends, send)
     );
   };
   const messages = listRegularSends(sends).map((send): MessageCoverage => {
-    const gaps = findGaps(state, sends, send, commits);
+    const { gaps, certainGaps } = findGaps(state, sends, send, commits);
     const hasLastWrite = send.isInTransaction || followsWrite(send);
-    const message = { send, gaps, hasLastWrite, lastWrites: listLastWrites(state, writes, send) };
-    if (gaps.length > 0) return { ...message, protection: 'gap' };
+    const message = { send, gaps, certainGaps, hasLastWrite, lastWrites: listLastWrites(state, writes, send) };
+    if (gaps.length > 0) return { ...message, protection: certainGaps.length > 0 ? 'gap' : 'conditional' };
     return { ...message, protection: followsCommit(send) ? 'last-write' : 'all-writes' };
   });
   return {
@@ -119,29 +120,34 @@ const extensionsOf = oncePerObject((_: Writes) => new Map<QueryStep, Compared<Wr
 
 /** True if every write before a barrier has committed with a message. */
 function followsSend({ steps }: ScopeState, sends: readonly Send[], barrier: TraceStep): boolean {
-  return indexOf(steps)
-    .writes.all.filter((write) => precedes(steps, write, barrier))
-    .every((write) =>
+  const writes = indexOf(steps).writes.all.filter((write) => precedes(steps, write, barrier));
+  // Otherwise the barrier is there for an unresolved call, which may have written.
+  const isForKnown =
+    writes.length > 0 || loopsAround(barrier).some((loop) => sends.some(({ step }) => isInLoop(step, loop)));
+  return (
+    isForKnown &&
+    writes.every((write) =>
       sends.some(({ step }) => precedes(steps, write, step) && precedes(steps, step, barrier) && runsWith(step, write)),
-    );
+    )
+  );
 }
 
-/** Returns the steps at which the last write before a send commits without that message. Empty if there is no gap. */
+/** Returns the steps at which the last write before a send may commit without that message. */
 export function findGaps(
   state: ScopeState,
   sends: readonly Send[],
   send: Send,
   { barriers, writes }: Pick<Commits, 'barriers' | 'writes'>,
-): readonly Level[] {
+): Pick<MessageCoverage, 'gaps' | 'certainGaps'> {
   const { steps } = state;
   const { step } = send;
   // The runtime finds a caller's transaction only by a query in it.
-  if (send.isPhantom) return [step];
-  if (send.isInTransaction) return indexOf(steps).queries.before(step).length === 0 ? [step] : [];
-  if (!writes.some((write) => mayPrecede(steps, write, step))) return [];
+  const isUnnoticed = send.isInTransaction && indexOf(steps).queries.before(step).length === 0;
+  if (send.isPhantom || isUnnoticed) return { gaps: [step], certainGaps: [step] };
+  if (send.isInTransaction || !writes.some((write) => mayPrecede(steps, write, step)))
+    return { gaps: [], certainGaps: [] };
   const logWrites = listLogWrites(state, step);
-  if (logWrites.length > 0) return logWrites;
-  if (send.lostWork !== null) return [send.lostWork];
+  if (logWrites.length > 0) return { gaps: logWrites, certainGaps: logWrites };
   // A barrier leaves no gap if another write follows it, since that write commits with the message.
   const isFollowedByWrite = (barrier: TraceStep): boolean => {
     const isSameRound = precedes(steps, barrier, step);
@@ -160,13 +166,24 @@ export function findGaps(
   };
   const earlierSends = sends
     .filter((each) => findCommitBetween(state, sends, each, send) !== null && !endsBeforeWrites(state, each))
-    .map((each) => levelsOf(each.step).at(-1) ?? each.step);
-  const barrierGaps = barriers.filter((barrier) => leadsTo(steps, barrier, step) && !isFollowedByWrite(barrier));
-  const connects = listWaitingConnects(state, sends, writes).filter(
-    (connect) => precedes(steps, connect, step) && !isFollowedByWrite(connect),
+    .map((each) => each.step);
+  const between = [...barriers.keys()].filter(
+    (barrier) => (leadsTo(steps, barrier, step) && !isFollowedByWrite(barrier)) || mayOvertake(state, barrier, send),
   );
-  const overtaking = barriers.filter((barrier) => mayOvertake(state, barrier, send));
-  return [...new Set([...barrierGaps, ...connects, ...overtaking, ...earlierSends])];
+  const lastWrites = listLastWrites(state, writes, send).filter((write) => !isInFailurePath(write));
+  const all = [...between, ...earlierSends];
+  const commitsOf = (each: TraceStep): readonly Level[] =>
+    lastWrites.some((write) => precedes(steps, each, write)) ? [] : (barriers.get(each) ?? [each]);
+  const commits = all.flatMap(commitsOf);
+  const isOnEveryPath = (commit: Level): boolean =>
+    commit === step ||
+    runsWith(commit, step, commits) ||
+    (lastWrites.length > 0 && lastWrites.every((write) => runsWith(commit, write, commits)));
+  const levels = all.map((each) => (each.kind === 'publish' ? (levelsOf(each).at(-1) ?? each) : each));
+  return {
+    gaps: [...levels, send.lostWork ?? []].flat(),
+    certainGaps: levels.filter((_, at) => commitsOf(all[at] ?? step).some(isOnEveryPath)),
+  };
 }
 
 /** True if a send is over before any write of its run begins, so it has nothing to commit. */

@@ -36,6 +36,7 @@ import { findSharedValue } from './dependence.js';
 import type { Draft } from './draft.js';
 import { isWaitingConnect, type Gap } from './gaps.js';
 import type { MessageCoverage } from './protection.js';
+import { runsHiddenQueries } from './waits.js';
 
 interface Move {
   readonly draft: Draft;
@@ -157,8 +158,9 @@ function findObjection(move: Move, moves: readonly Move[]): string | null {
     const skips = (step: TraceStep): boolean =>
       step.kind === 'throw' && !(hasCall && (step.frame !== frame || isInFailurePath(step)));
     const hasHiddenWrite = findIn(statement, (node) => code.resolved(node)?.effects.write === true) !== undefined;
-    if (hasHiddenWrite || passed.some((step) => changesRows(step) || isPublish(step)))
-      return CANNOT_MOVE.passesWork(describe(statement));
+    const isWork = (step: TraceStep): boolean =>
+      step.kind === 'external' ? runsHiddenQueries(draft.state, step) : changesRows(step) || isPublish(step);
+    if (hasHiddenWrite || passed.some(isWork)) return CANNOT_MOVE.passesWork(describe(statement));
     if (findExits(frame.fn, [statement]).length > 0 || passed.some(skips))
       return CANNOT_MOVE.passesExit(describe(statement));
     // A read would see what a stored call writes.

@@ -13,6 +13,7 @@ import type { HandlerFindings } from '../../engine/codemod.js';
 import {
   adviseAnswers,
   CANNOT_MOVE,
+  describeConditions,
   describeOtherGap,
   describeProtection,
   gapQuestion,
@@ -60,17 +61,16 @@ export function planQuietly(
   const protection = weakestOf(parts.map((part) => part.protection)) ?? 'gap';
   const weakestParts = parts.filter((part) => part.protection === protection);
   const gaps = weakestParts.flatMap((part) => part.gaps);
-  const gapCalls = [...new Set(gaps.filter((gap) => gap.cause === null).map(({ node }) => describe(node)))];
   const obstacle = weakestParts.find((part) => part.obstacle !== null)?.obstacle ?? null;
+  const hasFact = obstacle !== null || gaps.some(({ isCertain }) => isCertain);
+  const named = gaps.filter(({ isCertain }) => isCertain || !hasFact);
+  const gapCalls = [...new Set(named.filter((gap) => gap.cause === null).map(({ node }) => describe(node)))];
   const causeByObstacle = obstacle === null ? null : `The write has to commit by itself. ${obstacle}`;
-  // The advice to move a connect would not close a gap that an obstacle leaves too.
-  const causes = gaps.filter(({ isConnect }) => obstacle === null || !isConnect);
-  const cause = causes.find((each) => each.cause !== null)?.cause ?? causeByObstacle;
+  const cause = named.find((each) => each.cause !== null)?.cause ?? causeByObstacle;
   let question: Decision | null = null;
-  // The scope still protects each run that finds its client connected, so that gap is stated without a question.
-  const onlyConnects = obstacle === null && gaps.length > 0 && gaps.every(({ isConnect }) => isConnect);
-  const needsAnswer = gapId !== null && (!onlyConnects || verdict.answerTo(gapId) !== undefined);
-  if (protection === 'gap' && parts.length > 0 && needsAnswer) {
+  // Nothing is asked about `conditional`, but the answers that close a gap serve there too.
+  const isAnswered = protection === 'conditional' && verdict.answerTo(gapId ?? '') !== undefined;
+  if (gapId !== null && parts.length > 0 && (protection === 'gap' || isAnswered)) {
     const answer = verdict.answerTo(gapId);
     // A call before which no commit fits is an obstacle that goes with the gap. Any other one stays.
     const stuck = weakestParts.flatMap((part) => part.stuck ?? []);
@@ -106,11 +106,22 @@ export function planQuietly(
   for (const note of findWriteConcernNotes(code)) verdict.notes.add(note);
   verdict.notes.add(() => describeUnchangedProtection(parts));
   const place = protection === 'gap' ? gapCalls[0] : describeLastWrites(weakestParts);
-  const statement = place === undefined ? describeOtherGap(cause) : describeProtection(protection, place);
+  let statement = describeOtherGap(cause);
+  if (protection === 'conditional') statement = describeConditions(listWaits(weakestParts), listDoubts(weakestParts));
+  else if (place !== undefined) statement = describeProtection(protection, place);
   const result = finishScopes({ code, findings, verdict, edits }, scopes, statement, protection);
   const hasProtection = result.kind === 'edits' || result.kind === 'blocked';
   if (!hasProtection) return result;
   return { ...result, protections: Object.fromEntries(parts.flatMap(listProtections)) };
+}
+
+function listWaits(parts: readonly Part[]): readonly string[] {
+  return parts.flatMap(({ gaps }) => gaps.map(({ node }) => describe(node)));
+}
+
+function listDoubts(parts: readonly Part[]): readonly string[] {
+  const causes = parts.flatMap(({ gaps }) => gaps.flatMap(({ cause }) => cause ?? []));
+  return [...causes.slice(0, 1), ...parts.flatMap(({ draft }) => draft.doubt ?? [])];
 }
 
 /** Adds to the handler's answer `harmless` one for each function, which serves the whole project. */

@@ -1,16 +1,11 @@
 /**
  * Checks the quiet scopes of a rewritten handler against what its code does now.
  *
- * The runtime delays output on sockets until the commit, so fewer calls are barriers here than in a new rewrite. One
- * that nothing awaits costs nothing. One that the code awaits commits early, which is right but may leave a gap. Only
+ * The runtime delays output on sockets until the commit, so a call that nothing awaits
+ * costs nothing. One that the code awaits commits early, which is right but may leave a gap. Only
  * output that the runtime cannot see, such as a file, can still tell of an uncommitted write.
  */
-import {
-  isOutsideClient,
-  networkPackages,
-  unansweredPackages,
-  unseenOutputPackages,
-} from '../../../adapters/outside-effects.js';
+import { unansweredPackages, unseenOutputPackages } from '../../../adapters/outside-effects.js';
 import type { Write } from '../../../core/finding.js';
 import type { Protection } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
@@ -21,7 +16,6 @@ import type { Culprit, FaultCause, ScopeFault } from '../../engine/scope-faults.
 import { effectOfCall, findPackage } from '../shared/calls/outside-effects.js';
 import { Code } from '../shared/code/code.js';
 import {
-  callerOf,
   describe,
   fileOf,
   isQuery,
@@ -34,12 +28,13 @@ import {
 } from '../shared/code/steps.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { isUndoneWith } from '../shared/rules/own-transactions.js';
-import { flowOf } from '../shared/trace/flow.js';
 import { indexOf } from '../shared/trace/step-index.js';
 import { commitsBetween, followsSend, isAwaited, isBarrier } from './commits.js';
 import { mayPrecede, precedes } from './order.js';
 import { findGaps, followsOneWrite, listLastWrites, listRegularSends } from './protection.js';
 import { isAwaitedBy, readSend, type Send } from './sends.js';
+import { hasUnseenOutput } from './unseen-output.js';
+import { classifyWait } from './waits.js';
 import { findWrittenScopes, isInCallOf, readOption, traceWrittenScope, type WrittenScope } from './written-scopes.js';
 
 /** A scope with what it runs today. */
@@ -104,9 +99,7 @@ function findCallsInHold({ scope, state, sends, writes, calls }: Traced): readon
     );
   };
   return calls
-    .filter(
-      ({ node }) => unseenOutputPackages.test(findPackage(code, node) ?? '') || /^process\.send\b/.test(node.getText()),
-    )
+    .filter((call) => !isCommit(code, call) && hasUnseenOutput(code, call))
     .filter(isInHold)
     .map((call) => toFault(scope, { cause: 'call-in-hold' }, toCulprit(call)));
 }
@@ -117,7 +110,7 @@ function findEarlyCommits({ scope, state, sends, writes, calls }: Traced): reado
   const unmarked = steps.filter(isQuery).filter((query) => !isMarked(scope, query));
   const causes = new Map<TraceStep, FaultCause>([
     ...calls.flatMap((call) => {
-      const cause = classifyWait(code, call);
+      const cause = findCause(state, call);
       return cause === null ? [] : [[call, cause] as const];
     }),
     ...unmarked.map((query) => [query, 'unmarked-query'] as const),
@@ -125,11 +118,16 @@ function findEarlyCommits({ scope, state, sends, writes, calls }: Traced): reado
   const barriers = [...causes.keys()].filter((step) =>
     writes.some((write) => mayPrecede(steps, write, step) && !isUndoneWith(state, write, step)),
   );
+  const certain = new Map(barriers.map((step) => [step, causes.get(step) === 'unknown-wait' ? [] : [step]]));
+  // Only the barriers count here, since a written scope may defer its earlier sends.
+  const hasCertainGap = (send: Send): boolean =>
+    findGaps(state, [], send, { barriers: certain, writes }).certainGaps.length > 0;
   const awaited = indexOf(steps).writes.all.filter((write) => isAwaited(steps, write, sends));
   return listRegularSends(sends).flatMap((send) => {
     const stated = findStated(scope, send);
     if (stated === 'gap') return [];
-    const gaps = findGaps(state, sends, send, { barriers, writes });
+    const { gaps } = findGaps(state, sends, send, { barriers: certain, writes });
+    if (stated === 'conditional' && !hasCertainGap(send)) return [];
     // A rewrite puts `commitSoFar()` after a send in a loop, where it belongs to the message of its own round.
     const isBehind = (step: TraceStep): boolean => isCommit(code, step) && !precedes(steps, step, send.step);
     const lastWrites = unmarked.length === 0 ? [] : listLastWrites(state, awaited, send);
@@ -141,18 +139,16 @@ function findEarlyCommits({ scope, state, sends, writes, calls }: Traced): reado
 }
 
 /** Tells whether the scope commits at a call. Null if the code does not wait for it. */
-function classifyWait(code: Code, call: ExternalStep): FaultCause | null {
+function findCause(state: ScopeState, call: ExternalStep): FaultCause | null {
+  const { code } = state;
   if (isCommit(code, call)) return 'early-commit';
-  // In `await new Promise((resolve) => http.get(url, resolve))`, the code waits for the promise around the call.
-  const promise = call.frame.kind === 'executor' ? callerOf(call) : null;
-  if (call.role === 'answer' || call.role === 'background' || flowOf(promise ?? call, true).isUnawaited) return null;
-  const module = findPackage(code, call.node) ?? '';
-  const isSynchronous = unseenOutputPackages.test(module) && /^[\w$.]*Sync\(/.test(call.node.getText());
-  if (isSynchronous || unansweredPackages.test(module)) return null;
-  const isKnown = isOutsideClient(module) || networkPackages.test(module) || unseenOutputPackages.test(module);
-  // Earlier releases have left the reads of a cache in a scope, and a cache may be in memory.
-  const mayNotWait = effectOfCall(code, call.node) === 'cache-read' || /cache|keyv/.test(module);
-  return isKnown && !mayNotWait ? 'early-commit' : 'unknown-wait';
+  const isUnanswered = call.role === 'answer' || unansweredPackages.test(findPackage(code, call.node) ?? '');
+  const wait = isUnanswered ? 'none' : classifyWait(state, call);
+  if (wait === 'none') return null;
+  if (unseenOutputPackages.test(findPackage(code, call.node) ?? '') && hasUnseenOutput(code, call))
+    return 'early-commit';
+  // Earlier releases have left the reads of a cache in a scope.
+  return wait === 'certain' && effectOfCall(code, call.node) !== 'cache-read' ? 'early-commit' : 'unknown-wait';
 }
 
 function isCommit(code: Code, { node }: Level): boolean {

@@ -1,7 +1,7 @@
 /**
  * Chooses the region of one quiet scope: the statements that the scope wraps.
  *
- * It prefers one region around all writes, if that needs no commit inside. Otherwise it begins at the last write before
+ * It begins at the last write before
  * the publish, and moves back only while some path to a publish has no write in the region. If no write can be held (kept
  * uncommitted until the message is stored), it wraps the publishes alone. That leaves a gap, in which a crash loses the
  * event.
@@ -18,13 +18,13 @@ import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import type { Code } from '../shared/code/code.js';
 import { isTooLarge } from '../shared/code/limits.js';
-import { rangeOf, type PublishStep } from '../shared/code/steps.js';
+import { rangeOf, type PublishStep, type TraceStep } from '../shared/code/steps.js';
 import { anchorsOf, covers, findPassingOf } from '../shared/region/region.js';
 import { checkDatabase } from '../shared/rules/service-rules.js';
-import { draftScope, type Draft } from './draft.js';
-import { draftAfterSeparateWork } from './earlier-work.js';
+import { isInOtherStore } from '../shared/trace/separate-work.js';
+import { draftScope, getBudget, type Draft } from './draft.js';
 import { explainGaps, type Gap } from './gaps.js';
-import { draftWithMarks, mayGainByMarks } from './marked-writes.js';
+import { holdsOutput } from './marker-places.js';
 import type { MessageCoverage } from './protection.js';
 
 /** A scope of the handler. */
@@ -78,9 +78,13 @@ export function chooseProtectedPart(code: Code, fn: FunctionNode, findings: Hand
  */
 export function toPart(findings: HandlerFindings, draft: Draft, held: Held, obstacle: string | null): Part {
   const protectionOf = ({ protection, hasLastWrite }: MessageCoverage): Protection => {
-    if (held === 'all') return protection;
-    const holdsLastWrite = held === 'later-ones' && hasLastWrite;
-    return holdsLastWrite && protection !== 'gap' ? 'last-write' : 'gap';
+    if (held === 'none' || (held === 'later-ones' && !hasLastWrite)) return 'gap';
+    const isWhole =
+      held === 'all' && draft.unclear.length === 0 && !findings.some(({ writes }) => writes.some(isInOtherStore));
+    const limit = draft.doubt === null ? (isWhole ? protection : 'last-write') : 'conditional';
+    const weakest = weakestOf([protection, limit]) ?? limit;
+    // An older runtime does not know that word.
+    return weakest === 'conditional' && !holdsOutput(draft.state.code) ? 'gap' : weakest;
   };
   const { messages, gaps } = draft.coverage;
   const protections = new Map(messages.map((each) => [each.send.step, protectionOf(each)]));
@@ -105,7 +109,7 @@ export function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings
   const { draft } = tryFrom(code, fn, findings, -1);
   const isQuiet =
     draft?.obstacle === null && draft.coverage.protection === 'all-writes' && draft.commits.places.length === 0;
-  if (!isQuiet || !isOnOneDatabase(draft)) return null;
+  if (!isQuiet || draft.doubt !== null || !isOnOneDatabase(draft)) return null;
   return toPart(findings, draft, 'all', null);
 }
 
@@ -131,16 +135,15 @@ interface Holding {
 /** Moves the start of the region back, write by write, until each publish follows a write of the region on every path. */
 function holdLastWrites(code: Code, fn: FunctionNode, findings: HandlerFindings): Holding {
   const starts = startsOf(code, fn, findings);
-  const whole = starts.length > 1 ? tryWhole(code, fn, findings) : null;
-  if (whole !== null) return { part: whole, blocked: null, obstacle: null };
+  const { isSpent } = getBudget(code, fn);
   let best: Draft | null = null;
   let obstacle: string | null = null;
   let blocked: Draft | null = null;
-  for (const start of new Set([...starts.slice(0, MAX_STARTS), ...starts.slice(-1)])) {
+  // Each publish has a write from here on.
+  const latest = Math.min(...findings.flatMap((finding) => startsOf(code, fn, [finding]).slice(0, 1)));
+  const nearest = isSpent ? starts.filter((each) => each === latest) : starts.slice(0, MAX_STARTS);
+  for (const start of new Set([...nearest, ...starts.slice(-1)])) {
     const tried = tryFrom(code, fn, findings, start);
-    const separated = (tried.draft && trySeparating(code, fn, tried.draft)) ?? tryMarking(code, fn, tried);
-    if (separated !== null)
-      return { part: toPart(findings, separated, 'later-ones', null), blocked: null, obstacle: null };
     obstacle = tried.obstacle;
     blocked = tried.draft;
     // Nothing waits for these writes, but it may for an earlier one.
@@ -151,27 +154,14 @@ function holdLastWrites(code: Code, fn: FunctionNode, findings: HandlerFindings)
     if (isWhole) return { part: toPart(findings, best, 'all', null), blocked: null, obstacle: null };
     if (best.coverage.hasLastWrites) break;
   }
+  // The earlier writes may belong to the same transaction.
+  const whole = best?.state.steps.some(opensTransaction) === true && !isSpent ? tryWhole(code, fn, findings) : null;
+  if (whole !== null) return { part: whole, blocked: null, obstacle: null };
   return { part: best && toPart(findings, best, 'later-ones', obstacle), blocked, obstacle };
 }
 
-/** Returns a better draft for one that has an obstacle or several databases, or null. */
-function trySeparating(code: Code, fn: FunctionNode, draft: Draft): Draft | null {
-  const [held] = toList(draft.state.findings);
-  if (held === undefined || draft.coverage.protection === 'gap') return null;
-  if (draft.obstacle === null && isOnOneDatabase(draft)) return null;
-  try {
-    return draftAfterSeparateWork(code, fn, held, draft);
-  } catch (error) {
-    if (isTooLarge(error)) return null;
-    throw error;
-  }
-}
-
-/** Like `trySeparating`, for any other work that a helper does before the last write. */
-function tryMarking(code: Code, fn: FunctionNode, { held, draft, obstacle }: Attempt): Draft | null {
-  if (draft !== null && obstacle === null && !mayGainByMarks(draft) && isOnOneDatabase(draft)) return null;
-  const marked = draftWithMarks(code, fn, held);
-  return marked !== null && (obstacle !== null || isOnOneDatabase(marked)) ? marked : null;
+function opensTransaction(step: TraceStep): boolean {
+  return step.kind === 'query' && step.action === 'transaction';
 }
 
 export function withoutWrites(findings: HandlerFindings): HandlerFindings {
@@ -187,8 +177,6 @@ function holdsAll(code: Code, fn: FunctionNode, finding: Finding, draft: Draft |
 }
 
 interface Attempt {
-  /** The findings, with only the writes to hold. */
-  readonly held: HandlerFindings;
   readonly draft: Draft | null;
   readonly obstacle: string | null;
 }
@@ -201,12 +189,11 @@ function tryFrom(code: Code, fn: FunctionNode, findings: HandlerFindings, start:
   );
   try {
     const draft = draftScope(code, fn, held);
-    if (draft === null)
-      return { held, draft, obstacle: 'The write and the publish are not statements of one function.' };
-    return { held, draft, obstacle: draft.obstacle };
+    if (draft === null) return { draft, obstacle: 'The write and the publish are not statements of one function.' };
+    return { draft, obstacle: draft.obstacle };
   } catch (error) {
-    if (!isTooLarge(error)) throw error;
-    return { held, draft: null, obstacle: 'Too much code runs between the write and the publish to follow it.' };
+    if (!isTooLarge(error) || !getBudget(code, fn).isSpent) throw error;
+    return { draft: null, obstacle: 'Too much code runs between the write and the publish to follow it.' };
   }
 }
 

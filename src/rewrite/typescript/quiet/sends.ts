@@ -40,7 +40,7 @@ import { isUndoneWith } from '../shared/rules/own-transactions.js';
 import type { SendMode } from '../shared/rules/plan-state.js';
 import { callBusRewriter } from '../shared/stacks/buses.js';
 import type { Detached, Flow } from '../shared/trace/flow.js';
-import { stepsUnder } from '../shared/trace/step-index.js';
+import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
 import { calleeFunctions } from '../shared/values/origins.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import { isRepeatedWith, precedes } from './order.js';
@@ -206,6 +206,15 @@ function isBetweenSetUpAndCall({ frame }: PublishStep, { setUp, statements }: Se
   const node = levelsOf(step).find((level) => level.frame === frame)?.node;
   const isBetween = node !== undefined && node.pos >= (setUp[0]?.end ?? Infinity) && node.end <= statements[0].pos;
   return isBetween && !setUp.some((each) => isInside(node, each));
+}
+
+/** Returns a helper that may publish too, and that a plain trace has not followed. Nothing is known of its sends. */
+export function findUnreadPublisher({ code, steps }: ScopeState): ts.Node | undefined {
+  return indexOf(steps)
+    .externals.all.flatMap(({ role, node, parts = [node], wait }) =>
+      role === 'other' && wait === undefined ? parts : [],
+    )
+    .find((call) => code.resolved(call)?.callee.kind === 'project' && code.resolved(call)?.effects.publish === true);
 }
 
 /** True for a query that is no read, and for an outside call that others can observe. */

@@ -12,12 +12,9 @@ import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import type { Code } from '../shared/code/code.js';
-import { type TraceStep, levelsOf, isPublish } from '../shared/code/steps.js';
+import { levelsOf, isPublish } from '../shared/code/steps.js';
 import { checkMovable } from '../shared/edits/wrap.js';
 import { draftScope, type Draft } from './draft.js';
-import { isWaitingConnect } from './gaps.js';
-import { precedes, runsWith } from './order.js';
-import type { MessageCoverage } from './protection.js';
 import {
   type Part,
   isOnOneDatabase,
@@ -43,10 +40,7 @@ export function splitAtGap(code: Code, fn: FunctionNode, part: Part): readonly P
   const withGap = part.draft.coverage.messages.filter(({ send }) => part.protections.get(send.step) === 'gap');
   const protectedCount = part.protections.size - withGap.length;
   const newlyProtected = (head?.protections.size ?? 0) - protectedCount;
-  // Where a run can skip the call in the way, the whole scope protects that run.
-  const protectsSomeRuns =
-    part.draft.commits.writes.length > 0 && !withGap.every((each) => hasGapInEveryRun(part.draft, each));
-  if (newlyProtected < 0 || (newlyProtected === 0 && protectsSomeRuns)) return null;
+  if (newlyProtected < 0) return null;
   const parts = head === null ? [] : [head];
   for (const findings of publishes.filter(([first]) => head?.findings.includes(first) !== true)) {
     const draft = draftScope(code, fn, withoutWrites(findings));
@@ -56,15 +50,6 @@ export function splitAtGap(code: Code, fn: FunctionNode, part: Part): readonly P
     parts.push(alone);
   }
   return parts;
-}
-
-function hasGapInEveryRun(draft: Draft, { send, gaps }: MessageCoverage): boolean {
-  const { steps } = draft.state;
-  const isFollowedByWrite = (gap: TraceStep): boolean =>
-    draft.commits.writes.some((write) => precedes(steps, gap, write) && precedes(steps, write, send.step));
-  return gaps
-    .filter((gap) => !isWaitingConnect(draft, gap))
-    .some((gap) => runsWith(gap, send.step) && !steps.some((step) => step === gap && isFollowedByWrite(step)));
 }
 
 function publishesInTransaction({ findings, draft }: Part): boolean {

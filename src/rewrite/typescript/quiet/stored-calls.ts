@@ -69,7 +69,7 @@ export function planWithStoredCalls(
     if (isAnswered && !needsClient) return withDeclined(stored);
     if (!needsClient && countProtected(stored, findings) > countProtected(usual, findings)) {
       if (usual.kind !== 'edits' || chosen.some((each) => answerTo(each) === 'yes')) return withDeclined(stored);
-      // A gap that is stated without a question stays so.
+      // A conditional protection needs no question, so the call is only offered.
       const offers = new Map(chosen.map(({ id, call }) => [id, describeOffer(id, describe(call))]));
       return withDeclined({ ...usual, followUps: [...usual.followUps, ...offers.values()] });
     }

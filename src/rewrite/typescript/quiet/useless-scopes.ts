@@ -20,7 +20,7 @@ export function refuseUseless(
   if (withdrawal === undefined || send === undefined) return;
   const recoversAny = withdrawals.length < scopes.length;
   if (recoversAny || protectsAny) return;
-  const call = parts.flatMap(({ gaps }) => gaps).find((gap) => gap.cause === null);
+  const call = parts.flatMap(({ gaps }) => gaps).find((gap) => gap.cause === null && gap.isCertain);
   const publish = describe(findMovableCall(parts, send.step));
   let gap = cause ?? '';
   let move = `Move ${publish} to directly after the commit of its write.`;

@@ -18,10 +18,12 @@ import {
 } from '../shared/code/steps.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
 import { withoutHarmlessCalls } from '../shared/rules/harmless-calls.js';
+import { flowOf } from '../shared/trace/flow.js';
 import { Tracer } from '../shared/trace/tracer.js';
 import { keyOf } from '../shared/values/origins.js';
 import { withNamedQueriesInPlace } from './named-queries.js';
 import { isObservable, withSharedState } from './outside.js';
+import { listCalls } from './waits.js';
 
 export interface WrittenScope {
   /** The call that opens it, or that of its decorator. */
@@ -63,7 +65,7 @@ export function traceWrittenScope(code: Code, scope: WrittenScope): ScopeState {
   const statements: readonly ts.Node[] = work.body === undefined ? [] : [work.body];
   const isInTransaction = readOption(scope, 'inTransaction') !== null;
   const root = { parent: null, site: null, kind: 'root', fn: work, statements, isInTransaction } as const;
-  const tracer = new Tracer(code, findings, verdict).withBridgesOfHelpers().allowingSeparateWork(true).listingCommits();
+  const tracer = new Tracer(code, findings, verdict).forQuietScope().listingCommits();
   const state: ScopeState = {
     code,
     subject: findings[0].handler,
@@ -78,13 +80,13 @@ export function traceWrittenScope(code: Code, scope: WrittenScope): ScopeState {
   const { steps } = withoutHarmlessCalls(code, withSharedState(state));
   const toCalls = (step: TraceStep): readonly TraceStep[] => {
     if (isPublish(step) && !isStored(scope, step)) {
-      const call: ExternalStep = { kind: 'external', role: 'other', frame: step.frame, node: step.node };
+      const wait = step.bus.isAsync && !flowOf(step, true).isUnawaited ? 'certain' : 'none';
+      const call: ExternalStep = { kind: 'external', role: 'other', frame: step.frame, node: step.node, wait };
       return isInCallOf(call, isHarmlessMarker) ? [] : [call];
     }
     if (step.kind !== 'external') return [step];
     if (!isObservable({ ...state, steps }, step)) return [];
-    const calls = step.merged?.filter(({ node }) => step.parts?.includes(node)) ?? [step];
-    return calls
+    return listCalls(step)
       .filter((call) => !isInCallOf(call, isHarmlessMarker))
       .map((call): ExternalStep => (step.role === 'broker' ? { ...call, role: 'broker' } : call));
   };

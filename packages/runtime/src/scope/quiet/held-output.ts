@@ -1,7 +1,6 @@
 // Connects a quiet scope with `output/`: it opens a hold for each write that the scope keeps uncommitted.
 import { Hold } from '../../output/hold.js';
 import type { Holder } from '../../output/hold.js';
-import { installHooks } from '../../output/install.js';
 import type { Wait, Writer } from '../../output/state.js';
 import { findStatementWait } from '../../output/waits.js';
 import { log } from '../../telemetry/logger.js';
@@ -35,7 +34,6 @@ export class HeldOutput implements Holder {
   }
 
   begin(tables: readonly string[]): void {
-    installHooks();
     this.hold = new Hold(this, tables);
     this.lines.start();
   }

@@ -3,6 +3,7 @@
 // messages.
 
 import { nextTurn } from '../../common/real-timers.js';
+import { installHooks } from '../../output/install.js';
 import { withoutWaiting } from '../../output/waits.js';
 import { captureStack, findOrigin, listSitesInScope } from '../../prove/trace-text.js';
 import { isTracing, traceEarlyCommit } from '../../prove/trace.js';
@@ -100,9 +101,10 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     return this.hasBegun && this.messageCount === 0;
   }
 
-  /** False where the option `holds` or `holdsOnly` lets the caller's statements run as they would without a scope. */
+  /** False where the caller's statements run as they would without a scope: by an option, or as output cannot be held. */
   private get holdsWrites(): boolean {
-    if (isUnmarked()) return false;
+    if (isUnmarked() || !installHooks()) return false;
+    if (openFrame()?.options.sendFirst === true) return false;
     const holds = openFrame()?.options.holds;
     return holds === undefined || (holds === 'until-send' && this.messageCount === 0);
   }

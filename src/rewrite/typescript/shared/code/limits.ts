@@ -1,5 +1,6 @@
 /**
- * Limits the work that checking one handler may take. Past a limit, the rewrite is refused as 'span-too-large'.
+ * Limits the work that checking one handler may take. A quiet scope that has spent its budget gets the plain plan, which
+ * leaves large helpers to the runtime. Past any other limit, the rewrite is refused as 'span-too-large'.
  *
  * No cache that handlers share changes a count, so a handler gets the same result whichever was planned before it.
  */
@@ -13,13 +14,26 @@ import { describe, type TraceFrame, type TraceStep } from './steps.js';
 const MAX_PUBLISHES = 200;
 /** Calls, `await`s and `throw`s, each counted once per call path. */
 const MAX_ACTIONS = 50_000;
-/**
- * Steps in a region that keeps a write uncommitted. A longer region nearly always has an outside call between the write and
- * the publish (a gap), and the scope then begins later anyway.
- */
+/** Steps in a region that keeps a write uncommitted. */
 const MAX_HELD_STEPS = 3_000;
 /** Pairs of steps (queries, publishes, calls) checked for whether one can follow the other. */
 const MAX_COMPARISONS = 500_000;
+const BUDGET = { steps: 1_000, actions: 6_000 };
+/** In a plain trace, a helper with more actions counts as one unknown call. */
+export const MAX_HELPER_ACTIONS = 40;
+
+/** What all full traces of one handler's quiet scopes may take together. */
+export class Budget {
+  isSpent = false;
+  private steps = 0;
+  private actions = 0;
+
+  /** Throws once the budget is spent. */
+  spend(frame: TraceFrame, { steps = 0, actions = 0 }): void {
+    const isOver = (this.steps += steps) > BUDGET.steps || (this.actions += actions) > BUDGET.actions;
+    if (isOver && !this.isSpent) refuseRegion(rootOf(frame), 'runs too many statements');
+  }
+}
 
 /** All frames of a trace share one. */
 const counterOf = oncePerObject(({ parent }: TraceFrame): { comparisons: number } =>

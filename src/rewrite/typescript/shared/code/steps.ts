@@ -121,6 +121,8 @@ export interface ExternalStep extends Level {
   readonly merged?: readonly ExternalStep[];
   /** For a read that counts as an outside call: that read. */
   readonly read?: QueryStep;
+  /** For a step that a quiet scope adds to the trace: whether a held write commits there. */
+  readonly wait?: 'certain' | 'possible' | 'none';
 }
 
 /** A `throw` or an `await`, recorded for its position among the other steps. */

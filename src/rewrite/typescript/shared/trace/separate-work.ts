@@ -1,5 +1,6 @@
 /** Recognises queries that a quiet scope leaves alone, because they run on other connections than those of its pool. */
 import { adapters } from '../../../../adapters/registry.js';
+import type { Write } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import type { Chain } from '../code/chains.js';
 import type { Code } from '../code/code.js';
@@ -13,6 +14,10 @@ const OTHER_STORES = /^(?:database-servers|cloud-databases|document-databases|dy
 
 export function isOtherStore(module: string): boolean {
   return adapters.some(({ name, enablers }) => OTHER_STORES.test(name) && enablers.includes(module));
+}
+
+export function isInOtherStore({ receiver }: Write): boolean {
+  return isOtherStore(receiver?.module ?? '');
 }
 
 /** False if the query may use the joined pool, as that of a second ORM can. */

@@ -29,7 +29,7 @@ import { findGetters, isKeptConnect, isLazyRelation, isPlainList } from '../call
 import { isNewPromise } from '../code/bluebird.js';
 import { argumentsOf, findChain, isInvocation, type Chain } from '../code/chains.js';
 import { Code } from '../code/code.js';
-import { checkActionCount } from '../code/limits.js';
+import { checkActionCount, MAX_HELPER_ACTIONS, type Budget } from '../code/limits.js';
 import { methodOf } from '../code/method-name.js';
 import {
   describe,
@@ -59,12 +59,11 @@ import { calleeFunctions } from '../values/origins.js';
 import { actionsBelow, actionsIn, onlyLogs, readCall, readDecorators, readForeignCall } from './actions.js';
 import { isBackgroundWork, isIndependentOfEvents, leadsTo } from './background.js';
 import { findBridgeListeners, findBridgesOfHelper } from './bridges.js';
+import { listCallPaths, type CallPath } from './call-paths.js';
 import { awaitedCallback, callbackKind, continuesPromise, fillsLocalList } from './callbacks.js';
 import { collapseSteps } from './collapse.js';
 import { findMissedEffect } from './missed-effects.js';
-import { isOtherStore, usesOtherPool } from './separate-work.js';
 import { findCallbackAhead } from './stored-ahead.js';
-import { precedesPath, type WritePath } from './write-path.js';
 
 /** The call limit for a trace with `isBounded: false`, which stops there instead of refusing. */
 const MAX_UNBOUNDED_CALLS = 50_000;
@@ -77,12 +76,8 @@ type FindingsTest = (findings: readonly Finding[]) => boolean;
 export class Tracer {
   /** A subscriber's writes to a database other than the service's. They are recorded as `external` steps. */
   readonly otherWrites: ts.Node[] = [];
-  /** What `allowingSeparateWork` has let pass. */
-  readonly separateWork: ts.Node[] = [];
-  /** What `startingAt` has left out. */
-  readonly untraced: ts.Node[] = [];
-  private start: WritePath = [];
-  private allowsSeparateWork = false;
+  /** The calls that have led to a refusal or a question. */
+  readonly unclear: Level[] = [];
   private steps: TraceStep[] = [];
   private calls = 0;
   private maxCalls = MAX_UNBOUNDED_CALLS;
@@ -96,7 +91,12 @@ export class Tracer {
   private awaited: readonly ts.Node[] = [];
   /** The nodes that were skipped because their branch cannot run. */
   private skipped: Level[] = [];
-  private entersBridgesOfHelpers = false;
+  private isForQuietScope = false;
+  private budget: Budget | undefined;
+  /** In a plain trace: the paths that the running calls are on. */
+  private paths: readonly CallPath[] | null = null;
+  /** What the running helper may still take, if it is on none of them. */
+  private actionsLeft = Infinity;
   private listsCommits = false;
   private maySkip = true;
   /** False once a write of a finding has turned out to lie only in skipped branches. */
@@ -122,27 +122,17 @@ export class Tracer {
     return this;
   }
 
-  /** Makes the trace follow a helper's event into listeners that only publish. It would otherwise be an outside call. */
-  withBridgesOfHelpers(): this {
-    this.entersBridgesOfHelpers = true;
+  /** Among other things, follows a helper's event into listeners that only publish. With a spent budget, the trace is plain. */
+  forQuietScope(budget?: Budget): this {
+    this.budget = budget;
+    if (budget?.isSpent === true) this.paths = listCallPaths(this.code, this.findings);
+    this.isForQuietScope = true;
     return this;
   }
 
   /** Records each `commitSoFar()` as an outside call, for a check of code that has its scope already. */
   listingCommits(): this {
     this.listsCommits = true;
-    return this;
-  }
-
-  /** Makes a query on another pool an outside call, and lets a transaction have options. See quiet/earlier-work.ts. */
-  allowingSeparateWork(isAllowed: boolean): this {
-    this.allowsSeparateWork = isAllowed;
-    return this;
-  }
-
-  /** Leaves out the code that precedes a write in a helper. See quiet/marked-writes.ts. */
-  startingAt(path: WritePath): this {
-    this.start = path;
     return this;
   }
 
@@ -218,7 +208,8 @@ export class Tracer {
   }
 
   private visitAction(node: ts.Node, frame: TraceFrame): void {
-    if (precedesPath(this.start, { frame, node })) return void this.untraced.push(node);
+    if ((this.actionsLeft -= 1) < 0) return void (this.contextSensitiveCalls += 1);
+    this.budget?.spend(frame, { actions: 1 });
     if (this.isBounded) checkActionCount((this.actions += 1), frame);
     if (this.skipsDeadBranch(node, frame)) return;
     if (isInvocation(node)) return this.visitMaybeBackground(node, frame);
@@ -256,8 +247,11 @@ export class Tracer {
       reasons: reasons.length,
       questions: questions.length,
       pushedCallbacks: this.pushedCallbacks.size,
+      unclear: this.unclear.length,
     };
     this.visitCall(node, frame);
+    const hasObjection = reasons.length + questions.length > before.reasons + before.questions;
+    if (hasObjection && this.unclear.length === before.unclear) this.unclear.push({ frame, node });
     if (this.steps.length === before.steps || useOf(node).kind !== 'discarded') return;
     const inner = this.steps.slice(before.steps);
     // The steps stay in the trace unless the pool is joined and the call is more than an unawaited query of this frame.
@@ -271,6 +265,7 @@ export class Tracer {
     if ((isFirstWrite && !isTimer) || !this.testFindings((findings) => isIndependentOfEvents(node, findings))) return;
     reasons.splice(before.reasons);
     questions.splice(before.questions);
+    this.unclear.splice(before.unclear);
     for (const fn of [...this.pushedCallbacks.keys()].slice(before.pushedCallbacks)) this.pushedCallbacks.delete(fn);
     this.steps.splice(before.steps, inner.length, { kind: 'external', role: 'background', node, frame });
   }
@@ -288,9 +283,7 @@ export class Tracer {
         advice: 'Build and await it in one expression.',
       });
     const isFromThisFrame =
-      origin !== undefined &&
-      !precedesPath(this.start, { frame, node: origin }) &&
-      (frame.statements ?? [frame.fn]).some((each) => isInside(origin, each));
+      origin !== undefined && (frame.statements ?? [frame.fn]).some((each) => isInside(origin, each));
     if (
       !isFromThisFrame &&
       !followArgument(this.code, node, frame) &&
@@ -346,7 +339,6 @@ export class Tracer {
       return this.visit(ahead.body, { parent: frame, fn: ahead, site: node, kind: 'call', isAhead: true });
     const { chain, generated, call, operands, isRejected } = readCall(this.code, node);
     if (chain !== null) {
-      if (this.allowsSeparateWork && usesOtherPool(this.code, chain)) return this.visitOtherPool(chain, frame);
       const isElsewhere = this.isSubscriber && isForOtherDatabase(chain.orm, this.code.context.service);
       return isElsewhere ? this.visitOtherDatabase(chain, frame) : this.visitQuery(chain, frame);
     }
@@ -374,7 +366,7 @@ export class Tracer {
     // The generated runtime defers Sequelize's hook until the real commit.
     const isCommitHook = this.code.isJoined && chain.links[0].method === 'afterCommit';
     if (isCommitHook && this.testFindings((findings) => isIndependentOfEvents(chain.node, findings))) return;
-    const query = this.readSeparateTransaction(chain, frame) ?? readQuery(this.code, chain, frame, this.verdict);
+    const query = readQuery(this.code, chain, frame, this.verdict);
     const isBatch = query?.action === 'transaction';
     this.visit(chain.receiver, frame);
     if (!isBatch) for (const argument of given) this.visit(argument, frame);
@@ -441,27 +433,6 @@ export class Tracer {
     if (links.some(({ call }) => call?.effects.write === true)) this.addOtherWrite(node, frame);
   }
 
-  /** One that takes a callback, or that runs later, stays a query, so that the checks of the database see it. */
-  private visitOtherPool(chain: Chain, frame: TraceFrame): void {
-    const { node, receiver, links } = chain;
-    const given = links.flatMap((link) => argumentsOf(link.node));
-    const isPlain = given.every((each) => this.callbacksOf(each, frame).length === 0);
-    if (!isPlain || !/^(?:awaited|returned)$/.test(useOf(node).kind)) return this.visitQuery(chain, frame);
-    for (const operand of [receiver, ...given]) this.visit(operand, frame);
-    this.separateWork.push(node);
-    this.steps.push({ kind: 'external', role: 'other', node, frame });
-  }
-
-  /** Returns a transaction whose only fault is its options. A quiet scope keeps those on a pool of a SQL driver. */
-  private readSeparateTransaction(chain: Chain, frame: TraceFrame): ReturnType<typeof readQuery> {
-    if (!this.allowsSeparateWork || /^(?:prisma|mongo)/.test(chain.orm.id)) return null;
-    const verdict = new Verdict({});
-    const query = readQuery(this.code, chain, frame, verdict);
-    if (verdict.reasons.map(({ code }) => code).join() !== 'transaction-shape') return null;
-    this.separateWork.push(chain.node);
-    return query;
-  }
-
   private addOtherWrite(node: ts.Expression, frame: TraceFrame): void {
     this.otherWrites.push(node);
     this.steps.push({ kind: 'external', role: 'other', node, frame });
@@ -515,8 +486,25 @@ export class Tracer {
     const callees = calleesOf(this.code, node, frame, functions);
     const callsParameter = parameterOf(node.expression) !== null;
     if (callsParameter || callees.length < functions.length) this.contextSensitiveCalls += 1;
-    for (const fn of callees) this.enter(fn, node, frame, 'call');
+    this.followIfSmall(node, frame, () => callees.forEach((fn) => this.enter(fn, node, frame, 'call')));
     this.collapse(before, node, frame);
+  }
+
+  /** In a plain trace, records a large helper as one unknown call, unless it leads to a finding. */
+  private followIfSmall(node: ts.CallExpression, frame: TraceFrame, follow: () => void): void {
+    const { paths } = this;
+    if (paths === null || paths.length === 0) return follow();
+    const lists = [this.steps, this.unclear, this.verdict.reasons, this.verdict.questions];
+    const lengths = lists.map(({ length }) => length);
+    this.paths = paths.filter((path) => path.has(node));
+    if (this.paths.length === 0) this.actionsLeft = MAX_HELPER_ACTIONS;
+    follow();
+    if (this.actionsLeft < 0) {
+      lists.forEach((list, at) => list.splice(lengths[at] ?? 0));
+      this.steps.push({ kind: 'external', role: 'other', node, frame });
+      if (this.code.resolved(node)?.effects.write === true) this.unclear.push({ frame, node });
+    }
+    [this.paths, this.actionsLeft] = [paths, Infinity];
   }
 
   /** Merges the steps from index `before` on into one, if they are only outside calls. See collapse.ts. */
@@ -557,8 +545,9 @@ export class Tracer {
     if (this.steps.length === before && this.contextSensitiveCalls === contextualBefore) this.withoutSteps.add(fn);
     if (fn.asteriskToken === undefined && decorator === undefined) return;
     const hasWork = this.steps.slice(before).some(isQueryOrPublish);
+    const isTaken = this.isForQuietScope && !this.steps.slice(before).some(isPublish);
     if (fn.asteriskToken !== undefined && !isAsync(fn) && hasWork)
-      this.verdict.refuseHiddenWork('generator', {
+      this.verdict[isTaken ? 'refuse' : 'refuseHiddenWork']('generator', {
         cause: `${describe(site)} runs a generator that yields its promises.`,
         advice: 'Make it async, and await them.',
       });
@@ -585,7 +574,7 @@ export class Tracer {
       );
     const emit = { ...call, node };
     let listeners = findBridgeListeners(this.code, this.findings, emit, this.verdict);
-    if (this.entersBridgesOfHelpers)
+    if (this.isForQuietScope)
       listeners ??= findBridgesOfHelper(this.code, emit, (root, verdict) =>
         new Tracer(this.code, [], verdict).trace(root),
       );
@@ -657,7 +646,7 @@ export class Tracer {
       const isMemoizedRead = this.code.isJoined && onlyReads && /memo|once|cache|lazy/i.test(methodOf(node));
       if (kind === null && isMemoizedRead && role === null && mayGuess(this.code.context, 'computing-call'))
         this.steps.splice(before);
-      else if (kind === null && hasWork) this.refuseCallback(node);
+      else if (kind === null && hasWork) this.refuseCallback(node, this.steps.slice(before));
     }
     // A client's listeners run later, and not as a part of this work.
     if (isSetUp(node)) this.steps.push(...this.steps.splice(before).filter(isQueryOrPublish));
@@ -693,8 +682,11 @@ export class Tracer {
     return true;
   }
 
-  private refuseCallback(node: ts.CallExpression): void {
-    this.verdict.refuseHiddenWork('write-in-closure', {
+  /** A quiet scope takes queries whenever they run, and also a send whose promise may come back from the call. */
+  private refuseCallback(node: ts.CallExpression, inner?: readonly TraceStep[]): void {
+    const isWaitedFor = useOf(node).kind !== 'discarded' && readForeignCall(this.code, node).usual !== 'timer';
+    const isTaken = this.isForQuietScope && inner?.filter(isPublish).every(({ bus }) => bus.isAsync && isWaitedFor);
+    this.verdict[isTaken === true ? 'refuse' : 'refuseHiddenWork']('write-in-closure', {
       cause: `${describe(node)} is passed a callback that queries or publishes, and may run it after the transaction ends.`,
       advice: 'Move that work out of the callback.',
     });
@@ -713,8 +705,6 @@ export class Tracer {
     if (call === undefined || call.callee.kind === 'project' || this.verdict.reasons.length > 0) return;
     const missed = findMissedEffect(this.code, call, node, this.steps.slice(before));
     if (missed === null || [...this.pushedCallbacks.values()].includes(node)) return;
-    const isInOtherStore = missed === 'query' && call.callee.kind === 'external' && isOtherStore(call.callee.module);
-    if (this.allowsSeparateWork && isInOtherStore) return void this.separateWork.push(node);
     const isAtCall = ({ publish, writes }: Finding): boolean =>
       [publish, ...writes].some(({ span }) => isSameSpan(span, rangeOf(node)));
     if (this.testFindings((findings) => findings.some(isAtCall))) return;

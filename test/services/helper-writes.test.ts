@@ -14,11 +14,9 @@ const earlier = {
     'await new Promise((resolve) => setTimeout(() => visit(id).then(resolve), 1));\nawait locks.using(() => visit(id));',
   chain: "await inTurn(() => db('visits').insert({ id }));",
   lock: "const release = await locks.acquire();\ntry { await db('visits').insert({ id }); } finally { release(); }",
-  background: "void untilHeld().then(() => db('notes').insert({ id })).then(() => noted());",
-  race: 'await Promise.race([visit(id), new Promise(() => {})]);',
   truncate: "await db('visits').truncate();\nawait Reflect.apply(visit, null, [id]);",
 };
-const helperOf = { ...Object.fromEntries(Object.keys(earlier).map((name) => [name, name])), secondCaller: 'race' };
+const helperOf = { ...Object.fromEntries(Object.keys(earlier).map((name) => [name, name])), secondCaller: 'chain' };
 const names = Object.keys(helperOf);
 
 const helpers = Object.entries(earlier).map(
@@ -62,22 +60,12 @@ const { queue } = require('./src/queue');
 const handlers = require('./src/loans');
 const seen = [];
 globalThis.locks = { using: (work) => work(), acquire: async () => () => {} };
-// The background write runs to its end while the handler waits for its last write.
-let begin;
-globalThis.untilHeld = () => new Promise((resolve) => (begin = resolve));
-const { query } = db.client;
-db.client.query = async function (connection, statement) {
-  const answer = await query.call(this, connection, statement);
-  if (/^insert into "visits"/.test(statement.sql)) await fetch();
-  if (/^insert into "loans"/.test(statement.sql) && statement.bindings[0] === 'background')
-    await new Promise((resolve) => begin((globalThis.noted = resolve)));
-  return answer;
-};
-// This read has a transaction id only if an earlier write is still held.
-globalThis.fetch = async () => seen.push((await db.raw('SELECT txid_current_if_assigned() AS held')).rows);
+// Each call is a read on a connection of its own, which the runtime takes for an outside call.
+const observer = new (require('pg').Pool)({ connectionString: process.env.DATABASE_URL });
+globalThis.fetch = async (id) => seen.push((await observer.query('SELECT count(*) FROM visits WHERE id = $1', [id])).rows);
 (async () => {
   await db.migrate.latest({ directory: 'migrations' });
-  await db.raw(\`DROP TABLE IF EXISTS loans, visits, notes; CREATE TABLE notes (id text); TRUNCATE outbox; CREATE TABLE visits (id text);
+  await db.raw(\`DROP TABLE IF EXISTS loans, visits; TRUNCATE outbox; CREATE TABLE visits (id text);
     CREATE TABLE loans (id text, tx bigint DEFAULT txid_current());
     ALTER TABLE outbox ADD IF NOT EXISTS tx bigint DEFAULT txid_current()\`);
   await queue.drain();
@@ -88,24 +76,23 @@ globalThis.fetch = async () => seen.push((await db.raw('SELECT txid_current_if_a
 })();`;
 
 it.skipIf(!redis.available || !database.available)(
-  "a helper's last write commits with the event, and its earlier writes commit at once",
+  "a helper's last write commits with the event, and its outside calls see the earlier writes",
   async () => {
-    const { cwd, rewrite, read, write, run: outboxify } = await project(files, ['bullmq']);
+    const { cwd, rewrite, run: outboxify } = await project(files, ['bullmq']);
     linkPackages(cwd, ['test/tools']);
     const env = { DATABASE_URL: database.url, REDIS_URL: redis.url, QUEUE: randomUUID() };
     const run = async () =>
       JSON.parse((await promisify(execFile)(process.execPath, ['-e', main], { cwd, env, timeout: 100_000 })).stdout);
     const original = await run();
 
-    for (const name of names) expect(JSON.stringify(await rewrite(name))).toMatch(/"written".*Protection: last-write/);
-    // The wait for the background write must not count as idle.
-    write('src/loans.js', read('src/loans.js').replace("holdsOnly: 'backgroundSave'", '$&, idleMs: 60000'));
+    for (const name of names)
+      expect(JSON.stringify(await rewrite(name))).toMatch(/"written".*Protection: (?:last-write|conditional)/);
 
     expect(await run()).toEqual({ ...original, together: names });
-    await outboxify('rewrite', 'race', '--to', 'outbox-only', '--force', 'test', '--write');
+    await outboxify('rewrite', 'chain', '--to', 'outbox-only', '--force', 'test', '--write');
     expect(await run()).toEqual({
       ...original,
-      jobs: original.jobs.filter(({ id }) => id !== 'race'),
+      jobs: original.jobs.filter(({ id }) => id !== 'chain'),
       together: names,
     });
   },

@@ -1,0 +1,61 @@
+/**
+ * Tells whether an outside call ends a hold. The runtime delays the call's output, and commits only if the handler waits
+ * for it. So a wrong answer here misstates a protection, and changes nothing that the handler does.
+ */
+import {
+  isOutsideClient,
+  networkPackages,
+  unansweredPackages,
+  unseenOutputPackages,
+} from '../../../adapters/outside-effects.js';
+import { ts } from '../../../core/typescript.js';
+import { isFunctionNode } from '../../../editing/ast.js';
+import { findPackage } from '../shared/calls/outside-effects.js';
+import { callerOf, isPublish, type ExternalStep, type Level } from '../shared/code/steps.js';
+import { useOf } from '../shared/code/uses.js';
+import { hidesWork } from '../shared/rules/harmless-calls.js';
+import type { PlanState } from '../shared/rules/plan-state.js';
+import { flowOf } from '../shared/trace/flow.js';
+import { isOtherStore } from '../shared/trace/separate-work.js';
+import { stepsUnder } from '../shared/trace/step-index.js';
+
+/** Whether a run that makes a call commits there. */
+export type Wait = 'certain' | 'possible' | 'none';
+
+/** Returns a step's own call, or those of a helper that are not declared harmless. */
+export function listCalls(step: ExternalStep): readonly ExternalStep[] {
+  return step.merged?.filter(({ node }) => step.parts?.includes(node)) ?? [step];
+}
+
+export function classifyWait(state: PlanState, call: ExternalStep): Wait {
+  if (call.wait !== undefined) return call.wait;
+  // A further write commits the held one, whoever waits for it.
+  if (runsHiddenQueries(state, call)) return 'possible';
+  const module = findPackage(state.code, call.node) ?? '';
+  if (unseenOutputPackages.test(module) && /^[\w$.]*Sync\(/.test(call.node.getText())) return 'none';
+  // A cache may be in memory.
+  const mayReturnAtOnce = /cache|keyv/.test(module) || unansweredPackages.test(module);
+  const isClient = isOutsideClient(module) || networkPackages.test(module) || isOtherStore(module);
+  const isRemote = isClient && !mayReturnAtOnce && !unseenOutputPackages.test(module);
+  // In `await new Promise((resolve) => http.get(url, resolve))`, the code waits for the promise around the call.
+  const promise = call.frame.kind === 'executor' ? callerOf(call) : null;
+  const { detached, lost } = flowOf(promise ?? call, true);
+  const drops = [...detached, lost ?? []].flat().filter((work) => !stepsUnder(state.steps, work).some(isPublish));
+  if (drops.length > 0) return drops.every(mayBeAwaited) ? 'possible' : 'none';
+  return isRemote || call.role === 'timer' ? 'certain' : 'possible';
+}
+
+/** True for a call that writes or publishes where the trace does not show it, as in a listener. */
+export function runsHiddenQueries({ code }: PlanState, { role, node, wait }: ExternalStep): boolean {
+  if (wait !== undefined) return false;
+  const module = findPackage(code, node) ?? '';
+  return role === 'background' || (hidesWork(code, node) && !isOtherStore(module) && !networkPackages.test(module));
+}
+
+/** True for a promise that cannot be followed, as in `await withRetries(request())`, or that a callback may settle. */
+function mayBeAwaited({ frame, node }: Level): boolean {
+  if (frame.kind === 'executor') return true;
+  const passesOn = (each: ts.Node): boolean | 'quit' =>
+    ts.isAwaitExpression(each) || ts.isReturnStatement(each) || (isFunctionNode(each) && 'quit');
+  return useOf(node).kind !== 'discarded' && ts.findAncestor(node, passesOn) !== undefined;
+}
