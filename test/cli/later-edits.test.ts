@@ -171,7 +171,7 @@ exports.takeBack = async function takeBack(id) {
     const stated = edit(rewritten, [
       'src/loans.js',
       /(?<=dualPublish\(\w+, )async/,
-      "{ protection: 'conditional' }, async",
+      "{ protection: 'conditional', inTransaction: false }, async",
     ]);
     expect((await check(withHelper('if (id) await redis.incr(id); await tools.notify(id);', stated))).problems).toEqual(
       [],

@@ -49,3 +49,39 @@ it.skipIf(!redis.available || !database.available)(
     ]);
   },
 );
+
+const withOtherWork = {
+  ...files,
+  'src/loans.js': `const { db } = require('./db');
+const { queue } = require('./queue');
+exports.lend = async function lend(id) {
+  await db('loans').insert({ id });
+  plugin.recount(db);
+  await plugin.ask();
+  await queue.add('lent', { id });
+};`,
+};
+
+it.skipIf(!redis.available || !database.available)(
+  'a message survives the rollback of unknown work that nothing awaits',
+  async () => {
+    const { url } = await freshDatabase();
+    const { rewrite, execute } = await createService('pg', withOtherWork, { DATABASE_URL: url, REDIS_URL: redis.url });
+    expect(JSON.stringify(await rewrite('lend'))).toMatch(/"outcome":"written".*Protection: conditional/);
+
+    const stored = await execute(`await migrate();
+    let transaction;
+    const begin = async (db) => {
+      await new Promise(setImmediate);
+      const trx = await db.transaction();
+      await trx('loans').insert({ id: 'recount' });
+      return trx;
+    };
+    globalThis.plugin = { recount: (db) => (transaction = begin(db)), ask: () => transaction };
+    await loans.lend('ladder');
+    await (await transaction).rollback();
+    return { sent, rows: await rows('SELECT payload FROM outbox') };`);
+
+    expect(stored).toEqual({ sent: ['ladder'], rows: [{ payload: { id: 'ladder' } }] });
+  },
+);

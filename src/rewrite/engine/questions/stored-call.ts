@@ -65,9 +65,9 @@ export function withMoveOf(stored: CodemodResult, usual: CodemodResult, gapId: s
   return { ...usual, questions };
 }
 
-/** Names the answer for a gap that is stated without a question. */
+/** Names the answer for a conditional protection, about which nothing is asked. */
 export function describeOffer(id: string, call: string): Note {
-  const text = `To close the gap, store the call ${call}, if it may run twice and late: --answer ${id}=yes`;
+  const text = `To protect more runs, store the call ${call}, if it may run twice and late: --answer ${id}=yes`;
   return { ...note('task', text), questionId: id };
 }
 

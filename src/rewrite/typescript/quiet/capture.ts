@@ -9,9 +9,11 @@
  * A stuck step is an outside call that needs a commit before it, where no `await commitSoFar()` can be inserted. A
  * phantom is a message that is still sent inside the user's own transaction, and so survives a rollback.
  */
+import { isOutsideClient } from '../../../adapters/outside-effects.js';
 import { weakestOf } from '../../../core/protection.js';
 import { quoted } from '../../../editing/style.js';
 import { skippedCatchQuestion } from '../../engine/questions/errors.js';
+import { effectOfCall, findPackage } from '../shared/calls/outside-effects.js';
 import { isPlainFunction } from '../shared/calls/package-publish.js';
 import { checkCapturable, checkFound, writeCaptures } from '../shared/capture/publish-rules.js';
 import { checkResult } from '../shared/capture/result-rules.js';
@@ -114,12 +116,21 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   return { events, failedSend, ...spellScope(state, events, fields) };
 }
 
-function startsOtherWork({ state, sends }: Draft): boolean {
-  return indexOf(state.steps).externals.all.some(
-    (step) =>
-      listCalls(step).some((call) => runsHiddenQueries(state, call)) &&
-      sends.some((send) => mayPrecede(state.steps, step, send.step)),
-  );
+/**
+ * True if code that was not followed may leave work running. That matters only if the handler may then wait for something
+ * else: during its own query, the runtime notices that the two are parallel.
+ */
+function startsOtherWork({ state, sends, coverage, doubt }: Draft): boolean {
+  const isUnknown = (call: ExternalStep): boolean =>
+    call.role === 'other' &&
+    call.wait === undefined &&
+    /^(?:unknown|event)$/.test(effectOfCall(state.code, call.node)) &&
+    !isOutsideClient(findPackage(state.code, call.node) ?? '');
+  const calls = indexOf(state.steps)
+    .externals.all.filter((step) => sends.some((send) => mayPrecede(state.steps, step, send.step)))
+    .flatMap(listCalls);
+  if (doubt !== null || calls.some((call) => runsHiddenQueries(state, call))) return true;
+  return coverage.gaps.length > 0 && calls.some(isUnknown);
 }
 
 /**

@@ -63,7 +63,8 @@ export function traceWrittenScope(code: Code, scope: WrittenScope): ScopeState {
   const { work, findings } = scope;
   const verdict = new Verdict(code.context.answers);
   const statements: readonly ts.Node[] = work.body === undefined ? [] : [work.body];
-  const isInTransaction = readOption(scope, 'inTransaction') !== null;
+  const option = readOption(scope, 'inTransaction');
+  const isInTransaction = option === 'true' || (option === 'false' && readOption(scope, 'withdraw') !== null);
   const root = { parent: null, site: null, kind: 'root', fn: work, statements, isInTransaction } as const;
   const tracer = new Tracer(code, findings, verdict).forQuietScope().listingCommits();
   const state: ScopeState = {
