@@ -22,8 +22,8 @@ export function createCache(database: TestDatabase): Cache {
     Redis: class {
       on = (): void => undefined;
       hget = async (): Promise<string> => '2';
-      get = (key: string): Promise<string | null> => answer(key, () => entries.has(key) ? 'item' : null);
-      keys = (key: string): Promise<string[]> => answer(key, () => entries.has(key) ? [key] : []);
+      get = (key: string): Promise<string | null> => answer(key, () => (entries.has(key) ? 'item' : null));
+      keys = (key: string): Promise<string[]> => answer(key, () => (entries.has(key) ? [key] : []));
       del = (key: string): Promise<boolean> => answer(key, () => entries.delete(key));
     },
     async takeStale() {

@@ -32,7 +32,7 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['sendFirst', 'The event is sent first, and stored afterwards.'],
   ['withdraw', 'A failed send throws, and its stored event is deleted.'],
   ['inTransaction=true', 'The sends follow the commit of the open transaction.'],
-  ['inTransaction=false', 'The sends do not wait for the open transaction.'],
+  ['inTransaction=false', 'The sends wait for no open transaction.'],
   ['notesSend', 'noteSend records on the stored event that it was sent.'],
   ['isGuarded', 'The event is stored even while the client is missing.'],
   ['storedCall', 'This call is stored with its arguments, and may be repeated.'],
