@@ -100,8 +100,10 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
       {
         name: 'order',
         verdict: 'proved',
-        summary: expect.stringMatching(/; 1 of 1 outbox row deliverable; its stated gap remains: .* loses the event$/),
-        observed: { outsideCalls: [], earlyCommits: 0 },
+        summary: expect.stringMatching(
+          /; 1 of 1 outbox row deliverable; its protection is conditional: a crash could have lost 1 of 1 message$/,
+        ),
+        observed: { outsideCalls: [], earlyCommits: 1 },
       },
       {
         name: 'receive',
@@ -155,7 +157,9 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
       /receive +1 call +LOSES: '.*' \(src\/depot.js:\d+\) was stored after an early commit \(session\).*lose 1 of 1 message/,
     );
     expect(stdout).toMatch(/ship +1 call +same statements.*row deliverable\n +the scope committed early \(session\)/);
-    expect(stdout).toMatch(/order +1 call +same statements.*stated gap.*\n(?! )/);
+    expect(stdout).toMatch(
+      /order +1 call +same statements.*is conditional.*\n +.* was stored after an early commit \(session\)/,
+    );
     expect(stdout).toContain("'GET 127.0.0.1' left the process while the transaction was open");
     expect(code).toBe(1);
   });

@@ -5,12 +5,14 @@ import { maskIds } from './trace-text.js';
 type Listener = (message: { readonly request?: Readonly<Record<string, unknown>> }) => void;
 type Channels = Record<'subscribe' | 'unsubscribe', (name: string, listener: Listener) => void>;
 
+export const childProcess = 'a child process';
+
 /** What a message of each diagnostics channel is called if it has no request. */
 const kinds = {
   'undici:request:create': 'an HTTP request',
   'http.client.request.start': 'an HTTP request',
   'http2.client.stream.created': 'an HTTP/2 request',
-  child_process: 'a child process',
+  child_process: childProcess,
 };
 
 /**

@@ -6,7 +6,7 @@ import { appendFileSync, mkdirSync } from 'fs';
 import { performance } from 'perf_hooks';
 import type { CapturedRoute } from '../message/delivery.js';
 import { log } from '../telemetry/logger.js';
-import { watchOutsideCalls } from './outside-calls.js';
+import { childProcess, watchOutsideCalls } from './outside-calls.js';
 import { describeError, findOrigin } from './trace-text.js';
 import type { Origin } from './trace-text.js';
 
@@ -34,6 +34,12 @@ export interface TracedMessage {
   repeat?: () => Promise<void>;
   readonly site: string;
   readonly update: UpdateStep;
+}
+
+interface JoinState {
+  readonly isActive: boolean;
+  /** Whether what the caller sends now waits for the commit. */
+  readonly holdsOutput?: boolean;
 }
 
 interface TransactionTrace {
@@ -115,7 +121,7 @@ export class Trace {
   readonly origin: Origin;
   readonly routes: readonly CapturedRoute[];
   private readonly isOff: boolean;
-  private readonly joins: { readonly isActive: boolean };
+  private readonly joins: JoinState;
   private readonly number = (tracing.count += 1);
   private readonly chain: readonly Trace[];
   private readonly inner: Trace[] = [];
@@ -127,7 +133,7 @@ export class Trace {
   private lateSteps = 0;
   private ending: { readonly outcome: string; readonly error?: string } | null = null;
 
-  constructor(origin: Origin, routes: readonly CapturedRoute[], isOff: boolean, joins: { readonly isActive: boolean }) {
+  constructor(origin: Origin, routes: readonly CapturedRoute[], isOff: boolean, joins: JoinState) {
     this.joins = joins;
     this.origin = origin;
     this.routes = routes;
@@ -191,7 +197,8 @@ export class Trace {
   }
 
   private addOutsideCall(text: string): void {
-    const isInTransaction = typeof this.transaction?.beganAt === 'number';
+    const isHeld = text !== childProcess && this.joins.holdsOutput === true;
+    const isInTransaction = !isHeld && typeof this.transaction?.beganAt === 'number';
     this.add('outsideCalls', { text, site: siteOf(this, text), isInTransaction });
   }
 

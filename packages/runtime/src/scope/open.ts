@@ -42,6 +42,9 @@ async function enter<T>(options: LevelOptions, work: () => Promise<T>): Promise<
     get isActive() {
       return isPoolJoined();
     },
+    get holdsOutput() {
+      return findQuiet(openFrame()?.scope)?.holdsOutput === true;
+    },
   });
   // Without a scope, a shared library still has to find `capture`, which records its messages.
   return trace.run(() => open(given, () => trace.attempt(openFrame()?.scope, () => runWithSharedFunctions(work))));

@@ -101,6 +101,10 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     return this.hasBegun && this.messageCount === 0;
   }
 
+  get holdsOutput(): boolean {
+    return this.output.hold?.findWriter() === 'own';
+  }
+
   /** False where the caller's statements run as they would without a scope: by an option, or as output cannot be held. */
   private get holdsWrites(): boolean {
     if (isUnmarked() || !installHooks()) return false;

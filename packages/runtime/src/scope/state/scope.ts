@@ -233,6 +233,8 @@ export interface Quiet {
   /** Whether a write waits for the commit, and no message has been published. */
   readonly hasWriteWithoutMessage: boolean;
   readonly messageCount: number;
+  /** Whether what the caller sends now waits for the commit. Scopes of older releases lack it. */
+  readonly holdsOutput?: boolean;
   /** Whether a message has to wait for the commit of a transaction that the code ends itself. */
   isInTransaction(frame: Frame): boolean;
   add(message: QuietMessage): void;
