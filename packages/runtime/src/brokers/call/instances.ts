@@ -22,9 +22,9 @@ const hiddenState =
 export function takeApart(value: object): Parts | string {
   const type = propertyOf(value, 'constructor');
   if (!isClass(type) || type.prototype !== Object.getPrototypeOf(value)) return 'an object without a known class';
-  if (types.isMap(value) && type.name === 'Map')
-    return { form: 'map', value: Array.from(value as Map<unknown, unknown>) };
-  if (types.isSet(value) && type.name === 'Set') return { form: 'set', value: Array.from(value as Set<unknown>) };
+  const isMap: boolean = types.isMap(value) && type.name === 'Map';
+  const isSet: boolean = types.isSet(value) && type.name === 'Set';
+  if (isMap || isSet) return { form: isMap ? 'map' : 'set', value: Array.from(value as Iterable<unknown>) };
   if (value instanceof URL && type.name === 'URL') return { form: 'url', value: value.href };
   if (isMadeFromText(type)) return { form: 'text', class: rememberClass(type), value: call(value, 'toString') };
   if (isMongooseModel(type)) return takeDocumentApart(value, type);

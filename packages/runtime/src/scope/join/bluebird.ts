@@ -45,11 +45,9 @@ function bindCallbacks(owner: object, name: string, isCallback: (at: number, cou
   const method = propertyOf(owner, name);
   if (typeof method !== 'function') return;
   Reflect.set(owner, name, function (this: unknown, ...args: unknown[]): unknown {
-    return Reflect.apply(
-      method,
-      this,
-      args.map((each, at) => (isCallback(at, args.length) ? bindToContext(each) : each)),
-    );
+    const bound = args.map((each, at): unknown => (isCallback(at, args.length) ? bindToContext(each) : each));
+    const result: unknown = Reflect.apply(method, this, bound);
+    return result;
   });
 }
 
