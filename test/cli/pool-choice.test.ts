@@ -83,9 +83,13 @@ describe('of several pools', () => {
     expect(await questions()).toBeNull();
   });
 
-  it('a query on another one is a question', async () => {
+  it('a read on another one leaves a stated gap, and is a question for one transaction', async () => {
     const orders = handler("import { east, west } from './db';", "\n  await west.query('SELECT 1');");
-    expect(await withPools(`${east}\n${west}`, orders).questions()).toContain('database');
+    const { run } = withPools(`${east}\n${west}`, orders);
+    await run('migration', 'outbox', '--tool', 'sql', '--write');
+    const rewrite = (answer) => run('rewrite', 'place', '--to', 'dual-publish', '--answer', `gap=${answer}`);
+    expect((await rewrite('as-is')).patch).toContain("protection: 'gap'");
+    expect((await rewrite('close')).questions.map(({ id }) => id.split(':')[0])).toContain('database');
   });
 
   it('one that only its name speaks for is joined, and holds up no handler', async () => {

@@ -15,6 +15,7 @@ import { useOf } from '../shared/code/uses.js';
 import { checkCollections } from '../shared/rules/mongodb-rules.js';
 import { checkCommit, checkSharedConnection } from '../shared/rules/own-transactions.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
+import { checkForeignScopes } from '../shared/rules/pool-rules.js';
 import { withPoolLibrary } from '../shared/rules/service-rules.js';
 import { listSharedPromises } from '../shared/rules/shared-promises.js';
 import { backgroundCalls } from '../shared/trace/background.js';
@@ -44,6 +45,7 @@ export function findObstacles(plan: Plan, moved: Verdict): Pick<Draft, 'obstacle
   const doubt = verdict.firstCause() ?? findDoubt(plan);
   const boundaries = new Verdict({});
   checkCommit({ ...state, verdict: boundaries });
+  checkForeignScopes({ ...state, verdict: boundaries });
   // A question about the move is no obstacle: the owner is asked once the scope is chosen.
   const unmovable = moved.reasons.length > 0 ? moved.firstCause() : undefined;
   const obstacle = unmovable ?? boundaries.firstCause() ?? findObstacle(plan);
