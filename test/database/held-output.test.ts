@@ -79,6 +79,18 @@ describe.skipIf(!postgres.available)('held output', { timeout: 60_000 }, () => {
     expect([await kit.amount(), kit.earlyCommits()]).toEqual([21, 0]);
   });
 
+  it('holds no write in a process whose output cannot be held, and still stores the message', async () => {
+    const { output } = kit.runtime.load('./output/state.js');
+    const { isHooked } = output;
+    output.isHooked = false;
+    onTestFinished(() => void (output.isHooked = isHooked));
+
+    const [, seenByOthers] = await scope(async () => [await insert('a'), await items(), await add('a')]);
+
+    expect(seenByOthers).toEqual(['a']);
+    await kit.expectOnly('a');
+  });
+
   it('lets scopes that each hold a write read the same table without waiting for each other', async () => {
     await times(20, (at) =>
       scope(async () => [await insert(`a${at}`), await find('a'), await find('b'), await add(at)]),

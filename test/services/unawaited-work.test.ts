@@ -282,7 +282,6 @@ const projects = [
     orm: 'knex',
     source: onKnex,
     jobs: 11,
-    quietQuestions: { background: ['gap'], heard: ['gap'] },
     questions: {
       wrapped: [],
       built: [],
@@ -301,10 +300,9 @@ const projects = [
     orm: 'pg',
     source: onPg,
     jobs: 4,
-    quietQuestions: { locked: ['gap'] },
     questions: { promised: [], calledBack: [], thenCalledBack: [], locked: ['table-lock'] },
   },
-  { orm: 'sequelize', source: onSequelize, jobs: 2, quietQuestions: { create: ['gap'] }, questions: { create: [] } },
+  { orm: 'sequelize', source: onSequelize, jobs: 2, questions: { create: [] } },
 ];
 
 const cases = [...withoutRerun('a quiet scope'), ...repetitions('one transaction')].flatMap((scope) =>
@@ -313,7 +311,7 @@ const cases = [...withoutRerun('a quiet scope'), ...repetitions('one transaction
 
 test.skipIf(!postgres.available || !redis.available).each(cases)(
   'on $orm, in $scope, work that is passed on or not awaited is done, and its event is stored',
-  async ({ orm, source, jobs, questions, quietQuestions, scope }) => {
+  async ({ orm, source, jobs, questions, quietQuestions = {}, scope }) => {
     const isQuiet = scope === 'a quiet scope';
     const names = Object.keys(questions);
     const dependencies = { [orm]: '*', pg: '8', bullmq: '5' };
