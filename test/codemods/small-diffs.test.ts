@@ -79,8 +79,14 @@ async function note(id, kind) { await db('notes').insert({ id }); if (kind === '
 async function nest(id, isInner) { await db('notes').insert({ id }); if (isInner) await axios.post(id); else await nest(id, true); }`;
   const calls = { free: "note(id, 'free')", paid: "note(id, 'paid')", open: 'note(id, flag)', nested: 'nest(id)' };
   const handlers = Object.fromEntries(Object.entries(calls).map(([name, call]) => [name, `await ${call};${tell}`]));
-  const { obstacles } = await project(script(head, handlers), ['kafkajs']);
-  expect(await obstacles()).toEqual({ free: '', paid: 'gap', open: 'gap', nested: 'gap' });
+  const { run } = await project(script(head, handlers), ['kafkajs']);
+  const protections = (await run('scan')).findings.map(({ handler, rewrite }) => [handler.name, rewrite.protection]);
+  expect(Object.fromEntries(protections)).toEqual({
+    free: 'last-write',
+    paid: 'conditional',
+    open: 'conditional',
+    nested: 'conditional',
+  });
 });
 
 test('an unawaited query follows the commit, unless its order matters or the owner waits for it', async () => {

@@ -16,7 +16,7 @@ import { checkCollections } from '../shared/rules/mongodb-rules.js';
 import { checkCommit, checkSharedConnection } from '../shared/rules/own-transactions.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
 import { checkForeignScopes } from '../shared/rules/pool-rules.js';
-import { withPoolLibrary } from '../shared/rules/service-rules.js';
+import { checkDatabase, withPoolLibrary } from '../shared/rules/service-rules.js';
 import { listSharedPromises } from '../shared/rules/shared-promises.js';
 import { backgroundCalls } from '../shared/trace/background.js';
 import { commonFrameOf } from '../shared/trace/branches.js';
@@ -48,7 +48,7 @@ export function findObstacles(plan: Plan, moved: Verdict): Pick<Draft, 'obstacle
   checkForeignScopes({ ...state, verdict: boundaries });
   // A question about the move is no obstacle: the owner is asked once the scope is chosen.
   const unmovable = moved.reasons.length > 0 ? moved.firstCause() : undefined;
-  const obstacle = unmovable ?? boundaries.firstCause() ?? findObstacle(plan);
+  const obstacle = unmovable ?? boundaries.firstCause() ?? findObstacle(plan) ?? (doubt && findRefusal(state));
   if (obstacle !== null || holdsOutput(state.code)) return { obstacle, doubt };
   const isProved =
     doubt === null &&
@@ -58,6 +58,13 @@ export function findObstacles(plan: Plan, moved: Verdict): Pick<Draft, 'obstacle
 }
 
 const OLD_RUNTIME = "The runtime is too old to hold it here: run 'outboxify update --write' first.";
+
+/** A doubtful hold must not cost the handler its offer: a scope that begins later may pass the rules for the database. */
+function findRefusal(state: PlanState): string | null {
+  const verdict = new Verdict(state.code.context.answers);
+  checkDatabase({ ...state, verdict }, { isQuiet: true });
+  return verdict.reasons.length > 0 ? (verdict.firstCause() ?? null) : null;
+}
 
 function findObstacle({ state, commits: { stuck, writes }, coverage, traced, unclear }: Plan): string | null {
   const { steps } = state;
