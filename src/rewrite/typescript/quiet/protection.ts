@@ -25,6 +25,7 @@ import { isUndoneWith } from '../shared/rules/own-transactions.js';
 import { indexOf } from '../shared/trace/step-index.js';
 import type { Commits } from './commits.js';
 import { findCommitBetween } from './deferral.js';
+import { isRetryLoop } from './failed-sends.js';
 import { isAfterHook, listHookWrites, type HookEffect } from './hook-effects.js';
 import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { listLogWrites } from './publishers.js';
@@ -173,7 +174,7 @@ export function findGaps(
   const lastWrites = listLastWrites(state, writes, send).filter((write) => !isInFailurePath(write));
   const all = [...between, ...earlierSends];
   const commitsOf = (each: TraceStep): readonly Level[] =>
-    lastWrites.some((write) => precedes(steps, each, write)) ? [] : (barriers.get(each) ?? [each]);
+    lastWrites.some((write) => precedes(steps, each, write)) ? [] : (barriers.get(each) ?? [withRetries(each)]);
   const commits = all.flatMap(commitsOf);
   const isOnEveryPath = (commit: Level): boolean =>
     commit === step ||
@@ -184,6 +185,11 @@ export function findGaps(
     gaps: [...levels, send.lostWork ?? []].flat(),
     certainGaps: levels.filter((_, at) => commitsOf(all[at] ?? step).some(isOnEveryPath)),
   };
+}
+
+/** Returns the loop that retries a send, or else the send. Unlike other loops, that one has a round in every run. */
+function withRetries(send: TraceStep): Level {
+  return loopsAround(send).find(({ node }) => levelsOf(send).some((level) => isRetryLoop(level, node))) ?? send;
 }
 
 /** True if a send is over before any write of its run begins, so it has nothing to commit. */

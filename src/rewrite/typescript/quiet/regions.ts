@@ -155,7 +155,8 @@ function holdLastWrites(code: Code, fn: FunctionNode, findings: HandlerFindings)
     if (best.coverage.hasLastWrites) break;
   }
   // The earlier writes may belong to the same transaction.
-  const whole = best?.state.steps.some(opensTransaction) === true && !isSpent ? tryWhole(code, fn, findings) : null;
+  const hasTransaction = best !== null && (best.isInOuterTransaction || best.state.steps.some(opensTransaction));
+  const whole = hasTransaction && !isSpent ? tryWhole(code, fn, findings) : null;
   if (whole !== null) return { part: whole, blocked: null, obstacle: null };
   return { part: best && toPart(findings, best, 'later-ones', obstacle), blocked, obstacle };
 }
