@@ -61,7 +61,9 @@ function createDecorator(called: (...args: never[]) => unknown, getOptions: () =
     const owner = typeof target === 'function' ? target : target.constructor;
     const origin = { site, caller: `${owner.name}.${String(key)}` };
     const scoped: AsyncMethod = async function (this: unknown, ...args) {
-      const options = { ...getOptions(), origin };
+      // This file may be added to an older copy, whose `withOutbox` declares fewer protections.
+      const given: Omit<ScopeOptions, 'protection'> = getOptions();
+      const options = { ...given, origin };
       return await withOutbox(options, () => method.apply(this, args));
     };
     Object.defineProperties(scoped, { name: { value: method.name }, length: { value: method.length } });
