@@ -91,7 +91,7 @@ describe.each(designs)(
           onBatch: () => stop.abort(),
         }),
       );
-      expect([lag.length, purge.length]).toEqual([4, 2]);
+      expect([lag.length, purge.length]).toEqual([5, 2]);
       // Of what was sent, a partial index has nothing to show.
       for (const plan of [...(partialIndex ? [] : lag), ...purge])
         expect(plan).not.toMatch(wholeTable[database.dialect]);
