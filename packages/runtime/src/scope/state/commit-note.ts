@@ -5,6 +5,8 @@ import type { OutboxRow } from '../../store/shared/types.js';
 import type { Frame } from './scope.js';
 
 export interface NotedRow extends OutboxRow {
+  /** Repeated here, because the row type of an older outbox lacks it. */
+  readonly delivery?: string;
   readonly commitNote?: CommitNote;
 }
 
@@ -33,7 +35,7 @@ export function addCommitNote(
 }
 
 /** Moves the note into `delivery`, where every release ignores a field that it does not know. */
-export function embedCommitNote({ commitNote, ...row }: NotedRow): OutboxRow {
+export function embedCommitNote({ commitNote, ...row }: NotedRow): NotedRow {
   if (commitNote === undefined || row.delivery === undefined) return row;
   return { ...row, delivery: `${row.delivery.slice(0, -1)},"commitNote":${JSON.stringify(commitNote)}}` };
 }
