@@ -62,7 +62,7 @@ function createDecorator(called: (...args: never[]) => unknown, getOptions: () =
     const origin = { site, caller: `${owner.name}.${String(key)}` };
     const scoped: AsyncMethod = async function (this: unknown, ...args) {
       // This file may be added to an older copy, whose `withOutbox` declares fewer protections.
-      const given: Omit<ScopeOptions, 'protection'> = getOptions();
+      const given = getOptions() as ScopeOptions & { readonly protection?: 'gap' };
       const options = { ...given, origin };
       return await withOutbox(options, () => method.apply(this, args));
     };
