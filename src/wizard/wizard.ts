@@ -165,7 +165,14 @@ function alwaysOffered(session: Session, view: ProjectView): readonly Action[] {
       await runAndSave(session, { title: 'OUTBOX-MIGRATION.md', args: ['plan', ...view.facts.subscriberArgs], saving });
   };
   const label = view.steps.some(({ id }) => id === 'plan') ? 'Write the plan' : 'Update the plan';
+  const overview = {
+    value: 'overview',
+    label: 'Preview all handlers',
+    about: 'One line for each handler, and one question for each publisher. Changes nothing.',
+    run: () => runShown(session, ['rewrite', '--all', '--to', 'dual-publish']),
+  };
   return [
+    ...(view.steps.some(({ id, targets }) => id === 'dual-publish' && targets.length > 1) ? [overview] : []),
     { value: 'scan', label: 'Show all findings', about: 'Changes nothing.', run: () => runShown(session, ['scan']) },
     { value: 'plan', label, about: 'An overview and a checklist for the team.', run: plan },
   ];

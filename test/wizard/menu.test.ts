@@ -9,6 +9,22 @@ function sessionAnswering(...answers: string[]) {
   return { asker: { choose }, git, print: vi.fn(), style: createStyle(false), done: [], refused: [] };
 }
 
+const emptyView = {
+  facts: { handlers: [], subscribers: [{}], services: [], mails: [], subscriberArgs: [] },
+  figures: { guessed: 0, inProcess: 0, isComplete: true },
+  inFlight: [],
+  ciWarnings: [],
+  refused: [],
+};
+
+test('several handlers can be previewed together, which writes nothing', async () => {
+  const targets = ['lend', 'renew'].map((name) => ({ name, label: name, args: [name] }));
+  const view = { ...emptyView, steps: [{ id: 'dual-publish', targets }] };
+  const run = vi.fn();
+  await runSession({ ...sessionAnswering('overview', 'finish'), flags: [], read: () => view, run } as never);
+  expect(run.mock.calls).toEqual([[['rewrite', '--all', '--to', 'dual-publish']]]);
+});
+
 test('the last way of saving is preselected, and at first no push', async () => {
   const session = sessionAnswering('commit', 'skip', 'pr', 'skip');
   for (let round = 0; round < 4; round++)
@@ -24,12 +40,8 @@ test('the last way of saving is preselected, and at first no push', async () => 
 test('a skipped rewrite keeps its place, and a refused one is no longer offered', async () => {
   const step = (id: string, name: string) => ({ id, targets: [{ name, label: name, args: [name] }] });
   const view = {
-    facts: { handlers: [], subscribers: [{}], services: [], mails: [], subscriberArgs: [] },
-    figures: { guessed: 0, inProcess: 0, isComplete: true },
-    inFlight: [],
-    ciWarnings: [],
+    ...emptyView,
     steps: [step('dual-publish', 'lend'), step('inbox', 'mail')],
-    refused: [],
     describe: () => '',
     prepare: (id: string) => {
       const reasons = id === 'inbox' ? [{ code: 'scan-differs', message: '' }] : [];
