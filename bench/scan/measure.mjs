@@ -27,5 +27,5 @@ export function measure([command, ...args], folder) {
   if (error) throw error;
   if (status !== 0 && status !== 1) throw new Error(`${command} ended with ${signal ?? status}: ${stderr}`);
   const used = /^usage (\d+) (\d+)$/m.exec(stderr);
-  return { seconds, cpu: used && Number(used[2]) / 1e6, megabytes: used && Math.round(Number(used[1]) / 1024), stdout };
+  return { seconds, cpu: used && Number(used[2]) / 1e6, megabytes: used && Math.round(Number(used[1]) / 1024), stdout, stderr };
 }

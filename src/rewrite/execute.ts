@@ -332,14 +332,19 @@ export interface RewritePreview {
   readonly patch: string;
 }
 
-export function previewRewrite(input: RewriteInput, finding: Finding, wishes: RewriteWishes = {}): RewritePreview {
+export function previewRewrite(
+  input: RewriteInput,
+  finding: Finding,
+  wishes: RewriteWishes = {},
+  hasPatch = true,
+): RewritePreview {
   const subject = isMail(finding.publish) ? undefined : brokerFindingOf(input.analysis.result.findings, finding);
   const findings: HandlerFindings | null =
     subject === undefined ? [finding] : findingsOfHandler(input.analysis, subject);
   if (findings === null) return { possible: false, reasons: [], patch: '' };
   const to = (subject ?? finding).stage === 'legacy' ? 'dual-publish' : 'outbox-only';
   const { result, codemod } = planRewrite(findings, to, contextFor(input, finding.handler.file, wishes));
-  const shown = preview(input.workspace, result, finding.handler);
+  const shown = preview(input.workspace, result, finding.handler, hasPatch);
   if (codemod === PLAIN_TRANSACTION) return { ...shown, needsNoOutbox: true };
   return 'protections' in result ? { ...shown, protections: result.protections } : shown;
 }
@@ -354,6 +359,7 @@ function preview(
   workspace: Workspace,
   result: CodemodResult,
   subject: Finding['handler'] | Subscriber,
+  hasPatch = true,
 ): RewritePreview {
   if (result.kind === 'blocked') {
     const { reasons, snippet, protection } = result;
@@ -363,7 +369,7 @@ function preview(
   if (result.kind !== 'edits') return { possible: false, reasons: [result.reason], patch: '' };
   try {
     const plain = toChanges(workspace, result.edits, result.newFiles);
-    const changes = plain.map((each) =>
+    const changes = (hasPatch ? plain : []).map((each) =>
       explainOptions(workspace, fitLines(workspace, breakLongLines(workspace, each))),
     );
     return { possible: true, reasons: [], protection: result.protection, patch: toPatch(changes) };

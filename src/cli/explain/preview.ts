@@ -37,7 +37,7 @@ export type PreviewOf = (finding: Finding) => Preview;
  */
 export async function createPreview(
   analysis: Analysis,
-  { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
+  { workspace, config, hasPatch = true }: Pick<CommandContext, 'workspace' | 'config'> & { hasPatch?: boolean },
   toVerify: readonly Finding[] = [],
   onProgress?: RewriteInput['onProgress'],
 ): Promise<PreviewOf> {
@@ -79,6 +79,8 @@ export async function createPreview(
     const { needsNoOutbox = false, ...planned } = previewRewrite(
       { analysis, workspace: withOutbox, config: complete },
       finding,
+      {},
+      hasPatch,
     );
     if (!service) return planned;
     const isOfPhp = isPhp(finding.handler.file);

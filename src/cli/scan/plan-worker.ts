@@ -17,7 +17,7 @@ async function planHandlers(job: PlanJob): Promise<void> {
   const analysis = analyse(workspace, config, { paths: job.paths });
   const handlers = groupByHandler(analysis.result.findings);
   if (stateOf(workspace, handlers) !== job.state) return;
-  const previewOf = await createPreview(analysis, { workspace, config });
+  const previewOf = await createPreview(analysis, { workspace, config, hasPatch: false });
   let reportedFiles = 0;
   for (const [index, findings] of [...handlers.entries()].reverse()) {
     if (Atomics.exchange(job.begun, index, 1) === 1) continue;

@@ -21,6 +21,8 @@ export function scanAndPlan(context: CommandContext, paths: readonly string[]): 
   return withResultCache(context.workspace, { name: 'plans', inputs }, async (workspace) => {
     const recorded = { ...context, workspace };
     const { result, analysis } = await scanProject(recorded, paths);
+    // bench/scan.mjs compares the plans with the scan before them.
+    performance.mark('scanned', { detail: process.cpuUsage() });
     if (result.findings.length === 0) return { result, verdicts: new Map() };
     return { result, verdicts: await planAll(recorded, paths, await analysis()) };
   });
@@ -38,7 +40,7 @@ async function planAll(context: CommandContext, paths: readonly string[], analys
     let previewOf;
     for (const [index, own] of handlers.entries()) {
       for (const { handler } of own) count(handler.file);
-      previewOf ??= await createPreview(analysis, context);
+      previewOf ??= await createPreview(analysis, { workspace, config, hasPatch: false });
       for (const [id, verdict] of pool.take(index) ?? toVerdicts(own, previewOf)) verdicts.set(id, verdict);
     }
     return verdicts;

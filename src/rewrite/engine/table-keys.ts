@@ -4,6 +4,7 @@
  */
 import type { ServiceConfig } from '../../core/config.js';
 import { oncePerText } from '../../core/memo.js';
+import { builtBy } from '../../frontends/typescript/built.js';
 import { readDefinitions, type Definition } from '../../tables/definitions.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { toTableKey } from './shared-transaction.js';
@@ -36,8 +37,9 @@ export function tableKeysIn(
   const dialect = database === null || database === 'mongodb' ? 'postgresql' : database;
   const wordsIn = oncePerText((file) => (workspace.read(file) ?? '').toLowerCase().replaceAll('_', ''));
   const definitionsIn = oncePerText((file) => readDefinitions(workspace, file, dialect));
+  const written = files.filter((file) => builtBy(file, workspace.read(file) ?? '') === null);
   const definitionsOf = (table: string): readonly Definition[] =>
-    files
+    written
       .filter((file) => wordsIn(file).includes(table))
       .flatMap(definitionsIn)
       .filter(({ names }) => names.some((name) => toModelKey(name) === table || toTableKey(name) === table));

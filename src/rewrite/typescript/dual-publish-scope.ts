@@ -20,6 +20,7 @@ import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
 import { guardAbsentWrites } from './quiet/absent-writes.js';
 import { withCallbacksAhead } from './quiet/after-commit.js';
 import { findCatchWithEffects } from './quiet/compensation.js';
+import { getBudget } from './quiet/draft.js';
 import { planQuietly } from './quiet/quiet-scope.js';
 import { isEarlier } from './quiet/regions.js';
 import { planWithStoredCalls } from './quiet/stored-calls.js';
@@ -48,7 +49,11 @@ function chooseScope(findings: HandlerFindings, context: CodemodContext): Codemo
   const gapId = findGapId(findings, context);
   if (context.answers[gapId] === 'close') return withAnswer(inOneTransaction(), gapId, 'close');
   const closed = context.answers[gapId] === undefined ? planIfAnswersNeedIt(findings, context) : null;
-  return closed ?? planWithStoredCalls(code, findings, gapId, (each) => planWithCallbacks(each, fn, findings, gapId));
+  if (closed !== null) return closed;
+  return planWithStoredCalls(code, findings, gapId, (trial) => {
+    getBudget(trial, fn).isSpent = getBudget(code, fn).isSpent;
+    return planWithCallbacks(trial, fn, findings, gapId);
+  });
 }
 
 /** Stores the messages of callbacks that run after a commit ahead, if that protects more of them. */
@@ -83,8 +88,7 @@ function findGapId([{ handler }]: HandlerFindings, { answers }: CodemodContext):
 function planIfAnswersNeedIt(findings: HandlerFindings, context: CodemodContext): CodemodResult | null {
   if (!hasOneTransactionAnswer(context.answers)) return null;
   const result = planOneTransaction(findings, context);
-  if ('answers' in result && hasOneTransactionAnswer(result.answers ?? {})) return result;
-  return null;
+  return 'answers' in result && hasOneTransactionAnswer(result.answers ?? {}) ? result : null;
 }
 
 function hasOneTransactionAnswer(answers: Readonly<Record<string, string>>): boolean {

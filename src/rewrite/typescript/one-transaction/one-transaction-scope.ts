@@ -12,6 +12,7 @@ import { enclosingFunction, findIn, type FunctionNode } from '../../../editing/a
 import { readRecovery } from '../../../scaffold/node/recovery.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
+import { isRefused } from '../../engine/results.js';
 import { Verdict } from '../../engine/verdict.js';
 import { checkCallers } from '../shared/capture/enclosed-handlers.js';
 import { planEvents } from '../shared/capture/routes.js';
@@ -69,10 +70,6 @@ export function planOneTransaction(findings: HandlerFindings, context: CodemodCo
   if (!isRefused(inside)) return inside;
   // If both are refused, the reasons for the inner scope are reported only on MongoDB.
   return isRefused(around) && context.service.database === 'mongodb' ? inside : around;
-}
-
-function isRefused(result: CodemodResult): boolean {
-  return result.kind === 'blocked' && result.reasons.length > 0;
 }
 
 /** True if a region is in a `try` that commits, and whose `catch` does not throw. */

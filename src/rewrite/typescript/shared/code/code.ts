@@ -8,7 +8,7 @@
 import type { Analysis } from '../../../../analysis/analysis.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';
-import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
+import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import type { Span } from '../../../../core/place.js';
 import type { ts } from '../../../../core/typescript.js';
 import { findCall, findFunction, type FunctionNode } from '../../../../editing/ast.js';
@@ -60,13 +60,16 @@ const getCallResolver = oncePerObject((analysis: Analysis) =>
   ),
 );
 
-const getFunctionFinder = oncePerObject((project: Project) =>
-  oncePerObject((span: Span) => {
-    const source = project.source(span.file);
-    if (source === null) return null;
-    return findFunction(source, span);
-  }),
-);
+const oncePerSpan = <Found>(find: (source: ts.SourceFile, span: Span) => Found | null) =>
+  oncePerObject((project: Project) =>
+    oncePerObject((span: Span) => {
+      const source = project.source(span.file);
+      return source && find(source, span);
+    }),
+  );
+
+const getFunctionFinder = oncePerSpan(findFunction);
+const getCallFinder = oncePerSpan(findCall);
 
 /** Returns one empty object per project, analysis and settings. Only its identity is used, as `Code.view`. */
 const viewsOf = oncePerObject((_: Project) => oncePerPair((_analysis: Analysis, _settings: string) => ({})));
@@ -77,15 +80,7 @@ const viewsOf = oncePerObject((_: Project) => oncePerPair((_analysis: Analysis, 
  */
 export function oncePerView<Key, Fact>(find: (code: Code, key: Key) => Fact): (code: Code, key: Key) => Fact {
   const factsOf = oncePerObject((_: object) => new Map<Key, Fact>());
-  return (code, key) => {
-    const facts = factsOf(code.view);
-    let fact = facts.get(key);
-    if (fact === undefined) {
-      fact = find(code, key);
-      facts.set(key, fact);
-    }
-    return fact;
-  };
+  return (code, key) => getOrMake(factsOf(code.view), key, () => find(code, key));
 }
 
 /** The project's syntax trees, joined with what the analysis knows about their calls. */
@@ -152,9 +147,7 @@ export class Code {
   }
 
   callAt(span: Span): ts.CallExpression | null {
-    const source = this.project.source(span.file);
-    if (source === null) return null;
-    return findCall(source, span);
+    return getCallFinder(this.project)(span);
   }
 
   callersOf(fn: FunctionNode): readonly ts.CallExpression[] {

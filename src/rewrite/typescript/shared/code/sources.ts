@@ -4,6 +4,7 @@ import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js'
 import type { ts } from '../../../../core/typescript.js';
 import { walk } from '../../../../editing/ast.js';
 import { isSource, isTestFile, type Project } from '../../../../editing/project.js';
+import { builtBy } from '../../../../frontends/typescript/built.js';
 import { isBuilt } from '../../../../frontends/typescript/sources.js';
 import { isInFolder } from '../../../../workspace/paths.js';
 import { filesIn } from '../../../../workspace/workspace.js';
@@ -19,11 +20,12 @@ export interface Source {
 
 const listedIn = oncePerObject(({ workspace }: Project) => new Set(workspace.files()));
 
-/** Returns a file's text. Null for a test, and for a file that is not a source file of the workspace. */
+/** Returns a file's text. Null for a test, a bundle, and a file that is not a source file of the workspace. */
 const sourceAt = oncePerPair((project: Project, file: string): Source | null => {
   const listed = listedIn(project);
   if (!isSource(file) || isTestFile(file) || !listed.has(file) || isBuilt(file, listed)) return null;
-  return { file, text: project.text(file) ?? '' };
+  const text = project.text(file) ?? '';
+  return builtBy(file, text) === null ? { file, text } : null;
 });
 
 const knownImports = oncePerObject((_: Project) => new Map<string, readonly string[]>());
@@ -135,8 +137,7 @@ export function oncePerService<Key, Fact>(find: (code: Code, key: Key) => Fact):
   const factsOf = oncePerObject((_: Project) => new Map<string, Map<Key, Fact>>());
   return (code, key) => {
     const name = `${code.context.service.name} ${String(code.hasLibraries)}`;
-    const facts = factsOf(code.project).get(name) ?? new Map<Key, Fact>();
-    factsOf(code.project).set(name, facts);
+    const facts = getOrMake(factsOf(code.project), name, () => new Map<Key, Fact>());
     return getOrMake(facts, key, () => find(code, key));
   };
 }

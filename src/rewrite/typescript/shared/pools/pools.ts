@@ -9,7 +9,7 @@
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, isInside, type FunctionNode } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
-import type { Code } from '../code/code.js';
+import { oncePerView, type Code } from '../code/code.js';
 import {
   findInSources,
   isImported,
@@ -210,9 +210,7 @@ function findOuterAssignment(fn: FunctionNode): string | null {
  */
 export function countInstances(code: Code, owner: ts.ClassLikeDeclaration, depth: number): number {
   if (depth > MAX_DEPTH) return 1;
-  const subclasses = findUsesOfClass(code, owner, ts.isClassLike, baseOf).map((each) =>
-    countInstances(code, each, depth + 1),
-  );
+  const subclasses = subclassesOf(code, owner).map((each) => countInstances(code, each, depth + 1));
   return Math.max(
     1,
     sum([...subclasses, ...constructionsOf(code, owner).map((each) => countRuns(code, each, depth + 1))]),
@@ -220,9 +218,13 @@ export function countInstances(code: Code, owner: ts.ClassLikeDeclaration, depth
 }
 
 /** Returns each `new` of a class in the service's sources. */
-export function constructionsOf(code: Code, owner: ts.ClassLikeDeclaration): readonly ts.NewExpression[] {
-  return findUsesOfClass(code, owner, ts.isNewExpression, ({ expression }) => expression);
-}
+export const constructionsOf = oncePerView((code, owner: ts.ClassLikeDeclaration) =>
+  findUsesOfClass(code, owner, ts.isNewExpression, ({ expression }) => expression),
+);
+
+const subclassesOf = oncePerView((code, owner: ts.ClassLikeDeclaration) =>
+  findUsesOfClass(code, owner, ts.isClassLike, baseOf),
+);
 
 function findUsesOfClass<Use extends ts.Node>(
   code: Code,
