@@ -3,6 +3,7 @@
 // Of each checkout it draws up to `--sample` broker findings, always the same ones, and runs the commands on a copy:
 // `migration outbox --write`, and then the rewrite to dual-publish with its verification.
 // With `--labelled` it takes the findings of the dual writes in bench/scan/labels.csv, and counts those. Name each checkout owner__name.
+// With `--previews` it only prints what `scan` offers for each, with the reasons and questions, for labelling.
 // Questions get their recommended choice, or else their first. Each risk counts as one question.
 // With `--answers`, a handler that the file lists is also rewritten with its answer to `gap`, for `protectedWithAnswers`.
 // If set-up asks for the database, it gets the one that the checkout's settings name, and the service's patches count as 'asks'.
@@ -23,7 +24,7 @@ import { serviceOf } from '../dist/src/workspace/services.js';
 import { DUAL_WRITES, matches, parseLabels } from './scan/score.mjs';
 import { open, setUp } from './set-up.mjs';
 
-const options = { sample: { type: 'string', default: '8' }, labelled: { type: 'boolean' }, answers: { type: 'string' }, patches: { type: 'string' } };
+const options = { sample: { type: 'string', default: '8' }, labelled: { type: 'boolean' }, answers: { type: 'string' }, patches: { type: 'string' }, previews: { type: 'boolean' } };
 const { values, positionals: checkouts } = parseArgs({ options, allowPositionals: true });
 const missing = checkouts.find((folder) => !existsSync(folder));
 if (checkouts.length === 0 || missing !== undefined || !/^[1-9]\d*$/.test(values.sample)) {
@@ -41,7 +42,7 @@ for (const folder of checkouts) {
     cpSync(folder, copy, { recursive: true, verbatimSymlinks: true });
     const attempts = await measure(copy, path.basename(path.resolve(folder)));
     if (attempts.length > 0) repositories.push(attempts);
-    else console.log(`no-findings\t${folder}`);
+    else if (!values.previews) console.log(`no-findings\t${folder}`);
   } catch (error) {
     // A repository in which the tool crashes counts as one without a patch.
     console.log(`crash\t${folder}\t${error.stack}`);
@@ -50,6 +51,7 @@ for (const folder of checkouts) {
     rmSync(copy, { recursive: true, force: true });
   }
 }
+if (values.previews) process.exit();
 const refusals = {};
 for (const attempts of repositories)
   for (const code of new Set(attempts.flatMap(({ codes }) => codes))) refusals[code] = (refusals[code] ?? 0) + 1;
@@ -94,7 +96,7 @@ async function measure(copy, repository) {
   const dualWrites = values.labelled ? readDualWrites(repository) : null;
   // `init` would only write down these services, at the price of one more analysis.
   const { drawn, promised, workspace, services } = await scan(copy, dualWrites);
-  if (drawn.length === 0) return [];
+  if (drawn.length === 0 || values.previews) return [];
   const needed = new Set(drawn.map(({ handler }) => serviceOf(services, handler.file)));
   const setUps = new Map([...needed].map((service) => [service, setUp(workspace, service, 'outbox')]));
   const input = open(copy);
@@ -152,6 +154,13 @@ async function scan(copy, dualWrites) {
   const drawn = draw(analysis.result.findings, dualWrites);
   if (drawn.length === 0) return { drawn };
   const preview = await createPreview(analysis, { workspace, config });
+  for (const finding of values.previews ? drawn : []) {
+    const { handler, publish } = finding;
+    const { protection, reasons, questions = [] } = preview(finding);
+    const refusals = reasons.filter(({ code }) => code !== 'no-outbox').map(({ message }) => message);
+    const place = `${handler.file}:${(publish.path[0] ?? publish).line}`;
+    console.log([place, refusals.length > 0 ? 'refused' : protection, ...refusals, ...questions.map(({ text }) => text)].join('\t'));
+  }
   const isOffer = ({ possible, reasons, questions = [] }) => possible || (reasons.length === 0 && questions.length > 0);
   const promised = new Set(drawn.filter((finding) => isOffer(preview(finding))).map(({ id }) => id));
   return { drawn, promised, workspace, services: withHandlerPackages(workspace, config.services, analysis) };

@@ -430,3 +430,10 @@ it("names no callback of another object's constructor in a gap", async () => {
 
   expect(await obstacles()).toEqual({ reads: '', mails: 'gap' });
 });
+
+it('states a gap for the second of two sends through one publisher, although that may return early', async () => {
+  const head = `${onKnex}\nasync function tell(id: number) {\n  if (process.env.MUTED) return null;\n  return queue.add('lent', { id });\n}`;
+  await expectProtections(head, {
+    twice: [`${save}\nconst job = await tell(id);\ngiven.at = job.timestamp;\nawait tell(id + 1);`, 'gap'],
+  });
+});

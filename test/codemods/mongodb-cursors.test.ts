@@ -5,6 +5,7 @@ it('states a gap where a cursor makes the runtime commit the write', async () =>
   const cases = [
     ['await Loan.create({ id }); await Loan.find({ id }).lean();', 'gap'],
     ['const loan = await Loan.findById(id); await loan.save(); await Loan.find();', 'gap'],
+    ['await Loan.create({ id }); await mongoose.model(process.env.MODEL).find();', 'conditional'],
     ['await Loan.create({ id }); await Book.aggregate([]);', 'gap'],
     ['await Loan.create({ id }); await Book.find();', 'all-writes'],
     ['const loan = new Loan({ id }); await loan.save(); await Book.find();', 'all-writes'],

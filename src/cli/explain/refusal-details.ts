@@ -23,7 +23,7 @@ export const refusalDetails: Readonly<Record<string, readonly string[]>> = {
     'Without a joined pool, this covers a hook that publishes, a hook or validator that queries, and a Prisma extension that opens its own transaction. In PHP, it covers a hook whose message cannot join the flush that a bundle makes outside it, as when another listener or an outside call lies between the two.',
   ],
   'not-async': [
-    'A function need not be async if it returns a promise chain, starts one that ends in a `catch`, or, with a joined pool, takes an error-first callback. The last kind has to write through `pool.query(sql, callback)` of pg or mysql2, or through `util.callbackify` in the same file. It has to begin each callback with `if (error) return callback(error)`, and call its own callback once on every path.',
+    'A function need not be async if it is a callback of `then` in a quiet scope, returns a promise chain, starts one that ends in a `catch`, or, with a joined pool, takes an error-first callback. The last kind has to write through `pool.query(sql, callback)` of pg or mysql2, or through `util.callbackify` in the same file. It has to begin each callback with `if (error) return callback(error)`, and call its own callback once on every path.',
   ],
   'mixed-transactions': [
     "For example, a write bypasses a caller's or a subscriber's transaction, or one that has locked rows of its table.",

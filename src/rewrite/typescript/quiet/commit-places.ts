@@ -5,7 +5,7 @@
  *   await commitSoFar();           // inserted
  *   await writeFile(path, order);  // the barrier
  *
- * The place must be in an async function, and must not change the order in which concurrent requests see shared state.
+ * The place must be in an async function or a callback of `then`, and must not change the order in which concurrent requests see shared state.
  */
 import { ts } from '../../../core/typescript.js';
 import {
@@ -33,6 +33,7 @@ import {
   type TraceStep,
 } from '../shared/code/steps.js';
 import { useOf } from '../shared/code/uses.js';
+import { isThenCallback } from '../shared/edits/wrap.js';
 import { changedBy } from '../shared/rules/changed-values.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
 import { cannotFollow, commonFrameOf } from '../shared/trace/branches.js';
@@ -184,7 +185,7 @@ export function canCommitAt(state: PlanState, place: Level): boolean {
 
 function canAwaitAt({ frame, node }: Level): boolean {
   const isInRegion = frame.statements?.some((top) => isInside(node, top)) ?? true;
-  return isInRegion && isAsync(frame.fn) && enclosingFunction(node) === frame.fn;
+  return isInRegion && (isAsync(frame.fn) || isThenCallback(frame.fn)) && enclosingFunction(node) === frame.fn;
 }
 
 /** True if a commit can stand in a helper with other callers. */

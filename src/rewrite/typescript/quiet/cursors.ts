@@ -9,21 +9,24 @@ import { methodOf } from '../shared/code/method-name.js';
 import { isWrite, type QueryStep, type TraceStep } from '../shared/code/steps.js';
 import { injectionsOf } from '../shared/values/constants.js';
 import { bare, endsOf } from '../shared/values/origins.js';
+import type { Wait } from './waits.js';
 
 const MAX_DEPTH = 8;
 
-/** True for a read whose cursor may cover an earlier write. A collection that the source does not show may be any. */
-export function opensCursorOnWrite(code: Code, steps: readonly TraceStep[], read: QueryStep): boolean {
+/** Tells whether a read's cursor covers an earlier write. That is `possible` if the source does not show a collection. */
+export function classifyCursor(code: Code, steps: readonly TraceStep[], read: QueryStep): Wait {
   const { node, orm } = read;
-  if ((orm.id !== 'mongoose' && orm.id !== 'mongodb') || !ts.isCallExpression(node)) return false;
+  if ((orm.id !== 'mongoose' && orm.id !== 'mongodb') || !ts.isCallExpression(node)) return 'none';
   const position = steps.findIndex((step) => step.node === node && step.frame === read.frame);
   const writes = steps.slice(0, position).filter(isWrite);
   const methods = findChain(code, node)?.links.map(({ method }) => method) ?? [methodOf(node)];
   // In `find().countDocuments()`, the later call decides.
   const operation = methods.findLast((method) => /^(?:find|aggregate|count|distinct)/.test(method));
-  if (operation !== 'find' && operation !== 'aggregate') return false;
-  const own = operation === 'find' ? findCollection(code, node, 0) : null;
-  return writes.some((write) => own === null || (findCollection(code, write.node, 0) ?? own) === own);
+  if (writes.length === 0 || (operation !== 'find' && operation !== 'aggregate')) return 'none';
+  const own = findCollection(code, node, 0);
+  const written = writes.map((write) => findCollection(code, write.node, 0));
+  if (operation === 'aggregate' || (own !== null && written.includes(own))) return 'certain';
+  return own === null || written.includes(null) ? 'possible' : 'none';
 }
 
 /** Returns a key for the collection of a query, a model or a document. */

@@ -17,7 +17,7 @@ import type { Code } from '../shared/code/code.js';
 import { Budget, checkHeldSteps, resetComparisons } from '../shared/code/limits.js';
 import { rangeOf, type ExternalStep, type Level, type TraceStep } from '../shared/code/steps.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
-import { checkMovable } from '../shared/edits/wrap.js';
+import { checkMovable, isThenCallback } from '../shared/edits/wrap.js';
 import { findWaitingPromise } from '../shared/queries/query-callbacks.js';
 import { isTask } from '../shared/queries/tasks.js';
 import {
@@ -189,7 +189,7 @@ function toDraft(reading: TracedRegion, findings: HandlerFindings): Draft {
   const fullState = { ...reading.state, findings };
   const hasWrites = holdsWrites(findings);
   const moveVerdict = new Verdict(fullState.code.context.answers);
-  if ('list' in region) checkMovable(region, moveVerdict);
+  if ('list' in region) checkMovable(region, moveVerdict, isThenCallback(region.fn));
   const planFor = (scope: ScopeState, sends: readonly Send[]): Plan => {
     const commits = planCommits(scope, sends, hasWrites);
     return { sends, commits, coverage: findCoverage(scope, sends, commits) };

@@ -11,13 +11,16 @@
 import type { ts } from '../../../core/typescript.js';
 import type { DeclarableCall } from '../../engine/questions/protection.js';
 import { findChain, isInvocation } from '../shared/code/chains.js';
-import { describe, isQuery, levelsOf, type Level, type TraceStep } from '../shared/code/steps.js';
+import { describe, isQuery, isUnder, levelsOf, type Level, type TraceStep } from '../shared/code/steps.js';
 import { listDeclarableCalls } from '../shared/rules/harmless-calls.js';
 import { indexOf } from '../shared/trace/step-index.js';
-import { opensCursorOnWrite } from './cursors.js';
+import { classifyCursor } from './cursors.js';
 import type { Draft } from './draft.js';
 import { describeObservableReadHook } from './hook-effects.js';
+import { holdsOutput } from './marker-places.js';
 import { mayTimeOut } from './outside.js';
+import { findUnseenOutput, hasUnseenOutput } from './unseen-output.js';
+import { classifyWait, listCalls } from './waits.js';
 
 export interface Gap {
   readonly node: ts.Node;
@@ -61,12 +64,23 @@ function explainCause(draft: Draft, gap: Level): string | null {
     return `The write commits whenever ${describe(gap.node)} has to wait for a connection. To prevent that, move it before the write.`;
   const hook = call?.read === undefined ? null : describeObservableReadHook(state, call.read);
   if (hook !== null) return `${describe(gap.node)} may run ${hook}.`;
-  if (call?.read !== undefined && opensCursorOnWrite(code, steps, call.read))
+  if (call?.read !== undefined && classifyCursor(code, steps, call.read) === 'certain')
     return `The write has to commit before ${describe(gap.node)}, whose cursor runs outside the transaction and could miss it.`;
   if (own !== undefined && isQuery(own) && own.action === 'transaction')
     return `The write has to commit before ${describe(gap.node)}, which begins a transaction of its own.`;
   if (isInvocation(gap.node) && findChain(code, gap.node) !== null && mayTimeOut(code, gap))
     return `The write has to commit before ${describe(gap.node)}, because the client may time that read out, by its own option or the pool's.`;
+  if (call !== undefined && draft.commits.places.some((place) => isUnder(call, place))) {
+    const output = hasUnseenOutput(code, call) ? findUnseenOutput(code, call.node) : null;
+    if (output !== null && output !== call.node)
+      return `The write has to commit before ${describe(gap.node)}, because the runtime cannot delay ${describe(output)}.`;
+    if (
+      output === null &&
+      holdsOutput(code) &&
+      listCalls(call).every((each) => classifyWait(state, each) !== 'certain')
+    )
+      return `The write has to commit before ${describe(gap.node)}, which could otherwise overtake an earlier send.`;
+  }
   const send = sends.find(({ step }) => levelsOf(step).some(({ node }) => node === gap.node));
   if (send === undefined || send.lostWork !== null) return null;
   if (send.isPhantom || send.isInTransaction) {

@@ -38,10 +38,9 @@ import { commonFrameOf } from '../shared/trace/branches.js';
 import { usesOtherPool } from '../shared/trace/separate-work.js';
 import { framesOf, indexOf } from '../shared/trace/step-index.js';
 import { keyOf } from '../shared/values/origins.js';
-import { opensCursorOnWrite } from './cursors.js';
-import { isFirstUse } from './first-use.js';
+import { classifyCursor } from './cursors.js';
 import { describeObservableReadHook } from './hook-effects.js';
-import { cannotBeMarked } from './marker-places.js';
+import { cannotBeMarked, holdsOutput } from './marker-places.js';
 import type { Wait } from './waits.js';
 
 /**
@@ -63,11 +62,10 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
   );
   const place = (change: StateChange): readonly Level[] =>
     change.calls.some((call) => stored.has(call)) ? [] : locate(change, frames);
-  // A getter that keeps its clients in a map fills no cache that depends on a write.
-  const cacheChanges = findCacheChanges(state).flatMap(place);
+  // With held output, no other request can put the old row into a cache.
+  const cacheChanges = holdsOutput(code) ? [] : findCacheChanges(state);
   const added = [
-    ...[...releases, ...marks].flatMap(place).map((level) => toOutsideCall(level, 'none')),
-    ...cacheChanges.map((level) => toOutsideCall(level, 'none')).filter((step) => !getsClient(steps, step)),
+    ...[...releases, ...marks, ...cacheChanges].flatMap(place).map((level) => toOutsideCall(level, 'none')),
     ...frames
       .filter(isNonQuietScope)
       .map((frame) => toOutsideCall({ frame, node: frame.fn.body ?? frame.fn }, 'certain')),
@@ -77,18 +75,17 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
     const chain = isInvocation(step.node) ? findChain(code, step.node) : null;
     if (chain !== null && usesOtherPool(code, chain)) return 'certain';
     if (writes.every(({ orm }) => orm !== step.orm)) return 'possible';
-    const isCertain = mayTimeOut(code, step) || opensCursorOnWrite(code, steps, step);
-    if ((!isCertain && describeObservableReadHook(state, step) === null) || isUndoneWith(state, step, step))
-      return 'none';
-    return isCertain ? 'certain' : 'possible';
+    const own = mayTimeOut(code, step) ? 'certain' : classifyCursor(code, steps, step);
+    const wait = own === 'none' && describeObservableReadHook(state, step) !== null ? 'possible' : own;
+    return wait !== 'none' && isUndoneWith(state, step, step) ? 'none' : wait;
   };
   const all = steps.map((step): TraceStep => {
     const wait = isQuery(step) ? classifyRead(step) : 'none';
     if (isQuery(step) && wait !== 'none') return { ...toOutsideCall(step, wait), read: step };
-    const isSetUp = step.kind === 'external' && (getsClient(steps, step) || isFirstUse(code, steps, step));
+    const isSetUp = step.kind === 'external' && getsClient(steps, step);
     return isSetUp ? { ...step, role: 'broker' } : step;
   });
-  for (const step of added) if (!isFirstUse(code, steps, step)) all.splice(findPosition(all, step), 0, step);
+  for (const step of added) all.splice(findPosition(all, step), 0, step);
   return all;
 }
 

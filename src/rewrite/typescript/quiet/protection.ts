@@ -22,6 +22,7 @@ import {
 } from '../shared/code/steps.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { isUndoneWith } from '../shared/rules/own-transactions.js';
+import { commonFrameOf } from '../shared/trace/branches.js';
 import { indexOf } from '../shared/trace/step-index.js';
 import type { Commits } from './commits.js';
 import { findCommitBetween } from './deferral.js';
@@ -174,7 +175,7 @@ export function findGaps(
   const lastWrites = listLastWrites(state, writes, send).filter((write) => !isInFailurePath(write));
   const all = [...between, ...earlierSends];
   const commitsOf = (each: TraceStep): readonly Level[] =>
-    lastWrites.some((write) => precedes(steps, each, write)) ? [] : (barriers.get(each) ?? [withRetries(each)]);
+    lastWrites.some((write) => precedes(steps, each, write)) ? [] : (barriers.get(each) ?? [toUsualCall(each, step)]);
   const commits = all.flatMap(commitsOf);
   const isOnEveryPath = (commit: Level): boolean =>
     commit === step ||
@@ -187,8 +188,12 @@ export function findGaps(
   };
 }
 
-/** Returns the loop that retries a send, or else the send. Unlike other loops, that one has a round in every run. */
-function withRetries(send: TraceStep): Level {
+/**
+ * Returns the code around a send that usually makes it: the loop that retries it, or the call of a publisher through
+ * which the later send gets out too.
+ */
+function toUsualCall(send: TraceStep, later: TraceStep): Level {
+  if (send !== later && send.node === later.node) return commonFrameOf(send, later)?.[0] ?? send;
   return loopsAround(send).find(({ node }) => levelsOf(send).some((level) => isRetryLoop(level, node))) ?? send;
 }
 

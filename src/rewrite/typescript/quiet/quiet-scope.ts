@@ -31,7 +31,7 @@ import { Code } from '../shared/code/code.js';
 import { describe, fileOf, levelsOf, rangeOf, isStoredCall, type Level } from '../shared/code/steps.js';
 import { bodyIdNotes, finishScopes, refuseRegion } from '../shared/edits/finish.js';
 import { ScopeEdits } from '../shared/edits/scope-edits.js';
-import { checkMovable, noteLateError } from '../shared/edits/wrap.js';
+import { checkMovable, isThenCallback, noteLateError } from '../shared/edits/wrap.js';
 import { hasIdInBody } from '../shared/rules/id-place.js';
 import { checkReplicaSet } from '../shared/rules/mongodb-rules.js';
 import { checkDatabase } from '../shared/rules/service-rules.js';
@@ -161,7 +161,7 @@ function listProtections({ findings, protection, protections }: Part): readonly 
  */
 function checkPart({ draft: { region, traced } }: Part, verdict: Verdict): void {
   if ('list' in region && region.callbacks !== undefined) noteLateError(region, verdict);
-  if ('list' in region) checkMovable(region, verdict);
+  if ('list' in region) checkMovable(region, verdict, isThenCallback(region.fn));
   verdict.reasons.push(...traced.reasons.filter((reason) => traced.hidesWork(reason)));
 }
 

@@ -13,7 +13,7 @@ import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import type { Code } from '../shared/code/code.js';
 import { levelsOf, isPublish } from '../shared/code/steps.js';
-import { checkMovable } from '../shared/edits/wrap.js';
+import { checkMovable, isThenCallback } from '../shared/edits/wrap.js';
 import { draftScope, type Draft } from './draft.js';
 import {
   type Part,
@@ -81,6 +81,6 @@ function findProtectedHead(code: Code, fn: FunctionNode, publishes: readonly Han
  */
 function canStandAlone({ region, state, commits }: Draft): boolean {
   const verdict = new Verdict({});
-  if ('list' in region) checkMovable(region, verdict);
+  if ('list' in region) checkMovable(region, verdict, isThenCallback(region.fn));
   return verdict.reasons.length === 0 && commits.stuck.length === 0 && state.steps.some(isPublish);
 }

@@ -4,6 +4,7 @@
  */
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
+import { isSameSpan } from '../../../core/place.js';
 import type { ts } from '../../../core/typescript.js';
 import { supports } from '../../../scaffold/api-level.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
@@ -36,7 +37,10 @@ export function planWithStoredCalls(
   const { context } = code;
   const gapAnswer = context.answers[gapId];
   const usual = guarded(() => plan(code));
-  const isDone = countProtected(usual, findings) === findings.length && !isHarmless(gapAnswer);
+  // A message that commits with its publisher's own row counts half, since the handler's write can still lose it.
+  const withOwnRow = usual.kind === 'edits' ? findings.filter((each) => protectsOwnRow(code, usual, each)) : [];
+  const usualCount = countProtected(usual, findings) - withOwnRow.length / 2;
+  const isDone = usualCount === findings.length && !isHarmless(gapAnswer);
   if (isDone || isMove(usual) || !supports(context.workspace, context.service, 'storedCalls')) return usual;
   const paths = findings.map((finding) => listCandidates(code, finding, isRefused(usual)));
   const answerTo = ({ id }: Candidate): string | undefined => context.answers[id];
@@ -67,9 +71,10 @@ export function planWithStoredCalls(
     // That answer was given for what these calls leave of the gap. `harmless` must not cover the calls inside them too.
     const isAnswered = isSettled && !isRefused(stored) && isHarmless(gapAnswer);
     if (isAnswered && !needsClient) return withDeclined(stored);
-    if (!needsClient && countProtected(stored, findings) > countProtected(usual, findings)) {
+    const unchanged = withOwnRow.filter((each) => !chosen.some(({ call }) => hasPublishersWrites(each, call)));
+    if (!needsClient && countProtected(stored, findings) - unchanged.length / 2 > usualCount) {
       if (usual.kind !== 'edits' || chosen.some((each) => answerTo(each) === 'yes')) return withDeclined(stored);
-      // A conditional protection needs no question, so the call is only offered.
+      // The usual plan needs no question, so the call is only offered.
       const offers = new Map(chosen.map(({ id, call }) => [id, describeOffer(id, describe(call))]));
       return withDeclined({ ...usual, followUps: [...usual.followUps, ...offers.values()] });
     }
@@ -79,6 +84,20 @@ export function planWithStoredCalls(
     if (open.flatMap((path) => findWhole(path) ?? []).every((each) => chosen.includes(each))) break;
   }
   return withDeclined(fallback);
+}
+
+function protectsOwnRow(code: Code, usual: CodemodResult & { kind: 'edits' }, finding: Finding): boolean {
+  const [first] = finding.publish.path;
+  const call = first && usual.protections?.[finding.id] === 'last-write' ? code.callAt(first.span) : null;
+  return call !== null && hasPublishersWrites(finding, call);
+}
+
+/** True if the handler's publisher writes too, and does so only inside `call`. */
+function hasPublishersWrites({ publish: { path }, writes }: Finding, call: ts.Node): boolean {
+  const inner = writes.filter(
+    (write) => write.order !== 'after' && path[0] && write.path[0] && isSameSpan(write.path[0].span, path[0].span),
+  );
+  return inner.length > 0 && inner.length < writes.length && inner.every((write) => passesThrough(write, call));
 }
 
 /**

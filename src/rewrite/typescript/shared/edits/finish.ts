@@ -25,7 +25,7 @@ import { canDecorate, decorate } from './decorate.js';
 import type { ScopeEvent, ScopeState } from './scope-edits.js';
 import { renderSnippet } from './snippet.js';
 import { withTrailingReturn } from './trailing-return.js';
-import { wrapRegion } from './wrap.js';
+import { needsAsync, wrapRegion } from './wrap.js';
 
 const DECORATORS = { dualPublish: 'DualPublish', withOutbox: 'WithOutbox' } as const;
 
@@ -86,7 +86,8 @@ export function finishScopes(
     if (isDecorated) decorate(edits.set, region.fn, `${DECORATORS[callee]}(${options})`);
     else {
       const wrapped = 'list' in region && onError === null ? withTrailingReturn(region) : region;
-      wrapRegion(edits.set, wrapped, toCall, edits.isQuiet);
+      if ('list' in region && needsAsync(region)) edits.allowAwait(region.fn);
+      wrapRegion(edits.set, wrapped, toCall, edits.isQuiet && !edits.isWrapped(region.fn, 'async'));
     }
   }
   return {

@@ -14,7 +14,7 @@ import { note } from '../../../../core/note.js';
 import type { NewFile } from '../../../../core/outcome.js';
 import { SCOPE_NAMES } from '../../../../core/scope-names.js';
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, findIn, statementOf, unwrap } from '../../../../editing/ast.js';
+import { enclosingFunction, type FunctionNode, findIn, statementOf, unwrap } from '../../../../editing/ast.js';
 import { EditSet } from '../../../../editing/edits.js';
 import { finishEdits, specifierOf } from '../../../../editing/imports.js';
 import { addLoads, addRequires, isCommonJs } from '../../../../editing/requires.js';
@@ -50,7 +50,7 @@ import {
 import type { PlanState, SendMode, RegionEdits, Statements } from '../rules/plan-state.js';
 import { importOf } from '../values/client-source.js';
 import { olderCodeNote } from './send-notes.js';
-import { toBlock, trackBody } from './wrap.js';
+import { makeAsync, toBlock, trackBody } from './wrap.js';
 
 /** The generated file that exports each function. */
 const EXPORTED_BY = {
@@ -184,6 +184,7 @@ export class ScopeEdits implements RegionEdits {
    */
   commitBefore(statement: ts.Node, isShared = false): void {
     if (!this.isNew(statement, 'commitSoFar')) return;
+    this.allowAwait(enclosingFunction(statement));
     const { file, start } = rangeOf(statement);
     const { text, style } = this.set.open(file);
     const at = ts.getLeadingCommentRanges(text, statement.pos)?.[0]?.pos ?? start;
@@ -198,6 +199,7 @@ export class ScopeEdits implements RegionEdits {
 
   commitAfter(statement: ts.Node): void {
     if (!this.isNew(statement, 'commitAfter')) return;
+    this.allowAwait(enclosingFunction(statement));
     const file = fileOf(statement);
     const { text, style } = this.set.open(file);
     const end = ts.getTrailingCommentRanges(text, statement.end)?.at(-1)?.end ?? statement.end;
@@ -212,12 +214,16 @@ export class ScopeEdits implements RegionEdits {
     this.needFunction(statement, 'commitSoFar');
   }
 
+  allowAwait(fn: FunctionNode | null): void {
+    if (fn !== null && this.isNew(fn, 'async')) makeAsync(this.set, fn);
+  }
+
   /** Whether a node is in a statement that `commitBefore` was given. */
   followsCommit(node: ts.Node): boolean {
     return this.wrapped.has(keyOf(statementOf(node)?.statement ?? node, 'commitSoFar'));
   }
 
-  isWrapped(node: ts.Node, name: keyof typeof EXPORTED_BY): boolean {
+  isWrapped(node: ts.Node, name: keyof typeof EXPORTED_BY | 'async'): boolean {
     return this.wrapped.has(keyOf(node, name));
   }
 

@@ -31,6 +31,7 @@ import { returnQuestion } from '../../../engine/questions/errors.js';
 import { questionId, type Verdict } from '../../../engine/verdict.js';
 import { isLogging, isTelemetry } from '../calls/observing-calls.js';
 import { isPromise } from '../code/bluebird.js';
+import { methodOf } from '../code/method-name.js';
 import { describe, fileOf, rangeOf } from '../code/steps.js';
 import { isTail } from '../code/uses.js';
 import { covers, endsFunction, hasNext, type StatementRegion } from '../region/region.js';
@@ -48,8 +49,7 @@ export function checkMovable(region: StatementRegion, verdict: Verdict, canMakeA
   const isInSameFunction = (node: ts.Node): boolean => enclosingFunction(node) === fn;
   const findInRegion = (test: (node: ts.Node) => boolean): readonly ts.Node[] =>
     statements.flatMap((statement) => findIn(statement, (node) => isInSameFunction(node) && test(node)) ?? []);
-  const isChained = region.chain !== undefined || region.callbacks !== undefined;
-  if (!isChained && !isAsync(fn) && !canMakeAsync && !returnsItsWork(region))
+  if (needsAsync(region) && !canMakeAsync)
     verdict.refuse('not-async', {
       cause: `The function around ${describe(statements[0])} is not async, so it cannot await a transaction.`,
       advice: 'Make it async, and await its writes.',
@@ -68,6 +68,15 @@ export function checkMovable(region: StatementRegion, verdict: Verdict, canMakeA
       cause: `A function uses ${describe(useBeforeDeclaration)} before its declaration, which would move into the callback.`,
       advice: 'Declare it before the write.',
     });
+}
+
+export function needsAsync(region: StatementRegion): boolean {
+  return (region.chain ?? region.callbacks) === undefined && !isAsync(region.fn) && !returnsItsWork(region);
+}
+
+/** True for the callback in `promise.then(() => { … })`. Its chain goes on in the same way if it becomes async. */
+export function isThenCallback({ parent, asteriskToken }: FunctionNode): boolean {
+  return ts.isCallExpression(parent) && methodOf(parent) === 'then' && asteriskToken === undefined;
 }
 
 /** Tells the owner if an error that the region throws at once will arrive later. */
