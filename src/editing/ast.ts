@@ -134,6 +134,17 @@ export function walk(root: ts.Node, visit: (node: ts.Node) => boolean | void): v
   forEachChild(root, enter);
 }
 
+/** Returns the nodes below `root` in source order, except for those in `without` and all that they contain. */
+export function nodesBelow(root: ts.Node, without: readonly ts.Node[] = []): readonly ts.Node[] {
+  const nodes: ts.Node[] = [];
+  walk(root, (node) => {
+    if (without.includes(node)) return false;
+    nodes.push(node);
+    return true;
+  });
+  return nodes;
+}
+
 /** The first node that passes a test, `root` itself or one below it. */
 export function findIn(root: ts.Node, test: (node: ts.Node) => boolean): ts.Node | undefined {
   const search = (node: ts.Node): ts.Node | undefined => (test(node) ? node : forEachChild(node, search));

@@ -3,16 +3,7 @@
  * `return` statements, and TypeORM's two kinds of transaction, a callback and a query runner.
  */
 import { ts } from '../../../core/typescript.js';
-import {
-  findIn,
-  isAssignment,
-  isAsync,
-  isStatementList,
-  unwrap,
-  walk,
-  type FunctionNode,
-  type StatementList,
-} from '../../../editing/ast.js';
+import { callsIn, findIn, isAssignment, isAsync, isStatementList, unwrap, walk, type FunctionNode, type StatementList } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
 import { isLogging } from '../shared/calls/observing-calls.js';
@@ -127,10 +118,7 @@ export interface RunnerStatement {
 
 /** Returns the function's one call of a query runner's `method`. Refuses if there are none or several. */
 export function readRunnerStatement(fn: FunctionNode, method: string): RunnerStatement {
-  const calls: ts.CallExpression[] = [];
-  walk(fn, (node) => {
-    if (ts.isCallExpression(node) && methodOf(node) === method) calls.push(node);
-  });
+  const calls = callsIn(fn).filter((call) => methodOf(call) === method);
   const statement = calls.length === 1 ? calls[0]?.parent.parent : undefined;
   const runner = /^await ([\w$]+)\./.exec(statement?.getText() ?? '')?.[1];
   if (runner === undefined || !statement || !ts.isExpressionStatement(statement) || !isStatementList(statement.parent))

@@ -4,7 +4,7 @@
  * `transaction` method yet.
  */
 import { ts } from '../../../../core/typescript.js';
-import { enclosingClass, lineOf, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { enclosingClass, findIn, lineOf, walk, type FunctionNode } from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { isTestFile, projectOf } from '../../../../editing/project.js';
 
@@ -33,13 +33,9 @@ export function testModules(
       if (text.includes('TypeOrmModule.forRoot')) return [];
       // The test may mean another class of the same name.
       if (project.findType(test, name)?.file !== file) return [];
-      const listed: number[] = [];
-      walk(source, (node) => {
-        if (ts.isIdentifier(node) && node.text === name && isListed(node)) listed.push(lineOf(node));
-      });
-      return listed
-        .slice(0, 1)
-        .map((line) => `${test}:${line} makes '${name}' without a database: give it '${opener}.transaction' there.`);
+      const listed = findIn(source, (node) => ts.isIdentifier(node) && node.text === name && isListed(node));
+      if (listed === undefined) return [];
+      return `${test}:${lineOf(listed)} makes '${name}' without a database: give it '${opener}.transaction' there.`;
     });
 }
 

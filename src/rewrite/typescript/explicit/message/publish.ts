@@ -5,7 +5,7 @@
 import type { Finding } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
-import { isInside, findCall, findNode, lineOf, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { callsIn, findCall, findIn, findNode, isInside, lineOf, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
 import { isLogging } from '../../shared/calls/observing-calls.js';
@@ -192,10 +192,5 @@ function ignoresResult(chained: ts.CallExpression, member: string): boolean {
   if (member !== 'catch' || chained.arguments.length !== 1) return false;
   const isInlineFunction = handler !== undefined && (ts.isArrowFunction(handler) || ts.isFunctionExpression(handler));
   if (!isInlineFunction) return false;
-  let logsOnly = true;
-  walk(handler, (node) => {
-    if (ts.isCallExpression(node) && !isLogging(node)) logsOnly = false;
-    if (ts.isThrowStatement(node)) logsOnly = false;
-  });
-  return logsOnly;
+  return callsIn(handler).every(isLogging) && findIn(handler, ts.isThrowStatement) === undefined;
 }

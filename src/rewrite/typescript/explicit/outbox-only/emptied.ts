@@ -3,15 +3,7 @@
  * empty.
  */
 import { ts } from '../../../../core/typescript.js';
-import {
-  hasEffect,
-  isInside,
-  isStatementList,
-  lineOf,
-  unwrap,
-  walk,
-  type FunctionNode,
-} from '../../../../editing/ast.js';
+import { hasEffect, isInside, isStatementList, lineOf, nodesBelow, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { refuse } from '../../../engine/refusal.js';
 import { publishStatement } from '../message/publish.js';
 import { preparations } from './handed-out.js';
@@ -121,13 +113,9 @@ function onlyIterates(loop: ts.ForOfStatement | ts.ForStatement): boolean {
 
 /** Returns the variables whose elements a statement publishes: `events` of `for (const event of events)`. */
 export function iteratedVariables(statement: ts.Statement): readonly ts.Identifier[] {
-  const lists: ts.Expression[] = [];
-  const visit = (node: ts.Node): void => {
-    if (ts.isForOfStatement(node)) lists.push(node.expression);
-    if (ts.isPropertyAccessExpression(node) && /^(?:forEach|map|length)$/.test(node.name.text))
-      lists.push(node.expression);
-  };
-  visit(statement);
-  walk(statement, visit);
+  const lists = [statement, ...nodesBelow(statement)].flatMap((node) => {
+    if (ts.isForOfStatement(node)) return [node.expression];
+    return ts.isPropertyAccessExpression(node) && /^(?:forEach|map|length)$/.test(node.name.text) ? [node.expression] : [];
+  });
   return lists.map(unwrap).filter(ts.isIdentifier);
 }

@@ -4,8 +4,9 @@
  * `const { order, orderPlaced } = await dataSource.transaction(…)` becomes `const order = await …`.
  */
 import { ts } from '../../../../core/typescript.js';
-import { hasEffect, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { hasEffect, nodesBelow, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { type EditSet, linesAround } from '../../../../editing/edits.js';
+import { assignmentsOf } from '../../../../editing/outline.js';
 import { findVariable, isReference } from '../../../../editing/scope.js';
 import { rangeOf } from '../../shared/code/steps.js';
 
@@ -173,15 +174,10 @@ function keepInside(
   holder: ts.VariableDeclaration,
   gone: readonly ts.Node[],
 ): void {
-  const assignments: ts.BinaryExpression[] = [];
-  walk(fn, (node) => {
-    if (
-      ts.isBinaryExpression(node) &&
-      node.operatorToken.kind === ts.SyntaxKind.EqualsToken &&
-      node.left.getText() === holder.name.getText()
-    )
-      assignments.push(node);
-  });
+  const assignments = assignmentsOf(fn).filter(
+    ({ left, operatorToken }) =>
+      operatorToken.kind === ts.SyntaxKind.EqualsToken && left.getText() === holder.name.getText(),
+  );
   const [assignment] = assignments;
   const statement = holder.parent.parent;
   if (assignment === undefined) return;
@@ -209,11 +205,5 @@ function callbackReturn(initializer: ts.Expression): ts.ReturnStatement | null {
 
 /** Whether a name is used in a node, besides in the parts left out. */
 function mentions(root: ts.Node, name: string, except: readonly ts.Node[]): boolean {
-  let found = false;
-  walk(root, (node) => {
-    if (except.includes(node)) return false;
-    if (ts.isIdentifier(node) && node.text === name && isReference(node)) found = true;
-    return true;
-  });
-  return found;
+  return nodesBelow(root, except).some((node) => ts.isIdentifier(node) && node.text === name && isReference(node));
 }

@@ -3,7 +3,7 @@
  * `private announce(event)` after outbox-only has removed its last call. Left in place, they would be dead code.
  */
 import { ts } from '../../../../core/typescript.js';
-import { decoratorNames, enclosingClass, findIn, isFunctionNode, walk } from '../../../../editing/ast.js';
+import { decoratorNames, enclosingClass, findIn, isFunctionNode, nodesBelow, walk } from '../../../../editing/ast.js';
 import { projectOf, type Project } from '../../../../editing/project.js';
 import { findVariable } from '../../../../editing/scope.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
@@ -115,14 +115,10 @@ function isHarmless(value: ts.Expression | undefined): boolean {
 
 /** Whether a name occurs below a node and outside `without`, as any identifier or as in `this['name']`. */
 function mentionsName(root: ts.Node, name: string, without: readonly ts.Node[]): boolean {
-  let isNamed = false;
-  walk(root, (node) => {
-    if (without.includes(node)) return false;
-    if ((ts.isIdentifier(node) || ts.isPrivateIdentifier(node)) && node.text === name) isNamed = true;
-    if (ts.isStringLiteralLike(node) && node.text === name && ts.isElementAccessExpression(node.parent)) isNamed = true;
-    return !isNamed;
+  return nodesBelow(root, without).some((node) => {
+    if (ts.isIdentifier(node) || ts.isPrivateIdentifier(node)) return node.text === name;
+    return ts.isStringLiteralLike(node) && node.text === name && ts.isElementAccessExpression(node.parent);
   });
-  return isNamed;
 }
 
 /**

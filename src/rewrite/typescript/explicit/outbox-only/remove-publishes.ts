@@ -5,7 +5,7 @@
 import type { Finding } from '../../../../core/finding.js';
 import type { CodemodResult } from '../../../../core/outcome.js';
 import { ts } from '../../../../core/typescript.js';
-import { findFunction, findCall, findNode, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { callsIn, findCall, findFunction, findNode, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { mergeDeletions } from '../../../../editing/deletions.js';
 import { EditSet, linesAround } from '../../../../editing/edits.js';
 import { finishEdits } from '../../../../editing/imports.js';
@@ -76,16 +76,11 @@ function readLegacyPublish(
 
 /** Keeps the type check of a removed `emit<void, OrderPlaced>(…)`, by writing `integrationEvent<OrderPlaced>(…)`. */
 function keepType(edits: EditSet, file: string, fn: FunctionNode, publish: ts.Statement, name: string): void {
-  let type: string | null = null;
-  walk(publish, (node) => {
-    if (
-      ts.isCallExpression(node) &&
-      node.typeArguments !== undefined &&
-      node.arguments.some((argument) => argument.getText() === name)
-    )
-      type = node.typeArguments[node.typeArguments.length - 1]?.getText() ?? null;
-  });
-  if (type === null || /^(?:any|unknown|void|object)$/.test(type)) return;
+  const typed = callsIn(publish).findLast(
+    (call) => call.typeArguments !== undefined && call.arguments.some((argument) => argument.getText() === name),
+  );
+  const type = typed?.typeArguments?.at(-1)?.getText();
+  if (type === undefined || /^(?:any|unknown|void|object)$/.test(type)) return;
   walk(fn, (node) => {
     const isBuild =
       ts.isCallExpression(node) && node.expression.getText() === 'integrationEvent' && node.typeArguments === undefined;
@@ -93,6 +88,6 @@ function keepType(edits: EditSet, file: string, fn: FunctionNode, publish: ts.St
     const { parent } = node;
     if (!ts.isVariableDeclaration(parent) && !ts.isBinaryExpression(parent)) return;
     const target = ts.isVariableDeclaration(parent) ? parent.name : parent.left;
-    if (target.getText() === name) edits.insert(file, node.expression.getEnd(), `<${type ?? ''}>`);
+    if (target.getText() === name) edits.insert(file, node.expression.getEnd(), `<${type}>`);
   });
 }

@@ -5,15 +5,7 @@
  */
 import { note, type GivenNote } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
-import {
-  decoratorsOf,
-  enclosingClass,
-  hasEffect,
-  isInside,
-  lineOf,
-  walk,
-  type FunctionNode,
-} from '../../../../editing/ast.js';
+import { decoratorsOf, enclosingClass, hasEffect, isInside, lineOf, nodesBelow, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { elementRanges } from '../../../../editing/deletions.js';
 import { linesAround, type EditSet } from '../../../../editing/edits.js';
 import { isTestFile, projectOf } from '../../../../editing/project.js';
@@ -181,13 +173,9 @@ function writtenNames(edits: EditSet, file: string): ReadonlySet<string> {
 
 /** Returns each `name` of a `this.name` in some nodes. */
 function propertiesIn(nodes: readonly ts.Node[]): readonly string[] {
-  const names = new Set<string>();
-  for (const each of nodes)
-    walk(each, (node) => {
-      if (ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword)
-        names.add(node.name.text);
-    });
-  return [...names];
+  const accesses = nodes.flatMap((each) => nodesBelow(each)).filter(ts.isPropertyAccessExpression);
+  const own = accesses.filter(({ expression }) => expression.kind === ts.SyntaxKind.ThisKeyword);
+  return [...new Set(own.map(({ name }) => name.text))];
 }
 
 function isPrivate(node: ts.ParameterDeclaration | ts.PropertyDeclaration): boolean {
@@ -205,20 +193,12 @@ function isUsed(
   gone: readonly ts.Node[],
   { asProperty = false } = {},
 ): boolean {
-  let used = false;
-  walk(owner, (node) => {
-    if (gone.includes(node)) return false;
-    if (ts.isPropertyAccessExpression(node) && node.name.text === name) used = true;
-    if (ts.isElementAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword) used = true;
-    if (
-      ts.isIdentifier(node) &&
-      node.text === name &&
-      (ts.isBindingElement(node.parent) || (!asProperty && isReference(node)))
-    )
-      used = true;
-    return true;
+  return nodesBelow(owner, gone).some((node) => {
+    if (ts.isPropertyAccessExpression(node)) return node.name.text === name;
+    if (ts.isElementAccessExpression(node)) return node.expression.kind === ts.SyntaxKind.ThisKeyword;
+    if (!ts.isIdentifier(node) || node.text !== name) return false;
+    return ts.isBindingElement(node.parent) || (!asProperty && isReference(node));
   });
-  return used;
 }
 
 /** Returns the places that construct or extend a class. */
@@ -231,14 +211,12 @@ function constructions(
   const project = projectOf(context.workspace);
   return project.filesMentioning(name).flatMap((other) => {
     const source = project.findType(other, name)?.file === file ? project.source(other) : null;
-    const found: { file: string; line: number }[] = [];
-    if (source !== null)
-      walk(source, (node) => {
-        const isSubclass = ts.isHeritageClause(node) && node.types[0]?.expression.getText() === name;
-        if (isSubclass || (ts.isNewExpression(node) && node.expression.getText() === name))
-          found.push({ file: other, line: lineOf(node) });
-      });
-    return found;
+    if (source === null) return [];
+    return nodesBelow(source).flatMap((node) => {
+      const isSubclass = ts.isHeritageClause(node) && node.types[0]?.expression.getText() === name;
+      const isNew = ts.isNewExpression(node) && node.expression.getText() === name;
+      return isSubclass || isNew ? [{ file: other, line: lineOf(node) }] : [];
+    });
   });
 }
 
@@ -315,11 +293,9 @@ function identifiers(
   counts: (node: ts.Identifier) => boolean = () => true,
 ): ReadonlySet<string> {
   const names = new Set<string>(without.length === 0 ? referencedNames(root) : []);
-  walk(root, (node) => {
-    if (without.includes(node)) return false;
+  for (const node of nodesBelow(root, without)) {
     const isMember = ts.isPropertyAccessExpression(node.parent) && node.parent.name === node;
     if (ts.isIdentifier(node) && !isMember && counts(node)) names.add(node.text);
-    return true;
-  });
+  }
   return names;
 }

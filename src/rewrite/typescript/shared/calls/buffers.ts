@@ -8,7 +8,7 @@
  */
 import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
-import { decoratorNames, enclosingFunction, findIn, isAssignment, walk } from '../../../../editing/ast.js';
+import { decoratorNames, enclosingFunction, findIn, isAssignment, nodesBelow, walk } from '../../../../editing/ast.js';
 import { findVariable, isReference } from '../../../../editing/scope.js';
 import type { TraceFrame, PublishStep } from '../code/steps.js';
 import { NEST_CLASSES } from '../values/client-source.js';
@@ -61,16 +61,12 @@ export function findBuffer({ call, frame }: PublishStep): ts.Node | null {
 }
 
 /** Returns the variables and the fields of `this` that a node reads. */
-const namesIn = oncePerObject((root: ts.Node): readonly ts.Node[] => {
-  const names: ts.Node[] = [];
-  const visit = (node: ts.Node): void => {
+const namesIn = oncePerObject((root: ts.Node): readonly ts.Node[] => 
+  [root, ...nodesBelow(root)].filter((node) => {
     const isField = ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword;
-    if (isField || (ts.isIdentifier(node) && isReference(node))) names.push(node);
-  };
-  visit(root);
-  walk(root, visit);
-  return names;
-});
+    return isField || (ts.isIdentifier(node) && isReference(node));
+  }),
+);
 
 /**
  * Returns where a frame's parameters come from: the call's arguments, or for a callback the callee, such as

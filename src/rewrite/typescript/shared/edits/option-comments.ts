@@ -8,7 +8,7 @@
  * It works on the text after the rewrite, and leaves alone the calls that the file had before.
  */
 import { ts } from '../../../../core/typescript.js';
-import { walk } from '../../../../editing/ast.js';
+import { callsIn, walk } from '../../../../editing/ast.js';
 import { parse } from '../../../../editing/edits.js';
 import { indentAt, printWidth, styleOf } from '../../../../editing/style.js';
 import type { Change } from '../../../../workspace/sink.js';
@@ -87,16 +87,10 @@ interface Option {
 }
 
 function findOptions(file: string, text: string): readonly Option[] {
-  const found: Option[] = [];
-  if (
-    !/[dD]ualPublish\(|[wW]ithOutbox\(|captureCall\(|sendAs\(|storedCall\(|storeAhead\(|holdWrites\(|harmless\(/.test(
-      text,
-    )
-  )
-    return found;
-  walk(parse(file, text), (node) => {
-    if (ts.isCallExpression(node)) found.push(...listOptions(node));
-  });
+  const mention =
+    /[dD]ualPublish\(|[wW]ithOutbox\(|captureCall\(|sendAs\(|storedCall\(|storeAhead\(|holdWrites\(|harmless\(/;
+  if (!mention.test(text)) return [];
+  const found = callsIn(parse(file, text)).flatMap(listOptions);
   return found.toSorted((one, other) => one.option.getStart() - other.option.getStart());
 }
 

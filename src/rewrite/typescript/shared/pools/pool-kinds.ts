@@ -3,7 +3,7 @@
  * `knex({ client: 'sqlite3' })` cannot be the pool of the outbox. A `Maker` is the expression that creates a pool.
  */
 import { ts } from '../../../../core/typescript.js';
-import { walk } from '../../../../editing/ast.js';
+import { nodesBelow, walk } from '../../../../editing/ast.js';
 import type { Code } from '../code/code.js';
 import { endsOf, keyOf, propertiesOf } from '../values/origins.js';
 import { nameOf, type Maker } from './pool-makers.js';
@@ -49,9 +49,5 @@ function resultsOfFactory(options: ts.Node): readonly ts.Node[] {
   const factory = property !== undefined && ts.isPropertyAssignment(property) ? property.initializer : property;
   if (factory === undefined) return [];
   if (ts.isArrowFunction(factory) && !ts.isBlock(factory.body)) return [factory.body];
-  const results: ts.Node[] = [];
-  walk(factory, (node) => {
-    if (ts.isReturnStatement(node) && node.expression !== undefined) results.push(node.expression);
-  });
-  return results;
+  return nodesBelow(factory).flatMap((node) => (ts.isReturnStatement(node) ? (node.expression ?? []) : []));
 }

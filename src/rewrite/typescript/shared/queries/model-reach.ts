@@ -4,7 +4,7 @@
  *     Boat.findAll({ include: [Berth] });   // Boat: 'own'. Berth: 'possible'. Photo: 'none'.
  */
 import { ts } from '../../../../core/typescript.js';
-import { walk } from '../../../../editing/ast.js';
+import { nodesBelow, walk } from '../../../../editing/ast.js';
 import { oncePerView, type Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { findInSources, isInSources } from '../code/sources.js';
@@ -61,8 +61,7 @@ function sharesRows(code: Code, one: Model, other: Model): boolean {
 }
 
 const listNamedModels = oncePerView((code, query: ts.Node): readonly Model[] => {
-  const names: ts.Node[] = [];
-  walk(query, (node) => void (ts.isIdentifier(node) && names.push(node)));
+  const names = nodesBelow(query).filter(ts.isIdentifier);
   return names.flatMap((name) => findModel(code, name) ?? []);
 });
 

@@ -8,7 +8,7 @@
  * a variable or a property chain, such as `order.user`.
  */
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, isStatementList, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { enclosingFunction, isStatementList, nodesBelow, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { assignedNames, bindingNames, declaredNames, isReference } from '../../../../editing/scope.js';
 import { directoriesUp } from '../../../../editing/style.js';
 import type { Code } from '../code/code.js';
@@ -89,13 +89,9 @@ function usesAfter({ list, statements }: StatementRegion): readonly ts.Node[] {
 }
 
 function findUses(statements: readonly ts.Node[], path: string): readonly ts.Node[] {
-  const uses: ts.Node[] = [];
-  for (const statement of statements)
-    walk(statement, (node) => {
-      const isPath = ts.isPropertyAccessExpression(node) || (ts.isIdentifier(node) && isReference(node));
-      if (isPath && node.getText() === path) uses.push(node);
-    });
-  return uses;
+  const isPath = (node: ts.Node): boolean =>
+    ts.isPropertyAccessExpression(node) || (ts.isIdentifier(node) && isReference(node));
+  return statements.flatMap((each) => nodesBelow(each)).filter((node) => isPath(node) && node.getText() === path);
 }
 
 /** True for the `a` of `a.b` or `a[b]`, which must not be null. False for that of `a?.b`. */

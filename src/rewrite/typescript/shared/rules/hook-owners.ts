@@ -6,7 +6,7 @@
  */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
-import { decoratorNames, isAssignment, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { decoratorNames, isAssignment, nodesBelow, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { findChain, isInvocation } from '../code/chains.js';
 import type { Code } from '../code/code.js';
 import { isInSources, sourcesWith } from '../code/sources.js';
@@ -113,15 +113,13 @@ export function isOfOtherSchema(code: Code, { parent }: FunctionNode, target: st
 
 /** Counts the places where a variable is used as a whole, and not only for one of its members. */
 function countPassings(source: ts.SourceFile, variable: string): number {
-  let count = 0;
-  walk(source, (node) => {
-    if (!ts.isIdentifier(node) || node.text !== variable || ts.isPropertyAccessExpression(node.parent)) return;
+  return nodesBelow(source).filter((node) => {
+    if (!ts.isIdentifier(node) || node.text !== variable || ts.isPropertyAccessExpression(node.parent)) return false;
     const { parent } = node;
     const isName = (ts.isVariableDeclaration(parent) || ts.isPropertyAssignment(parent)) && parent.name === node;
     const isAssigned = isAssignment(parent) && parent.getFirstToken() === node;
-    if (!isName && !isAssigned) count += 1;
-  });
-  return count;
+    return !isName && !isAssigned;
+  }).length;
 }
 
 /** True if a hook is a method of a model class that is neither `target`, the written model, nor a possible base class. */

@@ -9,15 +9,7 @@
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
-import {
-  enclosingFunction,
-  findIn,
-  isFunctionNode,
-  isInside,
-  unwrap,
-  walk,
-  type FunctionNode,
-} from '../../../../editing/ast.js';
+import { enclosingFunction, findIn, isFunctionNode, isInside, nodesBelow, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { mayGuess } from '../../../engine/guesses.js';
 import { onlyObserves } from '../calls/observing-calls.js';
@@ -324,13 +316,9 @@ function isNullCheck(node: ts.Node): boolean {
   return isPlain && /^[{\s]*(?:throw\b|return (?:\{\}|\[\]))/.test(node.thenStatement.getText());
 }
 
-const branchesIn = oncePerObject((source: ts.SourceFile): readonly ts.Node[] => {
-  const branches: ts.Node[] = [];
-  walk(source, (node) => {
-    if (conditionOf(node) !== undefined) branches.push(node);
-  });
-  return branches;
-});
+const branchesIn = oncePerObject((source: ts.SourceFile): readonly ts.Node[] => 
+  nodesBelow(source).filter((node) => conditionOf(node) !== undefined),
+);
 
 /** Returns the condition of an `if` or of a loop that may poll. A counting `for` has none. */
 function conditionOf(node: ts.Node): ts.Expression | undefined {

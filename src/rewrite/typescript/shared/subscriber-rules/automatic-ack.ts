@@ -7,7 +7,7 @@
  */
 import { note, type Note } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
-import { walk, type FunctionNode } from '../../../../editing/ast.js';
+import { callsIn, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { isTestFile, projectOf, type Project } from '../../../../editing/project.js';
 import { findReachableNodes } from '../../../../editing/reachable.js';
 import { isInFolder } from '../../../../workspace/paths.js';
@@ -52,13 +52,9 @@ function serversIn(
   project: Project,
   file: string,
 ): readonly { readonly file: string; readonly isAutomatic: boolean }[] {
-  const calls: ts.CallExpression[] = [];
   const source = project.source(file);
   if (source === null) return [];
-  walk(source, (node) => {
-    if (ts.isCallExpression(node) && /\.(?:create|connect)Microservice$/.test(node.expression.getText()))
-      calls.push(node);
-  });
+  const calls = callsIn(source).filter((call) => /\.(?:create|connect)Microservice$/.test(call.expression.getText()));
   return calls.flatMap(({ expression, arguments: args }) => {
     const options = expression.getText().endsWith('createMicroservice') ? args[1] : args[0];
     if (options === undefined) return [];

@@ -18,7 +18,7 @@ import {
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
-import { sourcesWith } from '../code/sources.js';
+import { findInSources, sourcesWith } from '../code/sources.js';
 
 /**
  * Returns what makes the subscribers differ: a variable from a loop or a factory around the function, or `this` of a
@@ -56,18 +56,10 @@ export function findVaryingPart(code: Code, subscriber: FunctionNode): ts.Node |
 function hasSeveralInstances(code: Code, self: ts.Node): boolean {
   const name = ts.findAncestor(self, ts.isClassLike)?.name?.text;
   if (name === undefined) return false;
-  const uses = sourcesWith(code, new RegExp(`(?:extends|new) ${name.replaceAll('$', '\\$')}`)).flatMap(({ file }) => {
-    const found: ts.Node[] = [];
-    const isUse = (node: ts.Node): boolean =>
-      (ts.isNewExpression(node) || (ts.isExpressionWithTypeArguments(node) && ts.isHeritageClause(node.parent))) &&
-      node.expression.getText() === name;
-    const source = code.project.source(file);
-    if (source === null) return [];
-    walk(source, (node) => {
-      if (isUse(node)) found.push(node);
-    });
-    return found;
-  });
+  const mention = new RegExp(`(?:extends|new) ${name.replaceAll('$', '\\$')}`);
+  const isUse = (node: ts.Node): node is ts.NewExpression | ts.ExpressionWithTypeArguments =>
+    ts.isNewExpression(node) || (ts.isExpressionWithTypeArguments(node) && ts.isHeritageClause(node.parent));
+  const uses = findInSources(code, mention, isUse).filter(({ expression }) => expression.getText() === name);
   const kinds = new Set(uses.map((node) => (ts.isNewExpression(node) ? node.getText() : node)));
   return kinds.size > 1 || uses.some(isRepeated);
 }
