@@ -3,10 +3,11 @@
  * `private announce(event)` after outbox-only has removed its last call. Left in place, they would be dead code.
  */
 import { ts } from '../../../../core/typescript.js';
-import { decoratorNames, enclosingClass, findIn, isFunctionNode, nodesBelow, walk } from '../../../../editing/ast.js';
+import { decoratorNames, enclosingClass, findIn, isAssignment, isFunctionNode, nodesBelow, walk } from '../../../../editing/ast.js';
 import { projectOf, type Project } from '../../../../editing/project.js';
 import { findVariable } from '../../../../editing/scope.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
+import { isInvocation } from '../../shared/code/chains.js';
 
 /** The code that is being removed from a file. */
 export interface Going {
@@ -82,35 +83,15 @@ function isInertMember(member: ts.MethodDeclaration | ts.PropertyDeclaration): b
 }
 
 /** Whether evaluating an initializer has no side effect. `new Logger(…)` counts as having none. */
-function isHarmless(value: ts.Expression | undefined): boolean {
-  let isHarmless = true;
-  const visit = (node: ts.Node): boolean => {
-    if (isFunctionNode(node)) return false;
-    const isLogger = ts.isNewExpression(node) && node.expression.getText() === 'Logger';
-    const isUpdate =
-      (ts.isPrefixUnaryExpression(node) &&
-        node.operator >= ts.SyntaxKind.PlusPlusToken &&
-        node.operator <= ts.SyntaxKind.MinusMinusToken) ||
-      ts.isPostfixUnaryExpression(node);
-    const isAssignment =
-      ts.isBinaryExpression(node) &&
-      node.operatorToken.kind >= ts.SyntaxKind.FirstAssignment &&
-      node.operatorToken.kind <= ts.SyntaxKind.LastAssignment;
-    if (
-      ts.isCallExpression(node) ||
-      (ts.isNewExpression(node) && !isLogger) ||
-      ts.isTaggedTemplateExpression(node) ||
-      ts.isAwaitExpression(node) ||
-      ts.isDeleteExpression(node) ||
-      ts.isClassExpression(node) ||
-      isUpdate ||
-      isAssignment
-    )
-      isHarmless = false;
-    return true;
-  };
-  if (value !== undefined && visit(value)) walk(value, visit);
-  return isHarmless;
+function isHarmless(node: ts.Node | undefined): boolean {
+  if (node === undefined || isFunctionNode(node)) return true;
+  const mayAct =
+    isInvocation(node) ||
+    (ts.isNewExpression(node) && node.expression.getText() !== 'Logger') ||
+    ts.isAwaitExpression(node) ||
+    ts.isClassExpression(node) ||
+    isAssignment(node);
+  return !mayAct && node.forEachChild((child) => !isHarmless(child)) !== true;
 }
 
 /** Whether a name occurs below a node and outside `without`, as any identifier or as in `this['name']`. */
