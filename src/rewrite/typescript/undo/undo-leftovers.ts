@@ -10,6 +10,7 @@ import { projectOf } from '../../../editing/project.js';
 import { moduleNames } from '../../../editing/scope.js';
 import type { Change } from '../../../workspace/sink.js';
 import type { Workspace } from '../../../workspace/workspace.js';
+import { methodOf } from '../shared/code/method-name.js';
 import { routeTypes } from '../shared/edits/route-table.js';
 
 /**
@@ -96,7 +97,7 @@ function lostParameter(after: Workspace, current: ts.SourceFile, undone: ts.Sour
       const source = project.source(file);
       if (source === null) continue;
       const found = firstIn(source, (node) => {
-        if (!ts.isCallExpression(node) || calledName(node) !== name) return null;
+        if (!ts.isCallExpression(node) || methodOf(node) !== name) return null;
         if (node.arguments.length <= most || !givesTransaction(node)) return null;
         return `'${label}' would no longer take its last parameter, and ${file}:${lineOf(node)} gives it`;
       });
@@ -120,13 +121,6 @@ function parameterCounts(source: ts.SourceFile): ReadonlyMap<string, number> {
     if (isFunctionNode(node) && node.name !== undefined) counts.set(functionLabel(node), node.parameters.length);
   });
   return counts;
-}
-
-function calledName({ expression }: ts.CallExpression): string | null {
-  const callee = unwrap(expression);
-  if (ts.isIdentifier(callee)) return callee.text;
-  if (!ts.isPropertyAccessExpression(callee)) return null;
-  return callee.name.text;
 }
 
 /** A route that is gone while an event of its type is still stored. */
@@ -156,7 +150,7 @@ export function findStore(workspace: Workspace, types: ReadonlySet<string>): str
 
 /** `order.placed` of `store(manager, orderPlaced, { type: 'order.placed', … })`. */
 function storedType(node: ts.Node): string | null {
-  if (!ts.isCallExpression(node) || calledName(node) !== 'store') return null;
+  if (!ts.isCallExpression(node) || methodOf(node) !== 'store') return null;
   const entry = node.arguments[2];
   if (entry === undefined || !ts.isObjectLiteralExpression(entry)) return null;
   const type = entry.properties.find((property) => property.name?.getText() === 'type');
