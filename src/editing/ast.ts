@@ -48,6 +48,12 @@ function childAround(node: ts.Node, range: { readonly start: number; readonly en
   return node.forEachChild((child) => (child.pos <= range.start && child.end >= range.end ? child : undefined)) ?? null;
 }
 
+/** The innermost node at an offset. */
+export function nodeAt(parent: ts.Node, offset: number): ts.Node {
+  const child = parent.forEachChild((each) => (each.getStart() <= offset && offset < each.end ? each : undefined));
+  return child === undefined ? parent : nodeAt(child, offset);
+}
+
 /** The innermost function around a range, decorators and name included. */
 export function findFunction(
   root: ts.SourceFile,

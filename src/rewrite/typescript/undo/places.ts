@@ -3,7 +3,7 @@
  * line number, that name survives edits, so an undo can find the place again.
  */
 import { ts } from '../../../core/typescript.js';
-import { findFunction, isFunctionNode, lineOf, walk } from '../../../editing/ast.js';
+import { findFunction, isFunctionNode, lineOf, nodeAt, walk } from '../../../editing/ast.js';
 
 /**
  * Returns the names of the classes and functions around a node, outermost first. Unlike a position, they survive edits.
@@ -52,12 +52,7 @@ export function nodeAtLine(source: ts.SourceFile, line: number): ts.Node {
   // A line such as `const save = async (order) => {` belongs to the function that begins in it.
   const end = offset + rest.length - 1;
   const begun = rest.endsWith('{') || rest.endsWith('=>') ? findFunction(source, { start: end, end }) : null;
-  let node: ts.Node = source;
-  for (let inner: ts.Node | undefined = node; inner !== undefined;) {
-    node = inner;
-    inner = node.forEachChild((child) => (child.getStart() <= offset && offset < child.end ? child : undefined));
-  }
-  return begun !== null && begun.getStart() >= offset ? begun : node;
+  return begun !== null && begun.getStart() >= offset ? begun : nodeAt(source, offset);
 }
 
 /** Identifies the function around a node, across versions of its file. */

@@ -7,7 +7,7 @@
  * exact.
  */
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, findIn, isAssignment, isInside, type FunctionNode } from '../../../../editing/ast.js';
+import { enclosingFunction, findIn, isAssignment, isInside, nodeAt, type FunctionNode } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { oncePerView, type Code } from '../code/code.js';
 import {
@@ -97,11 +97,6 @@ function offsetsIn(text: string, { pool }: OrmRewriter): readonly number[] {
   // A dynamic module of Nest makes its pool either in `forRoot` or in `forRootAsync`.
   const hasBoth = /static forRoot\(/.test(text) && /static forRootAsync\(/.test(text);
   return hasBoth && found.length === 2 ? found.slice(1) : found;
-}
-
-function nodeAt(parent: ts.Node, offset: number): ts.Node {
-  const child = parent.forEachChild((each) => (each.getStart() <= offset && offset < each.end ? each : undefined));
-  return child === undefined ? parent : nodeAt(child, offset);
 }
 
 /**
