@@ -257,3 +257,9 @@ export function listReturned(fn: ts.FunctionLikeDeclaration): readonly ts.Node[]
   });
   return results;
 }
+
+/** Returns what a class extends. Undefined for any other node. */
+export function baseOf(node: ts.Node): ts.Expression | undefined {
+  if (!ts.isClassLike(node)) return undefined;
+  return node.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0]?.expression;
+}

@@ -3,7 +3,7 @@
  * has nothing to open a transaction with.
  */
 import { ts } from '../../../../core/typescript.js';
-import { decoratorNames, lineOf, walk } from '../../../../editing/ast.js';
+import { baseOf, decoratorNames, lineOf, walk } from '../../../../editing/ast.js';
 import type { EditSet } from '../../../../editing/edits.js';
 import { isTestFile, projectOf } from '../../../../editing/project.js';
 import { indentAt } from '../../../../editing/style.js';
@@ -79,10 +79,6 @@ export function guardDecorated(owner: ts.ClassDeclaration): void {
   );
 }
 
-function baseOf({ heritageClauses }: ts.ClassDeclaration): string | undefined {
-  return heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0]?.expression.getText();
-}
-
 /** Refuses if production code constructs or extends the class. Returns a note for each test that constructs it. */
 function guardConstruction(
   owner: ts.ClassDeclaration,
@@ -97,7 +93,7 @@ function guardConstruction(
     // The same name may be another class, in another service.
     if (source === null || project.findType(file, name)?.file !== fileOf(owner)) continue;
     walk(source, (node) => {
-      if (ts.isClassDeclaration(node) && baseOf(node) === name)
+      if (ts.isClassDeclaration(node) && baseOf(node)?.getText() === name)
         refuse(
           'inherited-constructor',
           `${describe(node.name ?? node)} extends '${name}' and would have to pass a data source to its constructor.`,

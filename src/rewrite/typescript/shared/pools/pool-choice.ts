@@ -12,7 +12,7 @@
  * call of the outermost factory around it.
  */
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, findIn } from '../../../../editing/ast.js';
+import { baseOf, enclosingFunction, findIn } from '../../../../editing/ast.js';
 import { isInFolder } from '../../../../workspace/paths.js';
 import type { Code } from '../code/code.js';
 import { findInSources, oncePerService } from '../code/sources.js';
@@ -22,7 +22,7 @@ import { bare, keyOf, originOf, packageExportOf } from '../values/origins.js';
 import { areAlternatives, findInstances, type PoolInstance } from './pool-instances.js';
 import { findOtherKindOf } from './pool-kinds.js';
 import { isNamedConnection, nameOf, tokenOf, type Maker } from './pool-makers.js';
-import { baseOf, countInstances, countRuns, toDuplicatePoolTest, runsPerElement } from './pools.js';
+import { countInstances, countRuns, toDuplicatePoolTest, runsPerElement } from './pools.js';
 
 const MAX_SAMPLED_WRITES = 20;
 

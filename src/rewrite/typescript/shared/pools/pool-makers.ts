@@ -12,13 +12,14 @@ import { posix } from 'node:path';
 import type { OrmId } from '../../../../core/config.js';
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
+import { baseOf } from '../../../../editing/ast.js';
 import { isRequire } from '../../../../editing/requires.js';
 import type { Code } from '../code/code.js';
 import { findInSources, isImported } from '../code/sources.js';
 import { fileOf } from '../code/steps.js';
 import { toPattern } from '../values/constants.js';
 import { endsOf, keyOf, packageExportOf } from '../values/origins.js';
-import { baseOf, isRedundantDataSource } from './pools.js';
+import { isRedundantDataSource } from './pools.js';
 
 /** The injection token under which Nest provides a pool. */
 export interface Token {

@@ -7,7 +7,7 @@
  * exact.
  */
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, findIn, isAssignment, isInside, nodeAt, type FunctionNode } from '../../../../editing/ast.js';
+import { baseOf, enclosingFunction, findIn, isAssignment, isInside, nodeAt, type FunctionNode } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { oncePerView, type Code } from '../code/code.js';
 import {
@@ -138,11 +138,6 @@ export function findClients(code: Code, className: string): readonly string[] {
     }
   }
   return [...places.values()].flat();
-}
-
-/** Returns what a class extends. */
-export function baseOf({ heritageClauses }: ts.ClassLikeDeclaration): ts.Expression | undefined {
-  return heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0]?.expression;
 }
 
 /** Estimates how many times a node runs, at least 1. A loop counts as 2. */

@@ -3,7 +3,7 @@
  * of Sequelize's `define`, so the names of variables and imports do not matter. Null always means "not known".
  */
 import { ts } from '../../../../core/typescript.js';
-import { decoratorNames, unwrap, isFunctionNode, type FunctionNode } from '../../../../editing/ast.js';
+import { baseOf, decoratorNames, isFunctionNode, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import { oncePerView, type Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { injectionsOf } from '../values/constants.js';
@@ -43,11 +43,6 @@ function isModelClass(code: Code, node: ts.ClassLikeDeclaration): boolean {
   const base = baseOf(withBaseClasses(code, node).at(-1) ?? node);
   if (base === undefined) return decoratorNames(node).includes('Entity');
   return /^(?:\w+\.)?(?:Model|BaseEntity)$/.test(base.getText());
-}
-
-function baseOf(model: Model): ts.Expression | undefined {
-  if (!ts.isClassLike(model)) return undefined;
-  return model.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0]?.expression;
 }
 
 /** Returns a model, followed by the project's classes that it extends. */
