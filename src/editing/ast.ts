@@ -263,3 +263,9 @@ export function baseOf(node: ts.Node): ts.Expression | undefined {
   if (!ts.isClassLike(node)) return undefined;
   return node.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0]?.expression;
 }
+
+/** Returns `b` for `a: b` and for `b` in an object literal. Null for a method, an accessor or a spread. */
+export function findPropertyValue(property: ts.Node): ts.Expression | null {
+  if (ts.isPropertyAssignment(property)) return property.initializer;
+  return ts.isShorthandPropertyAssignment(property) ? property.name : null;
+}

@@ -6,7 +6,7 @@
 import type { Finding } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
-import { isFunctionNode, lineOf, unwrap, type FunctionNode } from '../../../../editing/ast.js';
+import { findPropertyValue, isFunctionNode, lineOf, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import { assignedNames, findVariable, identifiersIn } from '../../../../editing/scope.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
@@ -118,13 +118,6 @@ function readHeaders({ expression, depth }: Written, way: Way, at: string): stri
     return `${name}: ${unwrap(value).getText()}`;
   });
   return `{ ${entries.join(', ')} }`;
-}
-
-/** Returns the value of `name: value` or of a shorthand property; null for a method, an accessor or a spread. */
-function findPropertyValue(property: ts.ObjectLiteralElementLike): ts.Expression | null {
-  if (ts.isPropertyAssignment(property)) return property.initializer;
-  if (ts.isShorthandPropertyAssignment(property)) return property.name;
-  return null;
 }
 
 /** Whether a value is `{}`, as in `headers: {}`, which sets nothing. */

@@ -9,7 +9,7 @@
  * variables and parameters followed to their values.
  */
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, isAssignment, isFunctionNode, listReturned } from '../../../../editing/ast.js';
+import { enclosingFunction, findPropertyValue, isAssignment, isFunctionNode, listReturned } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { findCodeFile } from '../../../../scaffold/common/language.js';
 import { connectionVariable } from '../../../../scaffold/node/connections.js';
@@ -291,9 +291,7 @@ function addressesOfOption(code: Code, option: ts.ObjectLiteralElementLike, dept
 }
 
 function valueOfOption(option: ts.ObjectLiteralElementLike): ts.Node {
-  if (ts.isPropertyAssignment(option)) return option.initializer;
-  if (ts.isShorthandPropertyAssignment(option)) return option.name;
-  return option;
+  return findPropertyValue(option) ?? option;
 }
 
 /** Returns the addresses that result from taking one alternative of each choice. */

@@ -12,7 +12,7 @@ import { posix } from 'node:path';
 import type { OrmId } from '../../../../core/config.js';
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
-import { baseOf } from '../../../../editing/ast.js';
+import { baseOf, findPropertyValue } from '../../../../editing/ast.js';
 import { isRequire } from '../../../../editing/requires.js';
 import type { Code } from '../code/code.js';
 import { findInSources, isImported } from '../code/sources.js';
@@ -220,9 +220,7 @@ function findOption(call: ts.Node, key: RegExp): ts.Expression | undefined {
     .flatMap(({ properties }) => [...properties])
     .find((each) => key.test(keyOf(each)));
   if (option === undefined) return undefined;
-  if (ts.isShorthandPropertyAssignment(option)) return option.name;
-  if (!ts.isPropertyAssignment(option)) return undefined;
-  return option.initializer;
+  return findPropertyValue(option) ?? undefined;
 }
 
 /** True for a named Nest connection, which has a different injection token from the default one. */

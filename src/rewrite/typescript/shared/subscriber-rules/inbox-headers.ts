@@ -10,7 +10,7 @@ import type { Subscriber } from '../../../../core/finding.js';
 import { note } from '../../../../core/note.js';
 import type { Span } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
-import { decoratorNames, findCall, findIn, findNode, unwrap } from '../../../../editing/ast.js';
+import { decoratorNames, findCall, findIn, findNode, findPropertyValue, unwrap } from '../../../../editing/ast.js';
 import { isTestFile, projectOf, type Project } from '../../../../editing/project.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { supports } from '../../../../scaffold/api-level.js';
@@ -88,9 +88,8 @@ function findMessageOption(project: Project, span: Span): ts.Expression | undefi
 }
 
 function valueOf(property: ts.ObjectLiteralElementLike): ts.Expression | undefined {
-  if (ts.isShorthandPropertyAssignment(property)) return property.name;
-  if (!ts.isPropertyAssignment(property)) return undefined;
-  return unwrap(property.initializer);
+  const value = findPropertyValue(property);
+  return value === null ? undefined : unwrap(value);
 }
 
 /** Returns the values in `message: { payload, context }`, or else the expression itself. */
