@@ -19,6 +19,7 @@ import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { findInSources, oncePerService } from '../code/sources.js';
 import { describe, fileOf, type PublishStep } from '../code/steps.js';
+import { findAssignmentTarget } from '../pools/pool-instances.js';
 import { constructionsOf, runsPerElement } from '../pools/pools.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { connectionMakers, type ConnectionMaker } from '../stacks/connections.js';
@@ -73,7 +74,7 @@ function describeWrongConnection(transport: string): string {
 function nameConnection(code: Code, client: ts.Expression): string {
   const queue = injectionsOf(client).find(({ expression }) => expression.getText() === 'InjectQueue')?.arguments[0];
   const [value = client] = valuesOf(code, client);
-  const holder = findHolder(value) ?? client;
+  const holder = findAssignmentTarget(value) ?? client;
   const owner =
     ts.findAncestor(holder, ts.isClassLike)?.name?.text ??
     fileOf(holder)
@@ -88,14 +89,6 @@ function nameConnection(code: Code, client: ts.Expression): string {
     .toLowerCase()
     .match(/[a-z\d]+/g);
   return (words ?? ['client']).slice(0, 8).join('-');
-}
-
-/** Returns the variable or property in which a value is kept. */
-function findHolder({ parent }: ts.Node): ts.Node | undefined {
-  if (ts.isBinaryExpression(parent)) return parent.left;
-  if (ts.isVariableDeclaration(parent) || ts.isPropertyDeclaration(parent) || ts.isPropertyAssignment(parent))
-    return ts.getNameOfDeclaration(parent);
-  return undefined;
 }
 
 /** Returns one place for each different address to which the service connects a transport's clients. */

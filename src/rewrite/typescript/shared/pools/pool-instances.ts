@@ -97,7 +97,7 @@ function valueAround(node: ts.Node): ts.Node {
   return passes ? valueAround(parent) : node;
 }
 
-function findAssignmentTarget({ parent }: ts.Node): ts.Node | null {
+export function findAssignmentTarget({ parent }: ts.Node): ts.Node | null {
   if (ts.isBinaryExpression(parent)) return parent.left;
   if (ts.isVariableDeclaration(parent) || ts.isPropertyDeclaration(parent) || ts.isPropertyAssignment(parent))
     return parent.name;
