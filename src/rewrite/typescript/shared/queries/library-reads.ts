@@ -55,7 +55,7 @@ function isPrismaModel({ context }: Code, node: ts.Node): boolean {
 }
 
 /** Returns the type that a variable, a parameter or a field of `this` is declared with, if any. */
-function findDeclaredType(node: ts.Node): ts.TypeNode | undefined {
+export function findDeclaredType(node: ts.Node): ts.TypeNode | undefined {
   if (ts.isIdentifier(node)) {
     const declaration = findVariable(node, node.text);
     if (declaration === null || ts.isBindingElement(declaration)) return undefined;

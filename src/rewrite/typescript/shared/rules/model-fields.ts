@@ -10,6 +10,7 @@ import { findVariable } from '../../../../editing/scope.js';
 import { filesIn } from '../../../../workspace/workspace.js';
 import type { Code } from '../code/code.js';
 import { findInSources, oncePerService } from '../code/sources.js';
+import { findDeclaredType } from '../queries/library-reads.js';
 import { bare, endsOf, keyOf } from '../values/origins.js';
 
 const MAX_DEPTH = 4;
@@ -48,9 +49,7 @@ function toStem(name: string): string {
 }
 
 function typeOf(node: ts.Node): ts.TypeNode | undefined {
-  const variable = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
-  if (variable === null || ts.isBindingElement(variable)) return undefined;
-  return variable.type;
+  return ts.isIdentifier(node) ? findDeclaredType(node) : undefined;
 }
 
 function hasType(node: ts.Node): boolean {
@@ -88,13 +87,8 @@ function queriedNamesOf(node: ts.Node): readonly string[] {
 }
 
 /** Returns `User` for a field that is declared as `Repository<User>` or `typeof User`. */
-function injectedNamesOf({ expression, name }: ts.PropertyAccessExpression): readonly string[] {
-  const owner = expression.kind === ts.SyntaxKind.ThisKeyword ? ts.findAncestor(name, ts.isClassLike) : undefined;
-  const member = owner?.members
-    .flatMap((each): readonly ts.Node[] => (ts.isConstructorDeclaration(each) ? each.parameters : [each]))
-    .filter((each) => ts.isParameter(each) || ts.isPropertyDeclaration(each))
-    .find((each) => each.name.getText() === name.text);
-  return member?.type?.getText().match(/\w+/g) ?? [];
+function injectedNamesOf(field: ts.PropertyAccessExpression): readonly string[] {
+  return findDeclaredType(field)?.getText().match(/\w+/g) ?? [];
 }
 
 /** Returns the Prisma model, model class, or `define(…)` or `model(…)` call whose name has this stem, or null. */
