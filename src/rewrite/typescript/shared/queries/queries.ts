@@ -337,12 +337,7 @@ function isTransactionHandle(code: Code, root: ts.Expression): boolean {
   if (!ts.isIdentifier(base)) return false;
   const declaration = findVariable(base, base.text);
   if (declaration === null) return false;
-  if (ts.isParameter(declaration)) {
-    const host = declaration.parent.parent;
-    return (
-      ts.isCallExpression(host) && findChain(code, host) !== null && code.resolved(host)?.effects.transaction === true
-    );
-  }
+  if (ts.isParameter(declaration)) return opensTransaction(code, declaration.parent.parent);
   return sessionOf(code, declaration) !== null;
 }
 
@@ -358,4 +353,11 @@ export function sessionOf(code: Code, declaration: ts.Node): ts.CallExpression |
   if (opens) return value;
   if (chain.orm.opensSession?.test(chain.links.at(-1)?.method ?? '') === true) return value;
   return null;
+}
+
+/** True for a call on an ORM's object (`findChain`) that opens a transaction. */
+export function opensTransaction(code: Code, node: ts.Node): boolean {
+  return (
+    ts.isCallExpression(node) && findChain(code, node) !== null && code.resolved(node)?.effects.transaction === true
+  );
 }

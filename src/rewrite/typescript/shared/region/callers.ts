@@ -16,6 +16,7 @@ import type { HandlerFindings } from '../../../engine/codemod.js';
 import { findChain } from '../code/chains.js';
 import type { Code } from '../code/code.js';
 import { fileOf } from '../code/steps.js';
+import { opensTransaction } from '../queries/queries.js';
 import { holdsSession } from './region.js';
 
 /** A caller that opens a transaction and hands it to the handler, directly or through other functions. */
@@ -87,11 +88,4 @@ function findOpener(code: Code, declaration: ts.Node): ts.Node | null {
   if (!ts.isParameter(declaration)) return holdsSession(code, declaration) ? declaration : null;
   const callWithCallback = declaration.parent.parent;
   return opensTransaction(code, callWithCallback) ? callWithCallback : null;
-}
-
-/** True for a call on an ORM's object (`findChain`) that opens a transaction. */
-function opensTransaction(code: Code, node: ts.Node): boolean {
-  return (
-    ts.isCallExpression(node) && findChain(code, node) !== null && code.resolved(node)?.effects.transaction === true
-  );
 }
