@@ -270,7 +270,6 @@ function isInstance(name: ts.Identifier, entity: string): boolean {
   if (declaration.type !== undefined) return declaration.type.getText() === entity;
   if (declaration.initializer === undefined) return false;
   const value = unwrap(declaration.initializer);
-  if (value === null) return false;
   if (ts.isNewExpression(value)) return value.expression.getText() === entity;
   const call = ts.isAwaitExpression(value) ? unwrap(value.expression) : value;
   if (!ts.isCallExpression(call) || !ts.isPropertyAccessExpression(call.expression)) return false;

@@ -372,7 +372,7 @@ function leadsTo(node: ts.Node, { node: stepNode, frame }: TraceStep): boolean {
 }
 
 export function usesThis(node: ts.Node): boolean {
-  return isThis(node) || findIn(node, isThis) !== undefined;
+  return findIn(node, isThis) !== undefined;
 }
 
 function isThis({ kind }: ts.Node): boolean {
