@@ -6,7 +6,7 @@ import { repository } from '../drivers/runtime.js';
 import { createDatabase } from '../drivers/server.js';
 import { service } from './service.js';
 
-// PostgreSQL's `xmin` shows whether a handler's row and its event were written by one transaction.
+// An added column shows whether a handler's row and its event were written by one transaction.
 
 const [postgres, redis] = await Promise.all([service('postgres'), service('redis')]);
 
@@ -29,13 +29,13 @@ function dropsItsChain(id, res) {
     res.json({ id });
   });
 }
-async function deliver(id) {
-  const [call] = await db('calls').insert({ id }).returning('id');
+async function deliver(loan) {
+  const [call] = await db('calls').insert({ id: loan.id }).returning('id');
   await queue.add('lent', { id: call.id });
 }
 async function publisherWrites(id, res) {
-  await db('loans').insert({ id });
-  await deliver(id);
+  const [loan] = await db('loans').insert({ id }).returning('id');
+  await deliver(loan);
   res.json({ id });
 }
 module.exports = { db, queue, answersInChain, dropsItsChain, publisherWrites };
@@ -44,15 +44,13 @@ module.exports = { db, queue, answersInChain, dropsItsChain, publisherWrites };
 const main = `const { db, queue, ...handlers } = require('./src/loans');
 (async () => {
   await db.raw('CREATE TABLE loans (id text); CREATE TABLE calls (id text)');
-  await db.raw(\`CREATE TABLE inserts ();
-    CREATE FUNCTION note_insert() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO inserts DEFAULT VALUES; RETURN NULL; END';
-    CREATE CONSTRAINT TRIGGER noted AFTER INSERT ON outbox INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION note_insert()\`);
+  for (const table of ['loans', 'outbox']) await db.raw('ALTER TABLE ?? ADD tx bigint DEFAULT txid_current()', [table]);
   await queue.waitUntilReady();
   const answers = [];
   for (const [id, handler] of Object.entries(handlers)) answers.push((await new Promise((json) => handler(id, { json }))).id);
   while ((await queue.count()) < answers.length);
   const sent = (await queue.getJobs()).map(({ data }) => data.id).sort();
-  const together = await db('loans').whereRaw('xmin IN (SELECT xmin FROM inserts)').orderBy('id').pluck('id');
+  const together = await db('loans').whereRaw('tx IN (SELECT tx FROM outbox)').orderBy('id').pluck('id');
   console.log(JSON.stringify({ answers, sent, together }));
   await queue.obliterate();
   await Promise.all([queue.close(), db.destroy()]);

@@ -3,7 +3,17 @@
  * `return` statements, and TypeORM's two kinds of transaction, a callback and a query runner.
  */
 import { ts } from '../../../core/typescript.js';
-import { callsIn, findIn, isAssignment, isAsync, isStatementList, unwrap, walk, type FunctionNode, type StatementList } from '../../../editing/ast.js';
+import {
+  callsIn,
+  findIn,
+  isAssignment,
+  isAsync,
+  isStatementList,
+  unwrap,
+  walk,
+  type FunctionNode,
+  type StatementList,
+} from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
 import { isLogging } from '../shared/calls/observing-calls.js';

@@ -4,7 +4,6 @@
  */
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
-import { isSameSpan } from '../../../core/place.js';
 import type { ts } from '../../../core/typescript.js';
 import { supports } from '../../../scaffold/api-level.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
@@ -38,7 +37,7 @@ export function planWithStoredCalls(
   const gapAnswer = context.answers[gapId];
   const usual = guarded(() => plan(code));
   // A message that commits with its publisher's own row counts half, since the handler's write can still lose it.
-  const withOwnRow = usual.kind === 'edits' ? findings.filter((each) => protectsOwnRow(code, usual, each)) : [];
+  const withOwnRow = findings.filter((each) => countOwnRows(code, usual, each) > 0);
   const usualCount = countProtected(usual, findings) - withOwnRow.length / 2;
   const isDone = usualCount === findings.length && !isHarmless(gapAnswer);
   if (isDone || isMove(usual) || !supports(context.workspace, context.service, 'storedCalls')) return usual;
@@ -71,7 +70,9 @@ export function planWithStoredCalls(
     // That answer was given for what these calls leave of the gap. `harmless` must not cover the calls inside them too.
     const isAnswered = isSettled && !isRefused(stored) && isHarmless(gapAnswer);
     if (isAnswered && !needsClient) return withDeclined(stored);
-    const unchanged = withOwnRow.filter((each) => !chosen.some(({ call }) => hasPublishersWrites(each, call)));
+    const hasRowsOf = (each: Finding, { call, publisher }: Candidate): boolean =>
+      passesThrough(each.publish, call) && countWrites(publisher) >= countOwnRows(code, usual, each);
+    const unchanged = withOwnRow.filter((finding) => !chosen.some((each) => hasRowsOf(finding, each)));
     if (!needsClient && countProtected(stored, findings) - unchanged.length / 2 > usualCount) {
       if (usual.kind !== 'edits' || chosen.some((each) => answerTo(each) === 'yes')) return withDeclined(stored);
       // The usual plan needs no question, so the call is only offered.
@@ -86,18 +87,16 @@ export function planWithStoredCalls(
   return withDeclined(fallback);
 }
 
-function protectsOwnRow(code: Code, usual: CodemodResult & { kind: 'edits' }, finding: Finding): boolean {
-  const [first] = finding.publish.path;
-  const call = first && usual.protections?.[finding.id] === 'last-write' ? code.callAt(first.span) : null;
-  return call !== null && hasPublishersWrites(finding, call);
+/** Counts the writes of the handler's publisher, if the plan protects the last of them in place of the handler's own. */
+function countOwnRows(code: Code, plan: CodemodResult, { id, publish, writes }: Finding): number {
+  const [first] = publish.path;
+  const call = first && plan.kind === 'edits' && plan.protections?.[id] === 'last-write' && code.callAt(first.span);
+  if (!call || code.resolved(call)?.effects.write !== true) return 0;
+  return writes.every((write) => passesThrough(write, call)) ? 0 : countWrites(findPublisher(code, call));
 }
 
-/** True if the handler's publisher writes too, and does so only inside `call`. */
-function hasPublishersWrites({ publish: { path }, writes }: Finding, call: ts.Node): boolean {
-  const inner = writes.filter(
-    (write) => write.order !== 'after' && path[0] && write.path[0] && isSameSpan(write.path[0].span, path[0].span),
-  );
-  return inner.length > 0 && inner.length < writes.length && inner.every((write) => passesThrough(write, call));
+function countWrites(publisher: Publisher | null): number {
+  return publisher?.work.filter(({ kind }) => kind === 'write').length ?? 0;
 }
 
 /**

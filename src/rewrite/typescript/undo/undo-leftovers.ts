@@ -4,7 +4,7 @@
  * also works where types cannot be checked.
  */
 import { ts } from '../../../core/typescript.js';
-import { enclosingClass, functionLabel, isFunctionNode, lineOf, unwrap, walk } from '../../../editing/ast.js';
+import { enclosingClass, functionLabel, isFunctionNode, lineOf, walk } from '../../../editing/ast.js';
 import { parse } from '../../../editing/edits.js';
 import { projectOf } from '../../../editing/project.js';
 import { moduleNames } from '../../../editing/scope.js';

@@ -4,7 +4,7 @@
  * `transaction` method yet.
  */
 import { ts } from '../../../../core/typescript.js';
-import { enclosingClass, findIn, lineOf, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { enclosingClass, findIn, lineOf, type FunctionNode } from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { isTestFile, projectOf } from '../../../../editing/project.js';
 

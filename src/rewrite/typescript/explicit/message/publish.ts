@@ -5,7 +5,16 @@
 import type { Finding } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
-import { callsIn, findCall, findIn, findNode, isInside, lineOf, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
+import {
+  callsIn,
+  findCall,
+  findIn,
+  findNode,
+  isInside,
+  lineOf,
+  unwrap,
+  type FunctionNode,
+} from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
 import { isLogging } from '../../shared/calls/observing-calls.js';

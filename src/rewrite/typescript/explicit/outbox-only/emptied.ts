@@ -3,7 +3,15 @@
  * empty.
  */
 import { ts } from '../../../../core/typescript.js';
-import { hasEffect, isInside, isStatementList, lineOf, nodesBelow, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
+import {
+  hasEffect,
+  isInside,
+  isStatementList,
+  lineOf,
+  nodesBelow,
+  unwrap,
+  type FunctionNode,
+} from '../../../../editing/ast.js';
 import { refuse } from '../../../engine/refusal.js';
 import { publishStatement } from '../message/publish.js';
 import { preparations } from './handed-out.js';
@@ -115,7 +123,9 @@ function onlyIterates(loop: ts.ForOfStatement | ts.ForStatement): boolean {
 export function iteratedVariables(statement: ts.Statement): readonly ts.Identifier[] {
   const lists = [statement, ...nodesBelow(statement)].flatMap((node) => {
     if (ts.isForOfStatement(node)) return [node.expression];
-    return ts.isPropertyAccessExpression(node) && /^(?:forEach|map|length)$/.test(node.name.text) ? [node.expression] : [];
+    return ts.isPropertyAccessExpression(node) && /^(?:forEach|map|length)$/.test(node.name.text)
+      ? [node.expression]
+      : [];
   });
   return lists.map(unwrap).filter(ts.isIdentifier);
 }

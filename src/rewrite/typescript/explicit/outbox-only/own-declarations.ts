@@ -3,7 +3,14 @@
  * `private announce(event)` after outbox-only has removed its last call. Left in place, they would be dead code.
  */
 import { ts } from '../../../../core/typescript.js';
-import { decoratorNames, enclosingClass, findIn, isAssignment, isFunctionNode, nodesBelow, walk } from '../../../../editing/ast.js';
+import {
+  decoratorNames,
+  enclosingClass,
+  findIn,
+  isAssignment,
+  isFunctionNode,
+  nodesBelow,
+} from '../../../../editing/ast.js';
 import { projectOf, type Project } from '../../../../editing/project.js';
 import { findVariable } from '../../../../editing/scope.js';
 import type { CodemodContext } from '../../../engine/codemod.js';

@@ -5,7 +5,16 @@
  */
 import { note, type GivenNote } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
-import { decoratorsOf, enclosingClass, hasEffect, isInside, lineOf, nodesBelow, walk, type FunctionNode } from '../../../../editing/ast.js';
+import {
+  decoratorsOf,
+  enclosingClass,
+  hasEffect,
+  isInside,
+  lineOf,
+  nodesBelow,
+  walk,
+  type FunctionNode,
+} from '../../../../editing/ast.js';
 import { elementRanges } from '../../../../editing/deletions.js';
 import { linesAround, type EditSet } from '../../../../editing/edits.js';
 import { isTestFile, projectOf } from '../../../../editing/project.js';

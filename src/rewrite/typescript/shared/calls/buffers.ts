@@ -8,7 +8,7 @@
  */
 import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
-import { decoratorNames, enclosingFunction, findIn, isAssignment, nodesBelow, walk } from '../../../../editing/ast.js';
+import { decoratorNames, enclosingFunction, findIn, isAssignment, nodesBelow } from '../../../../editing/ast.js';
 import { findVariable, isReference } from '../../../../editing/scope.js';
 import type { TraceFrame, PublishStep } from '../code/steps.js';
 import { NEST_CLASSES } from '../values/client-source.js';
@@ -61,7 +61,7 @@ export function findBuffer({ call, frame }: PublishStep): ts.Node | null {
 }
 
 /** Returns the variables and the fields of `this` that a node reads. */
-const namesIn = oncePerObject((root: ts.Node): readonly ts.Node[] => 
+const namesIn = oncePerObject((root: ts.Node): readonly ts.Node[] =>
   [root, ...nodesBelow(root)].filter((node) => {
     const isField = ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword;
     return isField || (ts.isIdentifier(node) && isReference(node));

@@ -9,7 +9,13 @@
  * variables and parameters followed to their values.
  */
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, findPropertyValue, isAssignment, isFunctionNode, listReturned } from '../../../../editing/ast.js';
+import {
+  enclosingFunction,
+  findPropertyValue,
+  isAssignment,
+  isFunctionNode,
+  listReturned,
+} from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { findCodeFile } from '../../../../scaffold/common/language.js';
 import { connectionVariable } from '../../../../scaffold/node/connections.js';

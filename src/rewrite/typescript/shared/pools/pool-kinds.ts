@@ -3,7 +3,7 @@
  * `knex({ client: 'sqlite3' })` cannot be the pool of the outbox. A `Maker` is the expression that creates a pool.
  */
 import { ts } from '../../../../core/typescript.js';
-import { nodesBelow, walk } from '../../../../editing/ast.js';
+import { nodesBelow } from '../../../../editing/ast.js';
 import type { Code } from '../code/code.js';
 import { endsOf, keyOf, propertiesOf } from '../values/origins.js';
 import { nameOf, type Maker } from './pool-makers.js';

@@ -7,7 +7,15 @@
  * exact.
  */
 import { ts } from '../../../../core/typescript.js';
-import { baseOf, enclosingFunction, findIn, isAssignment, isInside, nodeAt, type FunctionNode } from '../../../../editing/ast.js';
+import {
+  baseOf,
+  enclosingFunction,
+  findIn,
+  isAssignment,
+  isInside,
+  nodeAt,
+  type FunctionNode,
+} from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { oncePerView, type Code } from '../code/code.js';
 import {

@@ -4,7 +4,7 @@
  *     Boat.findAll({ include: [Berth] });   // Boat: 'own'. Berth: 'possible'. Photo: 'none'.
  */
 import { ts } from '../../../../core/typescript.js';
-import { nodesBelow, walk } from '../../../../editing/ast.js';
+import { nodesBelow } from '../../../../editing/ast.js';
 import { oncePerView, type Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { findInSources, isInSources } from '../code/sources.js';

@@ -13,7 +13,6 @@ import { enclosingFunction, isFunctionNode, type FunctionNode } from '../../../.
 import { isTestFile } from '../../../../editing/project.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import type { HandlerFindings } from '../../../engine/codemod.js';
-import { findChain } from '../code/chains.js';
 import type { Code } from '../code/code.js';
 import { fileOf } from '../code/steps.js';
 import { opensTransaction } from '../queries/queries.js';

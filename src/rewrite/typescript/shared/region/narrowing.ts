@@ -8,7 +8,7 @@
  * a variable or a property chain, such as `order.user`.
  */
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, isStatementList, nodesBelow, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { enclosingFunction, isStatementList, nodesBelow, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import { assignedNames, bindingNames, declaredNames, isReference } from '../../../../editing/scope.js';
 import { directoriesUp } from '../../../../editing/style.js';
 import type { Code } from '../code/code.js';

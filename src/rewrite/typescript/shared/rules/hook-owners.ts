@@ -6,7 +6,7 @@
  */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
-import { decoratorNames, isAssignment, nodesBelow, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { decoratorNames, isAssignment, nodesBelow, type FunctionNode } from '../../../../editing/ast.js';
 import { findChain, isInvocation } from '../code/chains.js';
 import type { Code } from '../code/code.js';
 import { isInSources, sourcesWith } from '../code/sources.js';

@@ -9,7 +9,16 @@
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, findIn, isFunctionNode, isInside, nodesBelow, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
+import {
+  enclosingFunction,
+  findIn,
+  isFunctionNode,
+  isInside,
+  nodesBelow,
+  unwrap,
+  walk,
+  type FunctionNode,
+} from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { mayGuess } from '../../../engine/guesses.js';
 import { onlyObserves } from '../calls/observing-calls.js';
@@ -316,7 +325,7 @@ function isNullCheck(node: ts.Node): boolean {
   return isPlain && /^[{\s]*(?:throw\b|return (?:\{\}|\[\]))/.test(node.thenStatement.getText());
 }
 
-const branchesIn = oncePerObject((source: ts.SourceFile): readonly ts.Node[] => 
+const branchesIn = oncePerObject((source: ts.SourceFile): readonly ts.Node[] =>
   nodesBelow(source).filter((node) => conditionOf(node) !== undefined),
 );
 

@@ -6,7 +6,6 @@
  */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';
-import { findVariable } from '../../../../editing/scope.js';
 import { filesIn } from '../../../../workspace/workspace.js';
 import type { Code } from '../code/code.js';
 import { findInSources, oncePerService } from '../code/sources.js';

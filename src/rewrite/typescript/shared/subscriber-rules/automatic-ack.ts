@@ -7,7 +7,7 @@
  */
 import { note, type Note } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
-import { callsIn, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { callsIn, type FunctionNode } from '../../../../editing/ast.js';
 import { isTestFile, projectOf, type Project } from '../../../../editing/project.js';
 import { findReachableNodes } from '../../../../editing/reachable.js';
 import { isInFolder } from '../../../../workspace/paths.js';

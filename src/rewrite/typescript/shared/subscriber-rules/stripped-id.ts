@@ -7,7 +7,7 @@
  * The pipe strips every field that the class does not declare, and the inbox needs `eventId` to recognise a duplicate.
  */
 import { ts } from '../../../../core/typescript.js';
-import { decoratorsOf, nodesBelow, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { decoratorsOf, nodesBelow, type FunctionNode } from '../../../../editing/ast.js';
 import { isTestFile, projectOf } from '../../../../editing/project.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 
@@ -56,7 +56,9 @@ export function findStrippedClass(
 
 function pipeDecoratorsIn(source: ts.SourceFile): readonly string[] {
   const decorators = nodesBelow(source).filter(ts.isDecorator);
-  return decorators.map((node) => node.getText()).filter((text) => /^@(?:UsePipes|Payload|Body|Query|Param)\(/.test(text));
+  return decorators
+    .map((node) => node.getText())
+    .filter((text) => /^@(?:UsePipes|Payload|Body|Query|Param)\(/.test(text));
 }
 
 /** True for a class with decorated members and no `eventId` field, counting inherited members. */

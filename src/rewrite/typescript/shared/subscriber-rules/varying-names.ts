@@ -7,18 +7,11 @@
  * first, and skipped by the others as a duplicate.
  */
 import { ts } from '../../../../core/typescript.js';
-import {
-  findIn,
-  isFunctionNode,
-  isInside,
-  type FunctionNode,
-  walk,
-  enclosingFunction,
-} from '../../../../editing/ast.js';
+import { findIn, isFunctionNode, isInside, type FunctionNode, enclosingFunction } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
-import { findInSources, sourcesWith } from '../code/sources.js';
+import { findInSources } from '../code/sources.js';
 
 /**
  * Returns what makes the subscribers differ: a variable from a loop or a factory around the function, or `this` of a
