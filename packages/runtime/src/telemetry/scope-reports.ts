@@ -23,7 +23,7 @@ const earlyReasons = {
 /** The commits that a quiet scope makes by design. They are early only for a message that still follows. */
 const plannedReasons = {
   'earlier-message': "an earlier message committed it; list that one in 'defer'",
-  'outside-call': "it called 'commitSoFar', as it does before an outside call",
+  'outside-call': "it called 'commitSoFar', or a Sequelize transaction had an 'afterCommit' hook",
   'scope-end': 'the scope had ended; await the work that publishes',
   'not-held': "its option 'holds' or 'holdsOnly' let the write commit by itself",
   transaction: 'it then began a transaction that wrote nothing',

@@ -13,7 +13,7 @@ export const earlyCommits: Readonly<Record<string, string>> = {
     "The scope let the write commit by itself, as its option 'holds', 'holdsOnly' or 'hold' asks, or for a flush listener.",
   output:
     'The handler waited for an outside call after its write, and that call must follow the commit. Publish before it, or do not await it.',
-  'outside-call': "The work called 'commitSoFar', as it does before an outside call, and no write followed.",
+  'outside-call': "The work called 'commitSoFar' or ran an 'afterCommit' hook of Sequelize, and no write followed.",
   'scope-end': 'The message was published after the scope of its write had ended. Await the work that publishes it.',
   session: 'A stream, cursor or LISTEN needed a connection of its own.',
   setting: 'A setting of the connection could not be read, or was made for another borrower.',
