@@ -26,7 +26,7 @@ import { atDepths, depthsOf, isCallersWrite, meetingDepth } from './depths.js';
 import { whereWritten } from './kept-callbacks.js';
 import type { IsObserved } from './observers.js';
 import { oneOfEach, type Way } from './one-of-several.js';
-import { splitPairs, writesApart } from './publisher-writes.js';
+import { hasStoredCall, splitPairs, writesApart } from './publisher-writes.js';
 import type { IsShortcut } from './shortcuts.js';
 import { isBehindLookup, isIncidental, isOfUnitOfWork } from './units-of-work.js';
 import { witnessOf, type Source } from './witness.js';
@@ -103,7 +103,10 @@ export function findingGroups(
           const depth = met.pairs.map(meetingDepth).reduce((a, b) => (b < innermost ? Math.max(a, b) : a), -1);
           const own = met.pairs.filter(
             (pair) =>
-              meetingDepth(pair) === depth && isCallersWrite(pair, innermost) && isAboutWrite(pair, depth, innermost),
+              meetingDepth(pair) === depth &&
+              isCallersWrite(pair, innermost) &&
+              (isAboutWrite(pair, depth, innermost) ||
+                hasStoredCall(pair.publish.stack.slice(depth, innermost), scopeCalls)),
           );
           if (own.length > 0 && !depths.includes(depth) && !isWithin(handlerOf(innermost), handlerOf(depth)))
             callers.add(add({ depth, pairs: own }));

@@ -54,7 +54,7 @@ function hasScope(fn: Span, { scopes }: ScopeCalls): boolean {
   return [...scopes.values()].some(({ span }) => isWithin(span, fn) || (span.file === fn.file && span.end === fn.end));
 }
 
-function hasStoredCall(stack: readonly CallNode[], { captured }: ScopeCalls): boolean {
+export function hasStoredCall(stack: readonly CallNode[], { captured }: ScopeCalls): boolean {
   return [...captured.values()].some((capture) =>
     stack.some(({ span }) => span.file === capture.file && (span.start === capture.start || isWithin(span, capture))),
   );
