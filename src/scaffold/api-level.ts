@@ -27,6 +27,7 @@ const FEATURES = {
   phpScope: 8,
   repeatOnRequest: 8,
   storedCalls: 8,
+  fingerprints: 9,
   heldOutput: 9,
   newestClients: 9,
   storedInstances: 9,

@@ -163,3 +163,20 @@ export class Mails {
     expect(notes.join()).not.toContain('Types were not checked');
   }
 });
+
+it.each([
+  { version: '1.4.12', options: '{}', asks: true },
+  { version: '1.4.12', options: "{ queue: 'mailers' }", asks: false },
+])('asks about a broadcast of NATS $version by its own options: $options', async ({ version, options, asks }) => {
+  const source = `const nats = require('nats').connect();
+const queue = new (require('bullmq').Queue)('mails');
+nats.subscribe('prices', ${options}, async function forget(message) {
+  await fetch('/forget', { body: message });
+});
+`;
+  const manifest = JSON.stringify({ name: 'mail', dependencies: { pg: '8', bullmq: '5', nats: version } });
+  const { run } = await inboxProject({ 'package.json': manifest, 'src/prices.js': source });
+  const result = await run('inbox', 'prices');
+  expect(result.outcome === 'dry-run', JSON.stringify(result)).toBe(!asks);
+  expect(JSON.stringify(result).includes('hands each message to every replica')).toBe(asks);
+});

@@ -5,8 +5,8 @@ import { describe, expect, it } from 'vitest';
 export function describeClaims(kit) {
   const message = { eventId: randomUUID() };
   const claim = (work) => kit().runtime.skipDuplicates('billing', message, work);
-  const record = (work) =>
-    kit().runtime.withInbox({ consumer: 'billing', message, database: () => kit().queries.roots[0] }, work);
+  const record = (work, given = message) =>
+    kit().runtime.withInbox({ consumer: 'billing', message: given, database: () => kit().queries.roots[0] }, work);
   const duplicates = async () => (await kit().database.rows('inbox')).map((row) => Number(row.duplicates));
 
   describe('skipDuplicates', () => {
@@ -15,7 +15,7 @@ export function describeClaims(kit) {
       const job = { id: '1', name: 'warn', timestamp: 1, opts: { ...message, eventFor: 'bills/warn' } };
       const start = (changes, work) => kit().runtime.skipDuplicates('billing', { ...job, ...changes }, work);
       let fail;
-      const failed = claim(async () => {
+      const failed = start({ id: '2' }, async () => {
         await kit().queries.insert('b');
         await new Promise((_, reject) => (fail = reject));
       }).catch((error) => error);
@@ -24,9 +24,19 @@ export function describeClaims(kit) {
       fail('no stock');
       expect([await failed, await copy]).toEqual(['no stock', ['a', 'b']]);
       expect(await start({ processedOn: 2 }, () => 'by hand')).toBe('by hand');
-      expect(await claim(() => 'ran')).toBeUndefined();
-      expect(await record(async () => 'ran')).toBeUndefined();
+      expect(await start({ id: '3' }, () => 'ran')).toBeUndefined();
+      expect(await record(async () => 'ran', { ...job, id: '4' })).toBeUndefined();
       expect(await duplicates()).toEqual([2]);
+      // The same id, with other content.
+      expect([await claim(() => 'ran'), await claim(() => 'ran')]).toEqual(['ran', undefined]);
+      expect(await record(async () => 'ran')).toBeUndefined();
+      expect(await record(async () => 'ran', { ...message, part: 2 })).toBe('ran');
+    });
+
+    it('leaves no claim behind if withInbox has made the record meanwhile', async () => {
+      await kit().queries.insert('a');
+      expect(await claim(() => record(async () => 'ran'))).toBe('ran');
+      expect(await duplicates()).toEqual([0]);
     });
 
     it('is no record for withInbox, whose own record it respects', async () => {

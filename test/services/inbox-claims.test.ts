@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
 import Bull from 'bull';
 import { DelayedError, Queue, Worker } from 'bullmq';
+import { Kafka } from 'kafkajs';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { inboxProject } from '../codemods/inbox-kit.js';
@@ -17,6 +18,7 @@ import { linkPackages } from './example-app.js';
 import { service } from './service.js';
 
 const [postgres, redis, rabbitmq] = [await service('postgres'), await service('redis'), await service('rabbitmq')];
+const kafka = await service('kafka');
 const stacks = [
   { orm: 'pg', engine: 'postgresql', server: postgres },
   { orm: 'mysql2', engine: 'mariadb', server: await service('mariadb') },
@@ -149,6 +151,85 @@ describe.skipIf(![postgres, redis, rabbitmq].every((each) => each.available))('w
     send();
     await until(() => counts.acks).toBe(3);
     expect(counts.runs).toBe(3);
+  });
+
+  it.each([{ error: new AggregateError([]) }, { error: new Error('late'), stackTraceLimit: 1 }])(
+    'a transaction commits once although the queue retries its job: $error.name',
+    async ({ error, stackTraceLimit }) => {
+      const connection = { url: redis.url };
+      const queue = new Queue(randomUUID(), { connection });
+      let runs = 0;
+      const work = async () => (runs += 1) === 1 && Promise.reject(error);
+      const worker = new Worker(queue.name, (job) => kinds.transaction(job, work).then(() => Promise.reject(error)), {
+        connection,
+      });
+      onTestFinished(() => Promise.all([worker.close(), queue.close()]));
+      const job = await queue.add('greet', {}, { attempts: 4, stackTraceLimit });
+      await until(() => job.getState()).toBe('failed');
+      expect(runs).toBe(2);
+      await job.retry();
+      await until(() => job.getState()).toBe('failed');
+      expect(runs).toBe(3);
+    },
+  );
+
+  it.each(['before', 'after'])('does the work once if the acknowledgement %s it fails', async (place) => {
+    const connection = await amqp.connect(rabbitmq.url);
+    const channel = await connection.createChannel();
+    await connection.close();
+    const message = { content: Buffer.from('{}'), fields: { deliveryTag: 1 }, properties: { messageId: randomUUID() } };
+    let runs = 0;
+    const work = (ack) => (place === 'before' ? [ack(), (runs += 1)] : [(runs += 1), ack()]);
+    await runtime.skipDuplicates('mail', message, { ack: () => channel.ack(message) }, work);
+    await runtime.skipDuplicates('mail', message, { ack: () => undefined }, work);
+    expect(runs).toBe(1);
+  });
+
+  it.each(Object.keys(kinds))("%s: the work of each delivery has begun when 'cancel' resolves", async (kind) => {
+    const connection = await amqp.connect(rabbitmq.url);
+    onTestFinished(() => connection.close());
+    const channel = await connection.createChannel();
+    const { queue } = await channel.assertQueue('', { exclusive: true });
+    const [deliveries, order] = [[], []];
+    const subscriber = (message) => deliveries.push(kinds[kind](message, async () => order.push('begun')));
+    const { consumerTag } = await channel.consume(queue, subscriber, { noAck: true });
+    await database.query('BEGIN; LOCK TABLE inbox');
+    channel.sendToQueue(queue, Buffer.from('{}'), { headers: { eventId: newId() } });
+    await until(() => deliveries.length).toBe(1);
+    const cancelled = channel.cancel(consumerTag).then(() => order.push('cancelled'));
+    await channel.checkQueue(queue);
+    await database.query('COMMIT');
+    await Promise.all([cancelled, ...deliveries]);
+    expect(order).toEqual(['begun', 'cancelled']);
+  });
+
+  it.skipIf(!kafka.available)('each group of Kafka runs a message, and a waiting copy sends heartbeats', async () => {
+    const client = new Kafka({ brokers: [kafka.url.replace(/^.*\/\//, '')], logLevel: 0 });
+    const [topic, admin, producer] = [randomUUID(), client.admin(), client.producer()];
+    const consumers = ['a', 'b'].map((group) =>
+      client.consumer({ groupId: topic + group, heartbeatInterval: 100, maxWaitTimeInMs: 100 }),
+    );
+    onTestFinished(() => Promise.all([admin, producer, ...consumers].map((each) => each.disconnect())));
+    await Promise.all([admin.createTopics({ topics: [{ topic }] }), producer.connect()]);
+    await producer.send({ topic, messages: [{ value: '{}', headers: { eventId: newId() } }] });
+    const results = [];
+    for (const consumer of consumers) {
+      const nextBeat = () => new Promise((resolve) => consumer.on(consumer.events.HEARTBEAT, () => resolve('ran')));
+      const eachMessage = async ({ message }) =>
+        results.push(...(await Promise.all([1, 2].map(() => kinds.claim({ ...message }, nextBeat)))));
+      await consumer.subscribe({ topic, fromBeginning: true });
+      await consumer.run({ eachMessage });
+    }
+    await until(() => results.toSorted()).toEqual(['ran', 'ran', undefined, undefined]);
+  });
+
+  it('records a flood of deliveries without queueing in the pool', async () => {
+    const waiting = await Promise.all(
+      Array.from({ length: 100 }, () => runtime.skipDuplicates('flood', { eventId: newId() }, () => pool.waitingCount)),
+    );
+    // The claims' own connections, and one for a renewal.
+    expect(Math.max(...waiting)).toBeLessThanOrEqual(4);
+    expect(await database.query("SELECT 1 FROM inbox WHERE consumer = 'flood' AND duplicates = 0")).toHaveLength(100);
   });
 
   it('starts the work in the order of arrival, also for a message without an id', async () => {

@@ -74,6 +74,7 @@ describe.skipIf(!postgres.available)('a subscriber with a claim', () => {
       const rows = await database.query('SELECT item_id FROM parts ORDER BY 1');
       return `${rows.map((row) => row.item_id).join()} (${held} held)`;
     },
+    countConnections: () => pool.totalCount - pool.idleCount + pool.waitingCount,
     expireClaims: () => database.query("UPDATE inbox SET processed_at = now() - interval '1 hour'"),
     letCopyArrive: (copy) => Promise.race([copy, sleep(5)]),
   };
@@ -106,6 +107,10 @@ describe.skipIf(!postgres.available)('a subscriber with a claim', () => {
         expect(logged, label).toEqual([expect.stringContaining('skipped a duplicate of the event')]);
       }
     }
+    for (const stopAt of [-1, ...original.steps.keys()])
+      expect(await run(program, text, { stopAt }), `stopped at ${stopAt}\n${text}`).toEqual(
+        await run(program, program.text, { stopAt }),
+      );
     await database.query('ALTER TABLE inbox ADD CONSTRAINT refuse CHECK (false) NOT VALID');
     const unrecorded = await run(program, text, {}).finally(() =>
       database.query('ALTER TABLE inbox DROP CONSTRAINT refuse'),

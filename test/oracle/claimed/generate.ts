@@ -58,6 +58,17 @@ const producer = new Kafka({ brokers: [] }).producer();
 const consumer = new Kafka({ brokers: [] }).consumer({ groupId: '%' });
 `;
 
+/** How a consumer counts its deliveries in flight: the count, and what it does at the start and the end of each. */
+const counts = [
+  ['inFlight', 'inFlight += 1;', 'inFlight -= 1;'],
+  ['open.size', 'open.add(msg);', 'open.delete(msg);'],
+];
+
+function toCountingFrame([count, start, end]) {
+  return (work) =>
+    `let inFlight = 0;\nconst open = new Set();\nworld.countInFlight = () => ${count};\nchannel.consume('%', async (msg) => {\n${start}\ntry {\n${work}\nchannel.ack(msg);\n} catch (error) {\nchannel.nack(msg);\n} finally {\n${end}\n}\n});`;
+}
+
 export function generateSubscriber(seed) {
   const random = createRandom(seed);
   const pick = (list) => list[Math.floor(random() * list.length)];
@@ -83,6 +94,8 @@ export function generateSubscriber(seed) {
   ];
   const steps = Array.from({ length: pick([1, 2, 3]) }, () => pick(shapes)());
   const work = [...pick([[], [write()]]), call(), ...steps].join('\n');
-  const text = `${head}${pick(frames)(work)}\n};\n`.replaceAll('%', `q${seed}`);
+  const usual = pick(frames);
+  const frame = source === 'amqp' ? pick([usual, usual, ...counts.map(toCountingFrame)]) : usual;
+  const text = `${head}${frame(work)}\n};\n`.replaceAll('%', `q${seed}`);
   return { seed, source, idPlace, file: `src/s${seed}.js`, text };
 }

@@ -8,12 +8,12 @@ const maxDeliveries = 12;
 
 /**
  * `scenario` gives the number of the step that fails (`failAt`), at which the process dies (`killAt`), or at which a
- * copy of the message arrives (`copyAt`). `host` has the database.
+ * copy of the message arrives (`copyAt`). At `stopAt`, or on delivery if that is -1, a graceful shutdown begins. `host` has the database.
  */
 export function createWorld({ seed, source, idPlace }, scenario, host) {
   const [steps, answers, waiting, passed] = [[], [], [], new Set()];
   const answerFor = new WeakMap();
-  let [subscriber, kill, copy, current] = [];
+  let [subscriber, kill, copy, current, delivering, stopping] = [];
   let [sequence, starts, count] = [0, 0, 0];
   const toMessage = (fields) => ({ id: String((sequence += 1)), stalls: 0, ...clone(fields) });
   const send = (fields) => void waiting.push(toMessage(fields));
@@ -53,8 +53,17 @@ export function createWorld({ seed, source, idPlace }, scenario, host) {
     kafkajs: { Kafka: toConstructor(() => ({ producer: () => world.producer, consumer: () => consumer })) },
   };
 
+  /** A shutdown waits for the subscriber's own count, or else for the client. What follows its end is cut off. */
+  async function stop() {
+    await Promise.resolve();
+    if (world.countInFlight === undefined) await delivering;
+    while (world.countInFlight?.() > 0) await new Promise(setImmediate);
+    steps.push(`stopped with ${host.countConnections()} connections in use, after ${answers.at(-1)}`);
+  }
+
   async function step(name) {
     const at = count++;
+    if (at === scenario.stopAt) stopping = stop();
     steps.push(`${name}: ${await host.observe(scenario.copyAt === undefined)}`);
     if (at === scenario.copyAt) {
       copy = deliver(toMessage(event));
@@ -105,7 +114,10 @@ export function createWorld({ seed, source, idPlace }, scenario, host) {
       if (answers.length > maxDeliveries) throw new Error('The message comes back for ever.');
       kill = undefined;
       current = waiting.shift();
-      await deliver(current);
+      delivering = deliver(current);
+      if (scenario.stopAt === -1) stopping ??= stop();
+      await delivering;
+      await stopping;
       await copy;
     }
   }

@@ -1,5 +1,6 @@
 // Runs the statements of claims on the joined pool. A connection goes back as soon as they have answered.
 
+import { systemClock } from '../common/clock.js';
 import { isTestRun } from '../common/mocks.js';
 import type { Pool } from '../scope/connection/pool.js';
 import { endsInTime, findProcessPool, runAlone } from '../scope/connection/separate-connection.js';
@@ -17,6 +18,8 @@ export const claimLimits = {
   patienceMs: 10_000,
   /** The longest pause of a copy that waits for a claim. */
   pollMs: 1_000,
+  /** How many connections of the pool the claims use at once. */
+  connections: 3,
 };
 
 /** A unit test must not be the first to connect. */
@@ -38,8 +41,44 @@ export function notePoolFailure(): void {
   failures += 1;
 }
 
+interface Turn {
+  resolve(): void;
+  reject(error: Error): void;
+}
+
+/** Those who wait for a connection. The ends of claims go first, so that few claims are open at a time. */
+const waiting = { end: [] as Turn[], start: [] as Turn[] };
+let connectionsInUse = 0;
+/** When the database last answered, or was asked again after a pause. */
+let answeredAt = 0;
+
+/** Runs statements when one of the claims' connections is free. That wait has no limit while the database answers. */
+export async function query<T>(
+  pool: Pool,
+  statements: (handle: Handle) => Promise<T>,
+  kind: keyof typeof waiting = 'start',
+): Promise<T> {
+  if (connectionsInUse === 0) answeredAt = systemClock.now();
+  if (connectionsInUse < claimLimits.connections) connectionsInUse += 1;
+  else await new Promise<void>((resolve, reject) => waiting[kind].push({ resolve, reject }));
+  try {
+    const result = await queryInTime(pool, statements);
+    answeredAt = systemClock.now();
+    return result;
+  } catch (error) {
+    // Otherwise each of them would wait for the same timeout in its turn.
+    if (systemClock.now() - answeredAt >= claimLimits.patienceMs / 2)
+      for (const turn of [...waiting.end.splice(0), ...waiting.start.splice(0)]) turn.reject(error as Error);
+    throw error;
+  } finally {
+    const next = waiting.end.shift() ?? waiting.start.shift();
+    if (next === undefined) connectionsInUse -= 1;
+    else next.resolve();
+  }
+}
+
 /** Runs statements outside the caller's scope, again after a deadlock, and rejects if they take too long. */
-export async function query<T>(pool: Pool, statements: (handle: Handle) => Promise<T>): Promise<T> {
+async function queryInTime<T>(pool: Pool, statements: (handle: Handle) => Promise<T>): Promise<T> {
   let result: T | undefined;
   let isLate = false;
   const keep = async (handle: Handle): Promise<void> => {

@@ -2,7 +2,8 @@
 // with the same event id, or the same job after its worker died. A record therefore says which run has made it.
 
 import { settlesWithin, systemClock } from '../common/clock.js';
-import { callMethod, read } from './fields.js';
+import { callMethod, has, read } from './fields.js';
+import { hasOtherFingerprint, noteFingerprint } from './fingerprint.js';
 import type { MessageIds } from './message-id.js';
 
 /** One start of a job of Bull or BullMQ. */
@@ -28,38 +29,59 @@ export async function readJobRun({ job }: MessageIds): Promise<JobRun | null> {
     job: job.id,
     startedAt,
     starts: Number(read(job.value, 'attemptsStarted') ?? 0),
-    stalls: await countStalls(job.value),
-    failures: countFailures(job.value),
+    stalls: Number(read(job.value, 'stalledCounter') ?? (await readFromRedis(job.value, 'stalledCounter')) ?? 0),
+    failures: countFailures(job.value, await hasFailed(job.value)),
   };
 }
 
 /** A retry by hand clears `failedReason`, and so counts none. */
-export function countFailures(job: unknown): number {
-  const traces = read(job, 'stacktrace');
-  if (read(job, 'failedReason') === undefined) return 0;
-  return Math.max(1, Array.isArray(traces) ? traces.length : 0);
+export function countFailures(job: unknown, isAfterFailure = has(job, 'failedReason')): number {
+  if (!isAfterFailure) return 0;
+  const [options, traces] = [read(job, 'opts'), countTraces(job)];
+  const isCut = traces >= Number(read(options, 'stackTraceLimit'));
+  // Attempts are the second choice: they include a success, and before version 5 of BullMQ every start.
+  const countsStarts = has(job, 'queueName') && !has(job, 'attemptsStarted');
+  const retries = Math.min(Number(read(job, 'attemptsMade') ?? 0), Number(read(options, 'attempts') ?? 1) - 1);
+  return Math.max(1, traces, isCut && !countsStarts ? retries : 0);
 }
 
-/** Bull and older versions of BullMQ keep the count only in Redis. */
-async function countStalls(job: unknown): Promise<number> {
-  const known = read(job, 'stalledCounter');
-  if (typeof known === 'number') return known;
+/** BullMQ drops an empty `failedReason`, such as that of an `AggregateError`, when it reads a job. */
+async function hasFailed(job: unknown): Promise<boolean> {
+  if (has(job, 'failedReason')) return true;
+  return Number(read(job, 'attemptsMade')) > 0 && typeof (await readFromRedis(job, 'failedReason')) === 'string';
+}
+
+/** In a sandbox, the list is still JSON. */
+function countTraces(job: unknown): number {
+  const given = read(job, 'stacktrace');
+  const traces: unknown = typeof given === 'string' && given.startsWith('[') ? JSON.parse(given) : given;
+  return Array.isArray(traces) ? traces.length : 0;
+}
+
+/** Reads a field that the client has left out of the job. In a sandbox, there is no connection for that. */
+async function readFromRedis(job: unknown, field: string): Promise<unknown> {
   const queue = read(job, 'queue');
-  let stalls = 0;
+  let value: unknown;
   const ask = async (): Promise<void> => {
-    const key = callMethod(queue, 'toKey', read(job, 'id'));
-    stalls = Number((await callMethod(await read(queue, 'client'), 'hget', key, 'stalledCounter')) ?? 0);
+    const client = await (read(queue, 'client') ?? read(read(queue, 'backend'), 'client'));
+    value = await callMethod(client, 'hget', callMethod(queue, 'toKey', read(job, 'id')), field);
   };
   await settlesWithin(systemClock, redisWaitMs, ask(), true);
-  return stalls;
+  return value;
 }
 
 /** Returns the text for a row's `message_type`. */
-export function noteRun(text: string, run: JobRun | null): string {
-  if (run === null) return text.slice(0, maxNoteLength);
-  const { job, startedAt, starts, stalls, failures } = run;
-  const suffix = ` [job ${job} at ${startedAt}, starts ${starts}, stalls ${stalls}, failures ${failures}]`;
+export function noteRun(text: string, { fingerprint }: MessageIds, run: JobRun | null): string {
+  const ofRun =
+    run &&
+    ` [job ${run.job} at ${run.startedAt}, starts ${run.starts}, stalls ${run.stalls}, failures ${run.failures}]`;
+  const suffix = ` ${noteFingerprint(fingerprint)}${ofRun ?? ''}`;
   return (text.slice(0, maxNoteLength - suffix.length) + suffix).trim();
+}
+
+/** True for the row of another message with the same id. A job stays the same one if it changes its data. */
+export function isOfOtherMessage(note: string, { fingerprint, job }: MessageIds): boolean {
+  return hasOtherFingerprint(note, fingerprint) && (job === undefined || runInNote.exec(note)?.[1] !== job.id);
 }
 
 /**

@@ -3,11 +3,12 @@
 import { createHash } from 'crypto';
 import { hashBody } from '../message/body-hash.js';
 import { callMethod, has, isRecord, read } from './fields.js';
+import { toFingerprint } from './fingerprint.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
 /** The candidates for a message's id. Those of an earlier list win. */
-interface Candidates {
+export interface Candidates {
   readonly headers: unknown[];
   readonly bodies: unknown[];
   readonly brokers: unknown[];
@@ -15,6 +16,9 @@ interface Candidates {
   readonly shared: Map<string, Sharing>;
   /** Headers and job options. */
   readonly carriers: unknown[];
+  readonly envelopes: object[];
+  /** Each body, with the ids that come with it. */
+  readonly contents: { readonly body: unknown; readonly ids: readonly unknown[] }[];
   job?: MessageIds['job'];
   /** The `messageId` of an AMQP message. */
   amqpId?: unknown;
@@ -31,6 +35,10 @@ export interface MessageIds {
   readonly id: string;
   /** The id that the message carries. It differs from `id` if other messages may carry the same one. */
   readonly eventId: string;
+  /** A hash of its content, type and queue. */
+  readonly fingerprint: string;
+  /** The client's objects around the body, outermost first. */
+  readonly envelopes: readonly object[];
   /** Whether an earlier runtime may have recorded this message under `eventId`. */
   readonly hasFormerId: boolean;
   /** The headers or job options to which an outbox has added the id. */
@@ -83,15 +91,20 @@ export function messageIdOf(message: unknown): string | null {
 
 /** Like `messageIdOf`. A message that may have its id from another one gets an id that is derived from both. */
 export function identify(message: unknown): MessageIds | null {
-  const found: Candidates = { headers: [], bodies: [], brokers: [], shared: new Map(), carriers: [] };
-  collect(message, found, 0);
+  const found = findCandidates(message);
   const eventId = [...found.headers, ...found.bodies, ...found.brokers].map(uuidOf).find((id) => id !== null) ?? null;
   if (eventId === null) return null;
   const sharing = found.shared.get(eventId);
   const isGenerated = generated.test(eventId);
   const hasIdField = [...found.headers, ...found.bodies].some((each) => each !== undefined);
   const carries = (each: unknown): each is object => uuidOf(headerOf(each, 'eventId')) === eventId;
+  const bodies = found.contents.filter(({ ids }) => ids.some((id) => uuidOf(id) === eventId)).map(({ body }) => body);
+  // Code may have changed a parsed body, so one that is still text comes first.
+  const body = bodies.find((each) => textOf(each) !== null) ?? bodies.find((each) => each !== undefined);
+  const { envelopes } = found;
   return {
+    fingerprint: toFingerprint({ body: withoutNestEnvelope(body), envelopes }),
+    envelopes,
     id: sharing === undefined ? eventId : toUuid(`${eventId} ${sharing.difference}`),
     eventId,
     hasFormerId: sharing?.mayBeOriginal === true,
@@ -99,6 +112,31 @@ export function identify(message: unknown): MessageIds | null {
     isPassedOn: isGenerated && !hasIdField && found.amqpId !== undefined,
     job: found.job,
   };
+}
+
+export function findCandidates(message: unknown): Candidates {
+  const found: Candidates = {
+    headers: [],
+    bodies: [],
+    brokers: [],
+    shared: new Map(),
+    carriers: [],
+    envelopes: [],
+    contents: [],
+  };
+  collect(message, found, 0);
+  return found;
+}
+
+/** Returns the ids under which a delivery is recorded if one with another fingerprint has taken its `id`. */
+export function withOwnKey<Ids extends MessageIds>(ids: Ids): Ids {
+  return { ...ids, id: toUuid(`${ids.id} of ${ids.fingerprint}`), hasFormerId: false };
+}
+
+/** Nest's envelope may have further fields, which differ from send to send. */
+function withoutNestEnvelope(body: unknown): unknown {
+  const parsed = parse(textOf(body) ?? '');
+  return has(parsed, 'pattern', 'data') ? [read(parsed, 'pattern'), read(parsed, 'data')] : body;
 }
 
 /** Records the client's message of a parsed body, so that an inbox that gets only the body finds the id in its headers. */
@@ -119,11 +157,11 @@ function collect(value: unknown, found: Candidates, depth: number): void {
   if (text !== null) {
     const body = parse(text);
     if (isEnvelope(body)) next(body);
-    else found.bodies.push(read(body, 'eventId'));
+    else collectBody(value, read(body, 'eventId'), found);
   } else if (Array.isArray(value)) {
     collectEntry(Array.isArray(value[1]) && isEntryId(value[0]) ? (value[1] as unknown[]) : value, found);
   } else if (read(value, 'eventId') !== undefined) {
-    found.bodies.push(read(value, 'eventId'));
+    collectBody(value, read(value, 'eventId'), found);
   } else if (isJob(value)) {
     collectJob(value, found);
   } else if (isEntryId(read(value, 'id')) && isRecord(read(value, 'message'))) {
@@ -141,6 +179,10 @@ function collect(value: unknown, found: Candidates, depth: number): void {
     ];
     found.headers.push(...headers.map((each) => headerOf(each, 'eventId')));
     found.carriers.push(...headers);
+    found.envelopes.push(value);
+    const all = [...headers, callMethod(read(value, 'context'), 'getHeaders')];
+    const ids = all.flatMap((each) => [headerOf(each, 'eventId'), headerOf(each, 'Nats-Msg-Id')]);
+    found.contents.push({ body: findBody(value) ?? read(value, 'detail'), ids: [...ids, brokerIdOf(value)] });
     found.amqpId ??= read(properties, 'messageId');
     for (const each of headers) checkHash(value, each, found);
     checkHash(value, callMethod(read(value, 'context'), 'getHeaders'), found);
@@ -151,11 +193,20 @@ function collect(value: unknown, found: Candidates, depth: number): void {
   }
 }
 
+function collectBody(body: unknown, id: unknown, found: Candidates): void {
+  found.bodies.push(id);
+  found.contents.push({ body, ids: [id] });
+}
+
+function findBody(message: object): unknown {
+  return bodyFields.map((name) => read(message, name)).find((each) => each !== undefined);
+}
+
 /** If the body does not match `eventHash`, the headers were copied from another message. */
 function checkHash(message: object, headers: unknown, found: Candidates): void {
   const [id, hash] = [uuidOf(headerOf(headers, 'eventId')), textOf(headerOf(headers, 'eventHash'))];
   if (id === null || hash === null || !generated.test(id)) return;
-  const body = bodyFields.map((name) => read(message, name)).find((each) => each !== undefined);
+  const body = findBody(message);
   if (body === undefined) return;
   const text = textOf(body);
   const parsed = text === null ? undefined : parse(text);
@@ -199,9 +250,10 @@ function collectEntry(fields: readonly unknown[], found: Candidates): void {
   const words = fields.map(textOf);
   if (words.length % 2 !== 0 || words.some((word, at) => word === null || (at % 2 === 0 && parse(word) !== undefined)))
     return;
+  found.contents.push({ body: words, ids: words });
   for (let at = 0; at < words.length; at += 2) {
     if (words[at] === 'eventId') found.headers.push(words[at + 1]);
-    else found.bodies.push(read(parse(words[at + 1] ?? ''), 'eventId'));
+    else collectBody(words[at + 1], read(parse(words[at + 1] ?? ''), 'eventId'), found);
   }
 }
 
@@ -216,6 +268,7 @@ function collectJob(job: unknown, found: Candidates): void {
   const own = toUuid(JSON.stringify(parts.map((each) => (typeof each === 'number' ? String(each) : textOf(each)))));
   found.job ??= { id: own, value: job };
   found.carriers.push(read(job, 'opts'));
+  found.envelopes.push(job as object);
   // All runs of a repeatable job have the same data.
   if (!has(read(job, 'opts'), 'repeat') && !has(job, 'repeatJobKey')) {
     const body = typeof data === 'string' ? parse(data) : data;
@@ -225,6 +278,7 @@ function collectJob(job: unknown, found: Candidates): void {
     if (isQuiet) found.headers.push(read(read(job, 'opts'), 'eventId'));
     if (inData !== null && sharing !== null) found.shared.set(inData, sharing);
     found.bodies.push(inData);
+    found.contents.push({ body: data, ids: [inData, id, read(read(job, 'opts'), 'eventId')] });
     if (!isRecord(data)) found.brokers.push(id);
   }
   found.brokers.push(own);

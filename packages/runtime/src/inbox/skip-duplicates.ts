@@ -4,10 +4,12 @@ import { hasMethod } from '../common/reflection.js';
 import { ignore } from '../scope/connection/pool.js';
 import { openFrame } from '../scope/state/frames.js';
 import { findQuiet } from '../scope/state/scope.js';
+import { log } from '../telemetry/logger.js';
 import { isUnitTest } from './claim-database.js';
+import { delayStart } from './delayed-start.js';
 import { read } from './fields.js';
 import type { HeldClaim } from './held-claims.js';
-import { identify } from './message-id.js';
+import { findCandidates, identify } from './message-id.js';
 import type { MessageIds } from './message-id.js';
 import { hideIds, isCalledByOwnWork, leaveClaim, runClaimed } from './passed-on-ids.js';
 import { reportDelivery } from './reports.js';
@@ -44,11 +46,13 @@ export async function skipDuplicates(consumer: string, message: unknown, ...rest
   const [options, work] = (rest.length > 1 ? rest : [{}, ...rest]) as [Options, Work];
   const ids = findIdsToClaim(consumer, message);
   const canStartAtOnce = ids === null && !lastStarts.has(consumer);
+  const noteStart = canStartAtOnce ? ignore : delayStart(ids ?? findCandidates(message));
   const claim = canStartAtOnce ? 'unrecorded' : await claimInOrder(consumer, ids);
+  noteStart();
   if (ids === null) return runWork(work, options, () => Promise.resolve());
   reportDelivery(consumer, ids.eventId, claim !== 'duplicate');
   if (claim === 'duplicate') {
-    await (options.ack ?? options.done)?.();
+    await (options.ack === undefined ? options.done?.() : acknowledge(options.ack, []));
     return undefined;
   }
   const showIds = hideIds(ids);
@@ -99,7 +103,7 @@ async function runWork(work: Work, { ack, done }: Options, end: End): Promise<un
       ack &&
         ((...args) => {
           isAcknowledged = true;
-          return leaveClaim(() => ack(...args));
+          return leaveClaim(() => acknowledge(ack, args));
         }),
     );
     // A quiet scope around the subscriber may still hold its last write.
@@ -108,6 +112,21 @@ async function runWork(work: Work, { ack, done }: Options, end: End): Promise<un
     return result;
   } finally {
     await end(isDone);
+  }
+}
+
+/**
+ * Only logs an error, such as that of a closed channel. The work then runs to its end and is recorded, so that the
+ * broker's redelivery is skipped. After a thrown error, nothing would tell how much of the work had been done.
+ */
+function acknowledge(ack: Callback, args: unknown[]): unknown {
+  const report = (error: unknown): void =>
+    log.error('a message could not be acknowledged, so it will come again.', error);
+  try {
+    const result = ack(...args);
+    return hasMethod(result, 'then') ? Promise.resolve(result).catch(report) : result;
+  } catch (error) {
+    return report(error);
   }
 }
 

@@ -9,9 +9,9 @@ import { log } from '../telemetry/logger.js';
 import { choosePool, claimLimits, notePoolFailure, query } from './claim-database.js';
 import { holdClaim } from './held-claims.js';
 import type { HeldClaim } from './held-claims.js';
-import { explainRepeat, noteRun, readJobRun } from './job-runs.js';
+import { explainRepeat, isOfOtherMessage, noteRun, readJobRun } from './job-runs.js';
 import type { JobRun } from './job-runs.js';
-import { toUuid } from './message-id.js';
+import { toUuid, withOwnKey } from './message-id.js';
 import type { MessageIds } from './message-id.js';
 import { reportUnrecorded } from './unrecorded.js';
 
@@ -19,10 +19,15 @@ interface Request {
   readonly ids: MessageIds;
   readonly run: JobRun | null;
   readonly claim: NotedKey;
+  /** The other key under which a copy may have been claimed. */
+  readonly otherId: string;
 }
 
-/** `busy`: another delivery holds the claim. `vacant`: the row that was in the way is gone. */
-type Attempt = 'taken' | 'duplicate' | 'busy' | 'vacant';
+/**
+ * `busy`: a copy holds the claim. `vacant`: the row that was in the way is gone. `other-key`: this key belongs to
+ * another message, or a copy has the other one.
+ */
+type Attempt = 'taken' | 'duplicate' | 'busy' | 'vacant' | 'other-key';
 
 const longWaitMs = 60_000;
 const maxVacantRounds = 50;
@@ -38,10 +43,11 @@ export async function takeClaim(
   try {
     const pool = choosePool();
     const run = ids.job === undefined ? null : await readJobRun(ids);
-    const id = claimStore.sharesKey ? ids.id : toUuid(`claim ${ids.id}`);
-    const claim = { id, consumer, note: noteRun(`claimed by ${processId}/${(claimCount += 1)}`, run) };
-    const request = { ids, run, claim };
+    const note = noteRun(`claimed by ${processId}/${(claimCount += 1)}`, ids, run);
+    let [current, other] = [ids, withOwnKey(ids)];
     for (let round = 0; round < maxVacantRounds; round++) {
+      const claim = { id: toClaimId(current.id), consumer, note };
+      const request = { ids: current, run, claim, otherId: other.id };
       let attempt = await query(pool, (handle) => tryToClaim(handle, request));
       if (attempt === 'busy') {
         onWait();
@@ -49,7 +55,8 @@ export async function takeClaim(
         round = 0;
       }
       if (attempt === 'duplicate') return attempt;
-      if (attempt === 'taken') return holdClaim({ pool, claim, ids, note: run === null ? null : noteRun('', run) });
+      if (attempt === 'taken') return holdClaim({ pool, claim, ids: current, note: noteRun('', ids, run) });
+      if (attempt === 'other-key') [current, other] = [other, current];
     }
     throw new Error("A row is in the way, but cannot be read or deleted. Run 'outboxify check --db'.");
   } catch (error) {
@@ -59,36 +66,45 @@ export async function takeClaim(
   }
 }
 
+function toClaimId(id: string): string {
+  return claimStore.sharesKey ? id : toUuid(`claim ${id}`);
+}
+
 async function tryToClaim(handle: Handle, request: Request): Promise<Attempt> {
   const isInserted = await claimStore.insert(handle, request.claim);
   return isInserted ? checkRecords(handle, request) : inspectRival(handle, request);
 }
 
-/** Looks for records under other keys. It has to follow the claim, since a rival could finish between the two. */
-async function checkRecords(handle: Handle, { ids, run, claim }: Request): Promise<Attempt> {
-  const recordIds = ids.hasFormerId ? [ids.id, ids.eventId] : [ids.id];
-  for (const id of recordIds.filter((each) => each !== claim.id)) {
+/** Looks for rows under other keys. It has to follow the claim, since a rival could finish between the two. */
+async function checkRecords(handle: Handle, request: Request): Promise<Attempt> {
+  const { ids, claim, otherId } = request;
+  const keys = new Set([ids.id, ...(ids.hasFormerId ? [ids.eventId] : []), toClaimId(otherId), otherId]);
+  keys.delete(claim.id);
+  for (const id of Array.from(keys)) {
     const key = { id, consumer: claim.consumer };
-    const record = await claimStore.find(handle, key);
-    if (record === null || record.isClaim || (await judge(handle, key, record, run)) === 'vacant') continue;
+    const row = await claimStore.find(handle, key);
+    if (row === null || (row.isClaim && id !== toClaimId(otherId))) continue;
+    const outcome = await judge(handle, key, row, request);
+    if (outcome === 'vacant' || (outcome === 'other-key' && id !== ids.id)) continue;
     await claimStore.remove(handle, claim, true);
-    return 'duplicate';
+    return outcome === 'duplicate' ? outcome : 'other-key';
   }
   return 'taken';
 }
 
 async function inspectRival(handle: Handle, request: Request): Promise<Attempt> {
-  const { claim, run } = request;
+  const { claim } = request;
   const entry = await claimStore.find(handle, claim);
   if (entry === null) return 'vacant';
   // An attempt that is repeated after a deadlock finds its own claim.
   if (entry.isClaim && entry.note === claim.note) return checkRecords(handle, request);
-  return judge(handle, claim, entry, run);
+  return judge(handle, claim, entry, request);
 }
 
 /** Removes a row that no longer counts, and counts a duplicate on a record that does. */
-async function judge(handle: Handle, key: InboxKey, entry: InboxEntry, run: JobRun | null): Promise<Attempt> {
+async function judge(handle: Handle, key: InboxKey, entry: InboxEntry, { ids, run }: Request): Promise<Attempt> {
   const { isClaim, note, ageMs } = entry;
+  if (isOfOtherMessage(note, ids)) return 'other-key';
   const hasExpired = isClaim && ageMs > claimLimits.leaseMs;
   if (hasExpired || explainRepeat(note, run) !== null) {
     await claimStore.remove(handle, { ...key, note }, isClaim);

@@ -13,10 +13,11 @@ import { findSharedFunction } from '../scope/state/shared-functions.js';
 import * as rows from '../store/rows.js';
 import { isCopyAtOnce, repeat } from '../store/shared/database-errors.js';
 import type { Transaction } from '../store/shared/database.js';
+import { delayStart } from './delayed-start.js';
 import { read } from './fields.js';
-import { countFailures, explainRepeat, noteRun, readJobRun } from './job-runs.js';
+import { countFailures, explainRepeat, isOfOtherMessage, noteRun, readJobRun } from './job-runs.js';
 import type { JobRun } from './job-runs.js';
-import { identify, noteSource } from './message-id.js';
+import { identify, noteSource, withOwnKey } from './message-id.js';
 import type { MessageIds } from './message-id.js';
 import { reportDelivery } from './reports.js';
 
@@ -58,22 +59,29 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
   if (openFrame()?.scope.quiet !== undefined) return leaveQuiet(() => withInbox(options, work));
   const ids = identify(options.message);
   if (ids === null) return openScope(toScope(options), work);
+  const noteStart = delayStart(ids);
   let hasStarted = false;
   const start = (): Promise<T> => {
     hasStarted = true;
+    noteStart();
     return work();
   };
   try {
     const { owner } = await ownerOf(options);
-    const delivery: Delivery = { ...ids, options, owner, run: await readJobRun(ids), isReopened: false };
-    const first = await deliver(delivery, start);
-    const result = delivery.isReopened ? await deliver({ ...delivery, isReopened: false }, start) : first;
+    let delivery: Delivery = { ...ids, options, owner, run: await readJobRun(ids), next: null };
+    let result = await deliver(delivery, start);
+    while (delivery.next !== null) {
+      delivery = delivery.next;
+      result = await deliver(delivery, start);
+    }
     if (hasStarted && isRejected(delivery, result))
-      await driver.transaction(owner, async (handle) => inbox.forgetDelivery?.(handle, ids.id, options.consumer));
+      await driver.transaction(owner, async (handle) => inbox.forgetDelivery?.(handle, delivery.id, options.consumer));
     return result;
   } catch (error) {
     if (!hasStarted && isObject(error)) ownErrors.add(error);
     throw error;
+  } finally {
+    noteStart();
   }
 }
 
@@ -123,7 +131,7 @@ async function deliver<T>(delivery: Delivery, work: () => Promise<T>): Promise<T
       report(delivery, false);
       return { isFirst: false, result: undefined as T | undefined };
     });
-    if (isFirst === false && !delivery.isReopened) await options.onDuplicate?.();
+    if (isFirst === false && delivery.next === null) await options.onDuplicate?.();
     if (isFirst !== null) return result;
     unjoined.add(delivery.owner);
   }
@@ -131,7 +139,7 @@ async function deliver<T>(delivery: Delivery, work: () => Promise<T>): Promise<T
   if (isFirst && options.record !== 'before') return runScope({ ...scope, inbox: 'recorded' }, run, transaction);
   await transaction.commit(() => Promise.resolve());
   if (isFirst) return openScope(scope, run);
-  if (!delivery.isReopened) await options.onDuplicate?.();
+  if (delivery.next === null) await options.onDuplicate?.();
   return undefined;
 }
 
@@ -150,10 +158,10 @@ interface Delivery extends MessageIds {
   readonly owner: object;
   readonly run: JobRun | null;
   /**
-   * Set when the record of an earlier run of this job has been deleted. That commits before the work starts, since a
-   * rollback would bring the record back, and the job's retry would then be skipped.
+   * The attempt to make after this one has committed. It has another key if the id belongs to another message. It has
+   * the same if the record of an earlier run of this job has been deleted, which a rollback of the work must not undo.
    */
-  isReopened: boolean;
+  next: Delivery | null;
 }
 
 /** An older `rows` file takes no type, and cannot look a record up. */
@@ -168,17 +176,20 @@ const inbox: {
 async function recordIn(handle: Transaction, delivery: Delivery): Promise<boolean> {
   const { id, eventId, hasFormerId, options, run } = delivery;
   const { consumer, type } = options;
-  const isNew = await inbox.recordDelivery(handle, id, consumer, noteRun(type ?? '', run) || undefined);
+  delivery.next = null;
+  const isNew = await inbox.recordDelivery(handle, id, consumer, noteRun(type ?? '', delivery, run));
   if (isNew) return !(hasFormerId && (await inbox.hasDelivery?.(handle, eventId, consumer)) === true);
+  const note = (await inbox.readDeliveryNote?.(handle, id, consumer)) ?? '';
   // The queue's own retry stays a duplicate: the writes have committed, and only something after them has failed.
-  const note = run === null ? '' : await inbox.readDeliveryNote?.(handle, id, consumer);
-  delivery.isReopened = explainRepeat(note ?? '', run) === 'asked';
-  if (delivery.isReopened) await inbox.forgetDelivery?.(handle, id, consumer);
+  const isReopened = explainRepeat(note, run) === 'asked';
+  if (isReopened) await inbox.forgetDelivery?.(handle, id, consumer);
+  if (isReopened) delivery.next = { ...delivery };
+  else if (isOfOtherMessage(note, delivery)) delivery.next = withOwnKey(delivery);
   return false;
 }
 
-function report({ options, eventId, isReopened }: Delivery, isFirst: boolean): void {
-  if (!isReopened) reportDelivery(options.consumer, eventId, isFirst);
+function report({ options, eventId, next }: Delivery, isFirst: boolean): void {
+  if (next === null) reportDelivery(options.consumer, eventId, isFirst);
 }
 
 async function record(delivery: Delivery, transaction: ScopeTransaction): Promise<boolean> {
@@ -241,7 +252,7 @@ async function joinWith<T>(delivery: Delivery, work: () => Promise<T>): Promise<
       return record(delivery, transaction);
     }));
   if (isFirst) return work();
-  if (onDuplicate !== undefined && !delivery.isReopened) afterCommit(onDuplicate);
+  if (onDuplicate !== undefined && delivery.next === null) afterCommit(onDuplicate);
   return undefined;
 }
 

@@ -7,10 +7,11 @@ import { ts } from '../../../core/typescript.js';
 import { callsIn, decoratorsOf, findIn, walk, type FunctionNode } from '../../../editing/ast.js';
 import { assignedTo } from '../../../editing/outline.js';
 import { findVariable } from '../../../editing/scope.js';
+import { supports } from '../../../scaffold/api-level.js';
 import { refuse } from '../../engine/refusal.js';
 import type { Code } from '../shared/code/code.js';
 import { methodOf } from '../shared/code/method-name.js';
-import { isInSources } from '../shared/code/sources.js';
+import { findInSources, isInSources } from '../shared/code/sources.js';
 import { describe } from '../shared/code/steps.js';
 import { follow } from '../shared/values/constants.js';
 
@@ -28,14 +29,28 @@ export function guardSharedQueue(code: Code, subscriber: Subscriber): void {
   );
 }
 
-/** Whether the broker has no queue, and hands each message to every replica. */
-export function isBroadcast(code: Code, subscriber: Subscriber): boolean {
-  const { bus } = subscriber;
-  if (bus === 'redis') return !isInSources(code, /\.(?:xreadgroup|b[lr]pop\w*)\(/i);
-  if (bus === 'nats') return !isInSources(code, /\bqueue\b|jetstream|durable/i);
-  if (bus !== 'nest-clientproxy') return false;
-  const hasNatsWithoutGroup = isInSources(code, 'Transport.NATS') && !isInSources(code, /\bqueue\b/);
-  return hasNatsWithoutGroup || isInSources(code, /Transport\.(?:REDIS|MQTT)\b/);
+/** Whether the broker may hand each message to every replica, where the runtime cannot tell that from the message. */
+export function isBroadcast(code: Code, { bus, via }: Subscriber): boolean {
+  const { workspace, service } = code.context;
+  // NATS Streaming takes the group between the subject and the options.
+  const hasGroup = (call: ts.CallExpression): boolean =>
+    findOption(call, 'queue') !== undefined || (call.arguments.length === 3 && !call.arguments.some(ts.isFunctionLike));
+  if (bus === 'nats') {
+    // The messages of NATS Streaming, and those before version 2 of the client, do not show their subscription.
+    const versionOf = (name: string): string | null => code.project.dependency(service.root, name);
+    const isOld = versionOf('node-nats-streaming') !== null || /^\D*[01]\b/.test(versionOf('nats') ?? '');
+    if (via === undefined && !isOld && supports(workspace, service, 'fingerprints')) return false;
+    const subscribes = (call: ts.CallExpression): boolean => methodOf(call) === 'subscribe';
+    return !findInSources(code, /\.subscribe\(/, ts.isCallExpression)
+      .filter(subscribes)
+      .every(hasGroup);
+  }
+  if (bus !== 'nest-clientproxy') return bus === 'redis';
+  const servesNats = (node: ts.Node): node is ts.CallExpression =>
+    ts.isCallExpression(node) && methodOf(node).endsWith('Microservice') && node.getText().includes('Transport.NATS');
+  const servers = findInSources(code, /Transport\.NATS/, servesNats);
+  const hasGroups = servers.length > 0 && servers.every(hasGroup);
+  return (isInSources(code, 'Transport.NATS') && !hasGroups) || isInSources(code, /Transport\.(?:REDIS|MQTT)\b/);
 }
 
 function findOwnQueue(code: Code, { bus, span, via }: Subscriber): ts.Node | undefined {

@@ -2,6 +2,7 @@
 
 import { run } from '../run.js';
 import type { ClaimStore } from '../shared/claim-store.js';
+import { hasCode } from '../shared/database-errors.js';
 import { SqlNames } from '../shared/sql-names.js';
 
 const names = new SqlNames('`');
@@ -33,10 +34,15 @@ export const claimStore: ClaimStore = {
     return run(handle, update, [id, consumer, note]);
   },
   async finish(handle, claim, id, note) {
-    // IGNORE leaves the claim as it is if `withInbox` has made the record meanwhile.
-    const update = `UPDATE IGNORE ${names.inbox}
+    const update = `UPDATE ${names.inbox}
       SET event_id = ${bytes}, duplicates = 0, message_type = ?, processed_at = UTC_TIMESTAMP(6) WHERE ${hasNote}`;
-    return (await run(handle, update, [id, note, claim.id, claim.consumer, claim.note])).affected === 1;
+    try {
+      return (await run(handle, update, [id, note, claim.id, claim.consumer, claim.note])).affected === 1;
+    } catch (error) {
+      // `withInbox` has made the record meanwhile. With IGNORE, mysql2 would count the row as changed.
+      if (hasCode(error, /^(?:ER_DUP_ENTRY|1062)$/)) return false;
+      throw error;
+    }
   },
   remove(handle, { id, consumer, note }) {
     return run(handle, `DELETE FROM ${names.inbox} WHERE ${hasNote}`, [id, consumer, note]);

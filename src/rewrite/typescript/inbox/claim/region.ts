@@ -19,6 +19,7 @@ import { findExits } from '../../shared/values/exits.js';
 import { findBranchWork } from '../branch.js';
 import { classifyAnswer, type Answer } from '../broker-answers.js';
 import { findCallees, isEffectless, listLeafCalls } from '../reachable-calls.js';
+import { findCountedWork } from './life-cycle.js';
 
 export interface Work {
   readonly code: Code;
@@ -39,7 +40,8 @@ export function findClaimRegion(work: Work): ClaimRegion {
   const { fn, body } = work;
   const branch = findBranchWork(work.code, work.subscriber, fn);
   if (branch !== null) return { nodes: branch, acks: [] };
-  const whole = ts.isBlock(body) ? body.statements.filter((each) => !isDirective(each)) : [body];
+  const all = ts.isBlock(body) ? body.statements.filter((each) => !isDirective(each)) : [body];
+  const whole = findCountedWork(work.code, all, (node) => isIdle(work, node)) ?? all;
   if (whole.length === 0) refuse('subscriber-shape', `${describe(fn)} does nothing, so it needs no inbox.`);
   if (body === fn.body && !answersBroker(work, body)) return { nodes: whole, acks: [] };
   const core = findCore(work, whole);

@@ -1,0 +1,69 @@
+// An id alone does not show that a delivery is a copy: code passes ids on, and one message may reach several queues.
+// So each row of the inbox notes a fingerprint of the content, the type and the queue. The first delivery of an id has
+// that id as its key, where earlier releases look for it. One with another fingerprint gets a key of its own.
+
+import { inspect } from 'util';
+import { randomUUID } from '../common/random-uuid.js';
+import { hashBody } from '../message/body-hash.js';
+import { findSubscription } from './client-hooks.js';
+import { callMethod, has, read } from './fields.js';
+
+/** What was seen of a delivery besides its id. */
+export interface Evidence {
+  readonly body: unknown;
+  /** The client's objects around the body, outermost first. */
+  readonly envelopes: readonly object[];
+}
+
+const processId = randomUUID();
+const inNote = /\[of ([0-9a-f]{16})\]/;
+
+export function toFingerprint({ body, envelopes }: Evidence): string {
+  const find = (readName: (envelope: object) => unknown): unknown =>
+    envelopes.map(readName).find((name) => typeof name === 'string');
+  const source = [find(readQueue), find(readType)];
+  try {
+    return hashBody([source, hashBody(body)]);
+  } catch {
+    // A client has made something of the body that is not JSON, such as a BigInt.
+    return hashBody([source, inspect(body, { depth: 20, sorted: true, maxArrayLength: null })]);
+  }
+}
+
+export function noteFingerprint(fingerprint: string): string {
+  return `[of ${fingerprint}]`;
+}
+
+/** False for a row of an earlier release, which has no fingerprint. */
+export function hasOtherFingerprint(note: string, fingerprint: string): boolean {
+  return (inNote.exec(note)?.[1] ?? fingerprint) !== fingerprint;
+}
+
+function readQueue(envelope: object): unknown {
+  if (has(envelope, 'opts')) return read(envelope, 'queueName') ?? read(read(envelope, 'queue'), 'name');
+  return has(envelope, 'sid', 'subject') ? readNatsQueue(envelope) : findSubscription(envelope)?.name;
+}
+
+/** A subscription without a queue group gets every message, and so belongs to its process. */
+function readNatsQueue(message: object): unknown {
+  const [info, sid] = [read(message, 'info'), read(message, 'sid')];
+  if (has(info, 'stream', 'consumer')) return JSON.stringify([read(info, 'stream'), read(info, 'consumer')]);
+  const subscriptions = read(read(message, 'publisher'), 'subscriptions');
+  const group = read(callMethod(subscriptions, 'get', sid), 'queue');
+  return typeof group === 'string' && group !== '' ? group : `${processId}/${String(sid)}`;
+}
+
+/** Returns a job's name, a routing key, a topic or a subject. */
+function readType(envelope: object): unknown {
+  if (has(envelope, 'opts')) return read(envelope, 'name');
+  if (has(envelope, 'fields', 'properties')) return readRoutingKey(envelope);
+  if (has(envelope, 'partition')) return read(envelope, 'topic');
+  return has(envelope, 'sid') ? read(envelope, 'subject') : callMethod(envelope, 'getSubject');
+}
+
+/** A retry through a dead-letter exchange may change the key. The oldest entry of `x-death` has the first one. */
+function readRoutingKey(message: object): unknown {
+  const deaths = read(read(read(message, 'properties'), 'headers'), 'x-death');
+  const keys = Array.isArray(deaths) ? read(deaths[deaths.length - 1], 'routing-keys') : undefined;
+  return Array.isArray(keys) ? keys[0] : read(read(message, 'fields'), 'routingKey');
+}
