@@ -1,5 +1,6 @@
 // A consumer without a prefetch limit meets a full queue. See "Inboxes" in docs/measurements.md.
-//   npm run build && npm run test-tools && node bench/inbox-backlog.mjs [--messages 20000]
+//   npm run build && npm run test-tools && node bench/inbox-backlog.mjs [--messages 20000] [--cold]
+// The pool has five of its ten connections open, or with --cold only one.
 // Exits with 1 if a delivery is not recorded, or if a query of the service waits more than twice as long as without the inbox.
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
@@ -12,7 +13,7 @@ import { refuse } from './oracle-kit.mjs';
 register('./test-hooks.mjs', import.meta.url);
 const { joined, placeRuntime } = await import('../test/drivers/runtime.ts');
 const { createDatabase } = await import('../test/drivers/server.ts');
-const { values } = parseArgs({ options: { messages: { type: 'string', default: '20000' } } });
+const { values } = parseArgs({ options: { messages: { type: 'string', default: '20000' }, cold: { type: 'boolean' } } });
 if (!/^[1-9]\d*$/.test(values.messages)) refuse(`--messages is '${values.messages}'. Give a positive whole number.`);
 const count = Number(values.messages);
 
@@ -31,6 +32,7 @@ const ratio = claimed.longestMs / plain.longestMs;
 console.table({ plain, claimed });
 console.log(`${recorded} of ${count} recorded; the longest wait is ${ratio.toFixed(2)} times that without the inbox`);
 await Promise.all([connection.close(), pool.end()]);
+await database.drop();
 await servers.end();
 rmSync(runtime.folder, { recursive: true });
 process.exit(recorded === count && ratio <= 2 ? 0 : 1);
@@ -41,7 +43,7 @@ async function measure(handle) {
   const { queue } = await channel.assertQueue('', { exclusive: true });
   for (let at = 0; at < count; at++) channel.sendToQueue(queue, Buffer.from(`{"order":${at}}`), { headers: { eventId: randomUUID() } });
   await channel.waitForConfirms();
-  await pool.query('SELECT 1');
+  await Promise.all(Array.from({ length: values.cold ? 1 : 5 }, () => pool.query('SELECT 1')));
   let [left, longestMs] = [count, 0];
   const start = performance.now();
   void channel.consume(queue, async (message) => {

@@ -164,19 +164,35 @@ export class Mails {
   }
 });
 
-it.each([
-  { version: '1.4.12', options: '{}', asks: true },
-  { version: '1.4.12', options: "{ queue: 'mailers' }", asks: false },
-])('asks about a broadcast of NATS $version by its own options: $options', async ({ version, options, asks }) => {
-  const source = `const nats = require('nats').connect();
-const queue = new (require('bullmq').Queue)('mails');
-nats.subscribe('prices', ${options}, async function forget(message) {
-  await fetch('/forget', { body: message });
-});
+test.each([
+  { options: '', asks: true },
+  { options: "queue: 'mailers'", asks: false },
+])(
+  "asks about Nest's NATS transport by its own options, and not by another queue: $asks",
+  async ({ options, asks }) => {
+    const source = `import { Controller } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import { EventPattern, Payload, Transport } from '@nestjs/microservices';
+import { Queue } from 'bullmq';
+export const queue = new Queue('mails');
+@Controller()
+export class Prices {
+  @EventPattern('prices')
+  async forget(@Payload() price: { id: string }) {
+    await fetch(price.id);
+  }
+}
+NestFactory.createMicroservice(Prices, { transport: Transport.NATS, options: { ${options} } });
 `;
-  const manifest = JSON.stringify({ name: 'mail', dependencies: { pg: '8', bullmq: '5', nats: version } });
-  const { run } = await inboxProject({ 'package.json': manifest, 'src/prices.js': source });
-  const result = await run('inbox', 'prices');
-  expect(result.outcome === 'dry-run', JSON.stringify(result)).toBe(!asks);
-  expect(JSON.stringify(result).includes('hands each message to every replica')).toBe(asks);
-});
+    const files = {
+      'tsconfig.json': '{ "compilerOptions": { "experimentalDecorators": true } }',
+      'src/prices.ts': source,
+    };
+    const { run } = await inboxProject(files, {
+      packages: ['@nestjs/core', '@nestjs/microservices', 'nats', 'typescript'],
+    });
+    const { outcome, questions = [] } = await run('inbox', 'Prices.forget');
+    expect(questions.map(({ text }) => text.includes('to every replica'))).toEqual(asks ? [true] : []);
+    expect(outcome === 'dry-run').toBe(!asks);
+  },
+);

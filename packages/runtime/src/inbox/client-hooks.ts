@@ -6,6 +6,7 @@ import * as nodeModule from 'module';
 import { settlesWithin, systemClock } from '../common/clock.js';
 import { processWide } from '../common/process-wide.js';
 import { hasMethod, propertyOf } from '../common/reflection.js';
+import { batches } from './batches.js';
 import { callMethod, read } from './fields.js';
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
@@ -66,8 +67,15 @@ function hookAmqpChannel(channelClass: unknown): void {
   });
   // After `cancel`, a shutdown expects that the work of every delivery has begun, and so has been counted.
   wrapMethod(channelClass, 'cancel', (channel, cancel, [tag, callback]) => {
-    const waitForStarts = (): Promise<unknown> =>
-      settlesWithin(systemClock, cancelWaitMs, Promise.all(Array.from(waitingByChannel.get(channel) ?? [])), true);
+    const waitForStarts = async (): Promise<void> => {
+      await batches.last;
+      await settlesWithin(
+        systemClock,
+        cancelWaitMs,
+        Promise.all(Array.from(waitingByChannel.get(channel) ?? [])),
+        true,
+      );
+    };
     if (typeof callback === 'function')
       return cancel(
         tag,

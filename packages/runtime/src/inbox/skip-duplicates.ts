@@ -5,6 +5,7 @@ import { ignore } from '../scope/connection/pool.js';
 import { openFrame } from '../scope/state/frames.js';
 import { findQuiet } from '../scope/state/scope.js';
 import { log } from '../telemetry/logger.js';
+import { batches, joinBatch } from './batches.js';
 import { isUnitTest } from './claim-database.js';
 import { delayStart } from './delayed-start.js';
 import { read } from './fields.js';
@@ -44,6 +45,7 @@ export function skipDuplicates<T, Answer>(
 ): Promise<T | undefined>;
 export async function skipDuplicates(consumer: string, message: unknown, ...rest: unknown[]): Promise<unknown> {
   const [options, work] = (rest.length > 1 ? rest : [{}, ...rest]) as [Options, Work];
+  if (batches.last !== null || lastStarts.has(consumer)) await joinBatch();
   const ids = findIdsToClaim(consumer, message);
   const canStartAtOnce = ids === null && !lastStarts.has(consumer);
   const noteStart = canStartAtOnce ? ignore : delayStart(ids ?? findCandidates(message));

@@ -36,10 +36,9 @@ export function isBroadcast(code: Code, { bus, via }: Subscriber): boolean {
   const hasGroup = (call: ts.CallExpression): boolean =>
     findOption(call, 'queue') !== undefined || (call.arguments.length === 3 && !call.arguments.some(ts.isFunctionLike));
   if (bus === 'nats') {
-    // The messages of NATS Streaming, and those before version 2 of the client, do not show their subscription.
-    const versionOf = (name: string): string | null => code.project.dependency(service.root, name);
-    const isOld = versionOf('node-nats-streaming') !== null || /^\D*[01]\b/.test(versionOf('nats') ?? '');
-    if (via === undefined && !isOld && supports(workspace, service, 'fingerprints')) return false;
+    // The messages of NATS Streaming do not show their subscription.
+    const isStreaming = code.project.dependency(service.root, 'node-nats-streaming') !== null;
+    if (via === undefined && !isStreaming && supports(workspace, service, 'fingerprints')) return false;
     const subscribes = (call: ts.CallExpression): boolean => methodOf(call) === 'subscribe';
     return !findInSources(code, /\.subscribe\(/, ts.isCallExpression)
       .filter(subscribes)
