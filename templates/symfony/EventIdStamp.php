@@ -7,10 +7,7 @@ namespace App\Outbox;
 use App\Outbox\Runtime\EventId;
 use Symfony\Component\Messenger\Stamp\StampInterface;
 
-/**
- * Identifies an event: both the direct dispatch and the relay send it, and the inbox drops the second copy.
- * Every application that consumes these messages needs this class, under this name, to decode them.
- */
+/** Identifies an event for the inbox. Every application that consumes it needs this class, under this name. */
 final class EventIdStamp implements StampInterface
 {
     private string $eventId;

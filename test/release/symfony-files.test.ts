@@ -45,8 +45,7 @@ describe.each([
       'GuestController.register dual-publish',
       'RoomService.close dual-publish',
     ]);
-    // PHP's runtime has not changed since 0.8.0.
-    const isOutdated = state === 'as it is' && release !== eighthSymfonyRelease;
+    const isOutdated = state === 'as it is';
     expect(await runOk(project, ['check'])).toMatchObject({
       problems: isOutdated ? [{ rule: 'runtime-outdated', severity: 'warning' }] : [],
     });
@@ -67,11 +66,22 @@ describe.each([
   });
 });
 
-it('updates the Symfony runtime of 0.3.0 when migration adds a class that needs a newer one', async () => {
-  const project = copyProject({ release: thirdSymfonyRelease });
-  rmSync(path.join(project, 'src/Outbox/Runtime/Outbox.php'));
-  await runOk(project, ['migration', 'outbox', '--write']);
+it.each([
+  ['0.3.0', 'Outbox', thirdSymfonyRelease],
+  ['0.8.0', 'Inbox', eighthSymfonyRelease],
+])('updates the Symfony runtime of %s when migration adds %s, which needs a newer one', async (_, name, release) => {
+  const project = copyProject({ release });
+  rmSync(path.join(project, `src/Outbox/Runtime/${name}.php`));
+  await runOk(project, ['migration', name.toLowerCase(), '--write']);
   expect(await runOk(project, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
+});
+
+it('gives the inboxes of 0.8.0 their fingerprints by an update, which starts no purge', async () => {
+  const project = copyProject({ release: eighthSymfonyRelease });
+  const settings = readText(project, 'src/Outbox/RecoverySettings.php');
+  await runOk(project, ['update', '--write']);
+  expect(existsSync(path.join(project, 'src/Outbox/Runtime/Messenger/Fingerprints.php'))).toBe(true);
+  expect(readText(project, 'src/Outbox/RecoverySettings.php')).toBe(settings);
 });
 
 describe('the move of a Symfony runtime', () => {

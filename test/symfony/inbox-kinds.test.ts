@@ -32,6 +32,20 @@ it.each([
   expect(shop.read('Subject')).toMatch(/skipDuplicates\([^]*request\([^]*scope\([^]*storeOnly\([^]*flush/);
 });
 
+it.each([
+  ['sends', '$this->bus->dispatch(new OrderPlaced(1));', 'skipDuplicates'],
+  ['writes a file', "file_put_contents('done', '1');", 'skipDuplicates'],
+  ['only counts', '++$this->count;', 'handleOnce'],
+])('chooses the kind for plain work after which a listener %s', async (_, body, method) => {
+  const listener = php(`class After {
+    public function __construct(private MessageBusInterface $bus, private int $count = 0) {}
+    public function __invoke(\\Symfony\\Component\\Messenger\\Event\\WorkerMessageHandledEvent $event) { ${body} }
+  }`);
+  const shop = openInbox(FLUSH, { files: { 'src/Service/After.php': listener } });
+  await shop.rewrite(subject, 'inbox');
+  expect(shop.read('Subject')).toContain(`$this->inbox->${method}(`);
+});
+
 it('finds a write outside a claim', async () => {
   const shop = openInbox(`$this->inbox->skipDuplicates('a', $event, function () { ${HTTP} }); ${FLUSH}`, {
     members: 'private \\App\\Outbox\\InboxInterface $inbox;',

@@ -9,13 +9,14 @@ use App\Outbox\Runtime\Doctrine\InboxClaims;
 use App\Outbox\Runtime\Doctrine\InboxTable;
 use App\Outbox\Runtime\Doctrine\Transactions;
 use App\Outbox\Runtime\Messenger\Deliveries;
+use App\Outbox\Runtime\Messenger\Fingerprints;
 use App\Outbox\Runtime\Messenger\ReceivedEventIds;
 use App\Outbox\Runtime\Messenger\Redispatches;
 use App\Outbox\Runtime\Scope\Scope;
 use App\Outbox\Runtime\Scope\Scopes;
 use Psr\Log\LoggerInterface;
 
-/** Lets each consumer handle an event once, however often it is delivered. */
+/** Lets each consumer handle an event once, however often it is delivered. Fingerprints says what a copy is. */
 class Inbox implements InboxInterface
 {
     private Redispatches $redispatches;
@@ -29,6 +30,7 @@ class Inbox implements InboxInterface
         private ?Deliveries $deliveries = null,
         ?Redispatches $redispatches = null,
         private ?LoggerInterface $logger = null,
+        private ?Fingerprints $fingerprints = null,
     ) {
         $this->redispatches = $redispatches ?? new Redispatches();
     }
@@ -54,7 +56,8 @@ class Inbox implements InboxInterface
         if (null === $eventId) {
             return $work();
         }
-        if (!$this->claims->claim($consumer, $eventId)) {
+        $fingerprint = $this->fingerprints?->of($message, $eventId);
+        if (!$this->claims->claim($consumer, $eventId, $fingerprint)) {
             $this->logSkip($consumer, $eventId);
 
             return null;
@@ -70,12 +73,13 @@ class Inbox implements InboxInterface
                 $consumer,
                 $eventId,
                 $message,
+                $fingerprint,
                 $isDone,
             ): void {
                 if ($stands && $isDone) {
-                    $this->claims->markAsDone($consumer, $eventId, get_debug_type($message));
+                    $this->claims->markAsDone($consumer, $eventId, get_debug_type($message), $fingerprint);
                 }
-                $this->claims->free($consumer, $eventId);
+                $this->claims->free($consumer, $eventId, $fingerprint);
             });
         }
     }
@@ -98,14 +102,15 @@ class Inbox implements InboxInterface
 
     private function recordAndRun(string $consumer, string $eventId, object $message, callable $work): mixed
     {
-        if (!$this->table->record($eventId, $consumer, get_debug_type($message))) {
+        $fingerprint = $this->fingerprints?->of($message, $eventId);
+        if (!$this->table->record($eventId, $consumer, get_debug_type($message), null, $fingerprint)) {
             $this->logSkip($consumer, $eventId);
 
             return null;
         }
         [$result, $isRepeated] = $this->redispatches->watch($consumer, $eventId, $message, $work);
         if ($isRepeated) {
-            $this->table->delete($eventId, $consumer);
+            $this->table->delete($eventId, $consumer, $fingerprint);
         }
 
         return $result;

@@ -43,9 +43,13 @@ final class RecoveryMode
         return self::recovers() && self::relays() ? \constant(self::REPEAT) : [];
     }
 
-    /** Like a route, an entry covers its subtypes. */
+    /** Like a route, an entry covers its subtypes. A stored call is never repeated: no inbox would catch its copy. */
     public static function repeats(string $class): bool
     {
+        if (preg_replace('/\w+$/', 'ClientCall', RecoverySettings::class) === $class) {
+            return false;
+        }
+
         return [] !== array_filter(self::repeatedTypes(), static fn(string $type): bool => is_a($class, $type, true));
     }
 
@@ -60,6 +64,15 @@ final class RecoveryMode
     public static function keepSentDays(): int
     {
         return RecoverySettings::KEEP_SENT_DAYS;
+    }
+
+    /** Returns null if recovery leaves the inbox alone, as it does without the constant. */
+    public static function keepInboxDays(): ?int
+    {
+        $name = RecoverySettings::class . '::KEEP_INBOX_DAYS';
+        $days = \defined($name) ? \constant($name) : null;
+
+        return \is_int($days) && $days > 0 ? $days : null;
     }
 
     /** Returns how long a row is left to the process that stored it. */

@@ -10,6 +10,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 import { findFilesBelow } from '../../scaffold/legacy/api-level.js';
 import { classFile } from '../../scaffold/common/php-layout.js';
+import { predatesFingerprints } from '../../scaffold/symfony/place.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
 /** The changes of `migration`, and the record of the generated code after them. */
@@ -55,10 +56,10 @@ export async function withExistingCode(
 function addsToOlderRuntime(workspace: Workspace, service: ServiceConfig, changes: readonly Change[]): boolean {
   const usesOthers = (file: string): boolean =>
     service.orm === 'doctrine'
-      ? ['Outbox.php', 'Doctrine/FlushTransaction.php'].some((name) => file === classFile(service, name))
+      ? ['Outbox.php', 'Inbox.php', 'Doctrine/FlushTransaction.php'].some((name) => file === classFile(service, name))
       : isRuntimeFile(service, file);
   return (
     changes.some(({ file, before }) => before === null && usesOthers(file)) &&
-    findFilesBelow(workspace, service, API_LEVEL).length > 0
+    (findFilesBelow(workspace, service, API_LEVEL).length > 0 || predatesFingerprints({ workspace, service }))
   );
 }

@@ -1,12 +1,13 @@
 import type { NewFile } from '../../core/outcome.js';
 import type { TableRole } from '../../sql/tables.js';
+import { readGenerated } from '../../workspace/generated.js';
 import { renderFlatClasses, keepRowName } from '../legacy/flat-php.js';
 import { withChosenUnits, type UnitWishes } from '../common/relay-units.js';
 import { outboxNamespace } from '../common/php-application.js';
 import { hasClass, optionalClasses, optionalRelayClasses, testClasses } from './optional-parts.js';
 import { renderWiring, usualWiring } from './wiring.js';
 import { renderSymfonyDeployment } from './deployment.js';
-import { classFile, placedName } from '../common/php-layout.js';
+import { classFile, placedName, readClass } from '../common/php-layout.js';
 import { fillSettings } from '../common/php-settings.js';
 import { mustReplace, readSource } from '../common/php-sources.js';
 import { sortImports } from './import-order.js';
@@ -26,11 +27,13 @@ const shared = [
   'Doctrine/HeldTransaction.php',
   'Doctrine/HoldingConnection.php',
   'Doctrine/LastWrite.php',
+  'Doctrine/Purgeable.php',
   'Doctrine/Sql.php',
   'Doctrine/StatementKind.php',
   'Doctrine/Transactions.php',
   'Messenger/AfterCommitSubscriber.php',
   'Messenger/CapturingSender.php',
+  'Messenger/ContentHash.php',
   'Messenger/DeduplicationLocks.php',
   'Messenger/Deliveries.php',
   'Messenger/EventIdSubscriber.php',
@@ -101,6 +104,9 @@ const own: Readonly<Record<TableRole, readonly string[]>> = {
     'Doctrine/ClaimConnection.php',
     'Doctrine/InboxClaims.php',
     'Doctrine/InboxTable.php',
+    'Messenger/Fingerprints.php',
+    'Messenger/Queues.php',
+    'Messenger/RunningHandler.php',
   ],
 };
 
@@ -141,6 +147,22 @@ export function renderSymfonyFiles(target: SymfonyTarget, role: TableRole): NewF
 export function getsRecovery(target: SymfonyTarget): boolean {
   const isNew = target.recorded === undefined && !own.outbox.some((name) => hasClass(target, name));
   return isNew || hasClass(target, 'RecoverySettings.php');
+}
+
+/** Whether the shared classes are from 0.8.0 or earlier, and lack what today's inbox and integration events call. */
+export function predatesFingerprints({ workspace, service }: Pick<SymfonyTarget, 'workspace' | 'service'>): boolean {
+  return readClass(workspace, service, 'Messenger/ReceivedEventIds.php')?.includes('function noteMapped') === false;
+}
+
+const INBOX_RETENTION = /^.*\bKEEP_INBOX_DAYS\b.*\n/m;
+
+/** Only a new set-up gets the setting, so that an existing one never starts to delete. */
+function purgesInbox(target: SymfonyTarget): boolean {
+  const { workspace, service, recorded = readGenerated(workspace, service)?.files } = target;
+  const name = 'RecoverySettings.php';
+  const settings = recorded?.get(placedName(service, name)) ?? readClass(workspace, service, name);
+  if (settings !== null) return INBOX_RETENTION.test(settings);
+  return !hasClass(target, 'Outbox.php') && !hasClass(target, 'Inbox.php');
 }
 
 /** Returns the relay without its deployment units, and what runs it in Messenger's workers. */
@@ -201,6 +223,7 @@ export function placeClasses(target: SymfonyTarget, names: readonly string[]): N
     const text = readSource(name);
     if (name === 'OutboxInterface.php' && has('ClientCall.php'))
       return mustReplace(text, ' {}', ', Runtime\\ClientMethods {}');
+    if (name === 'RecoverySettings.php' && !purgesInbox(target)) return mustReplace(text, INBOX_RETENTION, '');
     return /^(?:Outbox|Storage)Settings\./.test(name) ? fillSettings(target, text) : text;
   };
   const wanted = [...new Set(names)];

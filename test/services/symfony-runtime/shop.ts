@@ -105,6 +105,13 @@ export class Shop {
     return shop;
   }
 
+  /** Returns a copy on the same database, whose container is yet to be built. */
+  replicate(): Shop {
+    const replica = new Shop(this.database);
+    cpSync(this.root, replica.root, { recursive: true, filter: (file) => file !== path.join(this.root, 'var/cache') });
+    return replica;
+  }
+
   removeRepeatList(): void {
     const file = path.join(this.root, 'src/Outbox/RecoverySettings.php');
     if (!existsSync(file)) return;

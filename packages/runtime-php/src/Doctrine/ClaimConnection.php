@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Doctrine;
 
+use App\Outbox\Runtime\Messenger\SendError;
 use Doctrine\DBAL\Connection;
 use Doctrine\DBAL\Schema\DefaultSchemaManagerFactory;
 use Doctrine\ORM\EntityManagerInterface;
@@ -19,7 +20,7 @@ use Symfony\Component\Messenger\Event\WorkerRunningEvent;
 final class ClaimConnection implements EventSubscriberInterface
 {
     /** One delivery may dispatch any number of messages in process, and PostgreSQL's lock table is small. */
-    private const MAX_LOCKS = 50;
+    private const MAX_LOCKS = 150;
 
     private ?Connection $connection = null;
 
@@ -30,6 +31,8 @@ final class ClaimConnection implements EventSubscriberInterface
     private array $held = [];
 
     private bool $keepsSession = true;
+
+    private ?string $denial = null;
 
     public function __construct(
         private EntityManagerInterface $entityManager,
@@ -89,11 +92,33 @@ final class ClaimConnection implements EventSubscriberInterface
         }
         $key = $this->toKey($name);
         $call = $this->sql->isMysql() ? "GET_LOCK($key, 0)" : "pg_try_advisory_lock($key)::int";
-        if (1 !== (int) $this->open()->fetchOne("SELECT $call")) {
-            return false;
+        try {
+            if (1 !== (int) $this->open()->fetchOne("SELECT $call")) {
+                return false;
+            }
+        } catch (\Throwable $error) {
+            if (!$this->isAlive()) {
+                throw $error;
+            }
+            // Percona XtraDB Cluster denies GET_LOCK. The records still tell of finished work.
+            if (null === $this->denial) {
+                $this->denial =
+                    'The database denies the locks of the inbox, so copies that arrive at the same time may both ' .
+                    'run. Use handleOnce() where that does harm. ' .
+                    SendError::describe($error);
+                $this->logger?->warning($this->denial);
+            }
+
+            return true;
         }
 
         return $this->held[$name] = true;
+    }
+
+    /** Returns a warning if the database has denied a lock. */
+    public function describeDenial(): ?string
+    {
+        return $this->denial;
     }
 
     public function unlock(string $name): void

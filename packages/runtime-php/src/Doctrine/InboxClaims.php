@@ -31,7 +31,7 @@ final class InboxClaims
     ) {}
 
     /** Returns false for a copy of finished work. Otherwise the caller runs the work, and then calls free(). */
-    public function claim(string $consumer, string $eventId): bool
+    public function claim(string $consumer, string $eventId, ?string $fingerprint = null): bool
     {
         $this->connection->followApplication();
         $deadline = microtime(true) + $this->claimWaitSeconds;
@@ -40,8 +40,8 @@ final class InboxClaims
                 // The lock comes first: its last holder has written the record before freeing it.
                 [$isClaimed, $isDone] = $this->connection->run(
                     fn(Connection $own): array => [
-                        $this->connection->tryLock("$eventId $consumer"),
-                        $this->table->has($eventId, $consumer, $own),
+                        $this->tryLock("$eventId $consumer", $fingerprint),
+                        $this->table->has($eventId, $consumer, $own, $fingerprint),
                     ],
                 );
             } catch (\Throwable $error) {
@@ -55,8 +55,8 @@ final class InboxClaims
                 return true;
             }
             if ($isDone) {
-                $this->free($consumer, $eventId);
-                $this->countDuplicate($consumer, $eventId);
+                $this->free($consumer, $eventId, $fingerprint);
+                $this->countDuplicate($consumer, $eventId, $fingerprint);
 
                 return false;
             }
@@ -72,9 +72,15 @@ final class InboxClaims
         );
     }
 
-    public function markAsDone(string $consumer, string $eventId, string $type): void
+    public function markAsDone(string $consumer, string $eventId, string $type, ?string $fingerprint = null): void
     {
-        $record = fn(?Connection $own = null): bool => $this->table->record($eventId, $consumer, $type, $own);
+        $record = fn(?Connection $own = null): bool => $this->table->record(
+            $eventId,
+            $consumer,
+            $type,
+            $own,
+            $fingerprint,
+        );
         try {
             if ($this->entityManager->getConnection()->isConnected() && !$this->transactions->isIdle()) {
                 // If the caller rolls the work back, the record has to go with it.
@@ -93,15 +99,37 @@ final class InboxClaims
         }
     }
 
-    public function free(string $consumer, string $eventId): void
+    public function free(string $consumer, string $eventId, ?string $fingerprint = null): void
     {
-        $this->connection->unlock("$eventId $consumer");
+        foreach (['', ' guard', " #$fingerprint"] as $suffix) {
+            $this->connection->unlock("$eventId $consumer$suffix");
+        }
     }
 
-    private function countDuplicate(string $consumer, string $eventId): void
+    /**
+     * Only copies wait for each other. Release 0.8.0 locks the bare name, so one delivery of the id, the one that gets
+     * the guard, holds that lock too.
+     */
+    private function tryLock(string $name, ?string $fingerprint): bool
+    {
+        if (!$this->connection->tryLock("$name #$fingerprint")) {
+            return false;
+        }
+        if (!$this->connection->tryLock("$name guard") || $this->connection->tryLock($name)) {
+            return true;
+        }
+        $this->connection->unlock("$name guard");
+        $this->connection->unlock("$name #$fingerprint");
+
+        return false;
+    }
+
+    private function countDuplicate(string $consumer, string $eventId, ?string $fingerprint): void
     {
         try {
-            $this->connection->run(fn(Connection $own) => $this->table->countDuplicate($eventId, $consumer, $own));
+            $this->connection->run(
+                fn(Connection $own) => $this->table->countDuplicate($eventId, $consumer, $own, $fingerprint),
+            );
         } catch (\Throwable $error) {
             $this->logError(
                 'The inbox of {consumer} could not count a copy of {eventId}: {error}',

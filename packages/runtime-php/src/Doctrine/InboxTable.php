@@ -5,11 +5,17 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Doctrine;
 
 use App\Outbox\Runtime\EventId;
+use App\Outbox\Runtime\Messenger\ContentHash;
 use App\Outbox\StorageSettings;
 use Doctrine\DBAL\Connection;
 use Doctrine\ORM\EntityManagerInterface;
 
-final class InboxTable
+/**
+ * The first delivery of an id has its row under that id, where every release looks for it, with its fingerprint after
+ * the type. A delivery with another fingerprint has its row under an id derived from both. It also renews the first
+ * row, so that no purge removes that one earlier.
+ */
+final class InboxTable implements Purgeable
 {
     private const TABLE = StorageSettings::INBOX_TABLE;
 
@@ -19,12 +25,106 @@ final class InboxTable
      * Returns whether this is the first delivery. The primary key decides a race: the second of two deliveries waits
      * here until the first has committed or rolled back.
      */
-    public function record(string $eventId, string $consumer, string $type, ?Connection $connection = null): bool
-    {
+    public function record(
+        string $eventId,
+        string $consumer,
+        string $type,
+        ?Connection $connection = null,
+        ?string $fingerprint = null,
+    ): bool {
         $connection ??= $this->entityManager->getConnection();
+        $type = substr($this->sql->escape($type), 0, 220) . (null === $fingerprint ? '' : "#$fingerprint");
+        if ($this->insertOrCount($eventId, $consumer, $type, $connection)) {
+            return true;
+        }
+        $rowId = $this->findRowId($eventId, $consumer, $connection, $fingerprint) ?? $eventId;
+        if ($rowId === $eventId) {
+            return false;
+        }
+        $isFirst = $this->insertOrCount($rowId, $consumer, $type, $connection);
+        // It was counted as a duplicate of the first row, and is none.
+        $this->renew($eventId, $consumer, $connection, -1);
+
+        return $isFirst;
+    }
+
+    public function has(string $eventId, string $consumer, Connection $connection, ?string $fingerprint = null): bool
+    {
+        $rowId = $this->findRowId($eventId, $consumer, $connection, $fingerprint);
+
+        return $rowId === $eventId || (null !== $rowId && $this->has($rowId, $consumer, $connection));
+    }
+
+    public function countDuplicate(
+        string $eventId,
+        string $consumer,
+        Connection $connection,
+        ?string $fingerprint = null,
+    ): void {
+        $rowId = $this->findRowId($eventId, $consumer, $connection, $fingerprint) ?? $eventId;
+        $this->renew($rowId, $consumer, $connection, 1);
+        if ($rowId !== $eventId) {
+            $this->renew($eventId, $consumer, $connection, 0);
+        }
+    }
+
+    public function delete(string $eventId, string $consumer, ?string $fingerprint = null): void
+    {
+        $connection = $this->entityManager->getConnection();
+        $rowId = $this->findRowId($eventId, $consumer, $connection, $fingerprint) ?? $eventId;
+        $connection->executeStatement("DELETE FROM {$this->table()} {$this->whereKey($rowId)}", [$consumer]);
+    }
+
+    /** Deletes the rows without a delivery in the last $days, and returns their number. */
+    public function purge(int $days, int $batchSize): int
+    {
+        [$total, $after] = [0, null];
+        do {
+            [$count, $after] = $this->purgeBatch($days, $batchSize, $after);
+            $total += $count;
+        } while (null !== $after);
+
+        return $total;
+    }
+
+    public function purgeBatch(int $days, int $limit, ?string $after): array
+    {
+        $connection = $this->entityManager->getConnection();
+        $isOld = "COALESCE(last_duplicate_at, processed_at) < {$this->now(-$days * 86400)}";
+        // No index has the time, so each batch continues along the primary key.
+        $rest = null === $after ? '' : "WHERE event_id > {$this->sql->id($after)}";
+        $rows = $connection->fetchAllNumeric(
+            "SELECT {$this->sql->hex('event_id')} AS id, CASE WHEN $isOld THEN 1 ELSE 0 END
+            FROM {$this->table()} $rest ORDER BY event_id LIMIT $limit",
+        );
+        $last = \count($rows) < $limit ? null : EventId::fromHex(end($rows)[0]);
+        $old = array_column(array_filter($rows, static fn(array $row): bool => 1 === (int) $row[1]), 0);
+        // The limit may have cut off other consumers' rows of the last id.
+        $ids = array_filter([...array_map([EventId::class, 'fromHex'], $old), $last]);
+        if ([] === $ids) {
+            return [0, null];
+        }
+        $delete = "DELETE FROM {$this->table()} WHERE event_id IN ({$this->sql->ids($ids)}) AND $isOld";
+
+        return [(int) $connection->executeStatement($delete), $last];
+    }
+
+    /** @return array<string, int> by consumer */
+    public function countDuplicates(): array
+    {
+        return array_map(
+            'intval',
+            $this->entityManager
+                ->getConnection()
+                ->fetchAllKeyValue("SELECT consumer, SUM(duplicates) FROM {$this->table()} GROUP BY consumer"),
+        );
+    }
+
+    private function insertOrCount(string $eventId, string $consumer, string $type, Connection $connection): bool
+    {
         [$table, $id, $now] = [$this->table(), $this->sql->id($eventId), $this->now()];
         $insert = "INSERT INTO $table (event_id, consumer, message_type, processed_at) VALUES ($id, ?, ?, $now)";
-        $values = [$consumer, substr($this->sql->escape($type), 0, 255)];
+        $values = [$consumer, $type];
         if ($this->sql->isMysql()) {
             // MySQL counts an insert as one row and an update as two.
             return 1 ===
@@ -36,60 +136,34 @@ final class InboxTable
         if (1 === (int) $connection->executeStatement("$insert ON CONFLICT (event_id, consumer) DO NOTHING", $values)) {
             return true;
         }
-        $this->countDuplicate($eventId, $consumer, $connection);
+        $this->renew($eventId, $consumer, $connection, 1);
 
         return false;
     }
 
-    public function has(string $eventId, string $consumer, Connection $connection): bool
+    /** Returns where a delivery's row belongs; null if its id has none. A row without a fingerprint matches any. */
+    private function findRowId(string $eventId, string $consumer, Connection $connection, ?string $fingerprint): ?string
     {
-        return false !==
-            $connection->fetchOne("SELECT 1 FROM {$this->table()} {$this->whereKey($eventId)}", [$consumer]);
+        // The transaction has this row's lock already. A plain read would fix its snapshot before the work begins.
+        $lock = $this->sql->isMysql() && $connection->isTransactionActive() ? 'FOR UPDATE' : '';
+        $select = "SELECT message_type FROM {$this->table()} {$this->whereKey($eventId)} $lock";
+        $type = $connection->fetchOne($select, [$consumer]);
+        if (false === $type) {
+            return null;
+        }
+        $noted = 1 === preg_match('/#([0-9a-f]{32})$/D', (string) $type, $match) ? $match[1] : $fingerprint;
+
+        return null === $fingerprint || $noted === $fingerprint
+            ? $eventId
+            : ContentHash::deriveId($eventId, $fingerprint);
     }
 
-    public function countDuplicate(string $eventId, string $consumer, Connection $connection): void
+    private function renew(string $rowId, string $consumer, Connection $connection, int $duplicates): void
     {
         $connection->executeStatement(
-            "UPDATE {$this->table()} SET duplicates = duplicates + 1, last_duplicate_at = {$this->now()}
-            {$this->whereKey($eventId)}",
+            "UPDATE {$this->table()} SET duplicates = duplicates + $duplicates, last_duplicate_at = {$this->now()}
+            {$this->whereKey($rowId)}",
             [$consumer],
-        );
-    }
-
-    public function delete(string $eventId, string $consumer): void
-    {
-        $this->entityManager
-            ->getConnection()
-            ->executeStatement("DELETE FROM {$this->table()} {$this->whereKey($eventId)}", [$consumer]);
-    }
-
-    /** Deletes the rows without a delivery in the last $days, and returns their number. */
-    public function purge(int $days, int $batchSize): int
-    {
-        $connection = $this->entityManager->getConnection();
-        $isOld = "COALESCE(last_duplicate_at, processed_at) < {$this->now(-$days * 86400)}";
-        $select = "SELECT {$this->sql->hex('event_id')} FROM {$this->table()} WHERE $isOld";
-        [$total, $rest] = [0, ''];
-        // No index has the time, so each batch continues along the primary key.
-        while ($ids = $connection->fetchFirstColumn("$select $rest ORDER BY event_id LIMIT $batchSize")) {
-            $ids = array_map([EventId::class, 'fromHex'], $ids);
-            $total += (int) $connection->executeStatement(
-                "DELETE FROM {$this->table()} WHERE event_id IN ({$this->sql->ids($ids)}) AND $isOld",
-            );
-            $rest = "AND event_id > {$this->sql->id(end($ids))}";
-        }
-
-        return $total;
-    }
-
-    /** @return array<string, int> by consumer */
-    public function countDuplicates(): array
-    {
-        return array_map(
-            'intval',
-            $this->entityManager
-                ->getConnection()
-                ->fetchAllKeyValue("SELECT consumer, SUM(duplicates) FROM {$this->table()} GROUP BY consumer"),
         );
     }
 

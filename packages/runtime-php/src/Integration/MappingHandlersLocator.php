@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Integration;
 
 use App\Outbox\Runtime\EventId;
+use App\Outbox\Runtime\Messenger\ContentHash;
 use App\Outbox\Runtime\Messenger\ReceivedEventIds;
 use App\Outbox\Runtime\Routing\Whitelist;
 use Symfony\Component\Messenger\Envelope;
@@ -37,6 +38,8 @@ final class MappingHandlersLocator implements HandlersLocatorInterface
             ? EventId::parse($arrived->eventId)
             : $this->receivedIds->find($arrived) ?? EventId::of($arrived);
         $this->receivedIds->share($arrived, $arrived, $id);
+        $content = $this->receivedIds->findMapped($arrived)[0] ?? self::hashContent($arrived, $mapping, $id);
+        $this->receivedIds->noteMapped($arrived, $content);
         $ofMessage = $this->handlersOf($mapping::type(), $envelope);
         // A handler of every message knows nothing of the integration event.
         $ofEvent = array_diff_key(
@@ -48,11 +51,18 @@ final class MappingHandlersLocator implements HandlersLocatorInterface
             $handlers[] =
                 ($isEvent ? $ofEvent : $ofMessage)[$name] ??
                 new HandlerDescriptor(
-                    function (object $arrived, mixed ...$more) use ($handler, $mapping, $isEvent, $id): mixed {
+                    function (object $arrived, mixed ...$more) use (
+                        $handler,
+                        $mapping,
+                        $isEvent,
+                        $id,
+                        $content,
+                    ): mixed {
                         $copy = $isEvent
                             ? $mapping::toMessage($arrived)
                             : $mapping::toEvent($arrived, $id ?? EventId::generate());
                         $this->receivedIds->share($arrived, $copy, $id);
+                        $this->receivedIds->noteMapped($copy, $content, $handler->getName());
 
                         return $handler->getHandler()($copy, ...$more);
                     },
@@ -61,6 +71,20 @@ final class MappingHandlersLocator implements HandlersLocatorInterface
         }
 
         return self::withoutHandled($handlers, $envelope);
+    }
+
+    /** Hashes the integration event, whichever form has arrived. */
+    private static function hashContent(object $arrived, Mapping|string $mapping, ?string $id): string
+    {
+        try {
+            $isEvent = $arrived::class === $mapping::eventType();
+            $event = $isEvent ? $arrived : $mapping::toEvent($arrived, $id ?? EventId::generate());
+
+            return ContentHash::of($event);
+        } catch (\Throwable) {
+            // Only a handler that needs the conversion may fail by it.
+            return ContentHash::of($arrived);
+        }
     }
 
     /** @return array<string, HandlerDescriptor> by name */

@@ -20,8 +20,12 @@ final class ReceivedEventIds implements EventSubscriberInterface
     /** @var \WeakMap<object, true> the worker's current message, and what it was converted to */
     private \WeakMap $fromWorker;
 
+    /** @var \WeakMap<object, array{string, string|null}> */
+    private \WeakMap $mapped;
+
     public function __construct()
     {
+        $this->mapped = new \WeakMap();
         $this->ids = new \WeakMap();
         $this->fromWorker = new \WeakMap();
     }
@@ -48,6 +52,18 @@ final class ReceivedEventIds implements EventSubscriberInterface
         if ($this->isFromWorker($message)) {
             $this->fromWorker[$copy] = true;
         }
+    }
+
+    /** A message and its integration event have one content, and a handler keeps its name behind a conversion. */
+    public function noteMapped(object $message, string $contentHash, ?string $handler = null): void
+    {
+        $this->mapped[$message] = [$contentHash, $handler];
+    }
+
+    /** @return array{string|null, string|null} what noteMapped() was given */
+    public function findMapped(object $message): array
+    {
+        return $this->mapped[$message] ?? [null, null];
     }
 
     /** Serves buses without the default middleware. */

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Relay;
 
+use App\Outbox\Runtime\Doctrine\Purgeable;
 use App\Outbox\Runtime\RecoveryMode;
 use App\Outbox\Runtime\Storage\Backlog;
 use App\Outbox\Runtime\Storage\BacklogWatch;
@@ -18,10 +19,13 @@ final class Recovery
 {
     private const ROWS_PER_STATEMENT = 1000;
     private const PURGE_INTERVAL_IN_SECONDS = 60;
+    private const INBOX_PURGE_INTERVAL_IN_SECONDS = 3600;
     private const RECOVERY_PAUSE_IN_SECONDS = 0.25;
 
     private float $purgeAt = 0;
     private float $recoverAt = 0;
+    private float $purgeInboxAt = 0;
+    private ?string $inboxPurgedUpTo = null;
 
     public function __construct(
         private Relay $relay,
@@ -30,6 +34,7 @@ final class Recovery
         private Backlog $backlog,
         private BacklogWatch $watch,
         private ?LoggerInterface $logger = null,
+        private ?Purgeable $inbox = null,
     ) {}
 
     /**
@@ -44,7 +49,7 @@ final class Recovery
                 ? $this->recover($options, $shouldStop, $isLastTry)
                 : $this->relayAndRecover($options, $shouldStop, $isLastTry);
 
-            return $count + $this->purgeIfDue();
+            return $count + $this->purgeIfDue() + $this->purgeInboxIfDue();
         } catch (DriverException $error) {
             // The connection may be lost. The next query, which may be a handler's, opens a new one.
             $this->entityManager->getConnection()->close();
@@ -101,6 +106,33 @@ final class Recovery
         }
 
         return \count($types);
+    }
+
+    /** Passes through the table with one batch in each turn. */
+    private function purgeInboxIfDue(): int
+    {
+        if (null === $this->inbox || Outages::now() < $this->purgeInboxAt) {
+            return 0;
+        }
+        $this->purgeInboxAt = Outages::now() + self::INBOX_PURGE_INTERVAL_IN_SECONDS;
+        $days = RecoveryMode::keepInboxDays();
+        if (null === $days) {
+            return 0;
+        }
+        try {
+            [$count, $last] = $this->inbox->purgeBatch($days, self::ROWS_PER_STATEMENT, $this->inboxPurgedUpTo);
+        } catch (DriverException $error) {
+            // The inbox's migration may not have run yet, which must not hold up the outbox.
+            $this->logger?->warning('Recovery cannot purge the inbox: {error}', ['error' => $error->getMessage()]);
+
+            return 0;
+        }
+        $this->inboxPurgedUpTo = $last;
+        if (null !== $last) {
+            $this->purgeInboxAt = 0;
+        }
+
+        return $count;
     }
 
     private function purgeIfDue(): int

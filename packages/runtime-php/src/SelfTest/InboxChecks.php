@@ -6,6 +6,7 @@ namespace App\Outbox\Runtime\SelfTest;
 
 use App\Outbox\EventIdStamp;
 use App\Outbox\InboxInterface;
+use App\Outbox\Runtime\Doctrine\ClaimConnection;
 use App\Outbox\Runtime\Doctrine\Sql;
 use App\Outbox\Runtime\Messenger\ReceivedEventIds;
 use App\Outbox\StorageSettings;
@@ -22,16 +23,29 @@ final class InboxChecks
         private ReceivedEventIds $receivedIds,
         private EntityManagerInterface $entityManager,
         private Sql $sql,
+        private ?ClaimConnection $claimConnection = null,
     ) {}
 
-    public function duplicate(): void
+    /** Returns a warning, if there is one. */
+    public function duplicate(): ?string
+    {
+        $consumer = 'outbox-self-test';
+        $this->check(fn(Probe $probe, \Closure $work) => $this->inbox->handleOnce($probe, $consumer, $work));
+        if (method_exists($this->inbox, 'skipDuplicates')) {
+            $this->check(fn(Probe $probe, \Closure $work) => $this->inbox->skipDuplicates($consumer, $probe, $work));
+        }
+
+        return $this->claimConnection?->describeDenial();
+    }
+
+    private function check(\Closure $handle): void
     {
         $stamp = new EventIdStamp();
-        $deliver = function (\Closure $work) use ($stamp): mixed {
+        $deliver = function (\Closure $work) use ($stamp, $handle): mixed {
             $envelope = new Envelope(new Probe(), [$stamp]);
             $this->receivedIds->onReceived(new WorkerMessageReceivedEvent($envelope, 'outbox_self_test'));
 
-            return $this->inbox->handleOnce($envelope->getMessage(), 'outbox-self-test', $work);
+            return $handle($envelope->getMessage(), $work);
         };
         try {
             Probe::abort($deliver);

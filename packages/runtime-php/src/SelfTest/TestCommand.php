@@ -41,8 +41,11 @@ final class TestCommand extends Command implements ServiceSubscriberInterface
         $status = self::SUCCESS;
         foreach (array_keys(self::getSubscribedServices()) as $name) {
             try {
-                $this->checks->get($name)->$name();
-                $output->writeln("ok      $name");
+                $warning = $this->checks->get($name)->$name();
+                $output->writeln(
+                    null === $warning ? "ok      $name" : "WARNING $name: $warning",
+                    OutputInterface::OUTPUT_RAW,
+                );
             } catch (TableNotFoundException $error) {
                 $output->writeln("FAILED  $name: {$error->getMessage()}", OutputInterface::OUTPUT_RAW);
                 $output->writeln('A table is missing. Run the migrations on this database first.');

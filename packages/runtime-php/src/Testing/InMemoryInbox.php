@@ -6,11 +6,12 @@ namespace App\Outbox\Runtime\Testing;
 
 use App\Outbox\InboxInterface;
 use App\Outbox\Runtime\EventId;
+use App\Outbox\Runtime\Messenger\ContentHash;
 
 /** An inbox for tests. It needs no database. */
 final class InMemoryInbox implements InboxInterface
 {
-    /** @var array<string, array<string, true>> by consumer and event id */
+    /** @var array<string, array<string, true>> by consumer, then by event id and content */
     private array $handled = [];
 
     /** @param bool $skipsDuplicates by the message's own `eventId`; off by default, since tests often reuse one id */
@@ -27,11 +28,12 @@ final class InMemoryInbox implements InboxInterface
         if (null === $eventId) {
             return $work();
         }
-        if (isset($this->handled[$consumer][$eventId])) {
+        $key = $eventId . ContentHash::of($message);
+        if (isset($this->handled[$consumer][$key])) {
             return null;
         }
         $result = $work();
-        $this->handled[$consumer][$eventId] = true;
+        $this->handled[$consumer][$key] = true;
 
         return $result;
     }

@@ -27,11 +27,11 @@ export function mailQuestion(mail: string): Wording {
 
 export function sharedMethodQuestion(method: string): Wording {
   return {
-    text: `Several classes share ${method}, and with it one name in the inbox. Does each message reach only one of them? If not, give each a method of its own.`,
+    text: `Several classes or services share ${method}, and with it one name in the inbox. Does Messenger itself call each of them, with a runtime newer than 0.8.0? If not, give each a method of its own.`,
     choices: [
       {
         value: 'yes',
-        text: 'If a message does reach several of them, only the first does its work. The others skip it without an error.',
+        text: 'The inbox tells them apart by their class and alias. Where it cannot, only the first does its work, without an error.',
       },
     ],
   };

@@ -11,6 +11,7 @@ import { note } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { isSameSpan } from '../../../core/place.js';
 import { fieldOf } from '../../../frontends/php/syntax.js';
+import { findHookObstacle } from '../../engine/php-hooks.js';
 import { PHP_IDEMPOTENT, PHP_RECORD_AFTER, mailQuestion, phpEffectText } from '../../engine/questions/subscribers.js';
 import { rewriteClientCalls } from '../shared/capture/client-edits.js';
 import { blocked, isBlocked, readFunction, toResult, DEPLOY_FIRST } from '../shared/capture/scope.js';
@@ -66,6 +67,8 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
 
   checkMails(plan, steps);
   const findings = findingsIn(plan, handler, steps);
+  for (const obstacle of findings.map(findHookObstacle))
+    if (obstacle?.id === 'publish-in-closure') verdict.refuse(obstacle.id, obstacle.message);
   const legacy = findings.filter(({ stage }) => stage === 'legacy');
   const scopePlan: ScopePlan = { ...plan, region, findings: legacy, steps, isAlwaysInTransaction, isSubscriber: true };
   const scope = checkScope(scopePlan, unpairedMessages(scopePlan, findings));

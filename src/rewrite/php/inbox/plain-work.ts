@@ -5,10 +5,14 @@ import type { PhpNode } from '../../../frontends/php/syntax.js';
 import { findAll, isCall, nameOf, type Located } from '../shared/source/nodes.js';
 import type { PhpCode } from '../shared/trace/code.js';
 import { receiverClass } from '../shared/trace/external-calls.js';
+import { listenersAfter, ownMiddleware } from '../shared/trace/middleware.js';
 import { levelsOf, type StepKind } from '../shared/trace/steps.js';
 import { traceBody } from '../shared/trace/traces.js';
 
 const PLAIN_STEPS: readonly StepKind[] = ['flush', 'statement', 'read', 'change', 'publish', 'library', 'throw'];
+
+/** A late flush has a rule of its own, which knows whether the handler leaves it anything. */
+const INERT_STEPS: readonly StepKind[] = ['flush', 'read', 'library', 'throw'];
 
 const PLAIN_CLASSES =
   /^(?:Date(?:Time(?:Immutable|Interface|Zone)?|Interval)$|\w*Exception$|Doctrine\\(?!ODM)|Psr\\Log\\|Ramsey\\Uuid\\|Symfony\\Component\\(?:Messenger|String|Uid)\\)/;
@@ -20,6 +24,7 @@ export function isPlainWork(code: PhpCode, { span }: Subscriber): boolean {
   const handler = code.project.functionAt(span);
   if (handler === null) return false;
   try {
+    if (!aroundHandlers(code).every((method) => isInert(code, method))) return false;
     const steps = traceBody(code, handler);
     if (!steps.every(({ kind }) => PLAIN_STEPS.includes(kind))) return false;
     // The trace also reaches listeners and the handlers of in-process messages.
@@ -33,10 +38,31 @@ export function isPlainWork(code: PhpCode, { span }: Subscriber): boolean {
   }
 }
 
+function aroundHandlers(code: PhpCode): readonly Located[] {
+  return [...ownMiddleware(code), ...listenersAfter(code, 'message')];
+}
+
+/** What a middleware or a listener sends or writes for a handler is lost if it fails after the inbox has committed. */
+function isInert(code: PhpCode, method: Located): boolean {
+  return (
+    traceBody(code, method).every(({ kind }) => INERT_STEPS.includes(kind)) &&
+    hasOnlyKnownCalls(code, method, new Set())
+  );
+}
+
+/** Whether a function's class gets another turn after the handler, in which it may send what it was given. */
+function actsLater(code: PhpCode, { file }: Located): boolean {
+  return (
+    /\bResetInterface\b|\bfunction __destruct\b/.test(file.text) ||
+    listenersAfter(code, 'request').some((listener) => listener.file === file)
+  );
+}
+
 /** The trace leaves out calls whose names look harmless, so each call is checked here by what it resolves to. */
 function hasOnlyKnownCalls(code: PhpCode, { file, node: fn }: Located, seen: Set<PhpNode>): boolean {
   if (seen.has(fn) || code.isGenerated(file.path)) return true;
   seen.add(fn);
+  if (actsLater(code, { file, node: fn })) return false;
   return findAll([fn], isCall).every((node) => isKnownCall(code, { file, node }, seen));
 }
 

@@ -6,7 +6,7 @@ import { sharedMethodQuestion } from '../../engine/questions/subscribers.js';
 import { checkEventId } from '../shared/rules/messages.js';
 import { ask, describeSubject, type Plan } from '../shared/rules/plan-state.js';
 import { bodyOf, nameOf, parametersOf, type Located } from '../shared/source/nodes.js';
-import { classAround, declaredClass, traitsOf } from '../shared/source/project.js';
+import { classAround, declaredClass, traitsOf, type PhpClass } from '../shared/source/project.js';
 
 /** The longest name that the inbox's key takes. */
 const CONSUMER_LENGTH = 190;
@@ -16,7 +16,7 @@ const CONSUMER_LENGTH = 190;
  * body.
  */
 export function checkSignature(plan: Plan, handler: Located, subscriber: Subscriber): string | null {
-  const { code, verdict } = plan;
+  const { verdict } = plan;
   const { file, node } = handler;
   const [parameter, ...more] = parametersOf(node);
   const owner = classAround(handler);
@@ -46,10 +46,14 @@ export function checkSignature(plan: Plan, handler: Located, subscriber: Subscri
   }
   const message = declaredClass({ file, node: parameter });
   if (message !== null) checkEventId(plan, message);
-  // An abstract class or a trait is shared only from its second user on.
-  if (owner !== null && code.project.descendants(owner.name).length > Number(isAbstract(owner)))
-    ask(plan, ['subscriptions'], sharedMethodQuestion(who));
+  if (owner !== null && isShared(plan, owner)) ask(plan, ['subscriptions'], sharedMethodQuestion(who));
   return nameOf(file, parameter);
+}
+
+function isShared({ code }: Plan, owner: PhpClass): boolean {
+  const services = [...code.settings.services.values()].filter(({ className }) => className === owner.name);
+  // An abstract class or a trait is shared only from its second user on.
+  return services.length > 1 || code.project.descendants(owner.name).length > Number(isAbstract(owner));
 }
 
 function isAbstract({ node }: Located): boolean {

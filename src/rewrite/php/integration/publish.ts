@@ -6,7 +6,7 @@ import { childOfType } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
 import { supports } from '../../../scaffold/api-level.js';
 import { readClass } from '../../../scaffold/common/php-layout.js';
-import { renderSymfonyIntegration } from '../../../scaffold/symfony/place.js';
+import { predatesFingerprints, renderSymfonyIntegration } from '../../../scaffold/symfony/place.js';
 import { isInFolder, joinPath } from '../../../workspace/paths.js';
 import { IS_PUBLISHED, readMappings } from '../../../workspace/symfony-mappings.js';
 import type { CodemodContext, HandlerFindings, Planned } from '../../engine/codemod.js';
@@ -111,8 +111,12 @@ function messagesOf(plan: Plan, findings: HandlerFindings): readonly string[] {
 }
 
 function guardGeneratedCode({ workspace, service, advise }: CodemodContext): void {
+  const fitsLocator =
+    readClass(workspace, service, 'Integration/MappingHandlersLocator.php') !== null ||
+    !predatesFingerprints({ workspace, service });
   if (
     readClass(workspace, service, 'Routing/Whitelist.php') === null ||
+    !fitsLocator ||
     !supports(workspace, service, 'phpIntegrationEvents')
   )
     refuse('no-outbox', `The code in '${service.outbox}' is too old for integration events. ${advise('update')}`);

@@ -1,0 +1,154 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Messenger;
+
+use App\Outbox\EventIdStamp;
+use App\Outbox\Runtime\EventId;
+use Symfony\Component\EventDispatcher\EventSubscriberInterface;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
+use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
+use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
+use Symfony\Component\Messenger\Event\WorkerRunningEvent;
+use Symfony\Component\Messenger\Stamp\ReceivedStamp;
+
+/** @internal tells deliveries of one id apart: a copy also has the same class, content, queue and handler. */
+final class Fingerprints implements EventSubscriberInterface
+{
+    private const NOTE = 'failed delivery';
+
+    /** The worker's current delivery. */
+    private ?Envelope $received = null;
+
+    private ?string $eventId = null;
+    private string $queue = '';
+
+    /** Hashed on arrival, since a handler may change its message. */
+    private ?string $content = null;
+
+    /** @var array<string, int> how often the delivery has sent each follow-up */
+    private array $followUps = [];
+
+    public function __construct(private ReceivedEventIds $receivedIds, private Queues $queues) {}
+
+    public static function getSubscribedEvents(): array
+    {
+        return [
+            WorkerMessageReceivedEvent::class => ['onReceived', -2048],
+            // Messenger sends a retry at 100, and to the failure transport at -100.
+            WorkerMessageFailedEvent::class => [['beforeRetry', 101], ['beforeFailureTransport', -99]],
+            WorkerRunningEvent::class => ['forget', -1024],
+            SendMessageToTransportsEvent::class => ['onSend', -1023],
+        ];
+    }
+
+    public function of(object $message, string $eventId): string
+    {
+        [$handler, $envelope] = RunningHandler::find();
+        [$content, $mappedHandler] = $this->receivedIds->findMapped($message);
+        $content ??= $message === $this->received?->getMessage() ? $this->content : null;
+        $transport = $envelope?->last(ReceivedStamp::class)?->getTransportName();
+        $queue = match (true) {
+            $eventId === $this->eventId, $this->receivedIds->isFromWorker($message) => $this->queue,
+            null !== $transport => $this->queues->identify($envelope, $transport),
+            default => '',
+        };
+
+        return self::hash($content ?? ContentHash::of($message), $queue, $mappedHandler ?? $handler);
+    }
+
+    public function onReceived(WorkerMessageReceivedEvent $event): void
+    {
+        $this->forget();
+        $this->received = $event->getEnvelope();
+        $message = $this->received->getMessage();
+        [$failedIn, $contentBefore, $contentAfter] = self::readNote($this->received);
+        $this->queue = $this->queues->identify($this->received, $event->getReceiverName(), $failedIn);
+        try {
+            $this->eventId = $this->receivedIds->find($message) ?? EventId::of($message);
+        } catch (\Throwable) {
+            // An error in the message's getter must not stop the worker. An inbox meets it again.
+        }
+        if (null !== $this->eventId) {
+            $content = ContentHash::of($message);
+            $this->content = $content === $contentAfter ? $contentBefore : $content;
+        }
+    }
+
+    public function forget(): void
+    {
+        [$this->received, $this->eventId, $this->content, $this->queue, $this->followUps] = [null, null, null, '', []];
+    }
+
+    public function beforeRetry(WorkerMessageFailedEvent $event): void
+    {
+        $envelope = $event->getEnvelope();
+        // A message without the stamp may have consumers that cannot load it.
+        $hasStamp = null !== $envelope->last(EventIdStamp::class);
+        if ($hasStamp && ContentHash::of($envelope->getMessage()) !== $this->content) {
+            $this->addNote($event);
+        }
+    }
+
+    public function beforeFailureTransport(WorkerMessageFailedEvent $event): void
+    {
+        if (!$event->willRetry()) {
+            $this->addNote($event);
+        }
+    }
+
+    /**
+     * A follow-up that has inherited the delivery's stamp gets an id of its own, since two of them may be equal. A copy
+     * of the delivery gives its follow-ups the same ids.
+     */
+    public function onSend(SendMessageToTransportsEvent $event): void
+    {
+        $envelope = $event->getEnvelope();
+        $stamp = $envelope->last(EventIdStamp::class);
+        $isInherited = null !== $stamp && $stamp === $this->received?->last(EventIdStamp::class);
+        if (!$isInherited || null === $this->eventId || $envelope->getMessage() === $this->received->getMessage()) {
+            return;
+        }
+        [$handler] = RunningHandler::find();
+        $key = self::hash($this->content, $this->queue, $handler, ContentHash::of($envelope->getMessage()));
+        $this->followUps[$key] = ($this->followUps[$key] ?? 0) + 1;
+        $id = ContentHash::deriveId($this->eventId, "$key {$this->followUps[$key]}");
+        $event->setEnvelope($envelope->withoutAll(EventIdStamp::class)->with(new EventIdStamp($id)));
+    }
+
+    /**
+     * Lets the next attempt have this one's fingerprint. Workers of an earlier release could not decode a stamp of a
+     * new class, so the note is an EventIdStamp, of which they read only the last.
+     */
+    private function addNote(WorkerMessageFailedEvent $event): void
+    {
+        $message = $event->getEnvelope()->getMessage();
+        if (null === $this->eventId || $message !== $this->received->getMessage()) {
+            return;
+        }
+        $note = [$this->queue, $this->content, ContentHash::of($message)];
+        if ($note !== self::readNote($event->getEnvelope())) {
+            $event->addStamps(new EventIdStamp(implode(':', [self::NOTE, ...$note])), new EventIdStamp($this->eventId));
+        }
+    }
+
+    /** @return array{?string, ?string, ?string} the queue, and the content before and after the failed work */
+    private static function readNote(Envelope $envelope): array
+    {
+        foreach (array_reverse($envelope->all(EventIdStamp::class)) as $stamp) {
+            $parts = explode(':', $stamp->getEventId());
+            if (self::NOTE === array_shift($parts) && 3 === \count($parts)) {
+                return $parts;
+            }
+        }
+
+        return [null, null, null];
+    }
+
+    private static function hash(string ...$parts): string
+    {
+        return substr(hash('sha256', implode(' ', $parts)), 0, 32);
+    }
+}

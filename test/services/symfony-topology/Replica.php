@@ -1,0 +1,49 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Acme\Shop\Topology;
+
+use Acme\Shop\Outbox\EventIdStamp;
+use Psr\Container\ContainerInterface;
+use Symfony\Component\EventDispatcher\EventDispatcherInterface;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
+use Symfony\Component\Messenger\Event\WorkerRunningEvent;
+use Symfony\Component\Messenger\MessageBusInterface;
+use Symfony\Component\Messenger\Worker;
+
+final class Replica
+{
+    public array $journal = [];
+
+    /** The stamp of the current delivery. */
+    public ?EventIdStamp $stamp = null;
+
+    public function __construct(
+        private ContainerInterface $outboxReceivers,
+        private MessageBusInterface $bus,
+        private EventDispatcherInterface $events,
+    ) {
+    }
+
+    /** Sends the messages, consumes the transports until they are empty, and returns what was done. */
+    public function run(array $messages, array $transports): array
+    {
+        foreach ($messages as ['transport' => $transport, 'id' => $id, 'job' => $job]) {
+            $this->outboxReceivers->get($transport)->send(new Envelope(new Job(...$job), [new EventIdStamp($id)]));
+        }
+        $this->events->addListener(WorkerMessageReceivedEvent::class, function ($event): void {
+            $this->stamp = $event->getEnvelope()->last(EventIdStamp::class);
+        });
+        $this->events->addListener(WorkerRunningEvent::class, function ($event): void {
+            if ($event->isWorkerIdle()) {
+                $event->getWorker()->stop();
+            }
+        });
+        $receivers = array_combine($transports, array_map([$this->outboxReceivers, 'get'], $transports));
+        (new Worker($receivers, $this->bus, $this->events))->run(['sleep' => 0]);
+
+        return $this->journal;
+    }
+}
