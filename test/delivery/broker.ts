@@ -19,6 +19,7 @@ export function createBroker({ clock, random, scenario, startedAt, onDelivery })
     async function send(message, isDirect) {
       // This error's text has only the user's own name for the message.
       if (message.poison === 'rejected') throw new Error(`${message.name} is too large`);
+      if (isDirect && message.number === scenario.droppedNumber) return new Promise(() => undefined);
       if (clock.now() < reconnectsAt) throw failure('ECONNREFUSED');
       const jitterMs = scenario.order === 'connection' ? 0 : Math.floor(random() * scenario.latencyMs);
       const arrival = clock.now() + scenario.latencyMs + jitterMs;
@@ -27,6 +28,7 @@ export function createBroker({ clock, random, scenario, startedAt, onDelivery })
       const { kind, end } = (message.isMail ? undefined : findOutage()) ?? {};
       if (kind === 'queued' || (kind === 'silent' && !isDirect)) {
         message.hasMetSilence = true;
+        message.isQueuedByClient ||= isDirect;
         await clock.sleep(startedAt + end - clock.now());
         if (!isAlive()) return new Promise(() => undefined);
       } else if (kind !== undefined) {

@@ -87,6 +87,36 @@ describe('in an outage of 130 seconds', async () => {
   });
 });
 
+describe('a send without an answer', () => {
+  const fleet = { ...calm, replicas: 2, order: 'connection', rate: 2, keys: 200, latencyMs: 1, directAt: 110_000 };
+
+  it('is waited for while its client queues it, is reported, and opens no backlog', async () => {
+    const outages = [{ at: 10_000, end: 100_000, kind: 'queued' }];
+    const { faults, services } = await createSimulation(runtime.load)(1, { ...fleet, outages });
+    const [{ lines, gauges, waits }] = services;
+    expect([faults, waits.filter((at) => at > 10_000)]).toEqual([[], []]);
+    expect(lines[0]).toContain('its client has not answered');
+    expect(gauges.some(([name, value]) => name === 'outbox_pending_seconds' && value > 60)).toBe(true);
+  });
+
+  it('is recovered if later ones succeed', async () => {
+    const { faults, services } = await createSimulation(runtime.load)(1, { ...fleet, outages: [], droppedNumber: 3 });
+    expect(faults).toEqual([]);
+    expect(services.flatMap(({ lines }) => lines).join()).toMatch(/recovered 'item.closed' \S+03,/);
+  });
+
+  it('is renewed for an hour at most, whoever has made it', async () => {
+    const { Heartbeat } = runtime.load('./dispatch/recovery/heartbeat.js');
+    const settings = runtime.load('./recovery/options.js').readSettings({ relay: 'none' });
+    const heartbeat = new Heartbeat({ heldRows: new Map([['direct', true]]) });
+    heartbeat.claimed.set('recovered', true);
+    const renewedMs = { direct: 0, recovered: 0 };
+    const extend = async (ids) => ids.forEach((id) => (renewedMs[id] += settings.beatMs));
+    for (let at = 0; at < 7_200_000; at += settings.beatMs) await heartbeat.beat({ extend }, settings);
+    expect(renewedMs).toEqual({ direct: 3_600_000, recovered: 3_600_000 });
+  });
+});
+
 it('the backlogs of 200 destinations take turns, keep their order, and share their log lines', async () => {
   skipRerun();
   const fleet = { replicas: 1, order: 'connection', rate: 50, keys: 200, latencyMs: 25, hasManyDestinations: true };
@@ -169,8 +199,6 @@ const mutations = [
     19,
   ],
   ["the client in a backlog's name", 'recovery/backlog', 'client && `via', 'false && `via', /^client/, 0],
-  ['going on after silence', 'recovery/backlog', /silenceMs = \S+;/, 'silenceMs = 1e6;', /^wait/, 13],
-  ['the claim on a silent send', 'recovery/backlog', 'noted, holdMs - freshClaimMs', 'noted, -1e6', /^duplicate/, 17],
   ['withdrawing a failed entry', 'pool/quiet-sends', ', beforeFailedResult: beforeError', '', /^outcome/, 20],
   ["a direct publish's evidence", 'recovery/backlog', 'publishedAt.set', 'publishedAt.has', /^failed/, 191],
 ];

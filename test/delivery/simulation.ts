@@ -172,6 +172,8 @@ async function simulate(engine, random, given) {
   async function handle(replica, key, poison, withdraws = false) {
     if (isDatabaseDown()) return null;
     const { message, row } = storeMessage(key, poison);
+    // It is held for one grace period, and becomes due after another.
+    if (message.number === scenario.droppedNumber) message.setbacks = 2;
     const askedAt = clock.now();
     Object.assign(message, { withdraws, knewAt: replica.knewAt, isPolling: replica.isOn });
     const hasSucceeded = await engine.publish({
@@ -187,8 +189,10 @@ async function simulate(engine, random, given) {
     if (withdraws) return message;
     if (hasSucceeded && message.failedAt !== undefined && message.setbacks === 0)
       replica.knewAt = replica.failedAt = clock.now();
-    if (clock.now() - askedAt > (replica.isScript ? 8_500 : 6_000))
-      judge.fail('wait', 'a handler has waited for its client');
+    if (message.isQueuedByClient && message.copies === 0 && message.failedAt === undefined)
+      judge.fail('wait', 'a handler has gone on while its client had the message');
+    if (!message.isQueuedByClient && clock.now() - askedAt > (replica.isScript ? 8_500 : 6_000))
+      judge.fail('wait', 'a handler has waited for longer than its client');
     if (poison === undefined && !hasSucceeded) judge.fail('request', `${message.number} has failed`);
     if (poison === 'rejected' && hasSucceeded && message.failedAt !== undefined)
       judge.fail('wording', 'a rejection was taken for an outage');

@@ -286,17 +286,20 @@ export function describeRecovery(stack, engine, server) {
       });
 
       it.runIf(hasRelay).each([true, false])(
-        'goes on without a silent client, whose message nobody repeats (quiet: %s)',
+        'waits for a silent client, whose message nobody repeats (quiet: %s)',
         async (quiet) => {
           own = loop(20, { isOn: () => false, hasServer: () => true, hasOtherWork: () => true });
           let answer;
-          expect(
-            await request('a', () => new Promise((resolve) => (answer = resolve)), { quiet, idleMs: Infinity }),
-          ).toBe('done');
-          await expect.poll(states, { timeout: 30_000 }).toEqual({ a: waiting });
+          const requested = request('a', () => new Promise((resolve) => (answer = resolve)), {
+            quiet,
+            idleMs: Infinity,
+          });
           await expect.poll(() => warn.mock.calls.join(), { timeout: 30_000 }).toContain('its client has not answered');
           expect(await loop().runOnce()).toBe(0);
+          expect(await states()).toEqual({ a: notConfirmed });
+          expect(await Promise.race([requested, Promise.resolve('waiting')])).toBe('waiting');
           answer();
+          expect(await requested).toBe('done');
           await expect.poll(states, { timeout: 30_000 }).toEqual({ a: sent });
         },
       );

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { project } from '../codemods/publish-kit.js';
-import { drawProgram, renderProgram } from '../oracle/stored-calls/grammar.js';
+import { drawPlainProgram, drawProgram, renderProgram } from '../oracle/stored-calls/grammar.js';
 import { linkPackages } from './example-app.js';
 import { freshDatabase, service } from './service.js';
 
@@ -53,7 +53,7 @@ const toOutcome = ({ result, jobs, calls }) => ({
 it.skipIf(!redis.available || !batches[0].database.available).each(batches)(
   'a stored call keeps its promises under each fault and kill, from seed $seed',
   async ({ seed, database }) => {
-    const programs = Array.from({ length: BATCH }, (_, at) => drawProgram(seed + at));
+    const programs = [...Array.from({ length: BATCH }, (_, at) => drawProgram(seed + at)), drawPlainProgram(seed + 1)];
 
     const { original, rewritten, runs, rowIds } = await runBatch(programs, database);
 
@@ -63,6 +63,8 @@ it.skipIf(!redis.available || !batches[0].database.available).each(batches)(
       expect(before.none.jobs, label).not.toEqual([]);
       expect.soft(withoutIds(after.none), label).toEqual(withoutIds(before.none));
       expect.soft(withoutIds(after.rejection), label).toEqual(withoutIds(before.rejection));
+      expect(toOutcome(before.queued), label).toEqual(toOutcome(before.none));
+      expect.soft(withoutIds(after.queued), label).toEqual(withoutIds(before.queued));
       const recovers = use !== 'read' && reaction !== 'fallBack';
       expect.soft(toOutcome(after.outage), label).toEqual(toOutcome(recovers ? before.none : before.outage));
       // The error of another system is never taken for an outage.

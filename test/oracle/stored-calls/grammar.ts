@@ -2,6 +2,7 @@
 import { createRandom } from '../grammar.js';
 
 const work = {
+  none: '',
   note: "await db('history').insert({ id });",
   connect: 'await queue.waitUntilReady();',
   lookUp: "extra = (await db('loans').where({ id }).count())[0].count;",
@@ -36,6 +37,12 @@ export function drawProgram(seed) {
   return { ...drawn, ...traits, reaction, name: `lend${seed}`, publisher: `tell${seed}` };
 }
 
+/** Without an obstacle, the send itself is stored. */
+export function drawPlainProgram(seed) {
+  const plain = { obstacle: 'none', more: [], writes: false, isFanOut: false, reaction: 'passOn', use: 'once' };
+  return { ...drawProgram(seed), ...plain, name: `lendPlain${seed}`, publisher: `tellPlain${seed}` };
+}
+
 export function renderProgram({
   name,
   publisher,
@@ -60,7 +67,7 @@ export function renderProgram({
   const uses = {
     once: `${call('undefined')};\n  return 'done';`,
     twice: `${call('undefined')};\n  ${call('null')};\n  return 'done';`,
-    unawaited: `${start('undefined')}.catch(console.debug).finally(() => console.info('told'));\n  return 'started';`,
+    unawaited: `${start('undefined')}.catch(console.debug).finally(() => console.info(id));\n  return 'started';`,
     read: `const isTold = ${call('undefined')};\n  return { isTold };`,
   };
   return {

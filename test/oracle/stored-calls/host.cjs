@@ -12,6 +12,8 @@ const calls = [];
 let fault = null;
 let stepsLeft = Infinity;
 let onStopped;
+/** Set while the client queues its sends. It resolves when the broker is back. */
+let queueSend = null;
 
 /** A request that is to be killed never gets the answer of its last step. The process is killed once, for all of them. */
 function afterStep(goOn) {
@@ -35,6 +37,7 @@ for (const method of ['add', 'getJob']) {
   queue[method] = async (...args) => {
     if (fault === (method === 'add' ? 'outage' : 'before')) throw refused();
     if (fault === 'rejection' && method === 'add') throw new Error('The job is too large');
+    if (queueSend !== null && method === 'add') await queueSend();
     return asStep(real(...args));
   };
 }
@@ -47,11 +50,14 @@ globalThis.fetch = async (url) => {
   return asStep(Promise.resolve(new globalThis.Response('9')));
 };
 
+const onTold = new Map();
+console.info = (id) => onTold.get(id)?.();
+
 /** Runs a handler, and waits for a publisher that it has only started. That one reports to the console. */
 async function request(name, id) {
   let error = null;
   console.debug = ({ message }) => (error = message);
-  const told = new Promise((resolve) => (console.info = resolve));
+  const told = new Promise((resolve) => onTold.set(id, resolve));
   const result = await handlers[name](id);
   return result === 'started' ? told.then(() => ({ result, error })) : result;
 }
@@ -72,8 +78,30 @@ async function describe(id, result) {
   };
 }
 
-async function runWithFaults() {
+/** All requests meet one long outage, in which the client queues. Each then calls the same server through one that does not. */
+async function runWithQueueingClient() {
+  const reconnects = [];
+  const requests = [];
+  const tally = () => (queueSend === null ? queue.count() : Promise.reject(refused()));
+  for (const name of names)
+    await new Promise((onQueued) => {
+      queueSend = () => new Promise((resolve) => onQueued(reconnects.push(resolve)));
+      const requested = request(name, `${phase} queued ${name}`).then((result) => tally().then(() => result));
+      requests.push(requested.catch(({ message }) => ({ error: message })));
+    });
+  // Only the runtime has a timer that the outage must outlast.
+  if (phase === 'rewritten') await pause(6_000);
+  queueSend = null;
+  for (const reconnect of reconnects) reconnect();
+  const results = await Promise.all(requests);
+  await drain();
   const runs = {};
+  for (const [at, name] of names.entries()) runs[name] = { queued: await describe(`${phase} queued ${name}`, results[at]) };
+  return runs;
+}
+
+async function runWithFaults() {
+  const runs = await runWithQueueingClient();
   for (const each of ['none', 'rejection', 'before', 'outage']) {
     const results = {};
     fault = each;
@@ -81,7 +109,7 @@ async function runWithFaults() {
       results[name] = await request(name, `${phase} ${each} ${name}`).catch(({ message }) => ({ error: message }));
     fault = null;
     await drain();
-    for (const name of names) (runs[name] ??= {})[each] = await describe(`${phase} ${each} ${name}`, results[name]);
+    for (const name of names) runs[name][each] = await describe(`${phase} ${each} ${name}`, results[name]);
   }
   return runs;
 }

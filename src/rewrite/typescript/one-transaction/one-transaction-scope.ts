@@ -11,7 +11,7 @@ import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, type FunctionNode } from '../../../editing/ast.js';
 import { readRecovery } from '../../../scaffold/node/recovery.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
-import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
+import { describeOutage } from '../shared/recovery/outage-note.js';
 import { isRefused } from '../../engine/results.js';
 import { Verdict } from '../../engine/verdict.js';
 import { checkCallers } from '../shared/capture/enclosed-handlers.js';
@@ -164,7 +164,7 @@ function planScope(state: ScopeState, isKept: boolean): PlannedScope {
   const events = planEvents(state, modes);
   const { style } = state.edits.set.open(fileOf(state.region.fn));
   const recovers = canRecover(state);
-  if (recovers) state.verdict.notes.add(OUTAGE_FAILS_NO_REQUEST);
+  if (recovers) state.verdict.notes.add(describeOutage(state.code, [...modes.keys()]));
   return {
     events,
     needs,

@@ -19,6 +19,6 @@ export function describeEarlyConnect({ steps }: ScopeState, sends: readonly Send
   if (connect === undefined) return null;
   return note(
     'outage',
-    `${describe(connect.node)} runs before the message is stored. If an outage of the broker makes it fail, the write stays and the event is lost, as today; move it before the write to prevent that. If only the send fails, the handler goes on, and recovery sends the event later.`,
+    `${describe(connect.node)} runs before the message is stored. If an outage of the broker makes it fail, the write stays and the event is lost, as today; move it before the write to prevent that. If only the send fails, the handler goes on, and recovery sends the event later. A client that only queues it is waited for, as today.`,
   );
 }

@@ -53,10 +53,6 @@ export const nestBus: Bus = {
           });
         },
       };
-      call.whenSilent?.(() => {
-        subscriber.next(undefined);
-        subscriber.complete();
-      });
       call.listen(
         (result) => subscriber.add((isObservable(result) ? result : from(Promise.resolve(result))).subscribe(observer)),
         (error) => subscriber.error(error),

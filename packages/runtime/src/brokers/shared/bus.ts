@@ -37,8 +37,6 @@ export interface CapturedCall {
 export interface LateCall {
   /** The listeners run in the same tick as the call, so that they miss nothing of an observable that has started. */
   listen(onResult: (result: unknown) => void, onError: (error: unknown) => void): void;
-  /** Takes what to do if the handler is to go on without the client's answer. An earlier runtime lacks it. */
-  whenSilent?(goOn: () => void): void;
   /** `settle` turns what the client has returned into the broker's answer. */
   toPromise(settle: (result: unknown) => unknown): Promise<unknown>;
   /**
@@ -50,7 +48,7 @@ export interface LateCall {
 
 /** What `storedCall` has to know of its function. */
 export interface StoredCallOptions {
-  /** It talks to nothing but the broker, so any lost connection or long wait in it is an outage. */
+  /** It talks to nothing but the broker, so any lost connection in it is an outage, and a long wait is logged. */
   readonly onlyUsesBroker?: boolean;
   /** Only a failure that it hides makes it return without a send. */
   readonly mustSend?: boolean;

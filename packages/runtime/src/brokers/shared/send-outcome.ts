@@ -7,7 +7,7 @@ export interface OnSent {
   readonly outage?: Error;
   /** Called instead if the client's result does not show whether the send succeeded. */
   readonly assume?: () => void;
-  /** Says whether the broker is being waited for. Only then is a silence an outage. */
+  /** Says whether the broker is being waited for. Only then is a silence reported. */
   readonly expectAnswer?: (isExpected: boolean) => void;
   /** Await it before another call, such as `waitForConfirms`, passes the error on. True means suppress the error. Never rejects. */
   readonly beforeError?: (error: unknown) => Promise<boolean>;

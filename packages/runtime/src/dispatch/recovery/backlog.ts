@@ -18,10 +18,6 @@ import type { RecoveredRoute } from './routes.js';
 
 /** MySQL's poll groups rows by the first 250 characters of their notes. */
 const maxNameLength = 200;
-/** A client that has not answered for this long is taken to be disconnected, and to have only queued the message. */
-const silenceMs = 5_000;
-/** After a blocked event loop, timers run before the answers that have arrived meanwhile. */
-const lastLookMs = 50;
 
 export interface BacklogParts {
   readonly loop: RecoveryLoop;
@@ -61,9 +57,9 @@ export function findBacklog(rows: readonly OutboxRow[], parts: BacklogParts): Ba
       own.map(({ id, note }) => ({ id, reason: note, attempts: 0, retryInMs })),
     );
   };
-  let isUnanswered = false;
+  const name = notes.join();
   return {
-    name: notes.join(),
+    name,
     isOutage: (error) =>
       isOutageOfSend(
         'client' in way ? way.resender : undefined,
@@ -89,27 +85,17 @@ export function findBacklog(rows: readonly OutboxRow[], parts: BacklogParts): Ba
       await put(handle, waiting, retryInMs);
       for (const note of new Set(waiting.map((each) => each.note))) apart(() => loop.onAdded(note, failure));
     },
-    whenSilent(call) {
-      const { clock } = loop.host;
-      const onSilence = (): void => {
-        isUnanswered = true;
-        for (const { id } of rows) loop.heartbeat.claimed.set(id, true);
-        call();
+    watchAnswer(onLost) {
+      const onSilent = (): void => {
+        for (const { job } of noted) loop.reports.noteJob(route.type, job);
+        loop.reports.waiting(route.type, 'its client has not answered');
       };
-      let cancel = clock.after(silenceMs, (): void => void (cancel = clock.after(lastLookMs, onSilence, false)), false);
-      return () => {
-        cancel();
-        if (isUnanswered) for (const { id } of rows) loop.heartbeat.claimed.delete(id);
-        isUnanswered = false;
-      };
+      return loop.unanswered.watch(name, { onSilent, onLost });
     },
-    async addUnanswered(handle) {
-      if (!isUnanswered) return;
-      const { holdMs, freshClaimMs } = loop.settings;
-      await put(handle, noted, holdMs - freshClaimMs);
-      for (const note of notes) apart(() => loop.onAdded(note, { error: 'its client has not answered' }));
+    onSent() {
+      loop.publishedAt.set(route.type, loop.host.clock.now());
+      loop.unanswered.onSent(name);
     },
-    onSent: (): void => void loop.publishedAt.set(route.type, loop.host.clock.now()),
     reportSilence(error) {
       for (const note of notes) loop.reports.waiting(note, error);
     },

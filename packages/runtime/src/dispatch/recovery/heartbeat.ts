@@ -5,11 +5,15 @@ import type { Host } from './host.js';
 import type { Settings } from './options.js';
 
 const idsPerStatement = 1_000;
+/** A send may never end. The limit is an hour by default, since an outage that outlasts it repeats queued messages. */
+const maxGracePeriods = 120;
 
 export class Heartbeat {
   /** The rows that recovery has claimed. The value is true if their client has not answered in time. */
   readonly claimed = new Map<string, boolean>();
   private readonly retries: (() => unknown)[] = [];
+  /** By id: how many beats in a row have renewed it. */
+  private renewals = new Map<string, number>();
   private isBeating = false;
 
   private readonly host: Host;
@@ -35,9 +39,19 @@ export class Heartbeat {
     this.isBeating = true;
     try {
       await this.extend(store, ids, settings);
+      this.releaseOverdue(ids, settings);
     } finally {
       this.isBeating = false;
     }
+  }
+
+  private releaseOverdue(renewed: readonly string[], { beatMs, graceMs }: Settings): void {
+    this.renewals = new Map(renewed.map((id): [string, number] => [id, (this.renewals.get(id) ?? 0) + 1]));
+    this.renewals.forEach((count, id) => {
+      if (count * beatMs < maxGracePeriods * graceMs) return;
+      this.claimed.delete(id);
+      this.host.heldRows.delete(id);
+    });
   }
 
   /** An unanswered row gets a shorter extension, so that it counts as stuck and later rows may overtake it. */

@@ -12,6 +12,7 @@ import { readSettings } from './options.js';
 import type { RecoveryOptions, Settings } from './options.js';
 import { Reports } from './reports.js';
 import { canSend, mayConnect } from './routes.js';
+import { UnansweredSends } from './unanswered.js';
 import { keepUp } from './upkeep.js';
 
 const upkeepMs = 600_000;
@@ -27,6 +28,7 @@ const scriptWaitMs = 3_000;
 export class RecoveryLoop implements LaneOwner {
   readonly heartbeat: Heartbeat;
   readonly reports: Reports;
+  readonly unanswered: UnansweredSends;
   readonly publishedAt = new Map<string, number>();
   /** The types that this process has published, or has seen a waiting row of. */
   readonly usedTypes = new Set<string>();
@@ -61,6 +63,7 @@ export class RecoveryLoop implements LaneOwner {
     this.host = host;
     this.heartbeat = new Heartbeat(host);
     this.reports = new Reports(host);
+    this.unanswered = new UnansweredSends(host.clock, () => this.settings.graceMs);
   }
 
   get settings(): Settings {

@@ -11,19 +11,6 @@ export class PendingCall implements LateCall {
   standIn: unknown;
   private outcome: ((onResult: Listener, onError: Listener) => void) | null = null;
   private readonly listeners: [Listener, Listener][] = [];
-  /** Null once the handler has gone on. */
-  private silenceListeners: (() => void)[] | null = [];
-
-  whenSilent(goOn: () => void): void {
-    if (this.silenceListeners === null) goOn();
-    else this.silenceListeners.push(goOn);
-  }
-
-  goOn(): void {
-    const listeners = this.silenceListeners ?? [];
-    this.silenceListeners = null;
-    for (const listener of listeners) listener();
-  }
 
   listen(onResult: Listener, onError: Listener): void {
     if (this.outcome === null) this.listeners.push([onResult, onError]);
@@ -35,7 +22,6 @@ export class PendingCall implements LateCall {
       const wait = async (result: unknown): Promise<unknown> => await settle(result);
       const fail = (error: unknown): Promise<void> =>
         this.withdraw(error).then((isRecovered) => (isRecovered ? resolve(this.standIn) : reject(error as Error)));
-      this.whenSilent(() => resolve(this.standIn));
       this.listen((result): void => void wait(result).then(resolve, fail), reject);
     });
   }

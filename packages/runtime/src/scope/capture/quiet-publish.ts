@@ -165,11 +165,6 @@ function sendInPlace(
     late.resolve(result);
   };
   let isAnswered = false;
-  const goOn = (): void => {
-    late.goOn();
-    if (!isAnswered) prepared.answerCallback();
-    isAnswered = true;
-  };
   const onAnswer: Callback = (...answer) => {
     if (isAnswered) return;
     isAnswered = true;
@@ -195,7 +190,7 @@ function sendInPlace(
       void late.withdraw(error).then((isRecovered) => (isRecovered ? resolve() : reject(error)));
     }
   };
-  quiet.add(isFirst ? runNow(message, run) : { ...message, run, caller: { resolve, reject, goOn, mayDropError } });
+  quiet.add(isFirst ? runNow(message, run) : { ...message, run, caller: { resolve, reject, mayDropError } });
   if (call.isBlock !== true && bus.forward !== undefined) return bus.forward(late);
   if (!hasMethod(result, 'then')) return result;
   const promise = late.toPromise((sent) => sent);

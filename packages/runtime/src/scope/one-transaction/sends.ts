@@ -76,8 +76,8 @@ async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null):
       errors.push(error);
       if (each.frame.options.recover === true) await withdrawRows(each.rows, runAlone);
     });
-    if (each.mode !== 'unawaited') await (send?.waitFor(running) ?? running);
-    if (send?.isInBacklog !== true) continue;
+    if (each.mode !== 'unawaited') await running;
+    if (send?.isQueued !== true) continue;
     waiting.add(send.backlog.name);
     await send.queued;
   }

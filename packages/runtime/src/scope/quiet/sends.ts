@@ -77,7 +77,6 @@ export class QuietSends {
 
   private follow(message: QuietMessage, send: RecoveredSend): void {
     this.recovered.set(message, send);
-    send.onSilent = () => message.caller?.goOn?.();
     send.onQueued = () => {
       this.backlogs.add(send.backlog.name);
       this.queued = Promise.all([this.queued, send.queued]);
@@ -192,7 +191,7 @@ export class QuietSends {
     const onSent = this.onSentOf(message, stored);
     const run = async (): Promise<unknown> => await message.run(onSent);
     const running = run().catch((error: unknown) => this.fail(message, stored, onSent, error));
-    if (message.mode !== 'unawaited') await (this.recovered.get(message)?.waitFor(running) ?? running);
+    if (message.mode !== 'unawaited') await running;
   }
 
   private async fail(

@@ -1,11 +1,10 @@
 // Gives a failed send one outcome: either recovery sends the event, or the code gets the error.
 import { clearTimeout, setTimeout } from 'timers';
 import type { OnSent } from '../../brokers/shared/send-outcome.js';
-import { settlesWithin, systemClock } from '../../common/clock.js';
 import type { Handle } from '../../store/run.js';
 import type { OutboxRow } from '../../store/shared/types.js';
 import { log } from '../../telemetry/logger.js';
-import { findRecovery, releaseRows } from './recovery-link.js';
+import { findRecovery, holdRows, releaseRows } from './recovery-link.js';
 import type { Backlog } from './recovery-link.js';
 
 /** Runs statements of the outbox outside any transaction. */
@@ -30,8 +29,8 @@ export class RecoveredSend {
   private state: 'under-way' | 'sent' | 'queued' | 'rejected' = 'under-way';
   /** The handler has continued without the broker's response, so recovery must send the event after any failure. */
   private isPromised = false;
-  /** Set once the client has stayed silent. Resolves when the rows say so, which a later outcome has to wait for. */
-  private unanswered: Promise<void> | null = null;
+  /** The client seems to have dropped the message, so the rows are left to recovery. The handler still waits. */
+  private isGivenUp = false;
   private endWatch: (() => void) | undefined;
 
   private readonly rows: readonly OutboxRow[];
@@ -39,8 +38,6 @@ export class RecoveredSend {
   private readonly run: RunApart;
   /** Called when the message is left to recovery. */
   onQueued: (() => void) | null = null;
-  /** Called when the handler is to go on without the answer of its client, which still has the message. */
-  onSilent: (() => void) | null = null;
 
   constructor(rows: readonly OutboxRow[], backlog: Backlog, run: RunApart) {
     this.rows = rows;
@@ -52,52 +49,32 @@ export class RecoveredSend {
     return this.state === 'queued';
   }
 
-  /** Whether later messages for its destination belong behind it in the backlog. */
-  get isInBacklog(): boolean {
-    return this.isQueued || this.unanswered !== null;
-  }
-
   /** Returns the callback to which the client call reports its outcome. */
   watch(note: OnSent): OnSent {
+    const end = (record: (() => void) | undefined): void => {
+      this.endWatch?.();
+      if (this.isGivenUp) holdRows(this.rows);
+      record?.();
+    };
     const onSent = (): void => {
       this.state = 'sent';
       this.backlog.onSent?.();
-      this.afterSilence(note);
+      end(note);
     };
-    const assume = (): void => (note.assume === note ? onSent() : this.afterSilence(() => note.assume?.()));
+    const assume = (): void => (note.assume === note ? onSent() : end(note.assume));
     const expectAnswer = (isExpected: boolean): void => {
-      if (this.unanswered !== null || this.state !== 'under-way') return;
+      if (this.isGivenUp || this.state !== 'under-way') return;
       this.endWatch?.();
-      if (isExpected) this.endWatch = this.backlog.whenSilent?.(() => this.goOn());
+      if (isExpected) this.endWatch = this.backlog.watchAnswer?.(() => this.giveUp());
     };
     expectAnswer(true);
     const fail: OnSent['fail'] = (error, wasCalled) => this.fail(error, wasCalled);
     return Object.assign(onSent, { fail, assume, expectAnswer });
   }
 
-  /** Resolves when a send has ended, or when its client has stayed silent. */
-  waitFor(sending: Promise<unknown>): Promise<unknown> {
-    return new Promise((resolve, reject) => {
-      this.onSilent = () => resolve(undefined);
-      sending.then(resolve, reject);
-    });
-  }
-
-  /** A client that is disconnected may only queue its sends. That is an outage, but the message must not be sent twice. */
-  private goOn(): void {
-    this.isPromised = true;
-    const add = this.run(async (handle) => this.backlog.addUnanswered?.(handle));
-    this.unanswered = add.catch((error: unknown) =>
-      log.error(`${this.name} has no answer, and may be overtaken.`, error),
-    );
-    this.queued = settlesWithin(systemClock, connectionPatienceMs, this.unanswered).then(() => this.onSilent?.());
-    this.onQueued?.();
-  }
-
-  private afterSilence(record: () => void): void {
-    this.endWatch?.();
-    if (this.unanswered === null) record();
-    else void this.unanswered.then(record);
+  private giveUp(): void {
+    this.isGivenUp = true;
+    releaseRows(this.rows);
   }
 
   /** Resolves to true if recovery sends the message after this error. */
@@ -137,7 +114,7 @@ export class RecoveredSend {
     if (this.state !== 'under-way') return;
     this.endWatch?.();
     const isRejected = error !== undefined && wasCalled && !this.backlog.isOutage(error);
-    if (isRejected && !this.isPromised) {
+    if (isRejected && !this.isPromised && !this.isGivenUp) {
       this.state = 'rejected';
       return releaseRows(this.rows);
     }
@@ -147,7 +124,7 @@ export class RecoveredSend {
   private queue(failure: { readonly error: unknown } | null): Promise<void> {
     this.state = 'queued';
     const run: RunApart = (work) =>
-      (this.unanswered?.then(() => this.run(work)) ?? this.run(work)).catch((error: unknown) => {
+      this.run(work).catch((error: unknown) => {
         releaseRows(this.rows);
         log.error(`${this.name} is sent after the grace period, and may be overtaken.`, error);
       });

@@ -16,10 +16,8 @@ export interface Backlog {
   isAhead(): Promise<boolean> | null;
   /** Puts the rows into the backlog. `failure` is set if their own send has failed. */
   add(handle: Handle, failure: { readonly error: unknown } | null): Promise<void>;
-  /** Makes a call if the send has no outcome within a few seconds. Returns the function to call when it has one. */
-  whenSilent?(call: () => void): () => void;
-  /** Puts the rows into the backlog as being sent by this process, so that later messages wait there and nobody repeats these. */
-  addUnanswered?(handle: Handle): Promise<void>;
+  /** Reports a send that stays unanswered, and calls back if it seems lost. Returns the function to call when it has an outcome. */
+  watchAnswer?(onLost: () => void): () => void;
   /** Records that the broker has taken the message. */
   onSent?(): void;
   /** Logs that a publisher has stopped waiting for its client. */

@@ -214,8 +214,6 @@ export interface QuietMessage extends Deferred {
 
 /** Settles the handler's publish call when the client is not called. */
 export interface Caller {
-  /** Gives the handler the placeholder although the client was called, because that has not answered. */
-  goOn?(): void;
   resolve(): void;
   reject(error: unknown): void;
   /** A publisher that is not async drops the promise, so the scope has to throw the error too. */
