@@ -4,7 +4,7 @@ import type { Protection, Question, Reason } from '../core/outcome.js';
 import { CRASH_LEAVES } from '../core/protection.js';
 import { bearsCopies, type Finding, type Subscriber } from '../core/finding.js';
 import { subscriberSubject } from '../core/subject.js';
-import { isRepeated, listServiceCopies } from './copies.js';
+import { canRepeat, isRepeated, listServiceCopies } from './copies.js';
 import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
 import {
   bearsStoredCopies,
@@ -194,7 +194,8 @@ function relayItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[]
 function trialItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[] {
   if (repeatsAll(service)) return [];
   const flags = `--service ${shellWord(service.config.name)} --commit${gateFlags(facts)}`;
-  return listServiceCopies(service, facts).flatMap((copy) => {
+  const copies = listServiceCopies(service, facts).filter(canRepeat);
+  return copies.flatMap((copy) => {
     const how = command(`relay --repeat ${shellWord(copy.name)} ${flags}`);
     const done = service.hasRelay && isRepeated(copy, service);
     return [

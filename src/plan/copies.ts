@@ -49,12 +49,18 @@ export function listServiceCopies(service: ServiceFacts, facts: ProjectFacts): r
   return copies.filter(({ handlers }) => handlers.length > 0);
 }
 
+export function canRepeat({ route }: Copy): boolean {
+  return route.isStoredCall !== true;
+}
+
 /** Whether the service's relay sends this copy, or a new one would. */
 export function isRepeated(
   { entry, route }: Copy,
   { repeat, recovery }: Pick<ServiceFacts, 'repeat' | 'recovery'>,
 ): boolean {
+  // Such a relay does not wait for the direct publish, so it can still run a stored call a second time.
   if (repeat === 'all') return true;
+  if (route.isStoredCall === true) return false;
   if (recovery?.unrecoveredTypes.includes(route.type) === true) return recovery.relay !== 'inside';
   // A job whose name is computed may have one of the listed names.
   if (route.jobs === undefined && repeat.some((each) => each.startsWith(`${route.type}#`))) return true;

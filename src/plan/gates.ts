@@ -282,6 +282,8 @@ export function relayStable(
       ),
     };
   }
+  const { storedTypes = [] } = handler;
+  const hasNoCopies = storedTypes.length > 0 && storedTypes.every((type) => isStoredCall(known, type));
   const ways = [
     ...(hasOnlyConnector(known) ? [] : [relayReasons(handler.service, facts)]),
     ...(known?.connectorTypes === undefined ? [] : [connectorReasons(handler.service, handler.events ?? [], facts)]),
@@ -289,8 +291,16 @@ export function relayStable(
   return {
     id: 'relay-stable',
     title: 'relay stable',
-    reasons: [...(ways.some(({ length }) => length === 0) ? [] : ways.flat()), ...duplicateReasons(handler, facts)],
+    reasons: [
+      ...(ways.some(({ length }) => length === 0) ? [] : ways.flat()),
+      ...(hasNoCopies ? [] : duplicateReasons(handler, facts)),
+    ],
   };
+}
+
+/** A relay does not repeat a stored call, so no trial can show that it sends one. */
+function isStoredCall(service: ServiceFacts | null, type: string): boolean {
+  return service?.routes.some((route) => route.type === type && route.isStoredCall === true) === true;
 }
 
 /** Returns what is missing of the evidence that a relay which repeats only on request can send these types. */
@@ -299,7 +309,7 @@ function checkSending(service: ServiceFacts, types: readonly string[], facts: Pr
   const health = relayReasons(config.name, facts).filter(({ code }) => code !== 'relay-silent');
   if (!hasRelay) return health;
   if (recovery?.relay !== 'inside') {
-    const unsent = types.filter((type) => !hasRelayed(facts, config.name, type));
+    const unsent = types.filter((type) => !isStoredCall(service, type) && !hasRelayed(facts, config.name, type));
     return [...unsent.map((type) => describeUnsent(service, type, facts)), ...health];
   }
   const withoutClient = recovery.unoffered

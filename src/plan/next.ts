@@ -3,7 +3,7 @@ import { invocation, shellWord } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
 import type { Protection } from '../core/outcome.js';
 import { labelOf, onePerFunction, subscriberSubject } from '../core/subject.js';
-import { isRepeated, listServiceCopies } from './copies.js';
+import { canRepeat, isRepeated, listServiceCopies } from './copies.js';
 import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
 import { cutOver, gateFor, inboxes, outboxTable, relayStable, relaySubscribers, repeatsAll } from './gates.js';
 import { subscribersOfStored, type HandlerState } from './handlers.js';
@@ -277,7 +277,7 @@ function listRelayTargets(service: ServiceFacts): readonly Target[] {
 function listTrialTargets(service: ServiceFacts, facts: ProjectFacts): readonly Target[] {
   if (!service.hasRelay) return [];
   return listServiceCopies(service, facts)
-    .filter((copy) => !isRepeated(copy, service) && repeatGate([copy], facts).length === 0)
+    .filter((copy) => canRepeat(copy) && !isRepeated(copy, service) && repeatGate([copy], facts).length === 0)
     .map(({ name }) => ({ ...forService(service, ['relay', '--repeat', name], ['--write']), remark: name }));
 }
 

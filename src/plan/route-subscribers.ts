@@ -11,6 +11,7 @@ import { readSymfonyRoutes } from '../scaffold/symfony/whitelist.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { isSubscription, queueBuses } from './subscriptions.js';
 import { supertypes } from './symfony-routes.js';
+import { markStoredCalls } from './stored-call-routes.js';
 
 /** Returns the routes of a service in either language. */
 export function readServiceRoutes(workspace: Workspace, service: ServiceConfig): readonly RouteEntry[] {
@@ -39,7 +40,7 @@ export function readStoredRoutes(
   result: ScanResult,
 ): readonly RouteEntry[] {
   const routes = withJobNames(readServiceRoutes(workspace, service), result);
-  if (service.orm !== 'doctrine') return routes;
+  if (service.orm !== 'doctrine') return markStoredCalls(workspace, routes);
   const stored = [...new Set((result.stored ?? []).flatMap(({ type }) => type ?? []))];
   const parents = new Map(stored.map((name) => [name, supertypes(workspace, service, name)]));
   return routes.map((route) => ({

@@ -324,6 +324,28 @@ export function describeRecovery(stack, engine, server) {
       });
     });
 
+    it.runIf(stack.orm === 'pg')(
+      'repeats no stored call that has succeeded, although its route is listed',
+      async () => {
+        const options = { storedCall: {} };
+        const withOptions = (each) => ({ ...each, delivery: { ...each.delivery, options } });
+        const { read } = bus;
+        start({ relay: 'process', repeat: [route.type] });
+        await handle('message', succeed);
+        vi.spyOn(bus, 'read').mockImplementation((...args) => {
+          const found = read(...args);
+          return { ...found, messages: found.messages.map(withOptions) };
+        });
+        await handle('call', succeed);
+        await handle('unsent', fail);
+        expect(await states()).toEqual({
+          message: expect.stringMatching(/^pending/),
+          call: sent,
+          unsent: notConfirmed,
+        });
+      },
+    );
+
     it('closes rows that were only noted, leaves those without a note, and purges old ones', async () => {
       await handle('old', succeed);
       await wait(15 * 86_400);

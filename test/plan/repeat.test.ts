@@ -5,6 +5,7 @@ import { listCopies } from '../../src/plan/copies.js';
 import { repeatGate } from '../../src/plan/repeat-gate.js';
 import { outboxify } from '../cli/in-process.js';
 import { project, script } from '../codemods/publish-kit.js';
+import { drawProgram, renderProgram } from '../oracle/stored-calls/grammar.js';
 import { editFile } from '../release/fixture.js';
 import { subscriber } from './handlers.js';
 
@@ -79,6 +80,20 @@ it('keeps a trial inside the service, and stops a later rewrite that may store a
   expect(codes(await run('rewrite any --to dual-publish --write'))).toEqual([open, 'gate-not-met']);
   await run('relay --no-repeat --write');
   expect(await run('rewrite any --to dual-publish --write')).toMatchObject({ outcome: 'written' });
+});
+
+it('leaves a stored call out of a trial, and does not wait for one before outbox-only', async () => {
+  const files = {
+    ...renderProgram({ ...drawProgram(0), use: 'once' }),
+    'src/queue.js': "const { Queue } = require('bullmq');\nexports.queue = new Queue('loans');\n",
+  };
+  const { agree, run } = await project({ ...script('', {}), ...files }, ['bullmq']);
+  await agree('lend0');
+  const relay = await run('relay', '--repeat', '--write');
+  expect([relay.outcome, JSON.stringify(relay)]).toEqual(['written', expect.stringMatching(/left out \(\S*tell0/)]);
+  expect((await run('status')).services[0].repeat).toEqual([]);
+  const gate = codes(await run('rewrite', 'lend0', '--to', 'outbox-only'));
+  expect([gate.includes('no-figures'), gate.includes('relay-silent')]).toEqual([true, false]);
 });
 
 it('lets a relay without the list repeat everything, with a warning, until --no-repeat', async () => {

@@ -17,6 +17,7 @@ import { refuseCopy } from '../../scaffold/node/copy-limits.js';
 import { codeFile, findCodeFile } from '../../scaffold/common/language.js';
 import { readRecovery } from '../../scaffold/node/recovery.js';
 import { planRelaySettings } from '../../generate/relay/settings.js';
+import { markStoredCalls } from '../../plan/stored-call-routes.js';
 import { listCopies } from '../../plan/copies.js';
 import { hasTableCode } from '../../scaffold/node/table-code.js';
 import { readRoutes, type RouteEntry } from '../../scaffold/node/routes.js';
@@ -198,7 +199,7 @@ async function readAudience(
   const subscribers = [...result.subscribers, ...(await subscribersBeside(context)), ...externalSubscribers(context)];
   const handlers = handlersOf({ ...result, subscribers }, resolveServices(context.workspace, context.config));
   const missingIds = findMissingIds(context, result, subscribers);
-  const stored = withJobNames(routes, result);
+  const stored = markStoredCalls(context.workspace, withJobNames(routes, result));
   const own = handlers.filter((handler) => handler.service === service.name);
   return {
     service,

@@ -6,7 +6,7 @@ import { invocation, shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
 import { readServiceRecovery } from '../../generate/relay/service-recovery.js';
 import { canChooseRepeats, readRepeat, type Repeat } from '../../generate/relay/settings.js';
-import { isRepeated, needsKnownSubscriber, type Copy } from '../../plan/copies.js';
+import { canRepeat, isRepeated, needsKnownSubscriber, type Copy } from '../../plan/copies.js';
 import { hasConnector } from '../../plan/connector.js';
 import { hasRelay } from '../../plan/facts.js';
 import type { MissingId } from '../../plan/missing-ids.js';
@@ -32,6 +32,8 @@ export interface RepeatPlan {
   readonly obstacles: readonly Reason[];
   /** Says which events arrive twice from now on. */
   readonly summary: string;
+  /** Whether to suggest `--repeat` for a separate relay. */
+  readonly needsTrial: boolean;
   /** Whether the flags only change what an existing relay repeats. */
   readonly isAdjustment: boolean;
 }
@@ -52,7 +54,9 @@ export function planRepeat(workspace: Workspace, options: RelayOptions, audience
   const moves =
     options.inside === true ? recovery?.relay !== 'inside' : PROCESS_FLAGS.some((flag) => options[flag] !== undefined);
   const isAdjustment = exists && options.repeat !== undefined && !moves;
-  const asked = selectCopies(audience, options.repeat);
+  const selected = selectCopies(audience, options.repeat);
+  const asked = selected.filter(canRepeat);
+  const leftOut = describeLeftOut(selected.filter((copy) => !canRepeat(copy)));
   const kept = isStopping && canChooseRepeats(workspace, service) ? [] : readRepeat(workspace, service, exists);
   if (kept === 'all') {
     const cause = explainRepeatingAll(workspace, service);
@@ -60,14 +64,15 @@ export function planRepeat(workspace: Workspace, options: RelayOptions, audience
       repeat: 'all',
       gate: isStopping ? [] : [...findUnknownSubscribers(asked), ...audience.gate],
       obstacles: isStopping ? [cause] : [],
-      summary: `Every event at dual-publish arrives twice, so deploy the inbox of every subscriber first. ${cause.message}`,
+      summary: `Every event at dual-publish arrives twice, so deploy the inbox of every subscriber first. ${cause.message}${leftOut}`,
+      needsTrial: false,
       isAdjustment,
     };
   }
   const repeat = [...new Set([...kept, ...asked.map(({ entry }) => entry)])];
   const addsProcess = !isAdjustment && options.inside !== true;
   const unrecovered = addsProcess ? copies.filter(({ route }) => recovery?.unrecoveredTypes.includes(route.type)) : [];
-  const gated = [...new Set([...asked, ...unrecovered])];
+  const gated = [...new Set([...asked, ...unrecovered.filter(canRepeat)])];
   const repeated = copies.filter((copy) => gated.includes(copy) || isRepeated(copy, { repeat, recovery }));
   return {
     repeat,
@@ -76,10 +81,11 @@ export function planRepeat(workspace: Workspace, options: RelayOptions, audience
       ...findUnknownSubscribers(gated.filter((copy) => asked.includes(copy) || needsKnownSubscriber(copy))),
       ...findMissingInboxes(gated, audience),
       ...suggestFewer(asked, audience),
-      ...(options.repeat === true && asked.length === 0 ? [NOTHING_TO_REPEAT] : []),
+      ...(options.repeat === true && selected.length === 0 ? [NOTHING_TO_REPEAT] : []),
     ],
     obstacles: [],
-    summary: describeRepeated(repeated.filter((copy) => isPublished(copy) || asked.includes(copy))),
+    summary: describeRepeated(repeated.filter((copy) => isPublished(copy) || asked.includes(copy))) + leftOut,
+    needsTrial: repeat.length === 0 && (copies.length === 0 || copies.some(canRepeat)),
     isAdjustment,
   };
 }
@@ -124,6 +130,12 @@ function describeRepeated(copies: readonly Copy[]): string {
   if (copies.length === 0)
     return 'The relay does not repeat an event that its handler has published, so it needs no inbox.';
   return `The relay sends a second copy of ${listNames(copies)}, with the same event id. Deploy the subscribers' inboxes first.`;
+}
+
+function describeLeftOut(copies: readonly Copy[]): string {
+  if (copies.length === 0) return '';
+  const calls = copies.flatMap(({ route }) => route.captured?.destinations ?? []).map((name) => `'${name}'`);
+  return ` Stored calls are left out (${calls.join(', ')}): no inbox can catch what a second run removes, replaces or writes. An unsent one is still delivered.`;
 }
 
 function explainRepeatingAll(workspace: Workspace, service: ServiceConfig): Reason {

@@ -77,7 +77,7 @@ function nextSteps({
     ].join('\n');
   }
   const trial = `before outbox-only, try it with both copies: 'outboxify relay --repeat --service ${shellWord(service.name)} --write'`;
-  const needsTrial = isSeparate && repeats.repeat !== 'all' && repeats.repeat.length === 0;
+  const needsTrial = isSeparate && repeats.needsTrial;
   const cutOver = [
     `run 'outboxify ops cut-over --service ${shellWord(service.name)} --write', unless that is done: it marks the directly published rows as sent, and prints the instant`,
     'set OUTBOX_CUT_OVER_AT to that instant; without it the relay does not start',

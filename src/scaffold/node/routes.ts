@@ -16,6 +16,8 @@ export interface RouteEntry {
   readonly jobs?: readonly string[] | undefined;
   /** On Symfony: the short names of the stored classes that it allows, if a scan has told. */
   readonly classes?: readonly string[];
+  /** Set if all its rows are stored calls, of which a relay sends no second copy. */
+  readonly isStoredCall?: true;
   /** Set for a file in `routes/`: the destinations that its rows may choose, where `*` stands for any text. */
   readonly captured?: { readonly file: string; readonly destinations: readonly string[] };
 }

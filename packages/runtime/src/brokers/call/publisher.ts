@@ -4,6 +4,7 @@ import { isObject } from '../../message/snapshot.js';
 import { toFault } from '../classify-error.js';
 import type { StoredCallOptions } from '../shared/bus.js';
 import { toCallFault } from '../shared/client-errors.js';
+import { wasSentByService } from '../shared/deduplication-ids.js';
 import { BrokerDown, BrokerFault, reasonOf } from '../shared/publisher.js';
 import type { Publisher } from '../shared/publisher.js';
 import { optionsOf, valueOf } from '../shared/stored-message.js';
@@ -44,6 +45,8 @@ export class CallPublisher implements Publisher {
   async publishCaptured(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
     const { destination } = message.delivery;
     const { args, bodyAt, hasCallback, storedCall } = optionsOf(message.delivery);
+    // No inbox can catch what a second run removes, replaces or writes.
+    if (isObject(storedCall) && wasSentByService(message)) return;
     const client = await this.clientOf(route);
     const name = destination.slice(destination.lastIndexOf('.') + 1);
     const method: unknown = Reflect.get(client, name);

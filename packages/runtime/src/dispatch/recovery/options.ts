@@ -14,7 +14,7 @@ export interface RecoveryOptions {
   readonly relay: 'none' | 'inside' | 'process';
   /**
    * The events that the relay sends a second time after their direct publish: message types, or `type#job` for one job
-   * name. Their subscribers need an inbox. Without this option, a relay repeats every event.
+   * name. Their subscribers need an inbox. Without this option, a relay repeats every event. Stored calls are left out.
    */
   readonly repeat?: readonly string[];
   /**

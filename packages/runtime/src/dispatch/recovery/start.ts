@@ -89,13 +89,18 @@ function wakeRelay(loop: RecoveryLoop): void {
 /** It goes by the row itself, so a job name that no gate has seen is sent only once. */
 function isRepeated({ type, delivery = '{}' }: OutboxRow, { options, host }: RecoveryLoop): boolean {
   const { relay, repeat } = options;
-  if (relay === 'none' || repeat === undefined) return false;
+  if (relay === 'none' || repeat === undefined || isStoredCall(delivery)) return false;
   // Only the relay's copy protects a route that recovery does not cover.
   if (!host.routes.has(type)) return relay === 'process';
   if (repeat.includes(type)) return true;
   if (!repeat.some((entry) => entry.startsWith(`${type}#`))) return false;
   const { name = unnamedJob } = JSON.parse(delivery) as Partial<Delivery>;
   return repeat.includes(`${type}#${name}`);
+}
+
+/** No inbox can catch what a second run of the function removes, replaces or writes. */
+function isStoredCall(delivery: string): boolean {
+  return delivery.includes('"storedCall"') && 'storedCall' in Object((JSON.parse(delivery) as Delivery).options);
 }
 
 /**
