@@ -29,6 +29,7 @@ const FEATURES = {
   storedCalls: 8,
   fingerprints: 9,
   heldOutput: 9,
+  inboxPurge: 9,
   newestClients: 9,
   storedInstances: 9,
 } as const;

@@ -40,6 +40,15 @@ function insertRow(database, engine, { id, type, aggregateId, note, storedAt, av
   return database.query(`INSERT INTO outbox (id, ${Object.keys(row).join()}) VALUES (${key}, ${values.join()})`);
 }
 
+/** The name of its consumer is its age. */
+function insertRecord(database, engine, days) {
+  const [id, at] = ['1'.repeat(32), new Date(Date.now() - days * 86_400_000)];
+  if (engine === 'mongodb')
+    return database.collection('inbox').insertOne({ event_id: id, consumer: String(days), processed_at: at });
+  const values = `${engine === 'postgresql' ? `'${id}'` : `UNHEX('${id}')`}, '${days}', '${at.toISOString().slice(0, 19)}'`;
+  return database.query(`INSERT INTO inbox (event_id, consumer, processed_at) VALUES (${values})`);
+}
+
 /** Opens a transaction in whichever way the stack can, and returns the function that ends it. */
 async function occupyConnection(queries) {
   if (queries.begin !== undefined) return (await queries.begin()).rollBack;
@@ -345,6 +354,24 @@ export function describeRecovery(stack, engine, server) {
         });
       },
     );
+
+    it('purges the inbox only if it is told to, also in a process without a route', async () => {
+      for (const days of [8, 29, 31]) await insertRecord(database, engine, days);
+      const listKept = async () => (await database.rows('inbox')).map(({ consumer }) => Number(String(consumer)));
+      const findOldest = async (inboxDays, messageDays, retryDays) => {
+        vi.stubEnv('INBOX_MESSAGE_DAYS', messageDays);
+        vi.stubEnv('INBOX_RETRY_DAYS', retryDays);
+        const subscriber = loop(1, { routes: new Map(), hasOtherWork: () => true });
+        subscriber.options = { relay: 'none', inboxDays };
+        await subscriber.tick();
+        return Math.max(...(await listKept()));
+      };
+      expect([await findOldest(undefined, '7', '2'), await findOldest(30, '90'), await findOldest(0)]).toEqual([
+        31, 31, 31,
+      ]);
+      expect(String(warn.mock.calls)).toContain('INBOX_RETRY_DAYS is not set');
+      expect([await findOldest(30), await findOldest(30, '7', '2')]).toEqual([29, 8]);
+    });
 
     it('closes rows that were only noted, leaves those without a note, and purges old ones', async () => {
       await handle('old', succeed);

@@ -2,7 +2,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import { supports } from '../../scaffold/api-level.js';
 import { hasOutboxCheck } from '../../scaffold/node/checks.js';
 import { joinExports } from '../../scaffold/node/join.js';
-import { renderRecoveryFiles } from '../../scaffold/node/recovery.js';
+import { planInboxDays, renderRecoveryFiles } from '../../scaffold/node/recovery.js';
 import { hasTableCode } from '../../scaffold/node/table-code.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { isExported } from '../../workspace/entry.js';
@@ -18,6 +18,24 @@ export function describeAlert({ orm }: Pick<ServiceConfig, 'orm'>): string {
       ? "'outbox_pending_seconds' of 'bin/console app:outbox:metrics' is above 120"
       : "the metric 'outbox_pending_seconds' stays above 30 for a minute";
   return `Failed requests will no longer show an outage of the broker, so alert when ${sign}.`;
+}
+
+const INBOX_DAYS = 30;
+
+/** Recovery purges a new inbox. One that exists may hold records that its owner wants, or those of another service. */
+export function withInboxPurge({ workspace, service, role }: MigrationRequest, plan: MigrationPlan): MigrationPlan {
+  if (role !== 'inbox' || service.orm === 'doctrine' || plan.code.length === 0 || plan.refusals.length > 0) return plan;
+  if (plan.isThere || hasTableCode(workspace, service, role)) return plan;
+  const edits = supports(workspace, service, 'inboxPurge') ? planInboxDays(workspace, service, INBOX_DAYS) : [];
+  const message =
+    edits[0] === undefined
+      ? "To keep the inbox from growing, schedule 'outboxify ops purge --table inbox'."
+      : `Recovery deletes inbox records after ${INBOX_DAYS} days. If a copy can arrive later, raise 'inboxDays' in '${edits[0].file}'.`;
+  return {
+    ...plan,
+    changes: [...plan.changes, ...edits],
+    followUps: [...plan.followUps, { code: 'recovery', message }],
+  };
 }
 
 /** The first outbox of a service with a joined pool comes with recovery. */

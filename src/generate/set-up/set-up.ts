@@ -27,7 +27,7 @@ import { noteSharedDatabase } from './shared-database.js';
 import { hasOpenOrm, withWrittenOrms } from './written-orm.js';
 import { withJoin } from './join.js';
 import { withListedMigrations } from './migration-lists.js';
-import { withRecovery } from './recovery.js';
+import { withInboxPurge, withRecovery } from './recovery.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from './plan.js';
 import { findPlatformRefusals, takePackage, takePackageIfNeeded, type TakenPackage } from './runtime-form.js';
 import { planDependency, type Dependency } from '../sharing/runtime-dependency.js';
@@ -154,7 +154,7 @@ async function planFor(
   const planned = wishes.hasTests ? withTests(request, planMigration(request)) : planMigration(request);
   const joined = withoutUnusedRoutes(request, withRecovery(request, await withJoin(analyser, request, planned)));
   const listing = await withListedMigrations(request, await withEntry(findings, request, joined));
-  const plan = withOrmDependency(request, listing);
+  const plan = withOrmDependency(request, withInboxPurge(request, listing));
   const symfony = checkSymfonyCode(request, plan);
   const code = await withExistingCode(
     request,

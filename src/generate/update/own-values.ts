@@ -13,7 +13,8 @@ interface Value {
   readonly text: string;
 }
 
-const NODE_SETTING = /\b(\w+):\s*((['"])[^'"\n]*\3(?:,\s*needsCutOver:\s*true)?(?:,\s*repeat:\s*\[[^\]]*\])?)/g;
+const NODE_SETTING =
+  /\b(\w+):\s*((['"])[^'"\n]*\3(?:,\s*inboxDays:\s*[\d.]+)?(?:,\s*needsCutOver:\s*true)?(?:,\s*repeat:\s*\[[^\]]*\])?)/g;
 const PHP_SETTING = /\bconst\s+(?:\w+\s+)?(\w+)\s*=\s*([^;]*)/g;
 
 /** Gives both templates the values that the project's file has, so that a template can change the line around one without a conflict. */

@@ -55,6 +55,15 @@ export function withCutOverNeeded(text: string): string {
   return text.replace(/\brelay:\s*['"]\w+['"]/, '$&, needsCutOver: true');
 }
 
+/** Returns the edit that lets recovery purge the inbox. The template lacks the option, so that `update` never adds it. */
+export function planInboxDays(workspace: Workspace, service: Layout, days: number): readonly Change[] {
+  const file = readRecovery(workspace, service) === null ? null : findCodeFile(workspace, service, 'recovery');
+  const before = file === null ? null : workspace.read(file);
+  if (file === null || before === null || /\binboxDays\b/.test(before)) return [];
+  const after = before.replace(/\brelay:\s*['"]\w+['"]/, `$&, inboxDays: ${days}`);
+  return after === before ? [] : [{ file, before, after }];
+}
+
 /** Returns the edit that says where the relay runs. */
 export function planRelaySetting(workspace: Workspace, service: Layout, relay: Recovery['relay']): readonly Change[] {
   const file = readRecovery(workspace, service) === null ? null : findCodeFile(workspace, service, 'recovery');

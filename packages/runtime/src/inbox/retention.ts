@@ -1,6 +1,6 @@
-// How many days the inbox keeps the record of a message. `relay/main purge inbox` deletes older ones.
+// How many days the inbox keeps the record of a message. Recovery or `relay/main purge inbox` deletes older ones.
 
-/** There is no default: a copy that arrives after its record is gone is handled again. */
+/** Both variables must be set: a copy that arrives after its record is gone is handled again. */
 export function readInboxDays(): number {
   const read = (name: string, meaning: string): number => {
     const text = process.env[name] ?? '';

@@ -80,7 +80,7 @@ export const notices: Readonly<Record<string, string>> = {
   'publisher-by-hand':
     "The relay's list of publishers could not be edited, or a route lacks its 'findClient'. Add what is printed by hand.",
   'publisher-missing': "A route has no publisher, so the relay does not start. Run 'outboxify relay --write'.",
-  recovery: 'Says whether the service itself sends stored events whose send was not confirmed.',
+  recovery: 'Says whether the service itself sends stored events whose send was not confirmed, or purges its inbox.',
   'recovery-alert':
     "Requests succeed while the broker is down, so alert on the age of the oldest pending row. On Node, 'outboxify recovery --with monitoring' writes the rules.",
   'recovery-in-workers':

@@ -13,9 +13,11 @@ import type { RecoveryOptions, Settings } from './options.js';
 import { Reports } from './reports.js';
 import { canSend, mayConnect } from './routes.js';
 import { UnansweredSends } from './unanswered.js';
-import { keepUp } from './upkeep.js';
+import { keepUp, purgeInbox } from './upkeep.js';
 
 const upkeepMs = 600_000;
+/** No index has a record's age, so each purge reads the whole inbox. */
+const inboxPurgeMs = 6 * 3_600_000;
 /** A database or an ORM may log each failed query. */
 const maxBackOffTicks = 6;
 /** The share of time that polls may take. Each poll reads every pending row. */
@@ -48,6 +50,7 @@ export class RecoveryLoop implements LaneOwner {
   private polledAt = -Infinity;
   private pollMs = 0;
   private upkeepAt = 0;
+  private inboxPurgeAt = 0;
   /** After a database outage, claims wait until this time, so that other processes can renew their rows first. */
   private claimsFrom = 0;
 
@@ -141,6 +144,7 @@ export class RecoveryLoop implements LaneOwner {
     const backOffMs = Math.min(this.failedPolls, maxBackOffTicks) * this.settings.tickMs;
     const pauseMs = Math.max(backOffMs, this.pollMs / pollShare, host.hasOtherWork() ? 0 : sparsePollMs);
     if (host.clock.now() - this.polledAt >= pauseMs) await this.poll();
+    await this.purgeInboxIfDue();
   }
 
   /** Starts a lane for all rows that are due. It does not wait for them, and never rejects. */
@@ -176,6 +180,7 @@ export class RecoveryLoop implements LaneOwner {
       sent += await lane.runOnce(types);
     }
     await keepUp(host, () => this.openStore(), settings, true);
+    await purgeInbox(host, () => this.openStore(), this.options.inboxDays, true);
     return sent;
   }
 
@@ -287,6 +292,15 @@ export class RecoveryLoop implements LaneOwner {
     this.upkeepAt = Infinity;
     await keepUp(this.host, () => this.openStore(), settings, false).catch((error: unknown) => this.onPollFault(error));
     this.upkeepAt = this.host.clock.now() + upkeepMs;
+  }
+
+  /** A subscriber may have no route, and then never polls. */
+  private async purgeInboxIfDue(): Promise<void> {
+    const { host, options } = this;
+    if (options.inboxDays === undefined || host.clock.now() < this.inboxPurgeAt) return;
+    if (this.openStore() === null || !host.hasOtherWork()) return;
+    this.inboxPurgeAt = host.clock.now() + inboxPurgeMs;
+    await purgeInbox(host, () => this.openStore(), options.inboxDays, false);
   }
 
   private onPollFault(error: unknown): void {

@@ -22,6 +22,11 @@ export interface RecoveryOptions {
    * `OUTBOX_CUT_OVER_AT` is set.
    */
   readonly needsCutOver?: boolean;
+  /**
+   * Makes recovery delete the inbox's records after this many days. If `INBOX_MESSAGE_DAYS` and `INBOX_RETRY_DAYS` are
+   * set, their sum applies instead. Without this option, recovery leaves the inbox alone.
+   */
+  readonly inboxDays?: number;
 }
 
 export interface Settings extends RetryPolicy {

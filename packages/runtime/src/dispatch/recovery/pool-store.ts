@@ -36,6 +36,7 @@ export function openStore(pool: Pool, findPatience: () => number | null = (): nu
         return ids.length;
       }),
     purge: (ageMs, limit) => run((handle) => rows.purgeRows(handle, ageMs, limit)),
+    purgeInbox: (days, limit) => run((handle) => rows.purgeRecords(handle, days, limit)),
   };
 }
 

@@ -1,4 +1,6 @@
-// Recovery's periodic clean-up of the outbox table.
+// Recovery's periodic clean-up of the outbox and the inbox.
+import { safeReasonOf } from '../../brokers/shared/safe-reason.js';
+import { readInboxDays } from '../../inbox/retention.js';
 import type { RecoveryStore } from '../../store/shared/recovery-store.js';
 import type { Host } from './host.js';
 import type { Settings } from './options.js';
@@ -17,7 +19,33 @@ export async function keepUp(
   keepsProcessAlive: boolean,
 ): Promise<void> {
   const types = Array.from(host.routes.keys());
-  const repeat = async (work: (store: RecoveryStore) => Promise<number>): Promise<void> => {
+  const repeat = inBatches(host, openStore, keepsProcessAlive);
+  if (types.length === 0) return;
+  // With a relay that repeats everything, a row stays pending after its direct publish, until the relay has sent it too.
+  if (settings.closes) await repeat((store) => store.markNoted(types, settings.clears, batchSize));
+  await repeat((store) => store.purge(settings.retentionMs, batchSize));
+}
+
+/** Deletes the inbox's old records, if the service asks for that. A wrong setting deletes nothing. Never rejects. */
+export async function purgeInbox(
+  host: Host,
+  openStore: () => RecoveryStore | null,
+  inboxDays: number | undefined,
+  keepsProcessAlive: boolean,
+): Promise<void> {
+  if (inboxDays === undefined) return;
+  try {
+    const days = process.env['INBOX_MESSAGE_DAYS'] || process.env['INBOX_RETRY_DAYS'] ? readInboxDays() : inboxDays;
+    if (!(days > 0)) throw new Error(`'inboxDays' is ${days}. Set it to a number above 0.`);
+    await inBatches(host, openStore, keepsProcessAlive)((store) => store.purgeInbox(days, batchSize));
+  } catch (error) {
+    if (openStore() !== null) host.log.warn(`the inbox was not purged: ${safeReasonOf(error)}`);
+  }
+}
+
+/** Returns a function that repeats work for as long as its batch is full. */
+function inBatches(host: Host, openStore: () => RecoveryStore | null, keepsProcessAlive: boolean) {
+  return async (work: (store: RecoveryStore) => Promise<number>): Promise<void> => {
     for (let store = openStore(); store !== null && !host.isStopping(); store = openStore()) {
       const startedAt = host.clock.now();
       if ((await work(store)) < batchSize) return;
@@ -25,8 +53,4 @@ export async function keepUp(
       await new Promise<void>((resolve) => host.clock.after(host.clock.now() - startedAt, resolve, keepsProcessAlive));
     }
   };
-  if (types.length === 0) return;
-  // With a relay that repeats everything, a row stays pending after its direct publish, until the relay has sent it too.
-  if (settings.closes) await repeat((store) => store.markNoted(types, settings.clears, batchSize));
-  await repeat((store) => store.purge(settings.retentionMs, batchSize));
 }

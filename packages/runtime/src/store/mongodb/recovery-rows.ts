@@ -7,6 +7,7 @@ import { surveyLimit } from '../shared/recovery-store.js';
 import type { ListedRow, RecoveredRow, RowGroup, Search, Selection } from '../shared/recovery-store.js';
 import { backlogNote, notConfirmed, sentNote, unconfirmable } from '../shared/row-notes.js';
 import type { SentMark } from '../shared/row-store.js';
+import { deleteOldRecords } from './old-records.js';
 import { documentsOf, inMs, isPending, ofIds, payloadSize, read } from './row-store.js';
 import * as store from './row-store.js';
 
@@ -125,6 +126,10 @@ export function markUnsent(session: Transaction, rows: readonly UnsentRow[]): Pr
 
 export function readPayloads(session: Transaction, ids: readonly string[]): Promise<readonly StoredPayload[]> {
   return store.readPayloads(session, ids);
+}
+
+export function purgeRecords(session: Transaction, days: number, limit: number): Promise<number> {
+  return deleteOldRecords(session, days, limit);
 }
 
 export function purgeRows(session: Transaction, ageMs: number, limit: number): Promise<number> {

@@ -18,6 +18,7 @@ import type {
   UnsentRow,
 } from '../shared/claimed-row.js';
 import { sentNote, writeNote } from '../shared/row-notes.js';
+import { deleteOldRecords } from './old-records.js';
 import * as store from './row-store.js';
 import type { OutboxDocument } from './rows.js';
 
@@ -320,13 +321,7 @@ export async function deleteOldRows(
   limit: number,
 ): Promise<number> {
   if (table === 'outbox') return store.purgeSent(transaction, days * 86_400_000, limit);
-  const time = { $ifNull: ['$last_duplicate_at', '$processed_at'] };
-  const isOld = { $expr: { $lt: [time, { $subtract: ['$$NOW', days * 86_400_000] }] } };
-  const [collection, options] = [collectionOf<OutboxDocument>(transaction, settings.inbox), { session: transaction }];
-  const pipeline = [{ $match: isOld }, { $limit: limit }, { $project: { _id: 1 } }];
-  const old = await collection.aggregate<{ _id: string }>(pipeline, options).toArray();
-  const { deletedCount } = await collection.deleteMany({ _id: { $in: old.map(({ _id }) => _id) }, ...isOld }, options);
-  return deletedCount ?? 0;
+  return deleteOldRecords(transaction, days, limit);
 }
 
 function documentsOf(transaction: Transaction) {

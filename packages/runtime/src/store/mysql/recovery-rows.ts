@@ -8,6 +8,7 @@ import type { ListedRow, RecoveredRow, RowGroup, Search, Selection } from '../sh
 import { backlogNote, notConfirmed, sentNote, unconfirmable } from '../shared/row-notes.js';
 import type { RunStatement, SentMark } from '../shared/row-store.js';
 import { ifTraced, SqlNames } from '../shared/sql-names.js';
+import { deleteOldRecords } from './old-records.js';
 import { byKey, bytesOf, hexId, inMs, marks, ofIds, toText, toUuid } from './row-store.js';
 import * as store from './row-store.js';
 import { lockRows } from './skip-locked.js';
@@ -154,6 +155,10 @@ export function markUnsent(handle: Handle, rows: readonly UnsentRow[]): Promise<
 
 export function readPayloads(handle: Handle, ids: readonly string[]): Promise<readonly StoredPayload[]> {
   return store.readPayloads(on(handle), ids);
+}
+
+export function purgeRecords(handle: Handle, days: number, limit: number): Promise<number> {
+  return deleteOldRecords(on(handle), days, limit);
 }
 
 export function purgeRows(handle: Handle, ageMs: number, limit: number): Promise<number> {

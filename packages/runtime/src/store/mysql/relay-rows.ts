@@ -19,6 +19,7 @@ import { notConfirmed, sentNote, writeNote } from '../shared/row-notes.js';
 import type { RunStatement } from '../shared/row-store.js';
 import { ifTraced, SqlNames } from '../shared/sql-names.js';
 import { hasDelivery } from '../shared/table-shape.js';
+import { deleteOldRecords } from './old-records.js';
 import * as store from './row-store.js';
 import { lockRows } from './skip-locked.js';
 
@@ -312,21 +313,7 @@ export async function deleteOldRows(
   count: number,
 ): Promise<number> {
   if (table === 'outbox') return store.purgeSent(on(transaction), days * 86_400_000, count);
-  const before = `UTC_TIMESTAMP(6) - INTERVAL ${Math.ceil(days * 24)} HOUR`;
-  return deleteRecords(transaction, `COALESCE(last_duplicate_at, processed_at) < ${before}`, count);
-}
-
-/** No index has a record's age, so a plain DELETE would wait at the record of each running subscriber. A read takes no lock. */
-async function deleteRecords(transaction: Transaction, isOld: string, count: number): Promise<number> {
-  const select = `SELECT HEX(event_id) AS id, consumer FROM ${names.inbox} WHERE ${isOld} ${limit(count)}`;
-  const { rows } = await run<{ readonly id: string; readonly consumer: string }>(transaction, select);
-  let deleted = 0;
-  for (const consumer of Array.from(new Set(rows.map((row) => String(row.consumer))))) {
-    const ids = rows.filter((row) => String(row.consumer) === consumer).map(({ id }) => id);
-    const remove = `DELETE ${names.inbox} FROM ${names.inbox} FORCE INDEX (PRIMARY) WHERE consumer = ? AND event_id IN (${marks(ids.length, 'UNHEX(?)')}) AND ${isOld}`;
-    deleted += (await run(transaction, remove, [consumer, ...ids])).affected;
-  }
-  return deleted;
+  return deleteOldRecords(on(transaction), days, count);
 }
 
 function on(transaction: Transaction): RunStatement {

@@ -19,6 +19,7 @@ import { notConfirmed, sentNote, writeNote } from '../shared/row-notes.js';
 import type { RunStatement } from '../shared/row-store.js';
 import { ifTraced, SqlNames } from '../shared/sql-names.js';
 import { hasDelivery } from '../shared/table-shape.js';
+import { deleteOldRecords } from './old-records.js';
 import * as store from './row-store.js';
 
 const names = new SqlNames('"');
@@ -297,10 +298,7 @@ export async function deleteOldRows(
   limit: number,
 ): Promise<number> {
   if (table === 'outbox') return store.purgeSent(on(transaction), days * 86_400_000, limit);
-  const isOld = "coalesce(last_duplicate_at, processed_at) < now() - $1::float8 * interval '1 day'";
-  const old = `SELECT event_id, consumer FROM ${names.inbox} WHERE ${isOld} LIMIT $2 FOR UPDATE SKIP LOCKED`;
-  const remove = `DELETE FROM ${names.inbox} WHERE (event_id, consumer) IN (${old})`;
-  return (await run(transaction, remove, [days, limit])).affected;
+  return deleteOldRecords(on(transaction), days, limit);
 }
 
 function listed(types: readonly string[] | undefined): string[] {

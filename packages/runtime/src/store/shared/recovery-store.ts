@@ -73,6 +73,8 @@ export interface RecoveryStore {
   markNoted(types: readonly string[], clears: boolean, limit: number): Promise<number>;
   /** Deletes rows that were sent longer ago than this. Returns their number. */
   purge(ageMs: number, limit: number): Promise<number>;
+  /** Deletes the inbox's records whose last delivery is older than this. Returns their number. */
+  purgeInbox(days: number, limit: number): Promise<number>;
 }
 
 /** A survey stops at this many pending rows, because counting a very large table could overload the database. */
