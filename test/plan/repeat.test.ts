@@ -87,10 +87,10 @@ it('leaves a stored call out of a trial, and does not wait for one before outbox
     ...renderProgram({ ...drawProgram(0), use: 'once' }),
     'src/queue.js': "const { Queue } = require('bullmq');\nexports.queue = new Queue('loans');\n",
   };
-  const { agree, run } = await project({ ...script('', {}), ...files }, ['bullmq']);
+  const { agree, cwd, run } = await project({ ...script('', {}), ...files }, ['bullmq']);
   await agree('lend0');
-  const relay = await run('relay', '--repeat', '--write');
-  expect([relay.outcome, JSON.stringify(relay)]).toEqual(['written', expect.stringMatching(/left out \(\S*tell0/)]);
+  const relay = await outboxify(['relay', '--repeat', '--write'], { cwd });
+  expect([relay.code, relay.stderr]).toEqual([0, expect.stringMatching(/left out \(\S*tell0/)]);
   expect((await run('status')).services[0].repeat).toEqual([]);
   const gate = codes(await run('rewrite', 'lend0', '--to', 'outbox-only'));
   expect([gate.includes('no-figures'), gate.includes('relay-silent')]).toEqual([true, false]);
