@@ -88,7 +88,7 @@ export function describeEdits(
   quote: (text: string) => string,
 ): readonly string[] {
   if (joinedIn.length === 0) return [];
-  const recovery = followUps.some(({ code }) => code === 'recovery')
+  const recovery = followUps.some(({ code }) => code === 'recovery-alert')
     ? [
         `Importing ${quote(outbox)} also starts recovery, which polls the outbox table. OUTBOX_RECOVERY=off turns it off.`,
       ]
