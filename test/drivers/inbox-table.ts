@@ -49,7 +49,7 @@ export function describeInbox(kit: () => Kit, hasSavepoints: boolean): void {
       expect(await deliver(insert('b'), { consumer: 'stock', onDuplicate })).toBe('b');
       expect(counts).toEqual([[1]]);
       expect(await kit().database.rows('inbox')).toMatchObject([
-        { message_type: 'order.placed' },
+        { message_type: expect.stringMatching(/^order\.placed \[of \w+\]$/) },
         { consumer: 'stock' },
       ]);
       await expectItems('a', 'b');

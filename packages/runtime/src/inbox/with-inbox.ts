@@ -178,8 +178,9 @@ async function recordIn(handle: Transaction, delivery: Delivery): Promise<boolea
   const { consumer, type } = options;
   delivery.next = null;
   const isNew = await inbox.recordDelivery(handle, id, consumer, noteRun(type ?? '', delivery, run));
-  if (isNew) return !(hasFormerId && (await inbox.hasDelivery?.(handle, eventId, consumer)) === true);
-  const note = (await inbox.readDeliveryNote?.(handle, id, consumer)) ?? '';
+  if (isNew && !(hasFormerId && (await inbox.hasDelivery?.(handle, eventId, consumer)) === true)) return true;
+  const note = (await inbox.readDeliveryNote?.(handle, isNew ? eventId : id, consumer)) ?? '';
+  if (isNew) return isOfOtherMessage(note, delivery);
   // The queue's own retry stays a duplicate: the writes have committed, and only something after them has failed.
   const isReopened = explainRepeat(note, run) === 'asked';
   if (isReopened) await inbox.forgetDelivery?.(handle, id, consumer);
