@@ -174,8 +174,9 @@ export class Reports {
     this.episodes.delete(name);
     this.jobs.delete(name);
     const seconds = Math.round((this.host.clock.now() - beganAt) / 1_000);
+    const what = this.host.routes.has(name) ? 'wait' : 'backlog';
     if (loggedReasons.size > 0)
-      this.host.log.warn(`the backlog of ${describe(name)} has ended, after about ${seconds} s.`);
+      this.host.log.warn(`the ${what} of ${describe(name)} has ended, after about ${seconds} s.`);
   }
 
   private nameEpisode(lane: string): string {
