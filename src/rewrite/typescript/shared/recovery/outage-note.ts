@@ -1,4 +1,5 @@
 /** Says what an outage does to a handler whose events recovery sends. That depends on whether its client queues or fails. */
+import { oncePerObject } from '../../../../core/memo.js';
 import { note, type Note } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
 import type { Code } from '../code/code.js';
@@ -38,14 +39,17 @@ function findKind(code: Code, { bus, client }: PublishStep): Kind {
   if (bus.name === 'channelWrapperBus') return 'queues';
   if (!ON_REDIS.test(bus.name)) return FAILING.test(bus.name) ? 'fails' : 'unknown';
   if (hasNoQueue(code, client, 0)) return 'fails';
-  // The option may reach the client in a way that cannot be followed. The runtime sets it only for its own publishers.
-  const { workspace } = code.context;
+  return mentionsQueueOption(code.context.workspace) ? 'unknown' : 'queues';
+}
+
+/** The option may reach the client in a way that cannot be followed. The runtime sets it only for its own publishers. */
+const mentionsQueueOption = oncePerObject((workspace: Code['context']['workspace']): boolean => {
   const setsOption = (file: string): boolean =>
     /\.(?:[cm]?[jt]sx?|json|ya?ml)$/.test(file) &&
     !/(?:^|\/)outbox[\w-]*\//.test(file) &&
     QUEUE_OPTION.test(workspace.read(file) ?? '');
-  return workspace.files().some(setsOption) ? 'unknown' : 'queues';
-}
+  return workspace.files().some(setsOption);
+});
 
 /** Whether a Redis client, a job queue, or their options turn the offline queue off. */
 function hasNoQueue(code: Code, node: ts.Node, depth: number): boolean {
