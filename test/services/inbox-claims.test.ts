@@ -9,6 +9,7 @@ import amqp from 'amqplib';
 import Bull from 'bull';
 import { DelayedError, Queue, Worker } from 'bullmq';
 import { Kafka } from 'kafkajs';
+import { connect } from 'nats';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { inboxProject } from '../codemods/inbox-kit.js';
@@ -18,7 +19,7 @@ import { linkPackages } from './example-app.js';
 import { service } from './service.js';
 
 const [postgres, redis, rabbitmq] = [await service('postgres'), await service('redis'), await service('rabbitmq')];
-const kafka = await service('kafka');
+const [kafka, nats] = [await service('kafka'), await service('nats')];
 const stacks = [
   { orm: 'pg', engine: 'postgresql', server: postgres },
   { orm: 'mysql2', engine: 'mariadb', server: await service('mariadb') },
@@ -185,23 +186,46 @@ describe.skipIf(![postgres, redis, rabbitmq].every((each) => each.available))('w
     expect(runs).toBe(1);
   });
 
-  it.each(Object.keys(kinds))("%s: the work of each delivery has begun when 'cancel' resolves", async (kind) => {
-    const connection = await amqp.connect(rabbitmq.url);
-    onTestFinished(() => connection.close());
-    const channel = await connection.createChannel();
-    const { queue } = await channel.assertQueue('', { exclusive: true });
-    const [deliveries, order] = [[], []];
-    const subscriber = (message) => deliveries.push(kinds[kind](message, async () => order.push('begun')));
-    const { consumerTag } = await channel.consume(queue, subscriber, { noAck: true });
-    await database.query('BEGIN; LOCK TABLE inbox');
-    channel.sendToQueue(queue, Buffer.from('{}'), { headers: { eventId: newId() } });
-    await until(() => deliveries.length).toBe(1);
-    const cancelled = channel.cancel(consumerTag).then(() => order.push('cancelled'));
-    await channel.checkQueue(queue);
-    await database.query('COMMIT');
-    await Promise.all([cancelled, ...deliveries]);
-    expect(order).toEqual(['begun', 'cancelled']);
-  });
+  /** Each starts a consumer of `count` messages, and returns the first and the last step of its shutdown. */
+  const consumers = {
+    async amqplib(count, subscriber) {
+      const connection = await amqp.connect(rabbitmq.url);
+      const channel = await connection.createConfirmChannel();
+      const { queue } = await channel.assertQueue('', { exclusive: true });
+      const { consumerTag } = await channel.consume(queue, (message) =>
+        subscriber(message, () => channel.ack(message)),
+      );
+      for (let at = 0; at < count; at++)
+        channel.sendToQueue(queue, Buffer.from('{}'), { headers: { eventId: newId() } });
+      return [() => channel.cancel(consumerTag), () => connection.close()];
+    },
+    async nats(count, subscriber) {
+      const [client, subject] = [await connect({ servers: nats.url }), randomUUID()];
+      const subscription = client.subscribe(subject, { queue: 'mail', callback: (_, message) => subscriber(message) });
+      for (let at = 0; at < count; at++) client.publish(subject, JSON.stringify({ eventId: newId() }));
+      return [() => subscription.drain(), () => client.close()];
+    },
+  };
+
+  it
+    .skipIf(!nats.available)
+    .each(Object.keys(kinds).flatMap((kind) => Object.keys(consumers).map((client) => [kind, client])))(
+    '%s on %s: a shutdown that tracks the work inside the inbox misses no delivery',
+    async (kind, client) => {
+      const [deliveries, tracked] = [[], []];
+      const work = () => tracked[tracked.push(sleep(5)) - 1];
+      await database.query('BEGIN; LOCK TABLE inbox');
+      const [stop, close] = await consumers[client](6, (message, ack) =>
+        deliveries.push(kinds[kind](message, work).then(ack)),
+      );
+      await until(() => deliveries.length).toBe(6);
+      await Promise.all([stop(), database.query('COMMIT')]);
+      expect(await Promise.all(tracked)).toHaveLength(6);
+      await close();
+      // An acknowledgement after the close would reject.
+      await Promise.all(deliveries);
+    },
+  );
 
   it.skipIf(!kafka.available)('each group of Kafka runs a message, and a waiting copy sends heartbeats', async () => {
     const client = new Kafka({ brokers: [kafka.url.replace(/^.*\/\//, '')], logLevel: 0 });

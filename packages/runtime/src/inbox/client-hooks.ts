@@ -1,13 +1,15 @@
-// The messages of amqplib and KafkaJS do not say which queue or consumer group they came from. These hooks note that,
-// in each copy of a client that the process loads. A client in a bundle gets none.
+// Hooks each copy of amqplib, KafkaJS and the NATS client that the process loads. A client in a bundle gets none.
+// The hooks note which queue or group a message came from, and make a shutdown wait for what the inbox delays.
 
 import { AsyncLocalStorage } from 'async_hooks';
 import * as nodeModule from 'module';
 import { settlesWithin, systemClock } from '../common/clock.js';
 import { processWide } from '../common/process-wide.js';
+import { randomUUID } from '../common/random-uuid.js';
 import { hasMethod, propertyOf } from '../common/reflection.js';
+import { hasOpenDeliveries, waitForRecords } from '../scope/state/deliveries.js';
 import { batches } from './batches.js';
-import { callMethod, read } from './fields.js';
+import { callMethod, has, read } from './fields.js';
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 
@@ -24,13 +26,42 @@ const cancelWaitMs = 20_000;
 
 const state = processWide('clientHooks', {
   isInstalled: false,
+  processId: randomUUID(),
+  // By channel, or by subscription of NATS.
+  waiting: new WeakMap<object, Set<Promise<void>>>(),
+  // The connections of amqplib that have a consumer.
+  consuming: new WeakSet<object>(),
+  // NATS forgets a subscription as soon as it is drained.
+  draining: new Set<object>(),
   byMessage: new WeakMap<object, Subscription>(),
   // Nest copies a message of Kafka before the subscriber gets it.
   ofBatch: new AsyncLocalStorage<Subscription>(),
 });
 
 export function findSubscription(message: object): Subscription | undefined {
+  if (has(message, 'sid', 'publisher')) return toNatsSubscription(read(message, 'publisher'), read(message, 'sid'));
   return state.byMessage.get(message) ?? ('offset' in message ? state.ofBatch.getStore() : undefined);
+}
+
+/** A subscription without a queue group gets every message, and so belongs to its process. */
+function toNatsSubscription(connection: unknown, sid: unknown): Subscription {
+  const isOwn = (each: object): boolean => read(each, 'protocol') === connection && read(each, 'sid') === sid;
+  const own = callMethod(read(connection, 'subscriptions'), 'get', sid) ?? Array.from(state.draining).find(isOwn);
+  const group = read(own, 'queue');
+  const name = typeof group === 'string' && group !== '' ? group : `${state.processId}/${String(sid)}`;
+  return { name, waiting: getWaiting(Object(own) as object) };
+}
+
+function getWaiting(owner: object): Set<Promise<void>> {
+  const waiting = state.waiting.get(owner) ?? new Set<Promise<void>>();
+  state.waiting.set(owner, waiting);
+  return waiting;
+}
+
+/** After `cancel` or `drain`, a shutdown expects that the work of every delivery has begun, and so has been counted. */
+async function waitForStarts(owner: object): Promise<void> {
+  await batches.last;
+  await settlesWithin(systemClock, cancelWaitMs, Promise.all(Array.from(getWaiting(owner))), true);
 }
 
 export function hookClients(): void {
@@ -46,17 +77,21 @@ export function hookClients(): void {
 }
 
 function hookModule(file: string, module: unknown): void {
-  if (/[\\/]amqplib[\\/]lib[\\/](?:channel|callback)_model\.js$/.test(file))
-    hookAmqpChannel(propertyOf(propertyOf(module, 'exports'), 'Channel'));
+  const exported = (name: string): unknown => propertyOf(propertyOf(module, 'exports'), name);
+  if (/[\\/]amqplib[\\/]lib[\\/](?:channel|callback)_model\.js$/.test(file)) {
+    hookAmqpChannel(exported('Channel'));
+    for (const name of ['Channel', 'ChannelModel', 'CallbackModel']) hookAmqpClose(exported(name));
+  }
   if (/[\\/]kafkajs[\\/]src[\\/]consumer[\\/]runner\.js$/.test(file)) hookKafkaRunner(propertyOf(module, 'exports'));
+  if (/[\\/](?:nats-base-client|nats-core[\\/]lib)[\\/](?:protocol|subscription)\.js$/.test(file))
+    hookNatsSubscription(exported('SubscriptionImpl'));
 }
 
 function hookAmqpChannel(channelClass: unknown): void {
-  const waitingByChannel = new WeakMap<object, Set<Promise<void>>>();
   wrapMethod(channelClass, 'consume', (channel, consume, [queue, subscriber, ...rest]) => {
     if (typeof subscriber !== 'function') return consume(queue, subscriber, ...rest);
-    const waiting = waitingByChannel.get(channel) ?? new Set();
-    waitingByChannel.set(channel, waiting);
+    const waiting = getWaiting(channel);
+    state.consuming.add(Object(read(channel, 'connection')) as object);
     const deliver = (message: object | null): unknown => {
       // An empty name stands for the queue that the channel has declared last.
       const name = queue === '' ? read(read(message, 'fields'), 'consumerTag') : queue;
@@ -65,25 +100,32 @@ function hookAmqpChannel(channelClass: unknown): void {
     };
     return consume(queue, deliver, ...rest);
   });
-  // After `cancel`, a shutdown expects that the work of every delivery has begun, and so has been counted.
   wrapMethod(channelClass, 'cancel', (channel, cancel, [tag, callback]) => {
-    const waitForStarts = async (): Promise<void> => {
-      await batches.last;
-      await settlesWithin(
-        systemClock,
-        cancelWaitMs,
-        Promise.all(Array.from(waitingByChannel.get(channel) ?? [])),
-        true,
-      );
-    };
     if (typeof callback === 'function')
       return cancel(
         tag,
-        (...answer: unknown[]): void => void waitForStarts().then(() => process.nextTick(callback, ...answer)),
+        (...answer: unknown[]): void => void waitForStarts(channel).then(() => process.nextTick(callback, ...answer)),
       );
     const result = cancel(tag);
     if (!hasMethod(result, 'then')) return result;
-    return (result as Promise<unknown>).then((answer) => waitForStarts().then(() => answer));
+    return (result as Promise<unknown>).then((answer) => waitForStarts(channel).then(() => answer));
+  });
+}
+
+/** The subscriber acknowledges only after the inbox has recorded its work. */
+function hookAmqpClose(closable: unknown): void {
+  wrapMethod(closable, 'close', (owner, close, args) => {
+    const mayAcknowledge = hasOpenDeliveries() && state.consuming.has(read(owner, 'connection') as object);
+    return mayAcknowledge ? waitForRecords().then(() => close(...args)) : close(...args);
+  });
+}
+
+/** A connection's `drain` calls that of each subscription. */
+function hookNatsSubscription(subscriptionClass: unknown): void {
+  wrapMethod(subscriptionClass, 'drain', (subscription, drain) => {
+    const drained = Promise.resolve(drain());
+    state.draining.add(subscription);
+    return drained.then(() => waitForStarts(subscription)).finally(() => state.draining.delete(subscription));
   });
 }
 

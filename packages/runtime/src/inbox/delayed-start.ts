@@ -14,12 +14,12 @@ hookClients();
 /** Returns the function to call when the work begins, or is skipped. */
 export function delayStart({ envelopes }: Pick<MessageIds, 'envelopes'>): () => void {
   const subscription = envelopes.map(findSubscription).find((each) => each !== undefined);
-  const beating = [...envelopes, subscription].find((each) => hasMethod(each, 'heartbeat'));
+  const beating = [...envelopes, subscription].find((each) => hasMethod(each, 'heartbeat') || isOfJetStream(each));
   let cancelBeat = ignore;
   const scheduleBeat = (): void => void (cancelBeat = systemClock.after(heartbeatMs, beat, false));
   const beat = (): void => {
     // The client meets the error of a rebalance again at its own next heartbeat.
-    Promise.resolve(callMethod(beating, 'heartbeat')).catch(ignore);
+    Promise.resolve(callMethod(beating, isOfJetStream(beating) ? 'working' : 'heartbeat')).catch(ignore);
     scheduleBeat();
   };
   if (beating !== undefined) scheduleBeat();
@@ -31,6 +31,10 @@ export function delayStart({ envelopes }: Pick<MessageIds, 'envelopes'>): () => 
     subscription?.waiting?.delete(start);
     resolveStart();
   };
+}
+
+function isOfJetStream(message: unknown): boolean {
+  return hasMethod(message, 'working') && hasMethod(message, 'nak');
 }
 
 function ignore(): void {

@@ -3,7 +3,6 @@
 // that id as its key, where earlier releases look for it. One with another fingerprint gets a key of its own.
 
 import { inspect } from 'util';
-import { randomUUID } from '../common/random-uuid.js';
 import { hashBody } from '../message/body-hash.js';
 import { findSubscription } from './client-hooks.js';
 import { callMethod, has, read } from './fields.js';
@@ -15,7 +14,6 @@ export interface Evidence {
   readonly envelopes: readonly object[];
 }
 
-const processId = randomUUID();
 const inNote = /\[of ([0-9a-f]{16})\]/;
 
 export function toFingerprint({ body, envelopes }: Evidence): string {
@@ -41,16 +39,9 @@ export function hasOtherFingerprint(note: string, fingerprint: string): boolean 
 
 function readQueue(envelope: object): unknown {
   if (has(envelope, 'opts')) return read(envelope, 'queueName') ?? read(read(envelope, 'queue'), 'name');
-  return has(envelope, 'sid', 'subject') ? readNatsQueue(envelope) : findSubscription(envelope)?.name;
-}
-
-/** A subscription without a queue group gets every message, and so belongs to its process. */
-function readNatsQueue(message: object): unknown {
-  const [info, sid] = [read(message, 'info'), read(message, 'sid')];
-  if (has(info, 'stream', 'consumer')) return JSON.stringify([read(info, 'stream'), read(info, 'consumer')]);
-  const subscriptions = read(read(message, 'publisher'), 'subscriptions');
-  const group = read(callMethod(subscriptions, 'get', sid), 'queue');
-  return typeof group === 'string' && group !== '' ? group : `${processId}/${String(sid)}`;
+  const jetStream = has(envelope, 'sid') ? read(envelope, 'info') : undefined;
+  if (has(jetStream, 'consumer')) return JSON.stringify([read(jetStream, 'stream'), read(jetStream, 'consumer')]);
+  return findSubscription(envelope)?.name;
 }
 
 /** Returns a job's name, a routing key, a topic or a subject. */

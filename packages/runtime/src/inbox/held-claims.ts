@@ -1,7 +1,6 @@
 // Renews the claims of this process while their work runs, and ends them afterwards.
 
 import { systemClock } from '../common/clock.js';
-import { processWide } from '../common/process-wide.js';
 import { ignore } from '../scope/connection/pool.js';
 import type { Pool } from '../scope/connection/pool.js';
 import { endsInTime, runUrgently } from '../scope/connection/separate-connection.js';
@@ -31,8 +30,6 @@ type Statement = (handle: Handle) => Promise<unknown>;
 
 /** What the timer does for each claim: renew it, or repeat an end that has failed. */
 const upkeep = new Map<Claim, Statement>();
-/** A joined pool waits for these before it closes. */
-const endingClaims = processWide('endingClaims', new Set<object>());
 let isScheduled = false;
 /** The work itself may hold every connection of the pool. After this time, a renewal opens one more. */
 const poolWaitMs = 1_000;
@@ -51,7 +48,6 @@ async function endClaim(held: Claim, isDone: boolean): Promise<void> {
     upkeep.delete(held);
     return isRecorded;
   };
-  endingClaims.add(held);
   try {
     const isRecorded = await query(pool, end, 'end');
     if (isDone && !isRecorded)
@@ -61,8 +57,6 @@ async function endClaim(held: Claim, isDone: boolean): Promise<void> {
     upkeep.set(held, end);
     schedule();
     systemClock.after(claimLimits.leaseMs, () => upkeep.delete(held), false);
-  } finally {
-    endingClaims.delete(held);
   }
 }
 

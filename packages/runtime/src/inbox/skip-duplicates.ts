@@ -2,6 +2,7 @@
 
 import { hasMethod } from '../common/reflection.js';
 import { ignore } from '../scope/connection/pool.js';
+import { openDelivery } from '../scope/state/deliveries.js';
 import { openFrame } from '../scope/state/frames.js';
 import { findQuiet } from '../scope/state/scope.js';
 import { log } from '../telemetry/logger.js';
@@ -58,10 +59,13 @@ export async function skipDuplicates(consumer: string, message: unknown, ...rest
     return undefined;
   }
   const showIds = hideIds(ids);
-  const end: End = (isDone) => {
+  const delivery = openDelivery();
+  const end: End = async (isDone) => {
+    delivery.isWorkOver = true;
     // After a success, a timer of the work may still dispatch the message again.
     if (!isDone) showIds();
-    return claim === 'unrecorded' ? Promise.resolve() : claim.end(isDone);
+    if (claim !== 'unrecorded') await claim.end(isDone);
+    delivery.close();
   };
   return runWork((answer) => runClaimed(consumer, ids, () => work(answer)), options, end);
 }

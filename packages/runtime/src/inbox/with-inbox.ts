@@ -6,6 +6,7 @@ import { runScope } from '../scope/one-transaction/run.js';
 import { leaveQuiet, openScope } from '../scope/open.js';
 import { driver } from '../scope/orm-transaction/driver.js';
 import { ScopeTransaction } from '../scope/orm-transaction/transaction.js';
+import { openDelivery } from '../scope/state/deliveries.js';
 import { frames, openFrame } from '../scope/state/frames.js';
 import type { LevelOptions } from '../scope/state/options.js';
 import type { RecordedDelivery } from '../scope/state/scope.js';
@@ -61,10 +62,15 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
   if (ids === null) return openScope(toScope(options), work);
   const noteStart = delayStart(ids);
   let hasStarted = false;
-  const start = (): Promise<T> => {
+  const open = openDelivery();
+  const start = async (): Promise<T> => {
     hasStarted = true;
     noteStart();
-    return work();
+    try {
+      return await work();
+    } finally {
+      open.isWorkOver = true;
+    }
   };
   try {
     const { owner } = await ownerOf(options);
@@ -82,6 +88,7 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
     throw error;
   } finally {
     noteStart();
+    open.close();
   }
 }
 

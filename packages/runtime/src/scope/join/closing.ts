@@ -2,15 +2,13 @@
 import { setTimeout } from 'timers';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { isTestRun } from '../../common/mocks.js';
-import { processWide } from '../../common/process-wide.js';
 import type { Pool } from '../connection/pool.js';
 import { endsInTime, notePool } from '../connection/separate-connection.js';
 import { flushSendNotes, hasNotes } from '../sends/mark-sent.js';
 import { heldRows } from '../sends/recovery-link.js';
+import { hasOpenDeliveries, waitForRecords } from '../state/deliveries.js';
 
 const pollMs = 5;
-/** The claims of an inbox that are being marked as done. */
-const endingClaims = processWide('endingClaims', new Set<object>());
 
 /** Makes the method that closes a pool wait for the sends under way and their notes, if there are any. */
 export function settleBefore(target: object, method: string, pool: Pool): void {
@@ -29,13 +27,14 @@ export function settleBefore(target: object, method: string, pool: Pool): void {
     };
     // This stops recovery. The notes use the pool, which counts as opening it again.
     notePool(pool, 'closed');
+    if (hasOpenDeliveries()) return waitForRecords().then(settleSends).then(closeNow);
     return isSettled() ? closeNow() : settleSends().then(closeNow);
   });
 }
 
 /** A test double may never answer. */
 function isSettled(): boolean {
-  return !hasNotes() && endingClaims.size === 0 && (isTestRun || heldRows.size === 0);
+  return !hasNotes() && (isTestRun || heldRows.size === 0);
 }
 
 /** Resolves when each send of this process has failed or is noted, and after two seconds at the latest. */

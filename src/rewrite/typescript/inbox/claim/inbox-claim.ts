@@ -6,6 +6,7 @@
  * The work stays as it is, so it is not traced. What matters is how the subscriber gets its message and answers for it.
  */
 import type { Subscriber } from '../../../../core/finding.js';
+import { note } from '../../../../core/note.js';
 import type { CodemodResult } from '../../../../core/outcome.js';
 import type { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, type FunctionNode } from '../../../../editing/ast.js';
@@ -17,6 +18,7 @@ import { broadcastQuestion, subscriptionsQuestion } from '../../../engine/questi
 import { guarded, refuse } from '../../../engine/refusal.js';
 import { questionId, Verdict } from '../../../engine/verdict.js';
 import { Code } from '../../shared/code/code.js';
+import { isInSources } from '../../shared/code/sources.js';
 import { describe } from '../../shared/code/steps.js';
 import { ScopeEdits } from '../../shared/edits/scope-edits.js';
 import { noAckNote } from '../../shared/subscriber-rules/automatic-ack.js';
@@ -48,6 +50,11 @@ const GUARANTEE =
   'The inbox is a claim: it commits before the work, and is marked as done afterwards. A copy waits for that, and is then skipped. The work runs in no transaction of the inbox, so after an error or a crash it runs again, as it does today.';
 
 const NEW_ID = "A message that the work passes on gets an id of its own, through 'capture', so that no inbox skips it.";
+
+const SHUTDOWN = note(
+  'task',
+  "The work now starts a moment after its delivery. If your shutdown counts work in flight, keep that count outside 'skipDuplicates', or first await 'cancel' of amqplib or 'drain' of NATS.",
+);
 
 /** `target` is the function that gets the inbox, if that is not the subscribed one. */
 function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionNode | null): CodemodResult {
@@ -95,6 +102,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
     followUps: [
       GUARANTEE,
       ...verdict.notes,
+      ...(!/^(?:bullmq|kafkajs)$/.test(subscriber.bus) && isInSources(code, /\bSIG(?:TERM|INT)\b/) ? [SHUTDOWN] : []),
       ...(lacksAttributes(code.project, context.service, subscriber) ? [ASK_FOR_ATTRIBUTES] : []),
       ...(subscriber.bus === 'nest-clientproxy' ? noAckNote(work.fn, context) : []),
     ],
