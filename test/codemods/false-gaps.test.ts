@@ -437,3 +437,10 @@ it('states a gap for the second of two sends through one publisher, although tha
     twice: [`${save}\nconst job = await tell(id);\ngiven.at = job.timestamp;\nawait tell(id + 1);`, 'gap'],
   });
 });
+
+it('asks nothing about a client that the first of two sends sets up', async () => {
+  const head = `${onKnex}\nimport { settings } from '@acme/kit';\nlet lazy: Queue;
+async function init() {\n  lazy = new Queue('loans', await settings());\n}
+async function tell(id: number) {\n  if (!lazy) await init();\n  await lazy.add('lent', { id });\n}`;
+  await expectProtections(head, { twice: [`${save}\nawait tell(id);\nawait tell(id + 1);`, 'conditional'] });
+});

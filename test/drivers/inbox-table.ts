@@ -74,12 +74,18 @@ export function describeInbox(kit: () => Kit, hasSavepoints: boolean): void {
       await expectItems('a', 'b');
     });
 
-    it('tells jobs with one id apart by their data, unless that id was recorded by itself', async () => {
+    it('tells jobs with one id apart by their data, unless an earlier release has recorded that id by itself', async () => {
       const job = (at: string) => ({ id: at, name: 'warn', timestamp: 1, opts: {}, data: { ...message, at } });
       for (const at of ['a', 'b', 'a']) await deliver(insert(at), { message: job(at) });
       await deliver(insert('c'), { consumer: 'stock' });
+      await deliver(insert('d'), { consumer: 'stock', message: job('d') });
+      // Its records have no fingerprint.
+      await kit().database.query?.('UPDATE inbox SET message_type = NULL');
+      await kit()
+        .database.collection?.('inbox')
+        .updateMany({}, { $set: { message_type: null } });
       await deliver(insert('x'), { consumer: 'stock', message: job('a') });
-      await expectItems('a', 'b', 'c');
+      await expectItems('a', 'b', 'c', 'd');
     });
 
     it('rolls the record back with the work, whatever names the database', async () => {

@@ -29,6 +29,7 @@ import { flowOf } from '../shared/trace/flow.js';
 import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
 import { calleeFunctions } from '../shared/values/origins.js';
 import { findPlace } from './commit-places.js';
+import { isFirstUse } from './first-use.js';
 import { holdsOutput } from './marker-places.js';
 import { dominates, leadsTo, mayPrecede, precedes, runsWith } from './order.js';
 import { isObservable } from './outside.js';
@@ -221,7 +222,7 @@ function isNested({ steps }: PlanState, opener: QueryStep): boolean {
  * True if a client's connect seems to do its work only on first use, as in `if (!this.channel) await connect()`. Nobody
  * observes that, and it rarely waits.
  */
-function connectsOnce({ code }: PlanState, step: ExternalStep, send: Send): boolean {
+function connectsOnce({ code, steps }: PlanState, step: ExternalStep, send: Send): boolean {
   const isCondition = (node: ts.Node): boolean =>
     ts.isIfStatement(node) || (ts.isBinaryExpression(node) && /^(?:\?\?|\|\|)=?$/.test(node.operatorToken.getText()));
   const isIdempotent = /\.(?:waitUntilReady|isReady)\(|^[\w$.]*(?:producer|client)\.connect\(/i.test(
@@ -229,6 +230,7 @@ function connectsOnce({ code }: PlanState, step: ExternalStep, send: Send): bool
   );
   return (
     isIdempotent ||
+    isFirstUse(code, steps, step) ||
     !ts.isCallExpression(step.node) ||
     !runsWith(step, send.step) ||
     calleeFunctions(code, step.node).some((fn) => findIn(fn, isCondition) !== undefined)

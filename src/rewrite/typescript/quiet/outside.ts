@@ -39,8 +39,9 @@ import { usesOtherPool } from '../shared/trace/separate-work.js';
 import { framesOf, indexOf } from '../shared/trace/step-index.js';
 import { keyOf } from '../shared/values/origins.js';
 import { classifyCursor } from './cursors.js';
+import { isFirstUse } from './first-use.js';
 import { describeObservableReadHook } from './hook-effects.js';
-import { cannotBeMarked, holdsOutput } from './marker-places.js';
+import { cannotBeMarked } from './marker-places.js';
 import type { Wait } from './waits.js';
 
 /**
@@ -62,10 +63,11 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
   );
   const place = (change: StateChange): readonly Level[] =>
     change.calls.some((call) => stored.has(call)) ? [] : locate(change, frames);
-  // With held output, no other request can put the old row into a cache.
-  const cacheChanges = holdsOutput(code) ? [] : findCacheChanges(state);
+  // A getter that keeps its clients in a map fills no cache that depends on a write.
+  const cacheChanges = findCacheChanges(state).flatMap(place);
   const added = [
-    ...[...releases, ...marks, ...cacheChanges].flatMap(place).map((level) => toOutsideCall(level, 'none')),
+    ...[...releases, ...marks].flatMap(place).map((level) => toOutsideCall(level, 'none')),
+    ...cacheChanges.map((level) => toOutsideCall(level, 'none')).filter((step) => !getsClient(steps, step)),
     ...frames
       .filter(isNonQuietScope)
       .map((frame) => toOutsideCall({ frame, node: frame.fn.body ?? frame.fn }, 'certain')),
@@ -82,10 +84,10 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
   const all = steps.map((step): TraceStep => {
     const wait = isQuery(step) ? classifyRead(step) : 'none';
     if (isQuery(step) && wait !== 'none') return { ...toOutsideCall(step, wait), read: step };
-    const isSetUp = step.kind === 'external' && getsClient(steps, step);
+    const isSetUp = step.kind === 'external' && (getsClient(steps, step) || isFirstUse(code, steps, step));
     return isSetUp ? { ...step, role: 'broker' } : step;
   });
-  for (const step of added) all.splice(findPosition(all, step), 0, step);
+  for (const step of added) if (!isFirstUse(code, steps, step)) all.splice(findPosition(all, step), 0, step);
   return all;
 }
 
