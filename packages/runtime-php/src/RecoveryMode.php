@@ -43,13 +43,9 @@ final class RecoveryMode
         return self::recovers() && self::relays() ? \constant(self::REPEAT) : [];
     }
 
-    /** Like a route, an entry covers its subtypes. A stored call is never repeated: no inbox would catch its copy. */
+    /** Like a route, an entry covers its subtypes. */
     public static function repeats(string $class): bool
     {
-        if (preg_replace('/\w+$/', 'ClientCall', RecoverySettings::class) === $class) {
-            return false;
-        }
-
         return [] !== array_filter(self::repeatedTypes(), static fn(string $type): bool => is_a($class, $type, true));
     }
 
