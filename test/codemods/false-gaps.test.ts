@@ -444,3 +444,12 @@ async function init() {\n  lazy = new Queue('loans', await settings());\n}
 async function tell(id: number) {\n  if (!lazy) await init();\n  await lazy.add('lent', { id });\n}`;
   await expectProtections(head, { twice: [`${save}\nawait tell(id);\nawait tell(id + 1);`, 'conditional'] });
 });
+
+it('stores the call of a publisher if that of its client cannot be stored', async () => {
+  const head = `${onKnex}\nimport Bee from 'bee-queue';\nconst letters = new Bee('letters');
+async function post(to: string, text: string) {\n  await letters.createJob({ to, text }).save();\n}`;
+  await expectProtections(head, { write: [`${save}\nawait post(given.to, given.text);`, 'all-writes'] }, [
+    'knex',
+    'bee-queue',
+  ]);
+});

@@ -101,13 +101,15 @@ function countWrites(publisher: Publisher | null): number {
 
 /**
  * Returns the sets of calls to try, so that a repeat does no more than it must. They have, for each publish, the innermost
- * call with all that is in its way: first among those that change nothing, then among all. The last has the innermost.
+ * call with all that is in its way: first among those that change nothing, then among all. The last two have the
+ * innermost call, which may be a client's own, and the innermost function of the project.
  */
 function listChoices(paths: readonly (readonly Candidate[])[]): readonly (readonly Candidate[])[] {
   const choices = [
     paths.flatMap((path) => findWhole(path.filter(({ publisher }) => !publisher.changesState)) ?? path.at(-1) ?? []),
     paths.flatMap((path) => findWhole(path) ?? []),
     paths.flatMap((path) => path.at(-1) ?? []),
+    paths.flatMap((path) => path.findLast(({ publisher }) => publisher.fn !== null) ?? []),
   ];
   const isFirst = (chosen: readonly Candidate[], at: number): boolean =>
     choices.findIndex((other) => chosen.every((each) => other.includes(each))) === at;
