@@ -105,8 +105,9 @@ const OWN_TIMEOUT = /\.(?:timeout|maxTimeMS)\(|\b(?:query_timeout|timeout|timeou
 function setsOption(name: ts.Identifier): boolean {
   const { parent } = name;
   if (ts.isPropertyAccessExpression(parent)) return parent.name === name && isAssignment(parent.parent);
-  if (!ts.isPropertyAssignment(parent) && !ts.isPropertyDeclaration(parent))
-    return ts.isShorthandPropertyAssignment(parent);
+  // A list of exports sets no option.
+  if (ts.isShorthandPropertyAssignment(parent)) return !parent.parent.parent.getText().startsWith('module.exports');
+  if (!ts.isPropertyAssignment(parent) && !ts.isPropertyDeclaration(parent)) return false;
   return parent.name === name && !/^(?:['"`][a-z]|\[|(?:null|false)$)/.test(parent.initializer?.getText() ?? '');
 }
 
