@@ -13,7 +13,9 @@ export function joinBatch(): Promise<void> {
   batches.size += 1;
   if (batches.last !== null && batches.size <= batchSize) return batches.last;
   const batch: Promise<void> = Promise.resolve(batches.last).then(() => nextTurn());
-  void batch.then(() => batches.last === batch && (batches.last = null));
+  void batch.then(() => {
+    if (batches.last === batch) batches.last = null;
+  });
   batches.last = batch;
   batches.size = 1;
   return batch;
