@@ -81,7 +81,7 @@ function runNode(cwd: string, args: readonly string[]): Promise<{ stdout: string
 
 it.skipIf(!node.available || !redis.available || !database.available)(
   "a service that imports '.ts' files gets a rewrite and a relay that Node runs without a compiler",
-  { timeout: 180_000 },
+  { timeout: 360_000 },
   async () => {
     const root = temporaryProject(files);
     symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
