@@ -325,7 +325,7 @@ async function generated(orm: string, dialect: Dialect) {
   if (dialect === 'mysql' || dialect === 'mariadb')
     files.push(
       placeTemplate(target, { template: 'outbox/relay/rows.mysql.ts', target: 'relay/rows.ts' }),
-      ...placeWithImports(target, ['store/mysql/row-store.ts']),
+      ...placeWithImports(target, ['store/mysql/row-store.ts', 'store/mysql/old-records.ts']),
     );
   for (const { file, content: text } of files) {
     mkdirSync(path.join(folder, file, '..'), { recursive: true });
