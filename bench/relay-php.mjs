@@ -61,7 +61,7 @@ async function createApplication() {
   write('vendor/autoload.php', "<?php (require getenv('PACKAGES'))(dirname(__DIR__));");
   for (const table of ['outbox', 'inbox']) await outboxify('migration', table, '--database', 'postgresql');
   const allowed = { messages: ['Acme\\Shop\\Message\\StockChanged'], ports: [] };
-  for (const { file, content } of symfonyRuntimeChanges(openWorkspace(root, { exclude: [] }), { root: '.', outbox: 'src/Outbox', runtime: 'src/Outbox/Runtime' }, allowed).newFiles) write(file, content);
+  for (const { file, content } of symfonyRuntimeChanges(openWorkspace(root, { exclude: [] }), { root: '.', outbox: 'src/Outbox', runtime: 'outboxify-bundle' }, allowed).newFiles) write(file, content);
   await outboxify('relay', '--force', 'a benchmark');
   write('src/Forwarder.php', forwarder);
   write('config/services_prod.yaml', "services:\n  Acme\\Shop\\Forwarder: { autoconfigure: true, arguments: ['@messenger.transport.rabbit'] }\n");

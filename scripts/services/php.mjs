@@ -13,7 +13,7 @@ const libraryPackages = [
   ...['messenger', 'amqp-messenger', 'doctrine-messenger', 'serializer', 'property-access', 'property-info'].map((name) => `php-symfony-${name}`),
 ];
 const interpreterPackages = ['cli', 'pgsql', 'mysql', 'sqlite3', 'xml', 'mbstring', 'amqp'].map((name) => `php-${name}`);
-const packages = [...libraryPackages, ...interpreterPackages, 'php-doctrine-annotations'];
+const packages = [...libraryPackages, ...interpreterPackages, 'php-doctrine-annotations', 'composer'];
 
 /** The Debian release that has each newer Symfony. Symfony 5.4 is installed in the system. */
 const releases = {
@@ -100,7 +100,7 @@ async function findSystemPhp() {
 
 async function installed() {
   const php = findExecutable('php');
-  if (php === null) return null;
+  if (php === null || findExecutable('composer') === null) return null;
   const needed = libraries.map((name) => `stream_resolve_include_path('${name}/autoload.php')`);
   needed.push("stream_resolve_include_path('PHPUnit/Autoload.php')");
   const drivers = ['pdo_pgsql', 'pdo_mysql', 'pdo_sqlite', 'SimpleXML', 'amqp'].map((name) => `extension_loaded('${name}')`);

@@ -12,6 +12,7 @@ import type { SymfonyProject } from './models/symfony/application.js';
 import { nearest } from './symbols/candidates.js';
 import { isInFolder } from '../workspace/paths.js';
 import { outerFolders } from '../workspace/php-sources.js';
+import { bundleFolder, bundleNamespace } from '../workspace/bundle.js';
 
 /** The generated classes, each with a text by which it is told from a hand-written class of that name. */
 const GENERATED = [
@@ -29,7 +30,28 @@ export interface GeneratedClass {
   readonly kind: 'outbox' | 'inbox';
 }
 
+const IN_BUNDLE = [
+  ['Outbox', 'outbox'],
+  ['OutboxInterface', 'outbox'],
+  ['Inbox', 'inbox'],
+  ['InboxInterface', 'inbox'],
+] as const;
+
 export function findGeneratedClasses(workspace: Workspace): readonly GeneratedClass[] {
+  const ofBundle = workspace
+    .files()
+    .filter((file) => file.endsWith('/EventIdStamp.php') || file.endsWith('/.generated.json'))
+    .filter((file) => [bundleNamespace, bundleFolder].some((sign) => workspace.read(file)?.includes(sign)))
+    .map((file) => posix.dirname(file));
+  return [
+    ...findCopiedClasses(workspace),
+    ...[...new Set(ofBundle)].flatMap((folder) =>
+      IN_BUNDLE.map(([name, kind]) => ({ folder, name: `${bundleNamespace}\\${name}`, kind })),
+    ),
+  ];
+}
+
+function findCopiedClasses(workspace: Workspace): readonly GeneratedClass[] {
   return workspace.files().flatMap((file) =>
     GENERATED.filter(
       (each) => file.endsWith(`/${each.file}`) && workspace.read(file)?.includes(each.sign) === true,

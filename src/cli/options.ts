@@ -137,6 +137,7 @@ export interface UpdateOptions extends WriteOptions {
   readonly join?: boolean;
   /** Moves a flat outbox folder to the layout with the runtime apart. */
   readonly moveRuntime?: boolean;
+  readonly bundle?: boolean;
   /** Replaces edited files of the runtime. */
   readonly overwrite?: boolean;
 }

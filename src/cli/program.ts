@@ -127,7 +127,7 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .addOption(
       new Option(
         '--runtime <kind>',
-        'copy the Node runtime into the project (the default), or depend on it as a package; choose before the first migration',
+        'copy the runtime into the project (the default on Node), or depend on it as a package (the default on Symfony); choose before the first migration',
       )
         .choices(['copy', 'package'])
         .conflicts('sharedRuntime'),
@@ -270,6 +270,7 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
       '--move-runtime',
       "move the runtime out of an earlier release's flat outbox folder, into a folder of its own",
     )
+    .option('--bundle', "replace a Symfony service's copy of the runtime with the Composer bundle")
     .option('--overwrite', 'replace files of the runtime even if they were edited')
     .action(run(commands.update));
 }

@@ -28,7 +28,8 @@ import { toUnconfirmedReasons } from './unconfirmed-routes.js';
 import { findUnusedRoutes } from './unused-drivers.js';
 import type { RouteEntry } from '../scaffold/node/routes.js';
 import { missingTableCode } from '../scaffold/node/table-code.js';
-import { classFile, placedName } from '../scaffold/common/php-layout.js';
+import { describeMissingOutbox, placedName } from '../scaffold/common/php-layout.js';
+import { usesBundle } from '../workspace/bundle.js';
 
 export type GateId =
   /** The service has the outbox's code and its migration. */
@@ -156,7 +157,7 @@ function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reas
     return [
       gateReason(
         'no-outbox',
-        `${known.config.orm === 'doctrine' ? `'${classFile(known.config, 'Outbox.php')}' is missing` : missingTableCode(known.config, 'outbox', known.extension)}: run '${command}'.`,
+        `${known.config.orm === 'doctrine' ? describeMissingOutbox(known.config) : missingTableCode(known.config, 'outbox', known.extension)}: run '${command}'.`,
       ),
     ];
   if (outboxFigures(facts, service) === null)
@@ -357,7 +358,7 @@ function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
   if (known !== null && !known.hasRelay) {
     const command = `'${invocation} relay --service ${shellWord(service)} ${facts.saving ?? '--write'}'`;
     const message =
-      known.recovery === null
+      known.recovery === null && !usesBundle(known.config)
         ? `'${known.config.outbox}/${known.config.orm === 'doctrine' ? placedName(known.config, 'Relay') : 'relay'}' is missing: run ${command}.`
         : `'${service}' has no relay, and recovery sends only unconfirmed rows: run ${command}, with '--inside' for one in the service itself.`;
     return [gateReason('no-relay', message)];

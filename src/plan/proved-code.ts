@@ -16,6 +16,8 @@ import { toModuleName } from '../workspace/runtime-modules.js';
 import { packageName } from '../workspace/runtime-package.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { HandlerState } from './handlers.js';
+import { bundlePackage, usesBundle } from '../workspace/bundle.js';
+import { describeBundle } from '../scaffold/symfony/bundle-files.js';
 
 export interface ProjectCode {
   readonly workspace: Workspace;
@@ -118,6 +120,7 @@ const runtimeOf = oncePerPair((project: ProjectCode, service: ServiceConfig): Re
     if (name !== null && !/^(?:relay|check|routes)\/|^index\./i.test(toModuleName(name)))
       checksums.set(name, checksumOf(textOf(project, file)));
   }
+  if (usesBundle(service)) checksums.set(bundlePackage, checksumOf(describeBundle(project.workspace, service)));
   for (const manifest of ['package.json', joinPath(service.root, 'package.json')]) {
     const version = toObject(toObject(parseLooseJson(textOf(project, manifest)))['dependencies'])[packageName];
     if (typeof version === 'string') checksums.set(packageName, version);

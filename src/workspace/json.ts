@@ -30,9 +30,13 @@ export function editJson(text: string, path: JSONPath, value: unknown, { isInser
   // Package managers sort dependencies, and Yarn would do it at the next install.
   const section = String(path[0]);
   const isDependency =
-    path.length === 2 && /^(?:d|devD)ependencies$/.test(section) && section in toObject(parseLooseJson(json));
+    path.length === 2 &&
+    /^(?:(?:d|devD)ependencies|require)$/.test(section) &&
+    section in toObject(parseLooseJson(json));
+  // Composer lists PHP and its extensions first.
+  const comesBefore = (key: string): boolean => key < String(path[1]) || (section === 'require' && !key.includes('/'));
   const getInsertionIndex = (keys: readonly string[]): number =>
-    isDependency ? keys.findLastIndex((key) => key < String(path[1])) + 1 : keys.length;
+    isDependency ? keys.findLastIndex(comesBefore) + 1 : keys.length;
   const edits = modify(json, path, value, { isArrayInsertion: isInsertion, getInsertionIndex }).map((edit) => ({
     ...edit,
     content: json.includes('\n') ? inStyle(json, edit) : edit.content,

@@ -7,6 +7,7 @@ import { toSourcePath } from './runtime-modules.js';
 import type { Workspace } from './workspace.js';
 import { recordedRuntime } from './shared-runtimes.js';
 import { usesPackage } from './runtime-package.js';
+import { bundleFolder, usesBundle } from './bundle.js';
 
 export type Layout = Pick<ServiceConfig, 'outbox' | 'runtime'>;
 
@@ -73,7 +74,7 @@ export function nameInLayout(service: Layout, file: string): string {
 
 /** Sets `runtime` to where the code is, or else is to go. A service with code in the flat layout gets none. */
 export function withLayout(workspace: Pick<Workspace, 'read'>, service: ServiceConfig): ServiceConfig {
-  if (service.orm === 'doctrine') return { ...withoutRuntime(service), ...symfonyLayout(workspace, service.outbox) };
+  if (service.orm === 'doctrine') return { ...withoutRuntime(service), ...symfonyLayout(workspace, service) };
   const { runtime = ownRuntime(service), runtimeImport: _, ...flat } = service;
   const hasCode = (folder: string): boolean =>
     ['rows', 'store', 'inbox', 'scope'].some((name) =>
@@ -88,19 +89,31 @@ export function withLayout(workspace: Pick<Workspace, 'read'>, service: ServiceC
 
 /** Returns the service as outboxify.json states it: a runtime in the usual place is not named. */
 export function withoutUsualRuntime(service: ServiceConfig): ServiceConfig {
-  return sharesRuntime(service) ? service : withoutRuntime(service);
+  return sharesRuntime(service) && !usesBundle(service) ? service : withoutRuntime(service);
 }
 
 export function withoutRuntime({ runtime: _, runtimeImport: __, ...service }: ServiceConfig): ServiceConfig {
   return service;
 }
 
-/** PSR-4 ties the runtime of a Symfony service to its namespace, so it is never shared. */
-export function symfonyLayout(workspace: Pick<Workspace, 'read'>, outbox: string): Layout {
+/** Returns a Symfony service with a copy of the runtime in its own namespace. */
+export function withSymfonyCopy(service: ServiceConfig): ServiceConfig {
+  return { ...service, runtime: joinPath(service.outbox, 'Runtime') };
+}
+
+/** Existing code decides. A new service gets the bundle, unless its configuration names the folder of a copy. */
+export function symfonyLayout(
+  workspace: Pick<Workspace, 'read'>,
+  { root, outbox, runtime: stated }: Layout & Pick<ServiceConfig, 'root'>,
+): Layout {
   const hasCode = (folder: string): boolean =>
     ['Scope/Scopes.php', 'Messenger/OutboxSendersLocator.php'].some(
       (name) => workspace.read(joinPath(folder, name)) !== null,
     );
   const runtime = joinPath(outbox, 'Runtime');
-  return hasCode(outbox) && !hasCode(runtime) ? { outbox } : { outbox, runtime };
+  if (hasCode(runtime)) return { outbox, runtime };
+  if (hasCode(outbox)) return { outbox };
+  const recorded = recordedRuntime(workspace, outbox);
+  const isCopy = recorded === null ? stated === runtime : !usesBundle(recorded);
+  return { outbox, runtime: isCopy ? runtime : joinPath(root, bundleFolder) };
 }

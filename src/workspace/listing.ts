@@ -6,6 +6,7 @@ import { readTextFile } from './decode.js';
 import { readIgnoreRules } from './ignore-rules.js';
 import { parseLooseJson, toObject } from './json.js';
 import { isDeclaration, isInside, toPosix } from './paths.js';
+import { bundleFolder } from './bundle.js';
 
 /** The files below a folder, and what stands there and could not be looked at. */
 export interface Listing {
@@ -26,8 +27,8 @@ export interface ListingOptions {
   readonly exclude: readonly string[];
 }
 
-/** Never looked at: bundles. Dependencies, build output and hidden files are left out while folders are read. */
-const leftOut: readonly string[] = ['**/*.min.{js,mjs,cjs}'];
+/** Never looked at: minified code and our Symfony bundle. Dependencies, build output and hidden files are left out while folders are read. */
+const leftOut: readonly string[] = ['**/*.min.{js,mjs,cjs}', `**/${bundleFolder}/**`];
 
 /** Beside the manifest of a package these are made by tools, or declare types; deeper down, a folder of such a name is someone's code. */
 const madeByTools: ReadonlySet<string> = new Set(['dist', 'build', 'coverage', 'flow-typed']);

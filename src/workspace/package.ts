@@ -60,6 +60,15 @@ export const buildOf = oncePerText((folder: string): string => {
   return createHash('sha1').update(parts.join('\n')).digest('base64');
 });
 
+/** Returns the files in a folder of the package, relative to that folder. */
+export const listPackageFiles = oncePerText((folder: string): readonly string[] => {
+  const base = path.join(packageRoot(), folder);
+  return readdirSync(base, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => path.relative(base, path.join(entry.parentPath, entry.name)).replaceAll(path.sep, '/'))
+    .sort();
+});
+
 /** Whether the package ships a file; relative to its root. */
 export function hasPackageFile(file: string): boolean {
   return existsSync(path.join(packageRoot(), file));

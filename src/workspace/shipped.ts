@@ -8,6 +8,7 @@ import { foldersUp, joinPath } from './paths.js';
 import { importAsReleased, importByName, isInLibrary, readRuntimeModule } from './runtime-modules.js';
 import type { Workspace } from './workspace.js';
 import { isPackageSource, packagePlace } from './runtime-package.js';
+import { findBundleAround } from './bundle.js';
 
 /** Returns the text of a shipped file, or null if there is none of that name. It imports the runtime's modules by name. */
 export const readShipped = oncePerText((name: string): string | null => {
@@ -31,6 +32,8 @@ export function readNodeTemplate(folder: 'outbox' | 'legacy', name: string): str
 export function findRuntimeAround(workspace: Pick<Workspace, 'read'>, file: string): string | null {
   if (isSettingsFile(file)) return null;
   if (isPackageSource(file)) return packagePlace.runtime;
+  const bundle = findBundleAround(file);
+  if (bundle !== null) return bundle;
   const { services } = readObject(workspace, 'outboxify.json');
   const stated = (Array.isArray(services) ? services : []).map((service) => toObject(service)['runtime']);
   const folder = foldersUp(joinPath(file, '..')).find((each) => /[/-]runtime$/.test(each) || stated.includes(each));

@@ -1,6 +1,7 @@
 import type { SkippedFile } from '../core/report.js';
 import type { Cache } from './cache.js';
 import { isDeclaration } from './paths.js';
+import { findBundleAround } from './bundle.js';
 
 /** What lies beside a project that is a member of a workspace, or a part of a package: its code may be what the project runs. */
 export interface Surroundings {
@@ -60,7 +61,7 @@ export function overlay(workspace: Workspace, changes: ReadonlyMap<string, strin
     const files = new Set(workspace.files());
     for (const [file, content] of changes) {
       if (content === null) files.delete(file);
-      else if (!isBeside(file)) files.add(file);
+      else if (!isBeside(file) && findBundleAround(file) === null) files.add(file);
     }
     return [...files].sort();
   };
@@ -120,7 +121,7 @@ export function memoryWorkspace(files: Readonly<Record<string, string>>, root = 
     root,
     files: () =>
       Object.keys(files)
-        .filter((file) => !isDeclaration(file))
+        .filter((file) => !isDeclaration(file) && findBundleAround(file) === null)
         .sort(),
     declarations: () => Object.keys(files).filter(isDeclaration).sort(),
     read: (file) => files[file] ?? null,

@@ -39,7 +39,7 @@ it.skipIf([php, postgres, kafka, connectors].some(({ available }) => !available)
     for (const name of ['NotifyGuest', 'PlanHousekeeping', 'PostToLedger', 'TrackOccupancy'])
       await app.outboxify('inbox', `${name}.__invoke`, '--write');
     await app.outboxify('relay', '--cdc', 'debezium', '--write');
-    configure('options:', 'serializer: App\\Outbox\\Runtime\\Messenger\\DebeziumSerializer\n                options:');
+    configure('options:', 'serializer: Outboxify\\Bundle\\Messenger\\DebeziumSerializer\n                options:');
     await app.deploy();
     await app.console('lint:container');
     for (const statement of statementsOf(read('deploy/outbox-connector.sql'))) await query(url, statement);

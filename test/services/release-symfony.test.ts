@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import amqp from 'amqplib';
@@ -27,6 +28,7 @@ import { repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { SymfonyApp } from '../symfony/symfony-app.js';
 import { eventually } from './relay-kit.js';
 import { freshDatabase, service } from './service.js';
+import { composer, manageWithComposer } from '../symfony/composer.js';
 
 const [php, rabbitmq, database] = await Promise.all([service('php'), service('rabbitmq'), freshDatabase()]);
 /** Up to 0.6.0, the runtime misses the confirms of a current Messenger, so without `update` it runs on the Symfony of its time. */
@@ -180,6 +182,41 @@ it.skipIf(lacksServices)('a worker sends the backlog of the Symfony project of 0
   expect(await readEffects()).toEqual(['guest 1 welcome', 'room 1']);
   expect(await countRows("status = 'sent' AND last_error = 'recovered'")).toBe(2);
 });
+
+it.skipIf(lacksServices)(
+  'the project of 0.8.0 loses no row or queued message in the move to the bundle, or its rollback',
+  async () => {
+    const app = await openApp(eighthSymfonyRelease);
+    manageWithComposer(app.root, php.url);
+    const git = (...args: string[]) =>
+      execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.com', ...args], { cwd: app.root });
+    const commit = () => [git('add', '--all'), git('commit', '--quiet', '--message', 'step')];
+    const register = async (name: string) => {
+      const server = await app.serve();
+      expect((await server.post('/guests', { name, email: `${name}@example.com` })).status).toBe(201);
+    };
+    git('init', '--quiet');
+    commit();
+    await app.deploy();
+    const before = await readEffects();
+    await register('ada');
+
+    await app.outboxify('update', '--bundle', '--write');
+    commit();
+    composer(app.root, 'install');
+    await app.deploy();
+    await app.outboxify('check', '--db', database.url);
+    expect(await deliver(app)).toBe(5 + 2);
+    expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome'].sort());
+    await register('bea');
+
+    git('revert', '--no-edit', 'HEAD');
+    composer(app.root, 'install');
+    await app.deploy();
+    expect(await deliver(app)).toBe(2);
+    expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome', 'guest 6 welcome'].sort());
+  },
+);
 
 describe.skipIf(lacksServices)('the flat Symfony project of 0.2.0', () => {
   it('reads its old rows and queued messages after the move of its runtime', async () => {

@@ -37,7 +37,7 @@ describe.skipIf(!php.available || !isHere.postgresql)('deprecations', () => {
         $found[$class->name] = $loader->checkAnnotations($class, $class->name);
       }
       return $found;`)) as Record<string, string[]>;
-    expect(Object.keys(byClass)).toContain('Acme\\Shop\\Outbox\\Runtime\\Outbox');
+    expect(Object.keys(byClass)).toContain('Outboxify\\Bundle\\Outbox');
     expect(Object.values(byClass).flat()).toEqual([]);
   });
 });

@@ -8,7 +8,7 @@ import { isHere } from './target.js';
 const CIPHER = String.raw`<?php
 namespace Acme\Shop;
 
-final class Cipher implements Outbox\Runtime\Storage\PayloadCipher
+final class Cipher implements \Outboxify\Bundle\Storage\PayloadCipher
 {
     public function encrypt(string $plaintext): string
     {
@@ -24,7 +24,7 @@ final class Cipher implements Outbox\Runtime\Storage\PayloadCipher
 
 function addCipher(root: string): void {
   writeFileSync(path.join(root, 'src/Cipher.php'), CIPHER);
-  const alias = String.raw`Acme\Shop\Outbox\Runtime\Storage\PayloadCipher: '@Acme\Shop\Cipher'`;
+  const alias = String.raw`Outboxify\Bundle\Storage\PayloadCipher: '@Acme\Shop\Cipher'`;
   appendFileSync(path.join(root, 'config/services.yaml'), `\n    ${alias}\n`);
 }
 

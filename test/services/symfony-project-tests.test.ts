@@ -51,7 +51,7 @@ describe.skipIf(!php.available)("a Symfony project's own tests", () => {
   });
 
   it('still see the dispatch when the bus is gone, and lose their double with the undo', async () => {
-    const usesDouble = { 'tests/doubles.php': '<?php return new App\\Outbox\\Runtime\\Testing\\InMemoryOutbox();' };
+    const usesDouble = { 'tests/doubles.php': '<?php return new Outboxify\\Bundle\\Testing\\InMemoryOutbox();' };
     const [shop, file] = [new Shop({ ...shopFiles(['Direct']), ...usesDouble }), 'tests/ExplicitTest.php'];
     installVendor(shop.folder);
     await shop.rewrite('Direct.run', 'dual-publish', { form: 'explicit' });

@@ -131,10 +131,10 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
       it('stops renewing the hold of a backlog that grows although the broker works', async () => {
         await during('async.down', () => place([1]));
         const renews = await shop.run(String.raw`${RECOVERING}
-        $sql = new Acme\Shop\Outbox\Runtime\Doctrine\Sql($this->em);
-        $table = new Acme\Shop\Outbox\Runtime\Storage\DoctrineOutboxRepository($this->em, $sql, new Acme\Shop\Outbox\Runtime\Doctrine\Transactions($this->em));
-        $backlog = new Acme\Shop\Outbox\Runtime\Storage\Backlog($this->em, $sql, $table);
-        $watch = new Acme\Shop\Outbox\Runtime\Storage\BacklogWatch($backlog, new Acme\Shop\Outbox\Runtime\Storage\HostMemory($this->em));
+        $sql = new Outboxify\Bundle\Doctrine\Sql($this->em);
+        $table = new Outboxify\Bundle\Storage\DoctrineOutboxRepository($this->em, $sql, new Outboxify\Bundle\Doctrine\Transactions($this->em));
+        $backlog = new Outboxify\Bundle\Storage\Backlog($this->em, $sql, $table);
+        $watch = new Outboxify\Bundle\Storage\BacklogWatch($backlog, new Outboxify\Bundle\Storage\HostMemory($this->em));
         $renews = [$watch->noteAttempt('async', null, 100)];
         touch(getenv('WORK_DIR').'/async.down');
         $publish(new OrderPlaced(2));
@@ -436,12 +436,12 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         FROM seq_1_to_5000`);
           const reads = await shop.run(String.raw`
         $db = $this->em->getConnection();
-        $sql = new Acme\Shop\Outbox\Runtime\Doctrine\Sql($this->em);
-        $table = new Acme\Shop\Outbox\Runtime\Storage\DoctrineOutboxRepository($this->em, $sql, new Acme\Shop\Outbox\Runtime\Doctrine\Transactions($this->em));
-        $options = Acme\Shop\Outbox\Runtime\Relay\RelayOptions::fromEnvironment(['OUTBOX_ORDER' => 'aggregate']);
+        $sql = new Outboxify\Bundle\Doctrine\Sql($this->em);
+        $table = new Outboxify\Bundle\Storage\DoctrineOutboxRepository($this->em, $sql, new Outboxify\Bundle\Doctrine\Transactions($this->em));
+        $options = Outboxify\Bundle\Relay\RelayOptions::fromEnvironment(['OUTBOX_ORDER' => 'aggregate']);
         $count = fn () => (int) $db->fetchNumeric("SHOW SESSION STATUS LIKE 'Rows_read'")[1];
         $start = $count();
-        $rows = (new Acme\Shop\Outbox\Runtime\Relay\OrderedRows($this->em, $sql, $table))->claim(100, $options, [], []);
+        $rows = (new Outboxify\Bundle\Relay\OrderedRows($this->em, $sql, $table))->claim(100, $options, [], []);
         $claimed = $count();
         $table->markSent(array_column(array_column($rows, 0), 'id'));
         return ['rows' => count($rows), 'claim' => $claimed - $start, 'markSent' => $count() - $claimed];`);

@@ -154,7 +154,7 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
 
       it('commits a batch in which a transport rolled back its own transaction, as doctrine:// does on Symfony 6.4', async () => {
         await shop.run(String.raw`
-        $table = new Acme\Shop\Outbox\Runtime\Storage\DoctrineOutboxRepository($this->em, new Acme\Shop\Outbox\Runtime\Doctrine\Sql($this->em), new Acme\Shop\Outbox\Runtime\Doctrine\Transactions($this->em));
+        $table = new Outboxify\Bundle\Storage\DoctrineOutboxRepository($this->em, new Outboxify\Bundle\Doctrine\Sql($this->em), new Outboxify\Bundle\Doctrine\Transactions($this->em));
         $table->withLocks(function () {
           $this->outbox->store(new OrderPlaced(1));
           $this->em->beginTransaction();
@@ -222,8 +222,8 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
       it('skips rows that another relay holds, and does not block a producer', async () => {
         await storeOrders(2);
         await shop.run(String.raw`
-        $transactions = new Acme\Shop\Outbox\Runtime\Doctrine\Transactions($this->em);
-        $repository = new Acme\Shop\Outbox\Runtime\Storage\DoctrineOutboxRepository($this->em, new Acme\Shop\Outbox\Runtime\Doctrine\Sql($this->em), $transactions);
+        $transactions = new Outboxify\Bundle\Doctrine\Transactions($this->em);
+        $repository = new Outboxify\Bundle\Storage\DoctrineOutboxRepository($this->em, new Outboxify\Bundle\Doctrine\Sql($this->em), $transactions);
         file_put_contents($file = getenv('WORK_DIR').'/third.php', '<?php $this->store(new Acme\Shop\Message\OrderPlaced(3));');
         $repository->withLocks(function () use ($repository, $file) {
           $repository->fetchPending(1, new DateTimeImmutable('2020-01-01'));
@@ -253,9 +253,8 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
       });
 
       it('works with status, check --db and the cut-over, and needs that in a project without recovery', async () => {
-        const settings = path.join(shop.root, 'src/Outbox/RecoverySettings.php');
-        renameSync(settings, `${settings}.away`);
-        onTestFinished(() => renameSync(`${settings}.away`, settings));
+        shop.configure({ mode: null });
+        onTestFinished(() => shop.configure({ mode: 'relay' }));
         await storeOrders(2);
         await shop.age('outbox', ['occurred_at'], 120);
         expect(await shop.outboxify('check', '--db', shop.database.url)).not.toMatch(/^\W*error/m);

@@ -56,7 +56,7 @@ describe.each(['postgresql', 'mariadb'] as const)('a new Symfony project on %s',
     }
 
     it.each(faults)('fails the check %s if %s lacks %s', async (check, name, right, wrong) => {
-      const file = path.join(shop.root, `src/Outbox/Runtime/${name}.php`);
+      const file = path.join(shop.root, `outboxify-bundle/src/${name}.php`);
       const text = readFileSync(file, 'utf8');
       onTestFinished(() => writeFileSync(file, text));
       writeFileSync(file, text.replaceAll(right, wrong));

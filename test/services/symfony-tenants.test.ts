@@ -30,7 +30,7 @@ test("the generated PHP finds the outbox and the inbox under a tenant's search p
     $drift = (new Doctrine\ORM\Tools\SchemaTool($this->em))->getUpdateSchemaSql($this->em->getMetadataFactory()->getAllMetadata());
     Acme\Shop\Tenants::enter($this->em->getConnection(), 'acme');
     $this->outbox->dualPublish([OrderPlaced::class], fn () => $this->eventBus->dispatch(new OrderPlaced(1)));
-    $inbox = new Acme\Shop\Outbox\Runtime\Doctrine\InboxTable($this->em, new Acme\Shop\Outbox\Runtime\Doctrine\Sql($this->em));
+    $inbox = new Outboxify\Bundle\Doctrine\InboxTable($this->em, new Outboxify\Bundle\Doctrine\Sql($this->em));
     $id = (string) Uuid::v4();
     return [$inbox->record($id, 'a', 'b'), $inbox->record($id, 'a', 'b'), ...preg_grep('/box|public/', $drift)];`);
   expect(result).toEqual([true, false]);

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { createRandom } from '../oracle/grammar.js';
@@ -39,11 +39,18 @@ function drawTopology(seed: number): Record<'messages' | 'copies', Message[]> & 
 }
 
 function installOldRuntime(root: string): void {
-  const folder = path.join(root, 'src/Outbox/Runtime');
-  rmSync(folder, { recursive: true });
-  cpSync('fixtures/release-0.8.0/symfony/project/src/Outbox/Runtime', folder, { recursive: true });
-  for (const file of readdirSync(folder, { recursive: true, encoding: 'utf8' }))
-    if (file.endsWith('.php')) editFile(folder, file, (text) => text.replaceAll('App\\Outbox', 'Acme\\Shop\\Outbox'));
+  const released = 'fixtures/release-0.8.0/symfony/project';
+  for (const name of ['src/Outbox', 'config/packages/outbox.yaml'])
+    cpSync(path.join(released, name), path.join(root, name), {
+      recursive: true,
+      filter: (file) => !file.endsWith('Routes'),
+    });
+  const toCopy = (text: string) =>
+    text
+      .replace(/App\\Outbox|Outboxify\\Bundle(?=\\\w+boxInterface)/g, 'Acme\\Shop\\Outbox')
+      .replaceAll('Outboxify\\Bundle', 'Acme\\Shop\\Outbox\\Runtime');
+  for (const file of readdirSync(root, { recursive: true, encoding: 'utf8' }))
+    if (/^(?:src\/.*\.php|config\/.*\.yaml)$/.test(file)) editFile(root, file, toCopy);
 }
 
 describe.each(['postgresql', ...repetitions('mariadb')] as const)('replicas of a Symfony inbox on %s', (dialect) => {
@@ -121,7 +128,7 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('replicas of a
       ['kafka://a?conf[group.id]=one', 'kafka://a?conf[group.id]=two', false],
     ])('know whether %s and %s are one queue', async (first, second, isSame) => {
       const [one, other] = (await shop.run(String.raw`
-        $queues = new Acme\Shop\Outbox\Runtime\Messenger\Queues(new Symfony\Component\DependencyInjection\Container());
+        $queues = new Outboxify\Bundle\Messenger\Queues(new Symfony\Component\DependencyInjection\Container());
         $envelope = new Symfony\Component\Messenger\Envelope(new stdClass());
         $identify = fn ($dsn) => $queues->supports($dsn, ['transport_name' => 'a']) ?: $queues->identify($envelope, 'a');
         return [$identify('${first}'), $identify('${second}')];`)) as string[];
@@ -148,7 +155,7 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('replicas of a
       await shop.relay();
       expect(await shop.run(`return [${handle(1, stale)}, ${handle(2, renewed)}];`)).toEqual(['done', null]);
 
-      editFile(shop.root, 'src/Outbox/RecoverySettings.php', (text) => text.replace(/.*KEEP_INBOX_DAYS.*/, ''));
+      shop.configure({ keep_inbox_days: null });
       await age(100);
       await shop.relay();
       expect(await shop.database.query('SELECT 1 FROM inbox')).toHaveLength(3);

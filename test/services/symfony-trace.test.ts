@@ -18,7 +18,7 @@ const place = (stage = 'dualPublish', id = 1): string => `
 const listener = String.raw`<?php
 namespace Acme\Shop;
 class Listener {
-  public function __construct(private Outbox\OutboxInterface $outbox, private \Closure $work) {}
+  public function __construct(private \Outboxify\Bundle\OutboxInterface $outbox, private \Closure $work) {}
   #[Outbox\BeforeCommit]
   public function postFlush(): void { $this->outbox->dualPublish([Message\OrderPlaced::class], $this->work); }
   // Naming InMemoryOutbox and $outbox->publishWith() gets their classes generated.
@@ -217,7 +217,7 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
       });
 
       it('record a scope of InMemoryOutbox, without statements', async () => {
-        const code = String.raw`(new Acme\Shop\Outbox\Runtime\Testing\InMemoryOutbox())->storeOnly([], fn () => null);`;
+        const code = String.raw`(new Outboxify\Bundle\Testing\InMemoryOutbox())->storeOnly([], fn () => null);`;
         expect(await trace(code, off)).toMatchObject([{ scope: 'off', statements: [] }]);
       });
 

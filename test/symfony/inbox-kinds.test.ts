@@ -48,13 +48,13 @@ it.each([
 
 it('finds a write outside a claim', async () => {
   const shop = openInbox(`$this->inbox->skipDuplicates('a', $event, function () { ${HTTP} }); ${FLUSH}`, {
-    members: 'private \\App\\Outbox\\InboxInterface $inbox;',
+    members: 'private \\Outboxify\\Bundle\\InboxInterface $inbox;',
   });
   expect(outcomeOf(await shop.rewrite(subject, 'inbox'))).toBe('write-outside-inbox');
 });
 
 it("names the project's own inbox that has no claim, and still gives it the transaction", async () => {
-  const own = php('class OwnInbox implements \\App\\Outbox\\InboxInterface { public function handleOnce() {} }');
+  const own = php('class OwnInbox implements \\Outboxify\\Bundle\\InboxInterface { public function handleOnce() {} }');
   const shop = openInbox(FLUSH, { files: { 'tests/OwnInbox.php': own } });
   const { followUps } = await shop.rewrite(subject, 'inbox', { transaction: false });
   expect(followUps).toContainEqual(expect.stringMatching(/^Warning: .*'tests\/OwnInbox.php'/));

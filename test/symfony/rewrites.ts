@@ -16,6 +16,11 @@ import { analysingOnce } from '../analyse-once.js';
 import { readTree, root } from '../codemods/harness.js';
 import { temporaryProject } from '../project.js';
 import type { RewriteWishes } from '../../src/rewrite/engine/context.js';
+import { withSymfonyCopy } from '../../src/workspace/layout.js';
+import { toFirstOptions } from '../../src/generate/bundle/options.js';
+import { planConfiguration } from '../../src/generate/bundle/install.js';
+import { usualWiring } from '../../src/scaffold/symfony/wiring.js';
+import { findBundleAround } from '../../src/workspace/bundle.js';
 
 export const fixtures = path.join(root, 'fixtures/symfony-rewrites');
 
@@ -42,14 +47,25 @@ export class Shop {
   constructor(
     files: Readonly<Record<string, string>>,
     roles: readonly ('outbox' | 'inbox')[] = ['outbox', 'inbox'],
-    layout: 'split' | 'flat' = 'split',
+    layout: 'bundle' | 'split' | 'flat' = 'bundle',
   ) {
     this.place = 'outboxify.json' in files ? temporaryProject(files) : new Map(Object.entries(files));
     const { workspace, config } = this.open();
     const generated = resolveServices(workspace, config).flatMap((found) => {
       const { runtime: _, ...flat } = found;
-      const service = layout === 'flat' ? flat : found;
-      return roles.flatMap((role) => renderSymfonyFiles({ workspace, service, tables: config.tables }, role));
+      const service = { flat, split: withSymfonyCopy(found), bundle: found }[layout];
+      const target = { workspace, service, tables: config.tables };
+      const code = roles.flatMap((role) => renderSymfonyFiles(target, role));
+      if (layout !== 'bundle' || roles.length === 0) return code;
+      const options = Object.assign(
+        {},
+        ...roles.map((role) => toFirstOptions(target, role, { stated: {}, hasTable: false })),
+      );
+      const configuration = planConfiguration(workspace, service, [usualWiring(workspace, service)], options);
+      return [
+        ...code.filter(({ file }) => findBundleAround(file) === null),
+        ...configuration.map(({ file, after }) => ({ file, content: after ?? '' })),
+      ];
     });
     const contents = new Map(generated.map(({ file, content }) => [file, content]));
     this.write([...contents].map(([file, after]) => ({ file, before: null, after })));

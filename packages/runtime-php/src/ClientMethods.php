@@ -2,9 +2,9 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime;
+namespace Outboxify\Bundle;
 
-/** OutboxInterface extends this in a project that calls a broker's client without Messenger. */
+/** The part of OutboxInterface for a project that calls a broker's client without Messenger. */
 interface ClientMethods
 {
     /**

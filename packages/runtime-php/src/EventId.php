@@ -2,15 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime;
-
-use App\Outbox\OutboxSettings;
+namespace Outboxify\Bundle;
 
 final class EventId
 {
-    /** The property or getter in which a message keeps its own id. Null if `eventId` means something else here. */
-    private const PROPERTY = OutboxSettings::EVENT_ID_PROPERTY;
-
     private static int $lastTick = 0;
 
     /** Returns a UUIDv7. The ids of one process ascend, which orders the rows of one second. */
@@ -40,17 +35,20 @@ final class EventId
     /** Returns the message's own id, if it has one that is a UUID. */
     public static function of(object $message): ?string
     {
-        if (null === self::PROPERTY) {
+        if (null === Settings::eventIdProperty()) {
             return null;
         }
         foreach (get_mangled_object_vars($message) as $name => $value) {
-            if (self::PROPERTY === $name || str_ends_with((string) $name, "\0" . self::PROPERTY)) {
+            if (
+                Settings::eventIdProperty() === $name ||
+                str_ends_with((string) $name, "\0" . Settings::eventIdProperty())
+            ) {
                 return self::parse($value);
             }
         }
 
         // A getter without a property may return a new id each time.
-        foreach ([self::PROPERTY, 'get' . ucfirst(self::PROPERTY)] as $getter) {
+        foreach ([Settings::eventIdProperty(), 'get' . ucfirst(Settings::eventIdProperty())] as $getter) {
             if (
                 self::isGetter($message, $getter) &&
                 self::parse($message->$getter()) === ($id = self::parse($message->$getter()))

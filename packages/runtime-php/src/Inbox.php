@@ -2,18 +2,17 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime;
+namespace Outboxify\Bundle;
 
-use App\Outbox\InboxInterface;
-use App\Outbox\Runtime\Doctrine\InboxClaims;
-use App\Outbox\Runtime\Doctrine\InboxTable;
-use App\Outbox\Runtime\Doctrine\Transactions;
-use App\Outbox\Runtime\Messenger\Deliveries;
-use App\Outbox\Runtime\Messenger\Fingerprints;
-use App\Outbox\Runtime\Messenger\ReceivedEventIds;
-use App\Outbox\Runtime\Messenger\Redispatches;
-use App\Outbox\Runtime\Scope\Scope;
-use App\Outbox\Runtime\Scope\Scopes;
+use Outboxify\Bundle\Doctrine\InboxClaims;
+use Outboxify\Bundle\Doctrine\InboxTable;
+use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\Messenger\Deliveries;
+use Outboxify\Bundle\Messenger\Fingerprints;
+use Outboxify\Bundle\Messenger\ReceivedEventIds;
+use Outboxify\Bundle\Messenger\Redispatches;
+use Outboxify\Bundle\Scope\Scope;
+use Outboxify\Bundle\Scope\Scopes;
 use Psr\Log\LoggerInterface;
 
 /** Lets each consumer handle an event once, however often it is delivered. Fingerprints says what a copy is. */

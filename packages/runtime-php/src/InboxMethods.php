@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime;
+namespace Outboxify\Bundle;
 
 /**
  * What application code calls to handle an event once. The container provides Inbox; tests can use

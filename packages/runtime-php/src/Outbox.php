@@ -2,32 +2,29 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime;
+namespace Outboxify\Bundle;
 
-use App\Outbox\ClientCall;
-use App\Outbox\EventIdStamp;
-use App\Outbox\OutboxInterface;
-use App\Outbox\Runtime\Doctrine\Transactions;
-use App\Outbox\Runtime\Messenger\Redispatches;
-use App\Outbox\Runtime\Messenger\Servers;
-use App\Outbox\Runtime\Messenger\Transports;
-use App\Outbox\Runtime\Routing\Whitelist;
-use App\Outbox\Runtime\Scope\LegacySends;
-use App\Outbox\Runtime\Scope\ProtectionCheck;
-use App\Outbox\Runtime\Scope\QuietPublish;
-use App\Outbox\Runtime\Scope\QuietScope;
-use App\Outbox\Runtime\Scope\QuietScopes;
-use App\Outbox\Runtime\Scope\RecoverableSends;
-use App\Outbox\Runtime\Scope\Scope;
-use App\Outbox\Runtime\Scope\Scopes;
-use App\Outbox\Runtime\Scope\ScopeSwitch;
-use App\Outbox\Runtime\Storage\Destination;
-use App\Outbox\Runtime\Storage\LegacyNotes;
-use App\Outbox\Runtime\Storage\OutboxMessageFactory;
-use App\Outbox\Runtime\Storage\OutboxRepository;
-use App\Outbox\Runtime\Storage\WrittenEntities;
-use App\Outbox\Runtime\Trace\RowCheck;
-use App\Outbox\Runtime\Trace\TracedMessage;
+use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\Messenger\Redispatches;
+use Outboxify\Bundle\Messenger\Servers;
+use Outboxify\Bundle\Messenger\Transports;
+use Outboxify\Bundle\Routing\Whitelist;
+use Outboxify\Bundle\Scope\LegacySends;
+use Outboxify\Bundle\Scope\ProtectionCheck;
+use Outboxify\Bundle\Scope\QuietPublish;
+use Outboxify\Bundle\Scope\QuietScope;
+use Outboxify\Bundle\Scope\QuietScopes;
+use Outboxify\Bundle\Scope\RecoverableSends;
+use Outboxify\Bundle\Scope\Scope;
+use Outboxify\Bundle\Scope\Scopes;
+use Outboxify\Bundle\Scope\ScopeSwitch;
+use Outboxify\Bundle\Storage\Destination;
+use Outboxify\Bundle\Storage\LegacyNotes;
+use Outboxify\Bundle\Storage\OutboxMessageFactory;
+use Outboxify\Bundle\Storage\OutboxRepository;
+use Outboxify\Bundle\Storage\WrittenEntities;
+use Outboxify\Bundle\Trace\RowCheck;
+use Outboxify\Bundle\Trace\TracedMessage;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\BusNameStamp;
 use Symfony\Component\Messenger\Stamp\StampInterface;
@@ -204,24 +201,27 @@ class Outbox implements OutboxInterface
 
     public function publishWith(string $route, object $client, string $method, mixed ...$arguments): void
     {
-        $traced = [$this->scopes->tracer->addMessage($arguments, $route, ClientCall::class)];
-        if (null === $this->scopes->findListing(ClientCall::class)) {
+        $traced = [$this->scopes->tracer->addMessage($arguments, $route, Settings::clientCallClass())];
+        if (null === $this->scopes->findListing(Settings::clientCallClass())) {
             $this->commitQuietScope();
-            $this->scopes->tracer->send($traced, static fn() => ClientCall::invoke($client, $method, $arguments));
+            $this->scopes->tracer->send(
+                $traced,
+                static fn() => Settings::clientCallClass()::invoke($client, $method, $arguments),
+            );
 
             return;
         }
-        $stamp = new EventIdStamp();
+        $stamp = Settings::createStamp();
         $this->capturePortCall(
             $route,
-            [ClientCall::create($client, $arguments, $stamp->getEventId())],
-            fn(ClientCall $call, bool $alsoSends, bool $isQuiet = false): Envelope => $this->insert(
+            [Settings::clientCallClass()::create($client, $arguments, $stamp->getEventId())],
+            fn(object $call, bool $alsoSends, bool $isQuiet = false): Envelope => $this->insert(
                 new Envelope($call, [$stamp]),
                 Destination::port($route, 'send'),
                 $alsoSends,
                 $isQuiet,
             ),
-            static fn(array $calls) => ClientCall::invoke($client, $method, $calls[0]->arguments()),
+            static fn(array $calls) => Settings::clientCallClass()::invoke($client, $method, $calls[0]->arguments()),
             $traced,
         );
     }
@@ -300,7 +300,7 @@ class Outbox implements OutboxInterface
             &$stamps,
         ): string {
             $tracer->linkRow($traced[$key], $envelope = $store($message, $scope->alsoSends, true));
-            $stamps[$key] = $envelope->last(EventIdStamp::class);
+            $stamps[$key] = $envelope->last(Settings::stampClass());
 
             return $stamps[$key]->getEventId();
         };
@@ -372,7 +372,7 @@ class Outbox implements OutboxInterface
             $destination->server = $this->servers?->describe($destination->transports);
         }
         $note = $alsoSends && null !== $notes ? self::firstNote($envelope, $destination) : null;
-        $insert = fn(): EventIdStamp => $this->insertWithFreeId($envelope, $destination, $note);
+        $insert = fn(): object => $this->insertWithFreeId($envelope, $destination, $note);
         $stamp = $isQuiet ? $insert() : $this->transactions->storeMessage($insert);
         $this->legacySends?->watch(
             $stamp,
@@ -386,7 +386,7 @@ class Outbox implements OutboxInterface
             $this->scopes->tracer->noteRow($stamp, $check);
         }
 
-        return $envelope->withoutAll(EventIdStamp::class)->with($stamp);
+        return $envelope->withoutAll(Settings::stampClass())->with($stamp);
     }
 
     private static function firstNote(Envelope $envelope, Destination $destination): ?string
@@ -401,18 +401,19 @@ class Outbox implements OutboxInterface
         };
     }
 
-    private function insertWithFreeId(Envelope $envelope, Destination $destination, ?string $legacyNote): EventIdStamp
+    private function insertWithFreeId(Envelope $envelope, Destination $destination, ?string $legacyNote): object
     {
         $id =
-            EventId::parse($envelope->last(EventIdStamp::class)?->getEventId()) ?? EventId::of($envelope->getMessage());
-        $store = function (EventIdStamp $stamp) use ($envelope, $destination, $legacyNote): bool {
+            EventId::parse($envelope->last(Settings::stampClass())?->getEventId()) ??
+            EventId::of($envelope->getMessage());
+        $store = function (object $stamp) use ($envelope, $destination, $legacyNote): bool {
             $row = $this->factory->create($stamp->getEventId(), $envelope, $destination);
             $row->legacyNote = $legacyNote;
 
             return $this->repository->store($row);
         };
         // An id that is taken belongs to an earlier dispatch. This one is another message, and must not be dropped.
-        if (!$store($stamp = new EventIdStamp($id)) && !$store($stamp = new EventIdStamp())) {
+        if (!$store($stamp = Settings::createStamp($id)) && !$store($stamp = Settings::createStamp())) {
             throw new \RuntimeException(
                 sprintf(
                     'The outbox table refuses "%s". Has it a unique key besides its id, or a trigger?',

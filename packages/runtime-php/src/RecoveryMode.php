@@ -2,21 +2,17 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime;
+namespace Outboxify\Bundle;
 
-use App\Outbox\RecoverySettings;
-use App\Outbox\Runtime\Scope\ScopeSwitch;
+use Outboxify\Bundle\Scope\ScopeSwitch;
 
-/** @internal reads `RecoverySettings`, which a project without recovery does not have */
+/** @internal interprets the settings of recovery, which a project without recovery does not have */
 final class RecoveryMode
 {
-    /** Without this constant, a relay repeats every message. */
-    private const REPEAT = RecoverySettings::class . '::REPEAT';
-
     /** Whether the project has recovery, in either mode. */
     public static function isPresent(): bool
     {
-        return class_exists(RecoverySettings::class);
+        return null !== self::read('mode');
     }
 
     /** Whether the workers send nothing from the outbox, by the variable or by the kernel's environment. */
@@ -28,19 +24,20 @@ final class RecoveryMode
     /** Whether a send marks its row as sent, so only unconfirmed rows are sent later. A mistyped mode repeats none. */
     public static function recovers(): bool
     {
-        return self::isPresent() && (!self::relays() || \defined(self::REPEAT));
+        // Without a list, a relay repeats every message.
+        return self::isPresent() && (!self::relays() || null !== self::read('repeat'));
     }
 
     /** Whether the messages of handlers at outbox-only are sent. */
     public static function relays(): bool
     {
-        return !self::isPresent() || 'relay' === RecoverySettings::MODE;
+        return !self::isPresent() || 'relay' === self::read('mode');
     }
 
     /** @return list<class-string> the messages that the relay is asked to send again after their direct publish */
     public static function repeatedTypes(): array
     {
-        return self::recovers() && self::relays() ? \constant(self::REPEAT) : [];
+        return self::recovers() && self::relays() ? self::read('repeat') : [];
     }
 
     /** Like a route, an entry covers its subtypes. */
@@ -52,21 +49,18 @@ final class RecoveryMode
     /** Whether a relay would find rows from before recovery, which were sent before there were inboxes. */
     public static function needsCutOver(): bool
     {
-        $flag = RecoverySettings::class . '::NEEDS_CUT_OVER';
-
-        return !self::isPresent() || (self::relays() && \defined($flag) && true === \constant($flag));
+        return !self::isPresent() || (self::relays() && true === self::read('needs_cut_over'));
     }
 
     public static function keepSentDays(): int
     {
-        return RecoverySettings::KEEP_SENT_DAYS;
+        return self::read('keep_sent_days');
     }
 
-    /** Returns null if recovery leaves the inbox alone, as it does without the constant. */
+    /** Returns null if recovery leaves the inbox alone, as it does without the setting. */
     public static function keepInboxDays(): ?int
     {
-        $name = RecoverySettings::class . '::KEEP_INBOX_DAYS';
-        $days = \defined($name) ? \constant($name) : null;
+        $days = self::read('keep_inbox_days');
 
         return \is_int($days) && $days > 0 ? $days : null;
     }
@@ -79,5 +73,10 @@ final class RecoveryMode
         return filter_var($value ?? getenv('OUTBOX_RECOVERY_GRACE_MS'), \FILTER_VALIDATE_INT, [
             'options' => ['min_range' => 0, 'default' => 30000],
         ]);
+    }
+
+    private static function read(string $name): mixed
+    {
+        return Settings::find($name);
     }
 }

@@ -13,6 +13,10 @@ import { withSettings } from '../../scaffold/node/settings.js';
 import { generatedLibraries } from '../../generate/update/libraries.js';
 import { renderAgain } from '../../generate/update/render.js';
 import { layoutOf } from '../../scaffold/legacy/layouts.js';
+import { usesBundle } from '../../workspace/bundle.js';
+import { findBundleConfigs, readBundleOptions } from '../../scaffold/common/bundle-config.js';
+import { displayName } from '../../sql/identifiers.js';
+import type { TableRole } from '../../sql/tables.js';
 
 /** Warns of each edited file of a runtime, and of each runtime that differs from this version's. */
 export function findRuntimeProblems(context: CommandContext): readonly KeyedProblem[] {
@@ -47,15 +51,24 @@ function compareRuntime(context: CommandContext, service: ServiceConfig): readon
       ...text,
     });
   };
-  const { outbox, inbox, schema } = tablesOf(context.config, generated);
+  const tables = tablesOf(context.config, generated);
+  const { outbox, inbox, schema } = tables;
+  const otherTables = {
+    message: 'These settings name other tables than outboxify.json does.',
+    fix: 'Give both files the names that the database has.',
+  };
+  if (usesBundle(service)) {
+    const stated = readBundleOptions(context.workspace, service);
+    const differs = (role: TableRole): boolean =>
+      (stated[`${role}_table`] ?? displayName(tables, role)) !== displayName(tables, role);
+    const [file = ''] = findBundleConfigs(context.workspace, service);
+    if (differs('outbox') || differs('inbox')) report(runtimeEdited, file, otherTables);
+  }
   const outdated: string[] = [];
   for (const { file, content } of renderAgain(context, service, generated)) {
     const text = context.workspace.read(file);
     if (isSettingsFile(file) && text !== null && withSettings(text, { outbox, inbox, schema: schema ?? '' }) !== text)
-      report(runtimeEdited, file, {
-        message: 'These settings name other tables than outboxify.json does.',
-        fix: 'Give both files the names that the database has.',
-      });
+      report(runtimeEdited, file, otherTables);
     if (!isRuntimeCode(service, file)) continue;
     const recorded = generated.files.get(path.posix.relative(service.outbox, file));
     if (text !== null && isSameCode(file, withLf(text), content)) continue;

@@ -5,7 +5,7 @@ import { shellWord } from '../../core/invocation.js';
 import { getOrMake, oncePerObject } from '../../core/memo.js';
 import type { RewriteVerdict } from '../../plan/checklist.js';
 import { hasSymfonyCode } from '../../scaffold/common/php-application.js';
-import { classFile } from '../../scaffold/common/php-layout.js';
+import { describeMissingOutbox } from '../../scaffold/common/php-layout.js';
 import { hasCodeFor } from '../../scaffold/node/variants.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
@@ -99,7 +99,7 @@ export async function createPreview(
       return { possible: false, reasons: [{ code: 'database-unsupported', message }], patch: '' };
     }
     const missing = isOfPhp
-      ? `'${classFile(service, 'Outbox.php')}' is missing`
+      ? describeMissingOutbox(service)
       : missingTableCode(service, 'outbox', extensionOf(outboxLanguage(workspace, service)));
     const message = `${missing}. Run 'outboxify migration outbox --service ${shellWord(service.name)}${flagsOf(service)} --write' first.`;
     return {

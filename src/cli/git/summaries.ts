@@ -54,9 +54,14 @@ export function ciSummary(
 }
 
 export function updateSummary(
-  { moveRuntime = false, join = false },
+  { moveRuntime = false, join = false, bundle = false },
   packed: readonly { readonly tarball: string | null }[] = [],
 ): Description {
+  if (bundle)
+    return summary('outbox: move the runtime to the Composer bundle', 'update', () => [
+      'The bundle replaces the copied classes, and their constants become its configuration.',
+      'Queued messages and stored rows name no class that moves, so a revert of this change loses none.',
+    ]);
   const subject = moveRuntime ? 'move the runtime' : `update generated code to outboxify ${version()}`;
   return summary(`outbox: ${subject}`, 'update', (quote) => [
     ...packed.flatMap(({ tarball }) => (tarball === null ? [] : `The runtime's package is now ${quote(tarball)}.`)),

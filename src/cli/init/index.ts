@@ -9,7 +9,7 @@ import { count } from '../../report/figures.js';
 import { printable } from '../../report/text.js';
 import { configFileName, defaultConfig, readConfig } from '../../workspace/config.js';
 import { openWorkspace } from '../../workspace/disk.js';
-import { withoutUsualRuntime } from '../../workspace/layout.js';
+import { withSymfonyCopy, withoutUsualRuntime } from '../../workspace/layout.js';
 import { brokenManifests } from '../../workspace/manifests.js';
 import { detectServices, findGuesses, serviceAt, type Guess } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -23,7 +23,7 @@ import { databaseNotes, withDatabases } from './database.js';
 import { messengerNotes } from './messenger.js';
 import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 import { busName } from '../../workspace/bus-names.js';
-import { generatedFile } from '../../workspace/generated.js';
+import { hasGeneratedCode, generatedFile } from '../../workspace/generated.js';
 import { withWrittenOrms } from '../../generate/set-up/written-orm.js';
 import type { SavingFlag } from '../../core/invocation.js';
 import { nextFirstStep } from '../first-steps.js';
@@ -33,6 +33,7 @@ import { shareRuntimes, withPlace } from '../../generate/sharing/shared-runtime.
 import { usesPackage } from '../../workspace/runtime-package.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { installedSchema } from '../../workspace/package.js';
+import { usesBundle } from '../../workspace/bundle.js';
 
 /** `outboxify init`: detects, and writes `outboxify.json`. With `--force`, services are detected anew and the rest is kept. */
 export async function runInit(options: InitOptions): Promise<ExitCode> {
@@ -73,7 +74,15 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     options.runtime === 'package'
       ? dependOnRuntime(workspace, complete)
       : shareRuntimes(workspace, complete, options.sharedRuntime);
-  const config: Config = { ...kept, services: services.map(withoutUsualRuntime) };
+  // Until set-up, only the configuration can tell that a Symfony service is to get a copy.
+  const getsCopy = (service: ServiceConfig): boolean =>
+    service.orm === 'doctrine' &&
+    !hasGeneratedCode(workspace, service) &&
+    (options.runtime === undefined ? !usesBundle(service) : options.runtime === 'copy');
+  const stated = services.map((service) =>
+    getsCopy(service) ? withSymfonyCopy(service) : withoutUsualRuntime(service),
+  );
+  const config: Config = { ...kept, services: stated };
   const changes = await withExemptions({ workspace, config }, [
     {
       file,

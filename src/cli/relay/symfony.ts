@@ -16,7 +16,7 @@ import { renderSymfonyRelay } from '../../scaffold/symfony/place.js';
 import { planRelaySettings } from '../../generate/relay/settings.js';
 import { listCopies } from '../../plan/copies.js';
 import { readSymfonyRoutes } from '../../scaffold/symfony/whitelist.js';
-import { classFile, readClass } from '../../scaffold/common/php-layout.js';
+import { describeMissingOutbox, readClass } from '../../scaffold/common/php-layout.js';
 import { symfonyRelayParts, testClasses } from '../../scaffold/symfony/optional-parts.js';
 import { composerPackages } from '../../workspace/composer.js';
 import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generated.js';
@@ -51,7 +51,7 @@ export async function runSymfonyRelay(
   assertOptions(options, service);
   assertParts(service, options.with, [...Object.keys(symfonyRelayParts), 'monitoring']);
   if (!hasSymfonyCode(context.workspace, service, 'outbox')) {
-    throw new ToolError(`The service '${service.name}' has no '${classFile(service, 'Outbox.php')}'.`, {
+    throw new ToolError(`The service '${service.name}' has no outbox. ${describeMissingOutbox(service)}.`, {
       code: 'outbox-missing',
       hint: "Run 'outboxify migration outbox --write', then bring a handler to dual-publish.",
     });

@@ -38,6 +38,7 @@ import { commandLine } from '../../wizard/question.js';
 import { countText, durationText } from '../ops/lag.js';
 import { placedName } from '../../scaffold/common/php-layout.js';
 import { adviseNext } from '../embedding.js';
+import { usesBundle } from '../../workspace/bundle.js';
 
 /** The status for people. */
 export function statusText(progress: Progress, style: TextStyle): string {
@@ -152,6 +153,7 @@ function recoveryLines(service: ServiceFacts): readonly string[] {
 
 function relayText({ config, hasRelay, recovery }: ServiceFacts): string {
   if (recovery?.relay === 'inside') return 'inside the service';
+  if (hasRelay && usesBundle(config)) return 'in the bundle';
   if (hasRelay) return `${config.outbox}/${config.orm === 'doctrine' ? placedName(config, 'Relay') : 'relay'}`;
   return recovery?.unrecoveredTypes.length === 0 ? 'none (optional)' : 'no code yet';
 }

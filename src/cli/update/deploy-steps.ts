@@ -4,6 +4,7 @@ import { describeStampRisk } from '../../scaffold/symfony/stamp-risk.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { Description, Quote } from '../git/description.js';
+import { usesBundle } from '../../workspace/bundle.js';
 
 /** Returns what has to be done before the updated code of a service is deployed. */
 export function findDeploySteps(
@@ -13,7 +14,7 @@ export function findDeploySteps(
 ): readonly Reason[] {
   const stampers = changes.filter(({ file }) => file.endsWith('/Messenger/EventIdSubscriber.php'));
   // A move to Runtime/ also deletes the class in its old place.
-  const startsStamping = stampers.length > 0 && stampers.every(({ before }) => before === null);
+  const startsStamping = !usesBundle(service) && stampers.length > 0 && stampers.every(({ before }) => before === null);
   return startsStamping ? [{ code: 'deploy-stamp-first', message: describeStampRisk(workspace, service) }] : [];
 }
 

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
-import { ToolError } from '../../core/errors.js';
+import { UsageError, ToolError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { joinProblems } from '../../plan/join-problems.js';
@@ -40,6 +40,11 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
     ...chooseServices(context, options.service),
     ...(options.service === undefined ? generatedLibraries(context) : []),
   ];
+  if (options.bundle === true && services.every(({ service }) => service.orm !== 'doctrine'))
+    throw new UsageError("'--bundle' is for a Symfony service, and none is being updated.", {
+      code: 'option-not-possible',
+      hint: 'Leave it out.',
+    });
   const moved = movedRecords(context);
   const plans = [];
   let planned: readonly Change[] = [];
@@ -47,7 +52,7 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
   for (const { service: given, generated } of services) {
     // Services may share a runtime or the pool of a library, so each sees what the earlier ones did.
     const current = { ...context, config, workspace: planned.length > 0 ? withChanges(workspace, planned) : workspace };
-    const move = options.moveRuntime === true ? await planMove(current, given, generated, options) : null;
+    const move = await planMove(current, given, generated, options);
     const service = move?.service ?? given;
     if (move !== null)
       config = { ...config, services: config.services.map((each) => (each === given ? service : each)) };
@@ -108,7 +113,7 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
     changes: all,
     description: withDeploySteps(updateSummary(options, upgrades), [
       ...steps,
-      ...reasons.filter(({ code }) => code === 'runtime-overwritten'),
+      ...reasons.filter(({ code }) => ['runtime-overwritten', 'dependency-added'].includes(code)),
     ]),
     packings: upgrades,
   });

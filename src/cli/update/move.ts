@@ -11,6 +11,8 @@ import { planNodeMove } from '../../generate/legacy/move-node.js';
 import { planUpdate, type UpdatePlan } from '../../generate/update/plan.js';
 import { findSymfonyMove, planSymfonyMove } from '../../generate/legacy/symfony/move.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
+import { usesBundle } from '../../workspace/bundle.js';
+import { planBundleMove } from '../../generate/legacy/symfony/to-bundle.js';
 
 /** Returns the service with its runtime where it belongs; null if it is there. */
 export function findMove(
@@ -33,14 +35,16 @@ export function findMove(
   return { ...withoutRuntime(service), runtime, ...(runtimeImport === undefined ? {} : { runtimeImport }) };
 }
 
-/** Returns the update that also moves a service's runtime, and the service after it; null if there is nothing to move. */
+/** Returns the update that also moves a service's runtime, and the service after it; null if there is nothing to move, or that was not asked. */
 export async function planMove(
   context: CommandContext,
   from: ServiceConfig,
   generated: GeneratedCode,
   options: UpdateOptions,
 ): Promise<(UpdatePlan & { readonly service: ServiceConfig }) | null> {
-  const to = findMove(context, from, options);
+  if (options.bundle === true && from.orm === 'doctrine' && !usesBundle(from))
+    return planBundleMove(context, from, generated, options);
+  const to = options.moveRuntime === true ? findMove(context, from, options) : null;
   if (to === null) return null;
   if (from.orm !== 'doctrine')
     return { service: to, ...(await planNodeMove(context, { from, to, generated }, options)) };

@@ -7,6 +7,8 @@ import { hasTableCode } from '../../scaffold/node/table-code.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { isExported } from '../../workspace/entry.js';
 import { layoutOf } from '../../scaffold/legacy/layouts.js';
+import { usesBundle } from '../../workspace/bundle.js';
+import { hasSymfonyCode } from '../../scaffold/common/php-application.js';
 
 export const NOTICE =
   'The service will itself send an event that was stored but not sent within 30 s; a subscriber gets a duplicate only if the process died just after a send, or if a send failed that had arrived.';
@@ -48,7 +50,12 @@ export function withRecovery(
     { code: 'recovery', message: NOTICE },
     { code: 'recovery-alert', message: describeAlert(given) },
   ];
-  if (plan.changes.some(({ file, before }) => before === null && file.endsWith('/RecoverySettings.php')))
+  const startsBundle =
+    usesBundle(given) && role === 'outbox' && plan.code.length > 0 && !hasSymfonyCode(workspace, given, role);
+  if (
+    startsBundle ||
+    plan.changes.some(({ file, before }) => before === null && file.endsWith('/RecoverySettings.php'))
+  )
     return { ...plan, followUps };
   const service = { ...given, database: plan.database };
   const isJoined = joinExports(plan.code).length > 0 || isExported(workspace, service, 'joinPool');

@@ -32,7 +32,7 @@ import { planMigration, type MigrationPlan, type MigrationRequest } from './plan
 import { findPlatformRefusals, takePackage, takePackageIfNeeded, type TakenPackage } from './runtime-form.js';
 import { planDependency, type Dependency } from '../sharing/runtime-dependency.js';
 import { packagePlace, usesPackage } from '../../workspace/runtime-package.js';
-import { checkSymfonyCode } from './symfony.js';
+import { withPossibleRuntime, checkSymfonyCode } from './symfony.js';
 import { planTenants } from './tenants.js';
 import { withoutUnusedRoutes } from './unused-routes.js';
 import { withSlots } from './route-slots.js';
@@ -96,7 +96,8 @@ export async function planSetUp(
 ): Promise<SetUp> {
   const written = await withWrittenOrm(analyser, project, chosen);
   const { form } = wishes;
-  const service = inImportedLayout(project.workspace, form === undefined ? written : { ...written, form });
+  const imported = inImportedLayout(project.workspace, form === undefined ? written : { ...written, form });
+  const service = withPossibleRuntime(project.workspace, imported);
   const plan = (taken: TakenPackage | null): Promise<SetUp> =>
     planFor(analyser, project, { chosen, service: taken?.service ?? service, taken }, wishes);
   const first = await plan(takePackageIfNeeded(project, service));

@@ -5,13 +5,24 @@ import { isSameCode } from '../../editing/same-code.js';
 import { planTableSettings } from '../../scaffold/common/php-settings.js';
 import { hasSymfonyCode, outboxNamespace } from '../../scaffold/common/php-application.js';
 import { describeStampRisk } from '../../scaffold/symfony/stamp-risk.js';
-import { readGenerated } from '../../workspace/generated.js';
+import { hasGeneratedCode, readGenerated } from '../../workspace/generated.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { getsRecovery } from '../../scaffold/symfony/place.js';
 import { planWiring } from '../../scaffold/symfony/plan-wiring.js';
 import type { Change } from '../../workspace/sink.js';
 import { supports } from '../../scaffold/api-level.js';
+import { usesBundle } from '../../workspace/bundle.js';
+import { readBundleOptions } from '../../scaffold/common/bundle-config.js';
+import { chain, withChanges } from '../../workspace/changes.js';
+import { planConfiguration, planInstallation, type Installation } from '../bundle/install.js';
+import { toFirstOptions } from '../bundle/options.js';
+import { planRegistration } from '../bundle/registration.js';
+import { withSymfonyCopy } from '../../workspace/layout.js';
+import { hasOwnBundleSource } from '../../scaffold/symfony/bundle-files.js';
+import type { ServiceConfig } from '../../core/config.js';
+import type { WiringFile } from '../../scaffold/common/php-target.js';
+import type { Workspace } from '../../workspace/workspace.js';
 
 interface Checked {
   /** Edits of the project's own configuration. */
@@ -29,28 +40,60 @@ export const WHERE_RECOVERY_RUNS = {
 /** Returns what stands against the generated PHP, what wires it in, and what is left to do by hand. */
 export function checkSymfonyCode(request: MigrationRequest, plan: MigrationPlan): Checked {
   if (request.service.orm !== 'doctrine' || plan.code.length === 0) return { changes: [], refusals: [], followUps: [] };
-  const { changes, problems, kernels } = planWiring(request.workspace, request.service);
+  const { changes, problems, kernels, files } = planWiring(request.workspace, request.service);
   const skipped = kernels.flatMap(({ lack }) =>
     lack === null
       ? []
       : { code: 'kernel-skipped', message: `One kernel gets no ${request.role}: ${lack.text}, if it needs one.` },
   );
-  const { workspace, service, config, role } = request;
-  const settings = hasSymfonyCode(workspace, service, role)
-    ? []
-    : planTableSettings({ workspace, service, tables: config.tables }, role);
+  const settings = planSettings({ ...request, workspace: withChanges(request.workspace, changes) }, plan, files);
   return {
-    changes: [...changes, ...settings],
-    refusals: [...foreignFiles(request, plan), ...olderSharedCode(request, plan)],
-    followUps: [...problems, ...skipped, ...findManualSteps(request, plan)],
+    changes: chain(changes, settings.changes),
+    refusals: [...foreignFiles(request, plan), ...foreignConfigs(request, files), ...olderSharedCode(request, plan)],
+    followUps: [...settings.steps, ...problems, ...skipped, ...findManualSteps(request, plan)],
   };
+}
+
+function planSettings(
+  { workspace, service, config: { tables }, role }: MigrationRequest,
+  { isThere }: MigrationPlan,
+  files: readonly WiringFile[],
+): Installation {
+  const target = { workspace, service, tables };
+  const isNew = !hasSymfonyCode(workspace, service, role);
+  if (!usesBundle(service)) return { changes: isNew ? planTableSettings(target, role) : [], steps: [] };
+  const options = isNew
+    ? toFirstOptions(target, role, { stated: readBundleOptions(workspace, service), hasTable: isThere })
+    : {};
+  const configuration = planConfiguration(workspace, service, files, options);
+  // A new version is left to `update`, which replaces the bundle's files too.
+  const { changes, steps } = planInstallation(workspace, service, { keepsVersion: true });
+  return { changes: [...configuration, ...changes], steps };
+}
+
+/** A new service gets a copy of the runtime if the bundle cannot be added to each of its kernels. */
+export function withPossibleRuntime(workspace: Workspace, service: ServiceConfig): ServiceConfig {
+  if (!usesBundle(service) || hasGeneratedCode(workspace, service) || hasOwnBundleSource(workspace, service))
+    return service;
+  return planRegistration(workspace, service).unlisted.length === 0 ? service : withSymfonyCopy(service);
+}
+
+function foreignConfigs({ workspace, service }: MigrationRequest, files: readonly WiringFile[]): readonly Reason[] {
+  if (!usesBundle(service)) return [];
+  return files
+    .filter(({ file }) => workspace.read(file)?.includes('stamp_class') === false)
+    .map(({ file }) => ({
+      code: 'file-exists',
+      message: `'${file}' exists, and outboxify did not write it. Rename it.`,
+    }));
 }
 
 function findManualSteps(
   { workspace, service, config, role }: MigrationRequest,
   plan: MigrationPlan,
 ): readonly Reason[] {
-  if (!plan.changes.some(({ file }) => isInFolder(file, service.outbox))) return [];
+  const addsCode = plan.changes.some(({ file }) => isInFolder(file, service.outbox));
+  if (!addsCode && hasSymfonyCode(workspace, service, role)) return [];
   const stamp = `${outboxNamespace(workspace, service) ?? ''}\\EventIdStamp`;
   const deployFirst = { code: 'deploy-stamp-first', message: describeStampRisk(workspace, service) };
   const ofInbox = [

@@ -25,7 +25,7 @@ export function dependOnRuntime(workspace: Workspace, given: readonly ServiceCon
   );
   const users = given.filter((each) => obstacles.get(each) === null);
   const reasons = [...obstacles.values()].filter((each) => each !== null);
-  if (users.length === 0 && !given.some((each) => wouldPublishTarball(workspace, each)))
+  if (users.length === 0 && !given.some((each) => each.orm === 'doctrine' || wouldPublishTarball(workspace, each)))
     throw new UsageError(reasons.join(' ') || 'No Node service with a supported ORM or driver was found.', {
       code: 'option-not-possible',
       hint: "Leave out '--runtime package' to get a copy of the runtime.",

@@ -83,7 +83,7 @@ function isIgnored(workspace: Workspace, ignoreFile: string, file: string): bool
     .ignores(file);
 }
 
-function unignore(workspace: Workspace, file: string, pattern: string): Change[] {
+export function unignore(workspace: Workspace, file: string, pattern: string): Change[] {
   return isIgnored(workspace, file, pattern) ? appendLine(workspace, file, `!${pattern}`) : [];
 }
 

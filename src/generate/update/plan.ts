@@ -22,10 +22,10 @@ import type { Workspace } from '../../workspace/workspace.js';
 import type { Project } from '../project.js';
 import { withOwnValues } from './own-values.js';
 import { renderAgain } from './render.js';
-import { planWiring } from '../../scaffold/symfony/plan-wiring.js';
 import { sharersOf } from '../../scaffold/node/runtime-kind.js';
 import { withSettings } from '../../scaffold/node/settings.js';
 import { findInlineDatabase, withoutInlineDatabase } from '../../scaffold/legacy/inline-settings.js';
+import { planSymfonyWiring } from './symfony-wiring.js';
 
 /** What brings the generated code of one service up to date. */
 export interface UpdatePlan {
@@ -130,7 +130,10 @@ export async function planUpdate(
     const text = changes.find((change) => change.file === file)?.after ?? workspace.read(file);
     return !isRuntimeCode(service, file) || (text !== null && isSameCode(file, withLf(text), content));
   });
-  const wiring = service.orm === 'doctrine' ? planWiring(workspace, service) : { changes: [], problems: [] };
+  const wiring =
+    service.orm === 'doctrine'
+      ? planSymfonyWiring({ workspace, service, tables: tablesOf(context.config, generated) }, generated)
+      : { changes: [], problems: [] };
   return {
     changes: [...(await formatNewChanges(workspace, changes)), ...entry, ...wiring.changes],
     generated: {

@@ -18,6 +18,10 @@ import { findOuterUsers, outerFolders } from '../../workspace/php-sources.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { isPhp } from '../engine/languages.js';
 import { PhpProject } from './shared/source/project.js';
+import { usesBundle } from '../../workspace/bundle.js';
+import { readBundleOptions } from '../../scaffold/common/bundle-config.js';
+import { toStrings } from '../../workspace/json.js';
+import { withoutPhpComments } from '../../scaffold/common/php-values.js';
 
 export interface UnstampedMessage extends Place {
   readonly subscriber: Subscriber;
@@ -75,9 +79,10 @@ function findApplications(workspace: Workspace): readonly Placed[] {
   const roots = foldersWith('composer.json').sort((a, b) => b.length - a.length);
   return foldersWith('EventIdStamp.php')
     .map((outbox) => ({
-      ...symfonyLayout(workspace, outbox),
+      outbox,
       root: roots.find((root) => isInFolder(outbox, root)) ?? findOuterUsers(workspace, outbox)[0] ?? '.',
     }))
+    .map((place) => ({ ...place, ...symfonyLayout(workspace, place) }))
     .sort((a, b) => b.root.length - a.root.length);
 }
 
@@ -111,11 +116,10 @@ function findUnstoredDispatches(workspace: Workspace, result: ScanResult): reado
  */
 function createCauseFinder(workspace: Workspace, service: Placed): (name: string) => UnstampedMessage['cause'] | null {
   const stamping = readClass(workspace, service, 'Messenger/EventIdSubscriber.php');
-  const skipped = parseSkippedTransports(workspace.read(settingFile(service, 'SKIPPED_TRANSPORTS')) ?? '');
+  const { skipped, readsOwnId } = readIdSettings(workspace, service);
   if (stamping !== null && skipped.length === 0) return () => null;
   const project = new PhpProject(workspace, service.root);
   const { routing } = readSymfonySettings(workspace, service.root).messenger;
-  const readsOwnId = !/const \w*PROPERTY = null/.test(workspace.read(settingFile(service, 'EVENT_ID_PROPERTY')) ?? '');
   return (name) => {
     const lineage = project.classesNamed(name).flatMap((each) => project.lineage(each.name));
     const texts = lineage
@@ -146,9 +150,16 @@ function routedTransports(
   return routing.get(wildcard);
 }
 
-function parseSkippedTransports(text: string): readonly string[] {
-  const code = text.replace(/\/\*[^]*?\*\/|(?:\/\/|#(?!\[)).*/g, '');
-  return quotedWords(/\bSKIPPED_TRANSPORTS\s*=([^;]*)/.exec(code)?.[1] ?? '');
+function readIdSettings(workspace: Workspace, service: Placed): { skipped: readonly string[]; readsOwnId: boolean } {
+  if (usesBundle(service)) {
+    const options = readBundleOptions(workspace, service);
+    return { skipped: toStrings(options['skipped_transports']), readsOwnId: options['event_id_property'] !== null };
+  }
+  const code = withoutPhpComments(workspace.read(settingFile(service, 'SKIPPED_TRANSPORTS')) ?? '');
+  return {
+    skipped: quotedWords(/\bSKIPPED_TRANSPORTS\s*=([^;]*)/.exec(code)?.[1] ?? ''),
+    readsOwnId: !/const \w*PROPERTY = null/.test(workspace.read(settingFile(service, 'EVENT_ID_PROPERTY')) ?? ''),
+  };
 }
 
 function quotedWords(text: string): string[] {

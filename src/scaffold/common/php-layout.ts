@@ -2,6 +2,9 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
+import { bundleFolder, usesBundle } from '../../workspace/bundle.js';
+import { readBundleOptions } from './bundle-config.js';
+import { hasPackageFile, readPackageFile } from '../../workspace/package.js';
 
 export type Placed = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
 
@@ -9,8 +12,15 @@ export type Placed = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
 const OUTSIDE_RUNTIME =
   /^(?:Routes|Events|(?:Outbox|Storage|Recovery)Settings|OutboxInterface|InboxInterface|BeforeCommit|ClientCall|EventIdStamp)\b/;
 
+const OF_OUTBOX = /^(?:Outbox\.php|Relay\/)/;
+
 export function isRuntimeClass(name: string): boolean {
   return !OUTSIDE_RUNTIME.test(name);
+}
+
+/** The bundle has the interfaces too. */
+export function isInBundle(service: Placed, name: string): boolean {
+  return usesBundle(service) && (isRuntimeClass(name) || /^(?:Out|In)boxInterface\b/.test(name));
 }
 
 /** Returns a class's path relative to the outbox folder. */
@@ -19,9 +29,24 @@ export function placedName({ runtime }: Placed, name: string): string {
 }
 
 export function classFile(service: Placed, name: string): string {
+  if (isInBundle(service, name)) return joinPath(service.root, bundleFolder, 'src', name);
   return joinPath(service.outbox, placedName(service, name));
 }
 
-export function readClass(workspace: Pick<Workspace, 'read'>, service: Placed, name: string): string | null {
-  return workspace.read(classFile(service, name));
+/** Returns null if the service lacks the class. The bundle need not be installed, so its classes are read from outboxify. */
+export function readClass(workspace: Pick<Workspace, 'read' | 'files'>, service: Placed, name: string): string | null {
+  if (!isInBundle(service, name)) return workspace.read(classFile(service, name));
+  const option = name === 'Inbox.php' ? 'inbox_table' : OF_OUTBOX.test(name) ? 'outbox_table' : 'stamp_class';
+  const source = `packages/runtime-php/src/${name}`;
+  const isOn = Object.entries(readBundleOptions(workspace, service)).some(
+    ([key, value]) => key === option && value !== null,
+  );
+  return isOn && hasPackageFile(source) ? readPackageFile(source) : null;
+}
+
+/** Says what shows that a service has no outbox, as a sentence without its full stop. */
+export function describeMissingOutbox(service: Placed): string {
+  return usesBundle(service)
+    ? "No outbox.yaml sets the bundle's 'outbox_table'"
+    : `'${classFile(service, 'Outbox.php')}' is missing`;
 }

@@ -25,10 +25,36 @@ export function renderFlatClasses(
 
 function renderFlatClass(target: SymfonyTarget, name: string): string {
   const needlessImports = name.includes('/') ? /^use App\\Outbox\\\w+Settings;\n/gm : /^use App\\Outbox\\\w+;\n/gm;
-  return flattenNames(name.endsWith('boxInterface.php') ? renderInterface(name) : readSource(name))
+  return flattenNames(name.endsWith('boxInterface.php') ? renderInterface(name) : withOwnConstants(readSource(name)))
     .replace(/\b(?:Outbox|Storage)Settings::(\w+)/g, (_, setting: string) => renderSetting(target, setting))
     .replace(needlessImports, '')
     .replace(/\n{3}/, '\n\n');
+}
+
+/** The settings that a team may have edited in the class, each with its name and comment there. */
+const CONSTANTS = [
+  [/StorageSettings::(?:OUT|IN)BOX_TABLE/g, 'TABLE', ''],
+  [/StorageSettings::LEADER_LOCK/g, 'RESOURCE', ''],
+  [
+    /OutboxSettings::EVENT_ID_PROPERTY/g,
+    'PROPERTY',
+    '    /** The property or getter in which a message keeps its own id. Null if `eventId` means something else here. */\n',
+  ],
+  [
+    /OutboxSettings::SKIPPED_TRANSPORTS/g,
+    'SKIPPED_TRANSPORTS',
+    '    /**\n     * Transports whose consumers cannot load EventIdStamp, and would reject a message with it. Stored messages keep\n     * theirs.\n     */\n',
+  ],
+] as const;
+
+function withOwnConstants(source: string): string {
+  return CONSTANTS.reduce((text, [pattern, name, comment]) => {
+    const [setting] = text.match(pattern) ?? [];
+    if (setting === undefined) return text;
+    return text
+      .replaceAll(setting, `self::${name}`)
+      .replace(/^\{\n/m, `{\n${comment}    private const ${name} = ${setting};\n\n`);
+  }, source);
 }
 
 export function flattenNames(text: string): string {

@@ -37,7 +37,11 @@ export function checkKernels(workspace: Workspace, root: string): readonly Check
   const isOrmUnseen = hasUnseenOrm(workspace, root, containers);
   return containers.map((container) => {
     const wiringFiles = container.documents
-      .filter(({ content }) => entriesOf(content.get('services')).some(([id]) => id === 'outbox.senders_locator'))
+      .filter(
+        ({ content }) =>
+          valueAt(content, 'outboxify', 'stamp_class') !== undefined ||
+          entriesOf(content.get('services')).some(([id]) => id === 'outbox.senders_locator'),
+      )
       .map(({ file }) => file);
     const name = container.kernel.file ?? container.kernel.configDir;
     const [manager = null, second] = findEntityManagers(container.documents);

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import type { TableRole } from '../../sql/tables.js';
 import { isInFolder } from '../../workspace/paths.js';
-import { placedName, readClass } from '../common/php-layout.js';
+import { isInBundle, placedName, readClass } from '../common/php-layout.js';
 import type { SymfonyTarget } from '../common/php-target.js';
 import { isAlwaysInFlat } from '../legacy/flat-php.js';
 
@@ -69,7 +69,9 @@ function findCalledClasses(target: SymfonyTarget, role: TableRole): readonly str
   const generated = workspace
     .files()
     .flatMap((file) => (file.endsWith('/EventIdStamp.php') ? path.posix.dirname(file) : []));
-  let unneeded = CALLED[role].filter(({ names }) => !hasClass(target, names[0]));
+  let unneeded = CALLED[role].filter(
+    ({ names }) => !isInBundle(target.service, names[0]) && !hasClass(target, names[0]),
+  );
   for (const file of workspace.files()) {
     if (unneeded.length === 0) break;
     if (!/\.php$|(?:^|\/)config\/.*\.ya?ml$/.test(file) || /(?:^|\/)(?:vendor|var)\//.test(file)) continue;

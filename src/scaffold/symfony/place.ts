@@ -10,9 +10,12 @@ import { renderSymfonyDeployment } from './deployment.js';
 import { classFile, placedName, readClass } from '../common/php-layout.js';
 import { fillSettings } from '../common/php-settings.js';
 import { mustReplace, readSource } from '../common/php-sources.js';
-import { sortImports } from './import-order.js';
+import { sortImports } from '../common/import-order.js';
 import type { SymfonyTarget } from '../common/php-target.js';
 import { layoutOf } from '../legacy/layouts.js';
+import { bundleNamespace, usesBundle } from '../../workspace/bundle.js';
+import { readBundleOptions } from '../common/bundle-config.js';
+import { renderBundle } from './bundle-files.js';
 
 /** What both the outbox and the inbox need. */
 const shared = [
@@ -63,6 +66,9 @@ const shared = [
   'Trace/Tracer.php',
   'Trace/TraceRecord.php',
 ];
+
+/** All that an application with the bundle has in its own namespace. */
+const OWN_CLASSES = ['EventIdStamp.php', 'ClientCall.php', 'BeforeCommit.php'];
 
 const own: Readonly<Record<TableRole, readonly string[]>> = {
   outbox: [
@@ -139,12 +145,13 @@ export function renderSymfonyFiles(target: SymfonyTarget, role: TableRole): NewF
   return [
     ...placeClasses(target, [...shared, ...own[role], ...optionalClasses(target, role)]),
     ...(role === 'outbox' && getsRecovery(target) ? renderSymfonyRecovery(target) : []),
-    ...placeWiring(target),
+    ...(usesBundle(target.service) ? renderBundle(target.workspace, target.service) : placeWiring(target)),
   ];
 }
 
 /** A new outbox has recovery. One of an earlier release has it only after `outboxify recovery`. */
 export function getsRecovery(target: SymfonyTarget): boolean {
+  if (usesBundle(target.service)) return readBundleOptions(target.workspace, target.service)['mode'] !== null;
   const isNew = target.recorded === undefined && !own.outbox.some((name) => hasClass(target, name));
   return isNew || hasClass(target, 'RecoverySettings.php');
 }
@@ -200,12 +207,19 @@ export function renderSymfonyTest(target: SymfonyTarget, role: TableRole): NewFi
 
 /** Returns all that a service was given, as it would be written today. */
 export function renderSymfonyAgain(target: SymfonyTarget): readonly NewFile[] {
-  const has = (name: string): boolean => target.recorded?.has(placedName(target.service, name)) === true;
+  const isBundle = usesBundle(target.service);
+  const has = (name: string): boolean =>
+    isBundle ? hasClass(target, name) : target.recorded?.has(placedName(target.service, name)) === true;
   // With recovery, only the deployment units show that `outboxify relay` has run.
-  const hasRelay = has('RecoverySettings.php')
-    ? [...(target.recorded?.keys() ?? [])].some((name) => name.endsWith('deploy/outbox-purge.sh'))
-    : has('Relay/Relay.php');
+  const hasRelay =
+    isBundle || has('RecoverySettings.php')
+      ? [...(target.recorded?.keys() ?? [])].some((name) => name.endsWith('deploy/outbox-purge.sh'))
+      : has('Relay/Relay.php');
   const rendered = [
+    // Queued messages need the stamp even if the configuration is gone.
+    ...(isBundle
+      ? [...placeClasses(target, OWN_CLASSES.filter(has)), ...renderBundle(target.workspace, target.service)]
+      : []),
     ...(has('Outbox.php') ? renderSymfonyFiles(target, 'outbox') : []),
     ...(has('Integration/Mapping.php') ? renderSymfonyIntegration(target) : []),
     ...(has('Inbox.php') ? renderSymfonyFiles(target, 'inbox') : []),
@@ -214,19 +228,20 @@ export function renderSymfonyAgain(target: SymfonyTarget): readonly NewFile[] {
   return [...new Map(rendered.map((each) => [each.file, each])).values()];
 }
 
-/** Returns the named classes in the service's namespace. */
+/** Returns the named classes in the service's namespace, except those that its bundle has. */
 export function placeClasses(target: SymfonyTarget, names: readonly string[]): NewFile[] {
   const { workspace, service } = target;
   const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
   const has = (name: string): boolean => names.includes(name) || hasClass(target, name);
   const render = (name: string): string => {
     const text = readSource(name);
+    if (usesBundle(service)) return text.replaceAll('App\\Outbox\\Runtime', bundleNamespace);
     if (name === 'OutboxInterface.php' && has('ClientCall.php'))
       return mustReplace(text, ' {}', ', Runtime\\ClientMethods {}');
     if (name === 'RecoverySettings.php' && !purgesInbox(target)) return mustReplace(text, INBOX_RETENTION, '');
     return /^(?:Outbox|Storage)Settings\./.test(name) ? fillSettings(target, text) : text;
   };
-  const wanted = [...new Set(names)];
+  const wanted = [...new Set(names)].filter((name) => !usesBundle(service) || OWN_CLASSES.includes(name));
   const sources = renderFlatClasses(target, wanted) ?? wanted.map((name) => [name, render(name)] as const);
   return sources.map(([name, source]) => {
     const text = sortImports(keepRowName(source, has)).replace(/(?<=^(?:namespace|use) )App\\Outbox\b/gm, namespace);

@@ -13,6 +13,8 @@ import { isBeside, type Workspace } from '../../workspace/workspace.js';
 import { addExclusion, addImport } from '../../editing/symfony/config-edits.js';
 import { checkKernels, type CheckedKernel } from './kernel-needs.js';
 import type { WiringFile } from '../common/php-target.js';
+import { usesBundle } from '../../workspace/bundle.js';
+import { findBundleConfigs } from '../common/bundle-config.js';
 
 /** How the generated services get into every kernel that can run them, and stay out of the others. */
 export interface WiringPlan {
@@ -66,8 +68,8 @@ function keepExisting({ workspace, service, kernels, files }: Draft): void {
   const recorded = [...(readGenerated(workspace, service)?.files.keys() ?? [])]
     .map((name) => joinPath(service.outbox, name))
     .filter((file) => /(?:^|\/)outbox[\w-]*\.(?:ya?ml|php)$/.test(file));
-  for (const file of [...recorded, usualWiring(workspace, service).file]) {
-    if (workspace.read(file)?.includes('outbox.senders_locator') !== true) continue;
+  for (const file of [...recorded, ...findBundleConfigs(workspace, service), usualWiring(workspace, service).file]) {
+    if (!/outbox\.senders_locator|stamp_class/.test(workspace.read(file) ?? '')) continue;
     const user = kernels.find(({ wiringFiles }) => wiringFiles.includes(file));
     files.set(file, { file, entityManager: user?.entityManager ?? null });
   }
@@ -170,8 +172,9 @@ function importInto(draft: Draft, hosts: readonly string[], fits: (file: string)
 /** The last definition of a class wins, and a kernel that registers the classes without their wiring does not compile. */
 function excludeFromResources(draft: Draft): void {
   const { outbox } = draft.service;
+  const sample = usesBundle(draft.service) ? 'Routes/AnyRoute.php' : 'Messenger/EventIdSubscriber.php';
   const resources = draft.kernels.flatMap((kernel) =>
-    findResources(kernel, classFile(draft.service, 'Messenger/EventIdSubscriber.php')).filter(
+    findResources(kernel, classFile(draft.service, sample)).filter(
       ({ file, isAutomatic }) => !kernel.wiringFiles.includes(file) && (kernel.lack !== null || !isAutomatic),
     ),
   );

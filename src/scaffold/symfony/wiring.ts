@@ -8,8 +8,8 @@ import { outboxNamespace } from '../common/php-application.js';
 import { mustReplace } from '../common/php-sources.js';
 import type { WiringFile } from '../common/php-target.js';
 import { layoutOf } from '../legacy/layouts.js';
+import { usesBundle } from '../../workspace/bundle.js';
 
-/** A configuration file that registers the generated services. */
 /** Returns config/packages/outbox.yaml, or outbox.php for a project without YAML, which may lack the Yaml component. */
 export function usualWiring(workspace: Workspace, { root }: ServiceConfig): WiringFile {
   const folder = joinPath(root, 'config/packages');
@@ -28,7 +28,7 @@ export function renderWiring(
   const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
   const resource = `${path.posix.relative(folder, service.outbox)}/`;
   const isPhp = file.endsWith('.php');
-  let text = readTemplate(isPhp ? 'symfony/outbox.config.php' : 'symfony/outbox.yaml');
+  let text = readTemplate(`symfony/${usesBundle(service) ? 'bundle' : 'outbox'}.${isPhp ? 'config.php' : 'yaml'}`);
   text = layoutOf(service).adaptPhpNames(text);
   text = mustReplace(text, 'App\\Outbox', namespace);
   text = mustReplace(text, '../../src/Outbox/', resource.replaceAll("'", isPhp ? "\\'" : "''"));

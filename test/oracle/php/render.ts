@@ -9,7 +9,7 @@ export const controllerOf = ({ seed }: Program): string => `App\\P${seed}\\Contr
 const IMPORTS = [
   'App\\Entity\\Item',
   ...['AddItem', 'Changed', 'Event', 'Placed', 'Queued'].map((name) => `App\\Message\\${name}`),
-  'App\\Outbox\\Runtime\\Outbox',
+  'Outboxify\\Bundle\\Outbox',
   'App\\Repository\\ItemRepository',
   'Doctrine\\DBAL\\Connection',
   'Doctrine\\ORM\\EntityManagerInterface',

@@ -9,6 +9,7 @@ import { temporaryProject } from '../../project.js';
 import { installStack, phpString } from '../../symfony/vendor.js';
 import { service } from '../service.js';
 import { target, type Dialect, type Target } from '../target.js';
+import { planBundleOptions, type BundleOptions } from '../../../src/scaffold/common/bundle-config.js';
 
 export const php = await service('php');
 
@@ -113,9 +114,14 @@ export class Shop {
   }
 
   removeRepeatList(): void {
-    const file = path.join(this.root, 'src/Outbox/RecoverySettings.php');
-    if (!existsSync(file)) return;
-    writeFileSync(file, readFileSync(file, 'utf8').replace(/^.*const REPEAT[^;]*;.*\n/m, ''));
+    this.configure({ repeat: null });
+  }
+
+  /** Sets options of the bundle. The container is built again at its next use. */
+  configure(options: BundleOptions): void {
+    for (const { file, after } of planBundleOptions(openWorkspace(this.root, { exclude: [] }), { root: '.' }, options))
+      writeFileSync(path.join(this.root, file), after ?? '');
+    rmSync(path.join(this.root, 'var/cache'), { recursive: true, force: true });
   }
 
   /** Empties the tables and forgets what was sent. */
@@ -208,7 +214,7 @@ export class Shop {
     const messages = ['OrderPlaced', 'OrderShipped', 'StockChanged', 'Reminder', 'Document'];
     const { newFiles } = symfonyRuntimeChanges(
       openWorkspace(this.root, { exclude: [] }),
-      { root: '.', outbox: 'src/Outbox', runtime: 'src/Outbox/Runtime' },
+      { root: '.', outbox: 'src/Outbox', runtime: 'outboxify-bundle' },
       { messages: messages.map((name) => `Acme\\Shop\\Message\\${name}`), ports: ['Acme\\Shop\\Bus\\EventBus'] },
     );
     mkdirSync(path.join(this.root, 'src/Outbox/Routes'));

@@ -74,7 +74,7 @@ const services = String.raw`
     Acme\Shop\Subscribers\Trial:
         public: true
         arguments: ['@messenger.routable_message_bus']
-    Acme\Shop\Outbox\Runtime\Doctrine\InboxClaims:
+    Outboxify\Bundle\Doctrine\InboxClaims:
         arguments: { $claimWaitSeconds: '%env(float:CLAIM_WAIT)%' }
     logger:
         class: Symfony\Component\HttpKernel\Log\Logger

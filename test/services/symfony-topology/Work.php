@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace Acme\Shop\Topology;
 
-use Acme\Shop\Outbox\InboxInterface;
+use Outboxify\Bundle\InboxInterface;
 use Symfony\Component\Messenger\MessageBusInterface;
 
 /** Several services of this class share one name in the inbox. */

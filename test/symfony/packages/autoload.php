@@ -13,6 +13,10 @@ return static function (string $project): void {
         'Symfony\\Component\\Messenger\\' => __DIR__.'/Messenger',
         'Outboxify\\Test\\' => __DIR__,
     ];
+    // A test that runs Composer gets the bundle from there.
+    if (!is_dir("$project/vendor/composer")) {
+        $folders['Outboxify\\Bundle\\'] = "$project/outboxify-bundle/src";
+    }
     $manifest = json_decode(file_get_contents("$project/composer.json"), true, 512, JSON_THROW_ON_ERROR);
     foreach ($manifest['autoload']['psr-4'] as $prefix => $folder) {
         $folders[$prefix] = "$project/$folder";

@@ -16,7 +16,9 @@ return static function (?string $project): void {
 
         return;
     }
-    require_once __DIR__.'/Composer/InstalledVersions.php';
+    if (!class_exists(Composer\InstalledVersions::class)) {
+        require_once __DIR__.'/Composer/InstalledVersions.php';
+    }
     $packages = [
         'Doctrine/ORM',
         'Predis',

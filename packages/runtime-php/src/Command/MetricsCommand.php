@@ -2,10 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Command;
+namespace Outboxify\Bundle\Command;
 
-use App\Outbox\Runtime\Relay\Metrics;
-use App\Outbox\Runtime\Relay\RelayOptions;
+use Outboxify\Bundle\Relay\Metrics;
+use Outboxify\Bundle\Relay\RelayOptions;
 use Symfony\Component\Console\Attribute\AsCommand;
 use Symfony\Component\Console\Command\Command;
 use Symfony\Component\Console\Input\InputInterface;

@@ -2,9 +2,9 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Command;
+namespace Outboxify\Bundle\Command;
 
-use App\Outbox\Runtime\Storage\OutboxRepository;
+use Outboxify\Bundle\Storage\OutboxRepository;
 use Symfony\Component\Console\Attribute\AsCommand;
 use Symfony\Component\Console\Command\Command;
 use Symfony\Component\Console\Input\InputInterface;

@@ -2,11 +2,11 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Command;
+namespace Outboxify\Bundle\Command;
 
-use App\Outbox\Runtime\Doctrine\Sql;
-use App\Outbox\StorageSettings;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\Sql;
+use Outboxify\Bundle\Settings;
 use Symfony\Component\Console\Attribute\AsCommand;
 use Symfony\Component\Console\Command\Command;
 use Symfony\Component\Console\Input\InputInterface;
@@ -21,8 +21,6 @@ use Symfony\Component\Console\Output\OutputInterface;
 ]
 final class RotateCommand extends Command
 {
-    private const TABLE = StorageSettings::OUTBOX_TABLE;
-
     public function __construct(private EntityManagerInterface $entityManager, private Sql $sql)
     {
         parent::__construct();
@@ -36,7 +34,7 @@ final class RotateCommand extends Command
     protected function execute(InputInterface $input, OutputInterface $output): int
     {
         $days = NumberOption::read($input, 'days', 7, 30);
-        $procedure = $this->sql->table(preg_replace('/[^.]+$/', 'rotate_$0', self::TABLE));
+        $procedure = $this->sql->table(preg_replace('/[^.]+$/', 'rotate_$0', Settings::outboxTable()));
         $this->entityManager->getConnection()->executeStatement("CALL $procedure($days)");
         $output->writeln(sprintf('Rotated the partitions, keeping %d days.', $days));
 

@@ -2,18 +2,18 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Doctrine;
+namespace Outboxify\Bundle\Doctrine;
 
-use App\Outbox\BeforeCommit;
-use App\Outbox\Runtime\Scope\OutsideFlush;
-use App\Outbox\Runtime\Scope\Scope;
-use App\Outbox\Runtime\Scope\Scopes;
-use App\Outbox\Runtime\Scope\ScopeSwitch;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Event\OnClearEventArgs;
 use Doctrine\ORM\Event\OnFlushEventArgs;
 use Doctrine\ORM\Event\PostFlushEventArgs;
 use Doctrine\ORM\Events;
+use Outboxify\Bundle\Scope\OutsideFlush;
+use Outboxify\Bundle\Scope\Scope;
+use Outboxify\Bundle\Scope\Scopes;
+use Outboxify\Bundle\Scope\ScopeSwitch;
+use Outboxify\Bundle\Settings;
 use Symfony\Component\DependencyInjection\Attribute\Autoconfigure;
 
 /**
@@ -209,7 +209,7 @@ final class FlushTransaction
 
     private static function hasAttribute(object|string $listener, string $method): bool
     {
-        return [] !== (new \ReflectionMethod($listener, $method))->getAttributes(BeforeCommit::class);
+        return [] !== (new \ReflectionMethod($listener, $method))->getAttributes(Settings::beforeCommitClass());
     }
 
     private function isOnOwnConnection(object $event): bool

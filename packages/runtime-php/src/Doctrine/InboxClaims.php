@@ -2,11 +2,11 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Doctrine;
+namespace Outboxify\Bundle\Doctrine;
 
-use App\Outbox\Runtime\Messenger\SendError;
 use Doctrine\DBAL\Connection;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Messenger\SendError;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\Messenger\Exception\RecoverableMessageHandlingException;
 

@@ -2,13 +2,13 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Doctrine;
+namespace Outboxify\Bundle\Doctrine;
 
-use App\Outbox\Runtime\EventId;
-use App\Outbox\Runtime\Messenger\ContentHash;
-use App\Outbox\StorageSettings;
 use Doctrine\DBAL\Connection;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\Messenger\ContentHash;
+use Outboxify\Bundle\Settings;
 
 /**
  * The first delivery of an id has its row under that id, where every release looks for it, with its fingerprint after
@@ -17,8 +17,6 @@ use Doctrine\ORM\EntityManagerInterface;
  */
 final class InboxTable implements Purgeable
 {
-    private const TABLE = StorageSettings::INBOX_TABLE;
-
     public function __construct(private EntityManagerInterface $entityManager, private Sql $sql) {}
 
     /**
@@ -175,11 +173,11 @@ final class InboxTable implements Purgeable
 
     private function now(int $plusSeconds = 0): string
     {
-        return $this->sql->now(self::TABLE, 'processed_at', $plusSeconds);
+        return $this->sql->now(Settings::inboxTable(), 'processed_at', $plusSeconds);
     }
 
     private function table(): string
     {
-        return $this->sql->table(self::TABLE);
+        return $this->sql->table(Settings::inboxTable());
     }
 }

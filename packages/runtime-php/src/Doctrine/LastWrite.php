@@ -2,9 +2,9 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Doctrine;
+namespace Outboxify\Bundle\Doctrine;
 
-use App\Outbox\Runtime\Trace\CallStack;
+use Outboxify\Bundle\Trace\CallStack;
 use Symfony\Component\DependencyInjection\Attribute\Exclude;
 
 /** @internal whether the latest write in a quiet scope is still held, or what has committed it */

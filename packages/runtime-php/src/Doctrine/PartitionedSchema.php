@@ -2,10 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Doctrine;
+namespace Outboxify\Bundle\Doctrine;
 
-use App\Outbox\StorageSettings;
 use Doctrine\ORM\Tools\Event\GenerateSchemaEventArgs;
+use Outboxify\Bundle\Settings;
 use Symfony\Component\DependencyInjection\Attribute\AutoconfigureTag;
 
 /** Keeps Doctrine's diffs from dropping the outbox's partitions on PostgreSQL, and from creating the table again. */
@@ -13,13 +13,11 @@ use Symfony\Component\DependencyInjection\Attribute\AutoconfigureTag;
 #[AutoconfigureTag('doctrine.event_listener', ['event' => 'postGenerateSchema'])]
 final class PartitionedSchema
 {
-    private const TABLE = StorageSettings::OUTBOX_TABLE;
-
     /** Returns whether Doctrine may see a table. */
     public function __invoke(string|object $asset): bool
     {
         $name = str_replace('"', '', \is_string($asset) ? $asset : $asset->getName());
-        $table = preg_quote(preg_replace('/^.*\./', '', self::TABLE), '/');
+        $table = preg_quote(preg_replace('/^.*\./', '', Settings::outboxTable()), '/');
 
         return 1 !== preg_match('/^partman\.|(^|\.)' . $table . '_(p\d{8}|default|template)$/D', $name);
     }
@@ -33,7 +31,7 @@ final class PartitionedSchema
         $sql = new Sql($event->getEntityManager());
         $connection = $event->getEntityManager()->getConnection();
         // The mapping leaves the schema `public` out.
-        $table = preg_replace('/^public\./', '', self::TABLE);
+        $table = preg_replace('/^public\./', '', Settings::outboxTable());
         if (
             !$sql->isPostgresql() ||
             !$event->getSchema()->hasTable($table) ||
@@ -44,7 +42,7 @@ final class PartitionedSchema
         $isPartitioned =
             'p' ===
             $connection->fetchOne('SELECT relkind FROM pg_class WHERE oid = to_regclass(?)', [
-                $sql->table(self::TABLE),
+                $sql->table(Settings::outboxTable()),
             ]);
         if ($isPartitioned && [] === $connection->createSchemaManager()->listTableColumns($table)) {
             $event->getSchema()->dropTable($table);

@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Doctrine;
+namespace Outboxify\Bundle\Doctrine;
 
 /** @internal what recovery needs of the inbox, which a project may not have */
 interface Purgeable

@@ -2,10 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Doctrine;
+namespace Outboxify\Bundle\Doctrine;
 
-use App\Outbox\Runtime\EventId;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\EventId;
 
 /**
  * The SQL that differs between PostgreSQL, MySQL or MariaDB, and SQLite. Times come from the database's clock, in UTC.

@@ -2,9 +2,9 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Integration;
+namespace Outboxify\Bundle\Integration;
 
-use App\Outbox\Runtime\Routing\Route;
+use Outboxify\Bundle\Routing\Route;
 
 /** Converts between the message of type() and its integration event. Keep it while a row or a queue may hold either. */
 interface Mapping extends Route

@@ -2,12 +2,12 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Integration;
+namespace Outboxify\Bundle\Integration;
 
-use App\Outbox\Runtime\EventId;
-use App\Outbox\Runtime\Messenger\ContentHash;
-use App\Outbox\Runtime\Messenger\ReceivedEventIds;
-use App\Outbox\Runtime\Routing\Whitelist;
+use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\Messenger\ContentHash;
+use Outboxify\Bundle\Messenger\ReceivedEventIds;
+use Outboxify\Bundle\Routing\Whitelist;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Handler\HandlerDescriptor;
 use Symfony\Component\Messenger\Handler\HandlersLocatorInterface;

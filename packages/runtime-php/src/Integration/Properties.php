@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Integration;
+namespace Outboxify\Bundle\Integration;
 
 /** Lets a mapping copy a message as unserialize() does: a constructor might give the copy a new time or id. */
 final class Properties

@@ -2,11 +2,11 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Messenger;
+namespace Outboxify\Bundle\Messenger;
 
-use App\Outbox\Runtime\EventId;
-use App\Outbox\Runtime\Storage\OutboxMessageFactory;
-use App\Outbox\Runtime\Storage\OutboxRow;
+use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\Storage\OutboxMessageFactory;
+use Outboxify\Bundle\Storage\OutboxRow;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\MessageDecodingFailedException;
 use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;

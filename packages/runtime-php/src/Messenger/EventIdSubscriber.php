@@ -2,11 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Messenger;
+namespace Outboxify\Bundle\Messenger;
 
-use App\Outbox\EventIdStamp;
-use App\Outbox\OutboxSettings;
-use App\Outbox\Runtime\EventId;
+use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\Settings;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
@@ -16,12 +15,6 @@ use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
 /** Gives each message that leaves the process an event id. Without one, an inbox cannot recognise a redelivery. */
 final class EventIdSubscriber implements EventSubscriberInterface
 {
-    /**
-     * Transports whose consumers cannot load EventIdStamp, and would reject a message with it. Stored messages keep
-     * theirs.
-     */
-    private const SKIPPED_TRANSPORTS = OutboxSettings::SKIPPED_TRANSPORTS;
-
     public function __construct(private SendersLocatorInterface $outboxSenders) {}
 
     public static function getSubscribedEvents(): array
@@ -32,8 +25,8 @@ final class EventIdSubscriber implements EventSubscriberInterface
     public function onSend(SendMessageToTransportsEvent $event): void
     {
         $envelope = $event->getEnvelope();
-        if (null === $envelope->last(EventIdStamp::class) && $this->needsId($envelope)) {
-            $event->setEnvelope($envelope->with(new EventIdStamp(EventId::of($envelope->getMessage()))));
+        if (null === $envelope->last(Settings::stampClass()) && $this->needsId($envelope)) {
+            $event->setEnvelope($envelope->with(Settings::createStamp(EventId::of($envelope->getMessage()))));
         }
     }
 
@@ -41,7 +34,7 @@ final class EventIdSubscriber implements EventSubscriberInterface
     {
         $leaves = false;
         foreach ($this->outboxSenders->getSenders($envelope) as $name => $sender) {
-            if (\in_array($name, self::SKIPPED_TRANSPORTS, true)) {
+            if (\in_array($name, Settings::skippedTransports(), true)) {
                 return false;
             }
             $leaves = $leaves || !($sender instanceof SyncTransport);

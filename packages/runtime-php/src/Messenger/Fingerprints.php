@@ -2,10 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Messenger;
+namespace Outboxify\Bundle\Messenger;
 
-use App\Outbox\EventIdStamp;
-use App\Outbox\Runtime\EventId;
+use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\Settings;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
@@ -86,7 +86,7 @@ final class Fingerprints implements EventSubscriberInterface
     {
         $envelope = $event->getEnvelope();
         // A message without the stamp may have consumers that cannot load it.
-        $hasStamp = null !== $envelope->last(EventIdStamp::class);
+        $hasStamp = null !== $envelope->last(Settings::stampClass());
         if ($hasStamp && ContentHash::of($envelope->getMessage()) !== $this->content) {
             $this->addNote($event);
         }
@@ -106,8 +106,8 @@ final class Fingerprints implements EventSubscriberInterface
     public function onSend(SendMessageToTransportsEvent $event): void
     {
         $envelope = $event->getEnvelope();
-        $stamp = $envelope->last(EventIdStamp::class);
-        $isInherited = null !== $stamp && $stamp === $this->received?->last(EventIdStamp::class);
+        $stamp = $envelope->last(Settings::stampClass());
+        $isInherited = null !== $stamp && $stamp === $this->received?->last(Settings::stampClass());
         if (!$isInherited || null === $this->eventId || $envelope->getMessage() === $this->received->getMessage()) {
             return;
         }
@@ -115,7 +115,7 @@ final class Fingerprints implements EventSubscriberInterface
         $key = self::hash($this->content, $this->queue, $handler, ContentHash::of($envelope->getMessage()));
         $this->followUps[$key] = ($this->followUps[$key] ?? 0) + 1;
         $id = ContentHash::deriveId($this->eventId, "$key {$this->followUps[$key]}");
-        $event->setEnvelope($envelope->withoutAll(EventIdStamp::class)->with(new EventIdStamp($id)));
+        $event->setEnvelope($envelope->withoutAll(Settings::stampClass())->with(Settings::createStamp($id)));
     }
 
     /**
@@ -130,14 +130,17 @@ final class Fingerprints implements EventSubscriberInterface
         }
         $note = [$this->queue, $this->content, ContentHash::of($message)];
         if ($note !== self::readNote($event->getEnvelope())) {
-            $event->addStamps(new EventIdStamp(implode(':', [self::NOTE, ...$note])), new EventIdStamp($this->eventId));
+            $event->addStamps(
+                Settings::createStamp(implode(':', [self::NOTE, ...$note])),
+                Settings::createStamp($this->eventId),
+            );
         }
     }
 
     /** @return array{?string, ?string, ?string} the queue, and the content before and after the failed work */
     private static function readNote(Envelope $envelope): array
     {
-        foreach (array_reverse($envelope->all(EventIdStamp::class)) as $stamp) {
+        foreach (array_reverse($envelope->all(Settings::stampClass())) as $stamp) {
             $parts = explode(':', $stamp->getEventId());
             if (self::NOTE === array_shift($parts) && 3 === \count($parts)) {
                 return $parts;

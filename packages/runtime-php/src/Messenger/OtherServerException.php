@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Messenger;
+namespace Outboxify\Bundle\Messenger;
 
 /** A row was stored for another broker than this process has, as in staging on a copy of production's database. */
 final class OtherServerException extends \RuntimeException

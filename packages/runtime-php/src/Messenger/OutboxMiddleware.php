@@ -2,10 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Messenger;
+namespace Outboxify\Bundle\Messenger;
 
-use App\Outbox\Runtime\Scope\QuietScopes;
-use App\Outbox\Runtime\Scope\Scopes;
+use Outboxify\Bundle\Scope\QuietScopes;
+use Outboxify\Bundle\Scope\Scopes;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;

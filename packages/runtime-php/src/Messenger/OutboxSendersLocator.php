@@ -2,10 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Messenger;
+namespace Outboxify\Bundle\Messenger;
 
-use App\Outbox\Runtime\Scope\LegacySends;
-use App\Outbox\Runtime\Scope\Scopes;
+use Outboxify\Bundle\Scope\LegacySends;
+use Outboxify\Bundle\Scope\Scopes;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 use Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface;

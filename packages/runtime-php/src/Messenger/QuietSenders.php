@@ -2,16 +2,16 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Messenger;
+namespace Outboxify\Bundle\Messenger;
 
-use App\Outbox\EventIdStamp;
-use App\Outbox\Runtime\Scope\LegacySends;
-use App\Outbox\Runtime\Scope\OutsideFlush;
-use App\Outbox\Runtime\Scope\QuietPublish;
-use App\Outbox\Runtime\Scope\QuietScopes;
-use App\Outbox\Runtime\Scope\Scope;
-use App\Outbox\Runtime\Scope\Scopes;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Scope\LegacySends;
+use Outboxify\Bundle\Scope\OutsideFlush;
+use Outboxify\Bundle\Scope\QuietPublish;
+use Outboxify\Bundle\Scope\QuietScopes;
+use Outboxify\Bundle\Scope\Scope;
+use Outboxify\Bundle\Scope\Scopes;
+use Outboxify\Bundle\Settings;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;
@@ -162,7 +162,7 @@ final class QuietSenders
                 $tracer->linkRow($each, $envelope);
             }
 
-            return $envelope->last(EventIdStamp::class)->getEventId();
+            return $envelope->last(Settings::stampClass())->getEventId();
         };
         $send = function (array $messages) use (&$envelope, &$publish, $brokers, $names, $tracer, $traced): void {
             $envelope = self::withMessage($envelope, $messages[0]);

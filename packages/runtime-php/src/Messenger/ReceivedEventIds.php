@@ -2,10 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Messenger;
+namespace Outboxify\Bundle\Messenger;
 
-use App\Outbox\EventIdStamp;
-use App\Outbox\Runtime\EventId;
+use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\Settings;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
@@ -93,6 +93,6 @@ final class ReceivedEventIds implements EventSubscriberInterface
 
     private static function idOf(Envelope $envelope): ?string
     {
-        return EventId::parse($envelope->last(EventIdStamp::class)?->getEventId());
+        return EventId::parse($envelope->last(Settings::stampClass())?->getEventId());
     }
 }

@@ -2,10 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Messenger;
+namespace Outboxify\Bundle\Messenger;
 
-use App\Outbox\EventIdStamp;
-use App\Outbox\Runtime\EventId;
+use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\Settings;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
@@ -93,7 +93,7 @@ final class Redispatches implements EventSubscriberInterface
             if ($work['class'] !== $message::class) {
                 continue;
             }
-            $eventId = EventId::parse($envelope->last(EventIdStamp::class)?->getEventId()) ?? EventId::of($message);
+            $eventId = EventId::parse($envelope->last(Settings::stampClass())?->getEventId()) ?? EventId::of($message);
             if ($work['eventId'] === $eventId) {
                 $this->running[$index]['isRepeated'] = true;
             }

@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Messenger;
+namespace Outboxify\Bundle\Messenger;
 
 /** @internal reads the error of a failed send. The classes that it names need not be installed */
 final class SendError

@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Payload;
+namespace Outboxify\Bundle\Payload;
 
 /** Reverses Encoder. Check classesIn() against the whitelist before decoding a row. */
 final class Decoder

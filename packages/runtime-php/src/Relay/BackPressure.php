@@ -2,11 +2,11 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
-use App\Outbox\Runtime\Routing\Whitelist;
-use App\Outbox\Runtime\Storage\DoctrineOutboxRepository;
-use App\Outbox\Runtime\Storage\OutboxRow;
+use Outboxify\Bundle\Routing\Whitelist;
+use Outboxify\Bundle\Storage\DoctrineOutboxRepository;
+use Outboxify\Bundle\Storage\OutboxRow;
 use Psr\Log\LoggerInterface;
 
 /** Samples the message types of OUTBOX_LOW_PRIORITY_TYPES while the relay is behind. */

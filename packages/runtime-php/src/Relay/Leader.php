@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
 /** Elects the one relay that works. `outboxify relay --with leader` writes LockLeader, which needs symfony/lock. */
 interface Leader

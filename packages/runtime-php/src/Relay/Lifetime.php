@@ -2,10 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
-use App\Outbox\ClientCall;
-use App\Outbox\Runtime\Storage\OutboxRow;
+use Outboxify\Bundle\Settings;
+use Outboxify\Bundle\Storage\OutboxRow;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpStamp;
 use Symfony\Component\Messenger\Envelope;
 
@@ -19,7 +19,7 @@ final class Lifetime
         if ($row->isRetried || $row->isDelayed) {
             return $envelope;
         }
-        if ($envelope->getMessage() instanceof ClientCall) {
+        if (is_a($envelope->getMessage(), Settings::clientCallClass())) {
             return new Envelope(self::deductFromCall($envelope->getMessage(), $row));
         }
         $stamp = $envelope->last(AmqpStamp::class);
@@ -32,7 +32,7 @@ final class Lifetime
         return $envelope->withoutAll(AmqpStamp::class)->with(AmqpStamp::createWithAttributes($rest, $stamp));
     }
 
-    private static function deductFromCall(ClientCall $call, OutboxRow $row): ClientCall
+    private static function deductFromCall(object $call, OutboxRow $row): object
     {
         $arguments = $call->arguments();
         foreach ($arguments as $key => $value) {
@@ -44,7 +44,7 @@ final class Lifetime
             }
         }
 
-        return ClientCall::create(new \stdClass(), $arguments, $row->id);
+        return Settings::clientCallClass()::create(new \stdClass(), $arguments, $row->id);
     }
 
     private static function toRest(int|float|string $lifetimeMs, OutboxRow $row): string

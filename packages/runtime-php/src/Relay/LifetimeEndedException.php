@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
 /** The broker would have dropped the message by now. */
 final class LifetimeEndedException extends \RuntimeException {}

@@ -2,12 +2,12 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
-use App\Outbox\Runtime\Doctrine\Sql;
-use App\Outbox\Runtime\Doctrine\Transactions;
-use App\Outbox\StorageSettings;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\Sql;
+use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\Settings;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\Cache\Adapter\RedisAdapter;
 use Symfony\Component\Lock\Exception\LockConflictedException;
@@ -18,8 +18,6 @@ use Symfony\Component\Lock\Store\RedisStore;
 /** The lead is a lock that expires. The application's LockFactory is not used: by default it only covers one host. */
 final class LockLeader implements Leader
 {
-    private const RESOURCE = StorageSettings::LEADER_LOCK;
-
     /** After so long without a query, the database frees the rows of a leader that froze or lost its host. */
     private const SILENCE_IN_SECONDS = 120;
 
@@ -127,6 +125,6 @@ final class LockLeader implements Leader
                     $lease,
                 );
 
-        return (new LockFactory($store))->createLock(self::RESOURCE, $lease, false);
+        return (new LockFactory($store))->createLock(Settings::leaderLock(), $lease, false);
     }
 }

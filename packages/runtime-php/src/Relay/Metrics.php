@@ -2,13 +2,13 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
-use App\Outbox\Runtime\Routing\Whitelist;
-use App\Outbox\Runtime\Scope\ProtectionCheck;
-use App\Outbox\Runtime\Scope\ScopeSwitch;
-use App\Outbox\Runtime\Storage\OutboxRepository;
-use App\Outbox\Runtime\Storage\OutboxRow;
+use Outboxify\Bundle\Routing\Whitelist;
+use Outboxify\Bundle\Scope\ProtectionCheck;
+use Outboxify\Bundle\Scope\ScopeSwitch;
+use Outboxify\Bundle\Storage\OutboxRepository;
+use Outboxify\Bundle\Storage\OutboxRow;
 
 /** The relay's metrics in Prometheus' text format. */
 final class Metrics

@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
 /** Answers /metrics and /healthz between two messages and while the relay waits. A relay that hangs does not answer. */
 final class MonitoringServer

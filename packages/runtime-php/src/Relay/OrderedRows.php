@@ -2,15 +2,15 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
-use App\Outbox\Runtime\Doctrine\Sql;
-use App\Outbox\Runtime\EventId;
-use App\Outbox\Runtime\Storage\DoctrineOutboxRepository;
-use App\Outbox\Runtime\Storage\LegacyNotes;
-use App\Outbox\Runtime\Storage\OutboxRow;
-use App\Outbox\StorageSettings;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\Sql;
+use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\Settings;
+use Outboxify\Bundle\Storage\DoctrineOutboxRepository;
+use Outboxify\Bundle\Storage\LegacyNotes;
+use Outboxify\Bundle\Storage\OutboxRow;
 
 /**
  * Claims rows in the order in which they were stored. The relay that locks the first waiting row of an aggregate owns
@@ -18,8 +18,6 @@ use Doctrine\ORM\EntityManagerInterface;
  */
 final class OrderedRows implements RowOrder
 {
-    private const TABLE = StorageSettings::OUTBOX_TABLE;
-
     public function __construct(
         private EntityManagerInterface $entityManager,
         private Sql $sql,
@@ -76,10 +74,10 @@ final class OrderedRows implements RowOrder
     private function findReady(int $limit, RelayOptions $options, array $exceptTypes, array $exceptAggregates): array
     {
         $connection = $this->entityManager->getConnection();
-        $table = $this->sql->tableByStatus(self::TABLE);
+        $table = $this->sql->tableByStatus(Settings::outboxTable());
         $isCurrent = "occurred_at >= {$this->sql->time($options->cutOverAt)}";
-        $type = StorageSettings::OUTBOX_AGGREGATE_TYPE_COLUMN;
-        $id = StorageSettings::OUTBOX_AGGREGATE_ID_COLUMN;
+        $type = Settings::outboxAggregateTypeColumn();
+        $id = Settings::outboxAggregateIdColumn();
         // A hash compares alike under every collation. A leader without OUTBOX_ORDER lets no row wait for another.
         $key = 'aggregate' === $options->order ? "MD5(CONCAT($type, ' ', $id))" : $this->sql->hex('id');
         $states =
@@ -89,9 +87,9 @@ final class OrderedRows implements RowOrder
             ? "CAST(JSON_EXTRACT(payload, '$.storedAt') AS CHAR(16))"
             : "CAST(payload AS json) ->> 'storedAt'";
         $isDue =
-            "status = 'pending' AND available_at <= {$this->sql->now(self::TABLE, 'occurred_at')}" .
+            "status = 'pending' AND available_at <= {$this->sql->now(Settings::outboxTable(), 'occurred_at')}" .
             ($options->runsBesideRecovery ? ' AND ' . LegacyNotes::IS_FOR_RELAY : '') .
-            self::except(StorageSettings::OUTBOX_TYPE_COLUMN, $exceptTypes);
+            self::except(Settings::outboxTypeColumn(), $exceptTypes);
         $isWanted = $isCurrent . self::except($key, $exceptAggregates);
         $values = [...$exceptTypes, ...$exceptAggregates];
         // Only the oldest seconds are sorted, and more of them if their rows are held up.

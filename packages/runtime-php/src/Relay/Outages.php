@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
 /** The transports and ports that are down, and the message types that wait for them. The others keep flowing. */
 final class Outages

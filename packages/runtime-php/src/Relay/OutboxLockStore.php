@@ -2,12 +2,12 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
-use App\Outbox\Runtime\Doctrine\Sql;
-use App\Outbox\Runtime\EventId;
-use App\Outbox\StorageSettings;
 use Doctrine\DBAL\Connection;
+use Outboxify\Bundle\Doctrine\Sql;
+use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\Settings;
 use Symfony\Component\DependencyInjection\Attribute\Exclude;
 use Symfony\Component\Lock\Exception\LockConflictedException;
 use Symfony\Component\Lock\Key;
@@ -21,9 +21,7 @@ use Symfony\Component\Lock\PersistingStoreInterface;
 #[Exclude]
 final class OutboxLockStore implements PersistingStoreInterface
 {
-    private const TABLE = StorageSettings::OUTBOX_TABLE;
-
-    private string $ownerColumn = StorageSettings::OUTBOX_AGGREGATE_ID_COLUMN;
+    private string $ownerColumn;
 
     private function __construct(
         private Connection $connection,
@@ -31,11 +29,19 @@ final class OutboxLockStore implements PersistingStoreInterface
         private float $initialTtl,
         private string $table,
         private string $token,
-    ) {}
+    ) {
+        $this->ownerColumn = Settings::outboxAggregateIdColumn();
+    }
 
     public static function create(Connection $connection, Sql $sql, float $initialTtl): self
     {
-        return new self($connection, $sql, $initialTtl, $sql->table(self::TABLE), bin2hex(random_bytes(16)));
+        return new self(
+            $connection,
+            $sql,
+            $initialTtl,
+            $sql->table(Settings::outboxTable()),
+            bin2hex(random_bytes(16)),
+        );
     }
 
     public function save(Key $key): void
@@ -43,8 +49,8 @@ final class OutboxLockStore implements PersistingStoreInterface
         // The row may also have gone with its partition.
         if (!$this->has($key, '1 = 1')) {
             $time = $this->sql->time(new \DateTimeImmutable('@86400'));
-            $aggregate = StorageSettings::OUTBOX_AGGREGATE_TYPE_COLUMN;
-            $type = StorageSettings::OUTBOX_TYPE_COLUMN;
+            $aggregate = Settings::outboxAggregateTypeColumn();
+            $type = Settings::outboxTypeColumn();
             $this->connection->executeStatement(
                 "INSERT INTO $this->table
                 (id, $aggregate, $this->ownerColumn, $type, payload, occurred_at, available_at, status, last_error)
@@ -93,6 +99,6 @@ final class OutboxLockStore implements PersistingStoreInterface
 
     private function now(int $plusSeconds = 0): string
     {
-        return $this->sql->now(self::TABLE, 'available_at', $plusSeconds);
+        return $this->sql->now(Settings::outboxTable(), 'available_at', $plusSeconds);
     }
 }

@@ -2,13 +2,13 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
-use App\Outbox\Runtime\Doctrine\Transactions;
-use App\Outbox\Runtime\Messenger\Servers;
-use App\Outbox\Runtime\Messenger\Transports;
-use App\Outbox\Runtime\Routing\Whitelist;
-use App\Outbox\Runtime\Storage\Destination;
+use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\Messenger\Servers;
+use Outboxify\Bundle\Messenger\Transports;
+use Outboxify\Bundle\Routing\Whitelist;
+use Outboxify\Bundle\Storage\Destination;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpTransport;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\TransportException;

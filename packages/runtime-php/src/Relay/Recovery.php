@@ -2,16 +2,16 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
-use App\Outbox\Runtime\Doctrine\Purgeable;
-use App\Outbox\Runtime\RecoveryMode;
-use App\Outbox\Runtime\Storage\Backlog;
-use App\Outbox\Runtime\Storage\BacklogWatch;
-use App\Outbox\Runtime\Storage\DoctrineOutboxRepository;
-use App\Outbox\Runtime\Storage\LegacyNotes;
 use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\Purgeable;
+use Outboxify\Bundle\RecoveryMode;
+use Outboxify\Bundle\Storage\Backlog;
+use Outboxify\Bundle\Storage\BacklogWatch;
+use Outboxify\Bundle\Storage\DoctrineOutboxRepository;
+use Outboxify\Bundle\Storage\LegacyNotes;
 use Psr\Log\LoggerInterface;
 
 /** One turn of the relay in a project that has recovery. It also marks settled rows as sent, and purges. */

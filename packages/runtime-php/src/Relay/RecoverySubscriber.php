@@ -2,10 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
-use App\Outbox\Runtime\Doctrine\Transactions;
-use App\Outbox\Runtime\RecoveryMode;
+use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\RecoveryMode;
 use Psr\Container\ContainerInterface;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;

@@ -2,19 +2,19 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
-use App\Outbox\Runtime\Messenger\OtherServerException;
-use App\Outbox\Runtime\Messenger\SendError;
-use App\Outbox\Runtime\Routing\Whitelist;
-use App\Outbox\Runtime\Storage\Backlog;
-use App\Outbox\Runtime\Storage\BacklogWatch;
-use App\Outbox\Runtime\Storage\Destination;
-use App\Outbox\Runtime\Storage\DoctrineOutboxRepository;
-use App\Outbox\Runtime\Storage\LegacyNotes;
-use App\Outbox\Runtime\Storage\OutboxMessageFactory;
-use App\Outbox\Runtime\Storage\OutboxRepository;
-use App\Outbox\Runtime\Storage\OutboxRow;
+use Outboxify\Bundle\Messenger\OtherServerException;
+use Outboxify\Bundle\Messenger\SendError;
+use Outboxify\Bundle\Routing\Whitelist;
+use Outboxify\Bundle\Storage\Backlog;
+use Outboxify\Bundle\Storage\BacklogWatch;
+use Outboxify\Bundle\Storage\Destination;
+use Outboxify\Bundle\Storage\DoctrineOutboxRepository;
+use Outboxify\Bundle\Storage\LegacyNotes;
+use Outboxify\Bundle\Storage\OutboxMessageFactory;
+use Outboxify\Bundle\Storage\OutboxRepository;
+use Outboxify\Bundle\Storage\OutboxRow;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\Messenger\Envelope;
 

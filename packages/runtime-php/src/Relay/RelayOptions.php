@@ -2,9 +2,9 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
-use App\Outbox\Runtime\RecoveryMode;
+use Outboxify\Bundle\RecoveryMode;
 use Symfony\Component\DependencyInjection\Attribute\Exclude;
 
 #[Exclude]
@@ -51,7 +51,7 @@ final class RelayOptions
 
     /**
      * @param array<string, string|null> $overrides by the name of the variable that they replace
-     * @param bool|null                  $recovers  null follows `RecoverySettings`
+     * @param bool|null                  $recovers  null follows recovery's mode
      */
     public static function fromEnvironment(array $overrides = [], ?bool $recovers = null): self
     {

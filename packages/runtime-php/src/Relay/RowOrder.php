@@ -2,9 +2,9 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
-use App\Outbox\Runtime\Storage\OutboxRow;
+use Outboxify\Bundle\Storage\OutboxRow;
 
 /** Claims rows in order. `outboxify relay --with ordering` writes OrderedRows. */
 interface RowOrder

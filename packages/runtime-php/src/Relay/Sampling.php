@@ -2,9 +2,9 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Relay;
+namespace Outboxify\Bundle\Relay;
 
-use App\Outbox\Runtime\Storage\OutboxRow;
+use Outboxify\Bundle\Storage\OutboxRow;
 
 /** Drops rows of low priority. `outboxify relay --with low-priority` writes BackPressure. */
 interface Sampling

@@ -2,10 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Routing;
+namespace Outboxify\Bundle\Routing;
 
-use App\Outbox\ClientCall;
-use App\Outbox\Runtime\Relay\RefusedException;
+use Outboxify\Bundle\Relay\RefusedException;
+use Outboxify\Bundle\Settings;
 
 /**
  * Repeats stored calls in the relay. With php-amqplib or the AMQP extension, it returns only when RabbitMQ has the
@@ -23,13 +23,13 @@ final class ConfirmedCalls
         $this->channels = new \WeakMap();
     }
 
-    public function send(object $client, string $method, ClientCall $call): void
+    public function send(object $client, string $method, object $call): void
     {
         $hasChannel = $client instanceof \AMQPExchange || is_a($client, 'OldSound\RabbitMqBundle\RabbitMq\Producer');
         $channel = $hasChannel ? $client->getChannel() : $client;
         $isOfExtension = $channel instanceof \AMQPChannel;
         if (!$isOfExtension && !is_a($channel, 'PhpAmqpLib\Channel\AMQPChannel')) {
-            ClientCall::invoke($client, $method, $call->arguments());
+            Settings::clientCallClass()::invoke($client, $method, $call->arguments());
 
             return;
         }
@@ -40,7 +40,7 @@ final class ConfirmedCalls
             $this->waitForAnswer($channel);
         }
         $this->channels[$channel] = true;
-        ClientCall::invoke($client, $method, $call->arguments());
+        Settings::clientCallClass()::invoke($client, $method, $call->arguments());
         if (!$this->waitForAnswer($channel)) {
             throw new RefusedException(RefusedException::NACK);
         }

@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Routing;
+namespace Outboxify\Bundle\Routing;
 
 /** Lets the relay publish through a service of the application. Its type() is the port's class or interface. */
 interface PortRoute extends Route

@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Routing;
+namespace Outboxify\Bundle\Routing;
 
 use Symfony\Component\DependencyInjection\Attribute\AutoconfigureTag;
 

@@ -2,11 +2,11 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Scope;
+namespace Outboxify\Bundle\Scope;
 
-use App\Outbox\Runtime\Storage\Backlog;
-use App\Outbox\Runtime\Storage\BacklogWatch;
-use App\Outbox\Runtime\Storage\HostMemory;
+use Outboxify\Bundle\Storage\Backlog;
+use Outboxify\Bundle\Storage\BacklogWatch;
+use Outboxify\Bundle\Storage\HostMemory;
 
 /** @internal decides whether a handler's message joins a backlog */
 final class BacklogGate

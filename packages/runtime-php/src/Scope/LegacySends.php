@@ -2,11 +2,11 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Scope;
+namespace Outboxify\Bundle\Scope;
 
-use App\Outbox\EventIdStamp;
-use App\Outbox\Runtime\Doctrine\Transactions;
-use App\Outbox\Runtime\RecoveryMode;
+use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\RecoveryMode;
+use Outboxify\Bundle\Settings;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
@@ -17,10 +17,10 @@ final class LegacySends
     private const BATCH_SIZE = 100;
     private const BATCH_WAIT_IN_NANOSECONDS = 1_000_000_000;
 
-    /** @var \WeakMap<EventIdStamp, string[]> the transports of a row that do not have its message yet */
+    /** @var \WeakMap<object, string[]> the transports of a row that do not have its message yet */
     private \WeakMap $missing;
 
-    /** @var \WeakMap<EventIdStamp, int|float> when the grace period of a row began; INF once recovery has sent it */
+    /** @var \WeakMap<object, int|float> when the grace period of a row began; INF once recovery has sent it */
     private \WeakMap $storedAt;
 
     /** @var array<string, bool> by row, whether its message was sent */
@@ -42,7 +42,7 @@ final class LegacySends
      * @param \Closure(string[], bool): void      $write      records in rows whether they were sent
      * @param (\Closure(string[]): string[])|null $renew      restarts their grace period; returns the recovered ones
      */
-    public function watch(EventIdStamp $stamp, array $transports, \Closure $write, ?\Closure $renew = null): void
+    public function watch(object $stamp, array $transports, \Closure $write, ?\Closure $renew = null): void
     {
         $this->missing[$stamp] = $transports;
         $this->storedAt[$stamp] = hrtime(true);
@@ -51,7 +51,7 @@ final class LegacySends
 
     public function isWatching(Envelope $envelope): bool
     {
-        $stamp = $envelope->last(EventIdStamp::class);
+        $stamp = $envelope->last(Settings::stampClass());
 
         return null !== $stamp && [] !== ($this->missing[$stamp] ?? []);
     }
@@ -62,7 +62,7 @@ final class LegacySends
         if (!$this->isWatching($envelope)) {
             return $sender->send($envelope);
         }
-        $stamp = $envelope->last(EventIdStamp::class);
+        $stamp = $envelope->last(Settings::stampClass());
         if ($this->isRecovered($stamp)) {
             return $envelope;
         }
@@ -88,7 +88,7 @@ final class LegacySends
     /**
      * Calls a port. It may have swallowed an error, so only with recovery do its rows count as sent when it returns.
      *
-     * @param EventIdStamp[] $stamps those of its rows
+     * @param object[] $stamps those of its rows
      */
     public function callPort(array $stamps, \Closure $call): void
     {
@@ -98,7 +98,7 @@ final class LegacySends
         ) {
             return;
         }
-        $ids = array_map(static fn(EventIdStamp $stamp): string => $stamp->getEventId(), $stamps);
+        $ids = array_map(static fn(object $stamp): string => $stamp->getEventId(), $stamps);
         try {
             $call();
         } catch (\Throwable $error) {
@@ -158,7 +158,7 @@ final class LegacySends
     }
 
     /** A send that comes late, as after a long transaction, takes its row back from recovery or leaves it to that. */
-    private function isRecovered(EventIdStamp $stamp): bool
+    private function isRecovered(object $stamp): bool
     {
         $ageMs = (hrtime(true) - ($this->storedAt[$stamp] ??= hrtime(true))) / 1e6;
         $isLate = RecoveryMode::recovers() && $ageMs > RecoveryMode::graceMs() / 2;

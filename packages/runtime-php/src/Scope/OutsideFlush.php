@@ -2,12 +2,12 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Scope;
+namespace Outboxify\Bundle\Scope;
 
-use App\Outbox\Runtime\Doctrine\HeldTransaction;
-use App\Outbox\Runtime\Doctrine\HoldingConnection;
-use App\Outbox\Runtime\Doctrine\Sql;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\HeldTransaction;
+use Outboxify\Bundle\Doctrine\HoldingConnection;
+use Outboxify\Bundle\Doctrine\Sql;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
 use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
 use Symfony\Component\Messenger\Event\WorkerMessageHandledEvent;

@@ -2,12 +2,12 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Scope;
+namespace Outboxify\Bundle\Scope;
 
-use App\Outbox\Runtime\Doctrine\LastWrite;
-use App\Outbox\Runtime\Storage\HostMemory;
-use App\Outbox\Runtime\Trace\CallStack;
-use App\Outbox\Runtime\Trace\FailurePath;
+use Outboxify\Bundle\Doctrine\LastWrite;
+use Outboxify\Bundle\Storage\HostMemory;
+use Outboxify\Bundle\Trace\CallStack;
+use Outboxify\Bundle\Trace\FailurePath;
 use Psr\Log\LoggerInterface;
 
 /** @internal checks what a quiet scope states: that each message is stored before its last write has committed */

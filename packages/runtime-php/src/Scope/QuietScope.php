@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Scope;
+namespace Outboxify\Bundle\Scope;
 
 use Symfony\Component\DependencyInjection\Attribute\Exclude;
 

@@ -2,15 +2,15 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Scope;
+namespace Outboxify\Bundle\Scope;
 
-use App\Outbox\Runtime\Doctrine\HeldTransaction;
-use App\Outbox\Runtime\Doctrine\HoldingConnection;
-use App\Outbox\Runtime\Doctrine\Sql;
-use App\Outbox\Runtime\Doctrine\Transactions;
-use App\Outbox\Runtime\Messenger\SendError;
 use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\HeldTransaction;
+use Outboxify\Bundle\Doctrine\HoldingConnection;
+use Outboxify\Bundle\Doctrine\Sql;
+use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\Messenger\SendError;
 use Psr\Log\LoggerInterface;
 
 /** @internal runs quiet scopes: a publish is stored, the held write commits, and then the message is sent */

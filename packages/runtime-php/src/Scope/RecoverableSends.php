@@ -2,13 +2,13 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Scope;
+namespace Outboxify\Bundle\Scope;
 
-use App\Outbox\Runtime\Doctrine\Transactions;
-use App\Outbox\Runtime\Messenger\SendError;
-use App\Outbox\Runtime\RecoveryMode;
-use App\Outbox\Runtime\Relay\Publisher;
-use App\Outbox\Runtime\Routing\Whitelist;
+use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\Messenger\SendError;
+use Outboxify\Bundle\RecoveryMode;
+use Outboxify\Bundle\Relay\Publisher;
+use Outboxify\Bundle\Routing\Whitelist;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\HttpKernel\KernelInterface;
 

@@ -2,9 +2,9 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Scope;
+namespace Outboxify\Bundle\Scope;
 
-use App\Outbox\Runtime\Doctrine\Transactions;
+use Outboxify\Bundle\Doctrine\Transactions;
 use Symfony\Component\DependencyInjection\Attribute\Exclude;
 
 /** @internal the state of one call of dualPublish(), storeOnly(), transactional() or handleOnce() */

@@ -2,16 +2,16 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Scope;
+namespace Outboxify\Bundle\Scope;
 
-use App\Outbox\EventIdStamp;
-use App\Outbox\Runtime\Doctrine\HeldTransaction;
-use App\Outbox\Runtime\Doctrine\Transactions;
-use App\Outbox\Runtime\Messenger\CapturingSender;
-use App\Outbox\Runtime\Messenger\DeduplicationLocks;
-use App\Outbox\Runtime\Messenger\SendError;
-use App\Outbox\Runtime\Trace\TracedMessage;
-use App\Outbox\Runtime\Trace\Tracer;
+use Outboxify\Bundle\Doctrine\HeldTransaction;
+use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\Messenger\CapturingSender;
+use Outboxify\Bundle\Messenger\DeduplicationLocks;
+use Outboxify\Bundle\Messenger\SendError;
+use Outboxify\Bundle\Settings;
+use Outboxify\Bundle\Trace\TracedMessage;
+use Outboxify\Bundle\Trace\Tracer;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
@@ -25,7 +25,7 @@ final class Scopes
     /** @var list<Scope> ended inside a caller's transaction, with sends that wait for its end */
     private array $waiting = [];
 
-    /** @var \WeakMap<EventIdStamp, true> */
+    /** @var \WeakMap<object, true> */
     private \WeakMap $stored;
 
     private \Closure $findExisting;
@@ -211,7 +211,7 @@ final class Scopes
     }
 
     /** @param \Closure(string[]): string[] $findExisting returns those of the given ids that have a row */
-    public function noteStored(EventIdStamp $stamp, \Closure $findExisting): void
+    public function noteStored(object $stamp, \Closure $findExisting): void
     {
         $this->findExisting = $findExisting;
         $this->stored[$stamp] = true;
@@ -287,7 +287,7 @@ final class Scopes
             if ($alsoSends) {
                 $toSend[] = $message;
                 $rowIds[] = $this->rowOf($envelope);
-                $stamps[] = $envelope->last(EventIdStamp::class);
+                $stamps[] = $envelope->last(Settings::stampClass());
             } else {
                 unset($traced[$key]);
             }
@@ -401,7 +401,7 @@ final class Scopes
 
     private function rowOf(Envelope $envelope): ?string
     {
-        $stamp = $envelope->last(EventIdStamp::class);
+        $stamp = $envelope->last(Settings::stampClass());
 
         return null !== $stamp && isset($this->stored[$stamp]) ? $stamp->getEventId() : null;
     }

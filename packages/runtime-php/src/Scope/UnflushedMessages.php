@@ -2,11 +2,11 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Scope;
+namespace Outboxify\Bundle\Scope;
 
-use App\Outbox\Runtime\Doctrine\HeldTransaction;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Events;
+use Outboxify\Bundle\Doctrine\HeldTransaction;
 
 /** @internal the messages of quiet scopes that were dispatched before the flush of their data */
 final class UnflushedMessages

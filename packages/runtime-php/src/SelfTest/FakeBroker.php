@@ -2,9 +2,9 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\SelfTest;
+namespace Outboxify\Bundle\SelfTest;
 
-use App\Outbox\EventIdStamp;
+use Outboxify\Bundle\Settings;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\TransportException;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
@@ -25,7 +25,7 @@ final class FakeBroker implements SenderInterface, SendersLocatorInterface
 
     public function send(Envelope $envelope): Envelope
     {
-        $this->messages[$envelope->last(EventIdStamp::class)?->getEventId() ?? ''][] = $envelope->getMessage();
+        $this->messages[$envelope->last(Settings::stampClass())?->getEventId() ?? ''][] = $envelope->getMessage();
 
         return $this->isDown ? throw new TransportException('The test withholds the confirmation.') : $envelope;
     }

@@ -2,22 +2,19 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\SelfTest;
+namespace Outboxify\Bundle\SelfTest;
 
-use App\Outbox\EventIdStamp;
-use App\Outbox\InboxInterface;
-use App\Outbox\Runtime\Doctrine\ClaimConnection;
-use App\Outbox\Runtime\Doctrine\Sql;
-use App\Outbox\Runtime\Messenger\ReceivedEventIds;
-use App\Outbox\StorageSettings;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\ClaimConnection;
+use Outboxify\Bundle\Doctrine\Sql;
+use Outboxify\Bundle\InboxInterface;
+use Outboxify\Bundle\Messenger\ReceivedEventIds;
+use Outboxify\Bundle\Settings;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
 
 final class InboxChecks
 {
-    private const TABLE = StorageSettings::INBOX_TABLE;
-
     public function __construct(
         private InboxInterface $inbox,
         private ReceivedEventIds $receivedIds,
@@ -40,7 +37,7 @@ final class InboxChecks
 
     private function check(\Closure $handle): void
     {
-        $stamp = new EventIdStamp();
+        $stamp = Settings::createStamp();
         $deliver = function (\Closure $work) use ($stamp, $handle): mixed {
             $envelope = new Envelope(new Probe(), [$stamp]);
             $this->receivedIds->onReceived(new WorkerMessageReceivedEvent($envelope, 'outbox_self_test'));
@@ -52,7 +49,7 @@ final class InboxChecks
             Probe::expect(true === $deliver(static fn() => true), 'The retry of a failed delivery was dropped.');
             Probe::expect(null === $deliver(static fn() => true), 'A duplicate was handled again.');
         } finally {
-            [$table, $id] = [$this->sql->table(self::TABLE), $this->sql->id($stamp->getEventId())];
+            [$table, $id] = [$this->sql->table(Settings::inboxTable()), $this->sql->id($stamp->getEventId())];
             $this->entityManager->getConnection()->executeStatement("DELETE FROM $table WHERE event_id = $id");
         }
     }

@@ -2,17 +2,16 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\SelfTest;
+namespace Outboxify\Bundle\SelfTest;
 
-use App\Outbox\EventIdStamp;
-use App\Outbox\OutboxInterface;
-use App\Outbox\Runtime\Doctrine\Sql;
-use App\Outbox\Runtime\Messenger\OutboxSendersLocator;
-use App\Outbox\Runtime\Scope\LegacySends;
-use App\Outbox\Runtime\Scope\Scopes;
-use App\Outbox\Runtime\Scope\ScopeSwitch;
-use App\Outbox\StorageSettings;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\Sql;
+use Outboxify\Bundle\Messenger\OutboxSendersLocator;
+use Outboxify\Bundle\OutboxInterface;
+use Outboxify\Bundle\Scope\LegacySends;
+use Outboxify\Bundle\Scope\Scopes;
+use Outboxify\Bundle\Scope\ScopeSwitch;
+use Outboxify\Bundle\Settings;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\MessageBus;
 use Symfony\Component\Messenger\Middleware\SendMessageMiddleware;
@@ -22,8 +21,6 @@ use Symfony\Component\Messenger\Middleware\SendMessageMiddleware;
  */
 final class OutboxChecks
 {
-    private const TABLE = StorageSettings::OUTBOX_TABLE;
-
     public function __construct(
         private OutboxInterface $outbox,
         private EntityManagerInterface $entityManager,
@@ -68,7 +65,7 @@ final class OutboxChecks
     public function withProbe(\Closure $check): void
     {
         Probe::expect(!(new ScopeSwitch())->isOff(), 'OUTBOX_SCOPES is off. Run this with OUTBOX_SCOPES=on.');
-        [$broker, $stamp] = [new FakeBroker(), new EventIdStamp()];
+        [$broker, $stamp] = [new FakeBroker(), Settings::createStamp()];
         $senders = new OutboxSendersLocator($broker, $this->scopes, $this->legacySends);
         $bus = new MessageBus([new SendMessageMiddleware($senders)]);
         try {
@@ -85,6 +82,6 @@ final class OutboxChecks
 
     private function from(string $id): string
     {
-        return "FROM {$this->sql->table(self::TABLE)} WHERE id = {$this->sql->id($id)}";
+        return "FROM {$this->sql->table(Settings::outboxTable())} WHERE id = {$this->sql->id($id)}";
     }
 }

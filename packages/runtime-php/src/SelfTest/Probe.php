@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\SelfTest;
+namespace Outboxify\Bundle\SelfTest;
 
 /** The test's message. It is no Route, so only the test's own relay has it on its whitelist. */
 final class Probe

@@ -2,22 +2,22 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\SelfTest;
+namespace Outboxify\Bundle\SelfTest;
 
-use App\Outbox\OutboxInterface;
-use App\Outbox\Runtime\Doctrine\Transactions;
-use App\Outbox\Runtime\Messenger\Transports;
-use App\Outbox\Runtime\Relay\AmqpConfirms;
-use App\Outbox\Runtime\Relay\Metrics;
-use App\Outbox\Runtime\Relay\Outages;
-use App\Outbox\Runtime\Relay\Publisher;
-use App\Outbox\Runtime\Relay\Relay;
-use App\Outbox\Runtime\Relay\RelayOptions;
-use App\Outbox\Runtime\Routing\NestedClasses;
-use App\Outbox\Runtime\Routing\Whitelist;
-use App\Outbox\Runtime\Storage\DoctrineOutboxRepository;
-use App\Outbox\Runtime\Storage\OutboxMessageFactory;
-use App\Outbox\Runtime\Storage\PayloadCipher;
+use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\Messenger\Transports;
+use Outboxify\Bundle\OutboxInterface;
+use Outboxify\Bundle\Relay\AmqpConfirms;
+use Outboxify\Bundle\Relay\Metrics;
+use Outboxify\Bundle\Relay\Outages;
+use Outboxify\Bundle\Relay\Publisher;
+use Outboxify\Bundle\Relay\Relay;
+use Outboxify\Bundle\Relay\RelayOptions;
+use Outboxify\Bundle\Routing\NestedClasses;
+use Outboxify\Bundle\Routing\Whitelist;
+use Outboxify\Bundle\Storage\DoctrineOutboxRepository;
+use Outboxify\Bundle\Storage\OutboxMessageFactory;
+use Outboxify\Bundle\Storage\PayloadCipher;
 use Symfony\Component\DependencyInjection\ServiceLocator;
 
 /** Tests a relay that has only the probe on its whitelist and no real transport, so other rows stay as they are. */

@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\SelfTest;
+namespace Outboxify\Bundle\SelfTest;
 
 use Doctrine\DBAL\Exception\TableNotFoundException;
 use Psr\Container\ContainerInterface;
@@ -33,13 +33,13 @@ final class TestCommand extends Command implements ServiceSubscriberInterface
     {
         $classes = array_map(static fn(string $name): string => __NAMESPACE__ . "\\$name", self::CHECKS);
 
-        return array_filter($classes, 'class_exists');
+        return array_map(static fn(string $class): string => "?$class", array_filter($classes, 'class_exists'));
     }
 
     protected function execute(InputInterface $input, OutputInterface $output): int
     {
         $status = self::SUCCESS;
-        foreach (array_keys(self::getSubscribedServices()) as $name) {
+        foreach (array_filter(array_keys(self::CHECKS), [$this->checks, 'has']) as $name) {
             try {
                 $warning = $this->checks->get($name)->$name();
                 $output->writeln(

@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Storage;
+namespace Outboxify\Bundle\Storage;
 
 /** Tells which entity a message is about. The relay keeps the messages of one aggregate in order. */
 final class Aggregates

@@ -2,12 +2,12 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Storage;
+namespace Outboxify\Bundle\Storage;
 
-use App\Outbox\Runtime\Doctrine\Sql;
-use App\Outbox\Runtime\EventId;
-use App\Outbox\StorageSettings;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\Sql;
+use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\Settings;
 
 /**
  * The rows that wait for a transport or port which had an outage. Their `last_error` names it. Their latest
@@ -15,8 +15,6 @@ use Doctrine\ORM\EntityManagerInterface;
  */
 final class Backlog
 {
-    private const TABLE = StorageSettings::OUTBOX_TABLE;
-
     /** A backlog that recovery has not tried for so long holds nothing back. */
     private const HOLD_IN_SECONDS = 10;
 
@@ -39,7 +37,7 @@ final class Backlog
     public function readHold(string $destination): array
     {
         $end = fn(string $order): string => "SELECT * FROM (
-            SELECT id, available_at, last_error FROM {$this->sql->tableByStatus(self::TABLE)}
+            SELECT id, available_at, last_error FROM {$this->sql->tableByStatus(Settings::outboxTable())}
             WHERE status = 'pending' ORDER BY occurred_at $order LIMIT " .
             self::WINDOW .
             ") rows_$order";
@@ -57,7 +55,7 @@ final class Backlog
     public function isMoving(): bool
     {
         $newest =
-            "SELECT sent_at, last_error FROM {$this->sql->tableByStatus(self::TABLE)}
+            "SELECT sent_at, last_error FROM {$this->sql->tableByStatus(Settings::outboxTable())}
             WHERE status = 'sent' ORDER BY occurred_at DESC LIMIT " . self::WINDOW;
 
         return false !==
@@ -76,7 +74,7 @@ final class Backlog
     {
         [$count, $seconds] = $this->entityManager->getConnection()->fetchNumeric(
             "SELECT COUNT(*) AS row_count, {$this->sql->secondsSince('MIN(occurred_at)')} AS age
-            FROM {$this->sql->tableByStatus(self::TABLE)} WHERE status = 'pending' AND last_error = ?",
+            FROM {$this->sql->tableByStatus(Settings::outboxTable())} WHERE status = 'pending' AND last_error = ?",
             [LegacyNotes::waitingFor($destination)],
         );
 
@@ -93,7 +91,7 @@ final class Backlog
         $changes = ['last_error = ?' => LegacyNotes::waitingFor($destination)] + $time;
         $assignments = implode(', ', array_keys($changes));
         $this->entityManager->getConnection()->executeStatement(
-            "UPDATE {$this->sql->tableById(self::TABLE)} SET $assignments
+            "UPDATE {$this->sql->tableById(Settings::outboxTable())} SET $assignments
             WHERE id IN ({$this->sql->ids($ids)}) AND status = 'pending'",
             array_values($changes),
         );
@@ -103,7 +101,7 @@ final class Backlog
     public function findDestinations(): array
     {
         $notes = $this->entityManager->getConnection()->fetchFirstColumn(
-            "SELECT DISTINCT last_error FROM {$this->sql->tableByStatus(self::TABLE)}
+            "SELECT DISTINCT last_error FROM {$this->sql->tableByStatus(Settings::outboxTable())}
             WHERE status = 'pending' AND " . LegacyNotes::IS_WAITING,
         );
 
@@ -146,7 +144,7 @@ final class Backlog
     {
         $note = LegacyNotes::waitingFor($destination);
         $newest = $this->entityManager->getConnection()->fetchFirstColumn(
-            "SELECT {$this->sql->hex('id')} AS hex_id FROM {$this->sql->tableByStatus(self::TABLE)}
+            "SELECT {$this->sql->hex('id')} AS hex_id FROM {$this->sql->tableByStatus(Settings::outboxTable())}
             WHERE status = 'pending' AND last_error = ? {$this->table->excluding($exceptTypes)}
             ORDER BY occurred_at DESC LIMIT 1",
             [$note, ...$exceptTypes],
@@ -166,7 +164,7 @@ final class Backlog
         }
         // Only the oldest seconds are sorted. The times within them have 16 digits, so they sort as text.
         $ids = $this->entityManager->getConnection()->fetchFirstColumn(
-            "SELECT {$this->sql->hex('id')} FROM {$this->sql->tableByStatus(self::TABLE)}
+            "SELECT {$this->sql->hex('id')} FROM {$this->sql->tableByStatus(Settings::outboxTable())}
             WHERE status = 'pending' AND occurred_at <= ? AND last_error = ? {$this->table->excluding($exceptTypes)}
             ORDER BY occurred_at, {$this->sql->payloadText('storedAt')}, id LIMIT $limit",
             [end($seconds), LegacyNotes::waitingFor($destination), ...$exceptTypes],
@@ -178,7 +176,7 @@ final class Backlog
     private function selectOldest(string $value, string $destination, int $limit, array $exceptTypes = []): array
     {
         return $this->entityManager->getConnection()->fetchFirstColumn(
-            "SELECT $value AS selected FROM {$this->sql->tableByStatus(self::TABLE)}
+            "SELECT $value AS selected FROM {$this->sql->tableByStatus(Settings::outboxTable())}
             WHERE status = 'pending' AND last_error = ? {$this->table->oldest($limit, $exceptTypes)}",
             [LegacyNotes::waitingFor($destination), ...$exceptTypes],
         );
@@ -186,6 +184,6 @@ final class Backlog
 
     private function ago(int $seconds): string
     {
-        return $this->sql->now(self::TABLE, 'occurred_at', -$seconds);
+        return $this->sql->now(Settings::outboxTable(), 'occurred_at', -$seconds);
     }
 }

@@ -2,9 +2,9 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Storage;
+namespace Outboxify\Bundle\Storage;
 
-use App\Outbox\Runtime\Messenger\SendError;
+use Outboxify\Bundle\Messenger\SendError;
 use Psr\Log\LoggerInterface;
 
 /**

@@ -2,32 +2,27 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Storage;
+namespace Outboxify\Bundle\Storage;
 
-use App\Outbox\Runtime\Doctrine\Sql;
-use App\Outbox\Runtime\Doctrine\Transactions;
-use App\Outbox\Runtime\EventId;
-use App\Outbox\StorageSettings;
 use Doctrine\DBAL\Connection;
 use Doctrine\DBAL\Exception\UniqueConstraintViolationException;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\Sql;
+use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\Settings;
 
 /** Uses the default entity manager's connection, so that a row commits together with the entities. */
 final class DoctrineOutboxRepository implements OutboxRepository
 {
-    private const TABLE = StorageSettings::OUTBOX_TABLE;
-    private const IS_PARTITIONED = StorageSettings::OUTBOX_IS_PARTITIONED;
-    private const AGGREGATE_TYPE = StorageSettings::OUTBOX_AGGREGATE_TYPE_COLUMN;
-    private const AGGREGATE_ID = StorageSettings::OUTBOX_AGGREGATE_ID_COLUMN;
-
     /** Unconfirmed, and in no backlog. */
     private const IS_ADRIFT = '(' . LegacyNotes::IS_UNCONFIRMED . ' AND NOT (' . LegacyNotes::IS_WAITING . '))';
 
     /** A longer payload is read only when its turn comes, so that a batch stays within PHP's memory limit. */
     private const MAX_INLINE_LENGTH = 32_000;
 
-    private string $typeColumn = StorageSettings::OUTBOX_TYPE_COLUMN;
-    private string $aggregateColumns = self::AGGREGATE_TYPE . ', ' . self::AGGREGATE_ID;
+    private string $typeColumn;
+    private string $aggregateColumns;
 
     /** @var array<string, string> as SQL literals */
     private array $skippedServers = [];
@@ -36,12 +31,15 @@ final class DoctrineOutboxRepository implements OutboxRepository
         private EntityManagerInterface $entityManager,
         private Sql $sql,
         private Transactions $transactions,
-    ) {}
+    ) {
+        $this->typeColumn = Settings::outboxTypeColumn();
+        $this->aggregateColumns = Settings::outboxAggregateTypeColumn() . ', ' . Settings::outboxAggregateIdColumn();
+    }
 
     public function store(OutboxRow $message): bool
     {
         // The key of a partitioned table includes the time, so it would accept the id again a second later.
-        if (self::IS_PARTITIONED && [] !== $this->findExisting([$message->id])) {
+        if (Settings::outboxIsPartitioned() && [] !== $this->findExisting([$message->id])) {
             return false;
         }
         $payload = str_starts_with($message->payload, '{"') ? $this->sql->withStoredAt() : '?';
@@ -68,7 +66,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
 
     public function findExisting(array $ids): array
     {
-        return $this->selectIds($this->sql->tableById(self::TABLE), "id IN ({$this->sql->ids($ids)})");
+        return $this->selectIds($this->sql->tableById(Settings::outboxTable()), "id IN ({$this->sql->ids($ids)})");
     }
 
     public function withLocks(callable $work): mixed
@@ -121,7 +119,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
     public function fetchPending(int $limit, \DateTimeInterface $cutOverAt, array $exceptTypes = []): array
     {
         return $this->lock(
-            $this->sql->tableByStatus(self::TABLE),
+            $this->sql->tableByStatus(Settings::outboxTable()),
             "occurred_at >= {$this->sql->time($cutOverAt)} {$this->oldest($limit, $exceptTypes)}",
             array_values($exceptTypes),
         );
@@ -139,7 +137,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
         $isCurrent = "occurred_at >= {$this->sql->time($cutOverAt)}";
 
         return $this->lock(
-            $this->sql->tableByStatus(self::TABLE),
+            $this->sql->tableByStatus(Settings::outboxTable()),
             LegacyNotes::IS_FOR_RELAY . " AND $isCurrent {$this->oldest($limit, $exceptTypes)}",
             array_values($exceptTypes),
         );
@@ -155,7 +153,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
     public function fetchUnconfirmed(int $limit, int $graceMs, array $exceptTypes): array
     {
         return $this->lock(
-            $this->sql->tableByStatus(self::TABLE),
+            $this->sql->tableByStatus(Settings::outboxTable()),
             "{$this->isPast($graceMs)} AND " . self::IS_ADRIFT . " {$this->oldest($limit, $exceptTypes)}",
             array_values($exceptTypes),
         );
@@ -172,7 +170,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
     {
         $rows = $this->connection()->fetchAllNumeric(
             "SELECT {$this->sql->hex('id')} AS hex_id, $this->typeColumn, last_error
-            FROM {$this->sql->tableByStatus(self::TABLE)}
+            FROM {$this->sql->tableByStatus(Settings::outboxTable())}
             WHERE status = 'pending' AND {$this->isPast($graceMs)}
             AND (last_error IN (?, ?) OR " .
                 self::IS_ADRIFT .
@@ -197,7 +195,9 @@ final class DoctrineOutboxRepository implements OutboxRepository
     {
         $before = $this->now(-$hours * 3600);
         $rows = $this->connection()->fetchAllNumeric(
-            "SELECT {$this->sql->hex('id')} AS hex_id, $this->typeColumn FROM {$this->sql->tableByStatus(self::TABLE)}
+            "SELECT {$this->sql->hex('id')} AS hex_id, $this->typeColumn FROM {$this->sql->tableByStatus(
+                Settings::outboxTable(),
+            )}
             WHERE status = 'pending' AND occurred_at < $before AND " .
                 LegacyNotes::IS_UNCONFIRMED .
                 "
@@ -232,7 +232,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
      */
     public function lockPending(array $ids): array
     {
-        $table = $this->sql->tableById(self::TABLE);
+        $table = $this->sql->tableById(Settings::outboxTable());
 
         return [] === $ids ? [] : array_column($this->lock($table, "id IN ({$this->sql->ids($ids)})"), null, 'id');
     }
@@ -297,7 +297,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
             ([] === $ids ? '' : " AND id IN ({$this->sql->ids($ids)})") .
             (null === $type ? '' : " AND $this->typeColumn = ?");
         $failed = $this->selectIds(
-            $this->sql->tableByStatus(self::TABLE),
+            $this->sql->tableByStatus(Settings::outboxTable()),
             "status = 'failed'$filter ORDER BY occurred_at LIMIT $limit",
             null === $type ? [] : [$type],
         );
@@ -316,14 +316,16 @@ final class DoctrineOutboxRepository implements OutboxRepository
     {
         $before = $this->now(-$days * 86400);
         $ids = $this->selectIds(
-            $this->sql->tableByStatus(self::TABLE),
+            $this->sql->tableByStatus(Settings::outboxTable()),
             "status = 'sent' AND occurred_at < $before AND sent_at < $before ORDER BY occurred_at LIMIT $limit",
         );
 
         return [] === $ids
             ? 0
             : (int) $this->connection()->executeStatement(
-                "{$this->sql->deleteById(self::TABLE)} WHERE id IN ({$this->sql->ids($ids)}) AND status = 'sent'",
+                "{$this->sql->deleteById(Settings::outboxTable())} WHERE id IN ({$this->sql->ids(
+                    $ids,
+                )}) AND status = 'sent'",
             );
     }
 
@@ -387,7 +389,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
             if ([] === $found) {
                 return [];
             }
-            $table = $this->sql->tableById(self::TABLE);
+            $table = $this->sql->tableById(Settings::outboxTable());
             $isDue .= " AND id IN ({$this->sql->ids(array_map([EventId::class, 'fromHex'], $found))})";
         }
         $text = $this->sql->isPostgresql() ? 'payload::text' : $this->sql->json('payload');
@@ -439,7 +441,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
         return [] === $ids
             ? 0
             : (int) $this->connection()->executeStatement(
-                "UPDATE {$this->sql->tableById(self::TABLE)} SET $changes
+                "UPDATE {$this->sql->tableById(Settings::outboxTable())} SET $changes
                 WHERE id IN ({$this->sql->ids($ids)}) $condition",
                 $values,
             );
@@ -455,12 +457,12 @@ final class DoctrineOutboxRepository implements OutboxRepository
 
     private function now(int $plusSeconds = 0): string
     {
-        return $this->sql->now(self::TABLE, 'occurred_at', $plusSeconds);
+        return $this->sql->now(Settings::outboxTable(), 'occurred_at', $plusSeconds);
     }
 
     private function table(): string
     {
-        return $this->sql->table(self::TABLE);
+        return $this->sql->table(Settings::outboxTable());
     }
 
     private function connection(): Connection

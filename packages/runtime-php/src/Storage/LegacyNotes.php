@@ -2,15 +2,15 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Storage;
+namespace Outboxify\Bundle\Storage;
 
-use App\Outbox\Runtime\Doctrine\Sql;
-use App\Outbox\Runtime\Doctrine\Transactions;
-use App\Outbox\Runtime\EventId;
-use App\Outbox\Runtime\RecoveryMode;
-use App\Outbox\Runtime\Scope\ScopeSwitch;
-use App\Outbox\StorageSettings;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\Sql;
+use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\RecoveryMode;
+use Outboxify\Bundle\Scope\ScopeSwitch;
+use Outboxify\Bundle\Settings;
 
 /**
  * Records the outcome of a row's direct publish in `last_error`. With recovery, a send marks its row as sent.
@@ -35,8 +35,6 @@ final class LegacyNotes
     /** A row of a backlog has its destination after this, in quotes. */
     private const WAITS_FOR = self::NOT_CONFIRMED . '; waits for ';
     public const IS_WAITING = "last_error LIKE '" . self::WAITS_FOR . "%'";
-
-    private const TABLE = StorageSettings::OUTBOX_TABLE;
 
     public function __construct(
         private EntityManagerInterface $entityManager,
@@ -74,7 +72,7 @@ final class LegacyNotes
      */
     public function withdraw(array $ids): void
     {
-        $delete = $this->sql->deleteById(self::TABLE);
+        $delete = $this->sql->deleteById(Settings::outboxTable());
         $this->entityManager
             ->getConnection()
             ->executeStatement("$delete WHERE id IN ({$this->sql->ids($ids)}) AND status <> 'sent'");
@@ -91,7 +89,7 @@ final class LegacyNotes
     public function renew(array $ids): array
     {
         $connection = $this->entityManager->getConnection();
-        [$table, $isListed] = [$this->sql->tableById(self::TABLE), "id IN ({$this->sql->ids($ids)})"];
+        [$table, $isListed] = [$this->sql->tableById(Settings::outboxTable()), "id IN ({$this->sql->ids($ids)})"];
         $connection->executeStatement(
             "UPDATE $table SET available_at = {$this->now()} WHERE $isListed AND status = 'pending'",
         );
@@ -125,7 +123,7 @@ final class LegacyNotes
         if ([] === RecoveryMode::repeatedTypes()) {
             return [];
         }
-        [$table, $type] = [$this->sql->tableById(self::TABLE), StorageSettings::OUTBOX_TYPE_COLUMN];
+        [$table, $type] = [$this->sql->tableById(Settings::outboxTable()), Settings::outboxTypeColumn()];
         $rows = $this->entityManager
             ->getConnection()
             ->fetchAllNumeric(
@@ -144,7 +142,7 @@ final class LegacyNotes
         }
         $wasSent = self::NOT_CONFIRMED !== $note;
         $connection = $this->entityManager->getConnection();
-        $table = $this->sql->tableById(self::TABLE);
+        $table = $this->sql->tableById(Settings::outboxTable());
         $hasNoError = $wasSent ? self::IS_UNCONFIRMED : "last_error = '" . self::NOT_CONFIRMED . "'";
         $isOpen = "id IN ({$this->sql->ids($ids)}) AND status = 'pending' AND (last_error IS NULL OR $hasNoError)";
         $update = "UPDATE $table SET last_error = '$note'";
@@ -174,6 +172,6 @@ final class LegacyNotes
 
     private function now(): string
     {
-        return $this->sql->now(self::TABLE, 'occurred_at');
+        return $this->sql->now(Settings::outboxTable(), 'occurred_at');
     }
 }

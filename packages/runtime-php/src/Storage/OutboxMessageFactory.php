@@ -2,14 +2,14 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Storage;
+namespace Outboxify\Bundle\Storage;
 
-use App\Outbox\EventIdStamp;
-use App\Outbox\Runtime\Payload\Decoder;
-use App\Outbox\Runtime\Payload\Encoder;
-use App\Outbox\Runtime\Routing\NestedClasses;
-use App\Outbox\Runtime\Routing\Route;
-use App\Outbox\Runtime\Routing\Whitelist;
+use Outboxify\Bundle\Payload\Decoder;
+use Outboxify\Bundle\Payload\Encoder;
+use Outboxify\Bundle\Routing\NestedClasses;
+use Outboxify\Bundle\Routing\Route;
+use Outboxify\Bundle\Routing\Whitelist;
+use Outboxify\Bundle\Settings;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\DelayStamp;
 use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
@@ -20,12 +20,7 @@ use Symfony\Component\Messenger\Stamp\SentStamp;
 /** Turns envelopes into rows, and rows of whitelisted types back into envelopes. */
 final class OutboxMessageFactory
 {
-    private const NOT_STORED = [
-        EventIdStamp::class,
-        SentStamp::class,
-        ReceivedStamp::class,
-        DispatchAfterCurrentBusStamp::class,
-    ];
+    private const NOT_STORED = [SentStamp::class, ReceivedStamp::class, DispatchAfterCurrentBusStamp::class];
 
     public function __construct(
         private Whitelist $whitelist,
@@ -90,7 +85,7 @@ final class OutboxMessageFactory
         // An integration event has the id in its body, so its consumers do not need the stamp's class.
         $envelope = new Envelope($message, [
             ...Decoder::decode($payload['stamps']),
-            ...$class === $row->type ? [new EventIdStamp($row->id)] : [],
+            ...$class === $row->type ? [Settings::createStamp($row->id)] : [],
         ]);
         $row->isDelayed = $envelope->last(DelayStamp::class)?->getDelay() > 0;
 
@@ -134,7 +129,7 @@ final class OutboxMessageFactory
         $encoded = [];
         foreach (array_merge(...array_values($envelope->all())) as $stamp) {
             try {
-                if (!\in_array($stamp::class, self::NOT_STORED, true)) {
+                if (!\in_array($stamp::class, [Settings::stampClass(), ...self::NOT_STORED], true)) {
                     $encoded[] = Encoder::encode($stamp);
                 }
             } catch (\Exception $error) {

@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Storage;
+namespace Outboxify\Bundle\Storage;
 
 use Symfony\Component\DependencyInjection\Attribute\Exclude;
 

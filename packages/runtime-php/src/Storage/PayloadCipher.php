@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Storage;
+namespace Outboxify\Bundle\Storage;
 
 /** Encrypts each stored message and its stamps. Implement it, and make this interface an alias of your service. */
 interface PayloadCipher

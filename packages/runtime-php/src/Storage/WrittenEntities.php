@@ -2,14 +2,14 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Storage;
+namespace Outboxify\Bundle\Storage;
 
-use App\Outbox\Runtime\Doctrine\Transactions;
-use App\Outbox\Runtime\Scope\Scopes;
-use App\Outbox\Runtime\Scope\ScopeSwitch;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Event\OnFlushEventArgs;
 use Doctrine\ORM\Events;
+use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\Scope\Scopes;
+use Outboxify\Bundle\Scope\ScopeSwitch;
 use Symfony\Component\DependencyInjection\Attribute\Autoconfigure;
 use Symfony\Contracts\Service\ResetInterface;
 

@@ -2,11 +2,11 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Testing;
+namespace Outboxify\Bundle\Testing;
 
-use App\Outbox\InboxInterface;
-use App\Outbox\Runtime\EventId;
-use App\Outbox\Runtime\Messenger\ContentHash;
+use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\InboxInterface;
+use Outboxify\Bundle\Messenger\ContentHash;
 
 /** An inbox for tests. It needs no database. */
 final class InMemoryInbox implements InboxInterface

@@ -2,14 +2,13 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Testing;
+namespace Outboxify\Bundle\Testing;
 
-use App\Outbox\ClientCall;
-use App\Outbox\EventIdStamp;
-use App\Outbox\OutboxInterface;
-use App\Outbox\Runtime\EventId;
-use App\Outbox\Runtime\Scope\ScopeSwitch;
-use App\Outbox\Runtime\Trace\Tracer;
+use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\OutboxInterface;
+use Outboxify\Bundle\Scope\ScopeSwitch;
+use Outboxify\Bundle\Settings;
+use Outboxify\Bundle\Trace\Tracer;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\MessageBusInterface;
 
@@ -34,8 +33,8 @@ final class InMemoryOutbox implements OutboxInterface
     public function store(object $message, array $stamps = [], ?string $bus = null, bool $alsoSends = false): Envelope
     {
         $envelope = Envelope::wrap($message, $stamps);
-        if (null === $envelope->last(EventIdStamp::class)) {
-            $envelope = $envelope->with(new EventIdStamp(EventId::of($envelope->getMessage())));
+        if (Settings::isLoaded() && null === $envelope->last(Settings::stampClass())) {
+            $envelope = $envelope->with(Settings::createStamp(EventId::of($envelope->getMessage())));
         }
         $this->messages[] = $envelope->getMessage();
         if (!$alsoSends) {
@@ -84,7 +83,8 @@ final class InMemoryOutbox implements OutboxInterface
 
     public function publishWith(string $route, object $client, string $method, mixed ...$arguments): void
     {
-        ClientCall::invoke($client, $method, $arguments);
+        // Through reflection, scalars are converted as they are for a caller without strict types.
+        (new \ReflectionFunction(\Closure::fromCallable([$client, $method])))->invokeArgs($arguments);
     }
 
     public function transactional(

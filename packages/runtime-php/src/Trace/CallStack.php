@@ -2,15 +2,15 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Trace;
+namespace Outboxify\Bundle\Trace;
 
-use App\Outbox\OutboxInterface;
-use App\Outbox\Runtime\Doctrine\InboxTable;
-use App\Outbox\Runtime\Scope\QuietScopes;
-use App\Outbox\Runtime\Storage\LegacyNotes;
-use App\Outbox\Runtime\Storage\OutboxMessageFactory;
-use App\Outbox\Runtime\Storage\OutboxRepository;
 use Doctrine\Persistence\ObjectManager;
+use Outboxify\Bundle\Doctrine\InboxTable;
+use Outboxify\Bundle\OutboxInterface;
+use Outboxify\Bundle\Scope\QuietScopes;
+use Outboxify\Bundle\Storage\LegacyNotes;
+use Outboxify\Bundle\Storage\OutboxMessageFactory;
+use Outboxify\Bundle\Storage\OutboxRepository;
 
 /** @internal finds the application's code in the call stack */
 final class CallStack

@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Trace;
+namespace Outboxify\Bundle\Trace;
 
 /** @internal finds the calls in a `catch` or `finally`. Nothing else shows that a message announces a failure */
 final class FailurePath

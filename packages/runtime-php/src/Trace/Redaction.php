@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Trace;
+namespace Outboxify\Bundle\Trace;
 
 /** @internal describes statements, messages and errors without their values */
 final class Redaction

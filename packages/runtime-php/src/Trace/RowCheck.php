@@ -2,29 +2,29 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Trace;
+namespace Outboxify\Bundle\Trace;
 
-use App\Outbox\Runtime\Doctrine\Sql;
-use App\Outbox\Runtime\Routing\Whitelist;
-use App\Outbox\Runtime\Storage\Destination;
-use App\Outbox\Runtime\Storage\OutboxMessageFactory;
-use App\Outbox\Runtime\Storage\OutboxRow;
-use App\Outbox\StorageSettings;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\Sql;
+use Outboxify\Bundle\Routing\Whitelist;
+use Outboxify\Bundle\Settings;
+use Outboxify\Bundle\Storage\Destination;
+use Outboxify\Bundle\Storage\OutboxMessageFactory;
+use Outboxify\Bundle\Storage\OutboxRow;
 
 /** @internal reads a row back, and tells whether the relay would send the message that was stored */
 final class RowCheck
 {
-    private const TABLE = StorageSettings::OUTBOX_TABLE;
-
-    private string $typeColumn = StorageSettings::OUTBOX_TYPE_COLUMN;
+    private string $typeColumn;
 
     public function __construct(
         private EntityManagerInterface $entityManager,
         private Sql $sql,
         private OutboxMessageFactory $factory,
         private Whitelist $whitelist,
-    ) {}
+    ) {
+        $this->typeColumn = Settings::outboxTypeColumn();
+    }
 
     /** @return \Closure(): string returns `deliverable`, `missing`, `refused` or `changed` */
     public function prepare(string $id, object $message, Destination $destination): \Closure
@@ -40,7 +40,7 @@ final class RowCheck
     {
         $row = $this->entityManager->getConnection()->fetchNumeric(
             "SELECT $this->typeColumn, {$this->sql->json('payload')}
-            FROM {$this->sql->table(self::TABLE)} WHERE id = {$this->sql->id($id)}",
+            FROM {$this->sql->table(Settings::outboxTable())} WHERE id = {$this->sql->id($id)}",
         );
         if (false === $row) {
             return 'missing';

@@ -2,9 +2,9 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Trace;
+namespace Outboxify\Bundle\Trace;
 
-use App\Outbox\Runtime\Scope\ScopeSwitch;
+use Outboxify\Bundle\Scope\ScopeSwitch;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\DependencyInjection\Attribute\Exclude;
 

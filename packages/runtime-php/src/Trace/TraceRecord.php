@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Trace;
+namespace Outboxify\Bundle\Trace;
 
 use Symfony\Component\DependencyInjection\Attribute\Exclude;
 

@@ -2,11 +2,11 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Trace;
+namespace Outboxify\Bundle\Trace;
 
-use App\Outbox\EventIdStamp;
-use App\Outbox\Runtime\Doctrine\Sql;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\Sql;
+use Outboxify\Bundle\Settings;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
@@ -47,7 +47,7 @@ final class Tracer
     /** @var \WeakMap<object, true> */
     private \WeakMap $connections;
 
-    /** @var \WeakMap<EventIdStamp, \Closure> */
+    /** @var \WeakMap<object, \Closure> */
     private \WeakMap $rowChecks;
 
     /** @var \WeakMap<object, list<TraceRecord>> for messages that Messenger may send after their scopes have ended */
@@ -170,7 +170,7 @@ final class Tracer
     }
 
     /** @param \Closure(): string $check */
-    public function noteRow(EventIdStamp $stamp, \Closure $check): void
+    public function noteRow(object $stamp, \Closure $check): void
     {
         $this->rowChecks[$stamp] = $check;
     }
@@ -189,7 +189,7 @@ final class Tracer
     /** Ties a message to the outbox row of its envelope, if that has one. */
     public function linkRow(?TracedMessage $message, Envelope $envelope): void
     {
-        $stamp = null === $message ? null : $envelope->last(EventIdStamp::class);
+        $stamp = null === $message ? null : $envelope->last(Settings::stampClass());
         if (null !== $stamp && isset($this->rowChecks[$stamp])) {
             $message->checkRow = $this->rowChecks[$stamp];
             $this->noteStored($message);

@@ -51,12 +51,13 @@ export function renameInProject(
       const after = renameClasses(file, before, renames);
       return after === before ? [] : { file, before, after };
     });
+  const movesInterfaces = [...renames.keys()].some((name) => name.endsWith('boxInterface'));
   const shared = changes.filter(({ file }) => usersOf(file).some((each) => each.outbox !== outbox));
   return {
     changes: [...changes, ...renameInUndoRecords(workspace, isOwn, renames)],
     reasons: shared.map(({ file }) => ({
       code: 'not-movable',
-      message: `'${file}' names a class of the runtime, and another application loads it too. Use 'OutboxInterface' or 'InboxInterface' there, which keep their names.`,
+      message: `'${file}' names a class of the runtime, and another application loads it too. ${movesInterfaces ? 'Keep the copy, or give each application its own class.' : "Use 'OutboxInterface' or 'InboxInterface' there, which keep their names."}`,
     })),
   };
 }

@@ -4,15 +4,19 @@ import { hasTemplate } from '../../../scaffold/common/files.js';
 import { generatedClassName } from '../../../scaffold/common/php-application.js';
 import { projectOf } from '../../../editing/project.js';
 import { generatedFile } from '../../../workspace/generated.js';
-import { withoutRuntime } from '../../../workspace/layout.js';
+import { withSymfonyCopy, withoutRuntime } from '../../../workspace/layout.js';
 import { joinPath } from '../../../workspace/paths.js';
 import { filesIn, type Workspace } from '../../../workspace/workspace.js';
 
-/** Code that was written against an earlier release imports the flat layout, so its service is set up in that. */
+/** Code that was written against an earlier release imports its layout, so its service is set up in that. */
 export function inImportedLayout(workspace: Workspace, service: ServiceConfig): ServiceConfig {
   if (service.runtime === undefined || workspace.read(generatedFile(service)) !== null) return service;
   const flat = withoutRuntime(service);
-  return (service.orm === 'doctrine' ? usesFlatClass : importsFlatFile)(workspace, flat) ? flat : service;
+  if (service.orm !== 'doctrine') return importsFlatFile(workspace, flat) ? flat : service;
+  if (importsClass(workspace, flat, ['Outbox', 'Inbox', 'EventId'])) return flat;
+  return importsClass(workspace, flat, ['OutboxInterface', 'InboxInterface', 'Runtime/'])
+    ? withSymfonyCopy(service)
+    : service;
 }
 
 function importsFlatFile(workspace: Workspace, { root, outbox }: ServiceConfig): boolean {
@@ -28,10 +32,11 @@ function importsFlatFile(workspace: Workspace, { root, outbox }: ServiceConfig):
   });
 }
 
-function usesFlatClass(workspace: Workspace, service: ServiceConfig): boolean {
-  const uses = ['Outbox', 'Inbox', 'EventId']
+/** A name that ends with a slash is a namespace. */
+function importsClass(workspace: Workspace, service: ServiceConfig, names: readonly string[]): boolean {
+  const uses = names
     .filter((name) => workspace.read(joinPath(service.outbox, `${name}.php`)) === null)
-    .map((name) => `use ${generatedClassName(workspace, service, name)};`);
+    .map((name) => `use ${generatedClassName(workspace, service, name)}${name.endsWith('/') ? '' : ';'}`);
   return filesIn(workspace, service.root).some((file) => {
     const text = file.endsWith('.php') ? (workspace.read(file) ?? '') : '';
     return uses.some((line) => text.includes(line));

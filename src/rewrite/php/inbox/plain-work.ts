@@ -8,6 +8,7 @@ import { receiverClass } from '../shared/trace/external-calls.js';
 import { listenersAfter, ownMiddleware } from '../shared/trace/middleware.js';
 import { levelsOf, type StepKind } from '../shared/trace/steps.js';
 import { traceBody } from '../shared/trace/traces.js';
+import { bundleNamespace } from '../../../workspace/bundle.js';
 
 const PLAIN_STEPS: readonly StepKind[] = ['flush', 'statement', 'read', 'change', 'publish', 'library', 'throw'];
 
@@ -76,5 +77,6 @@ function isKnownCall(code: PhpCode, call: Located, seen: Set<PhpNode>): boolean 
   if (call.node.type === 'object_creation_expression' || code.isPublish(call)) return true;
   if (call.node.type === 'function_call_expression') return PLAIN_FUNCTIONS.test(nameOf(call.file, call.node));
   const type = receiverClass(code, call, resolved) ?? '';
+  if (type.startsWith(`${bundleNamespace}\\`)) return true;
   return PLAIN_CLASSES.test(type) || code.isGenerated(code.project.findClass(type)?.file.path ?? '');
 }

@@ -7,12 +7,15 @@ import type { Edit } from '../../../core/edit.js';
 import { findWiringFiles } from '../../../scaffold/symfony/interfaces.js';
 import { refuse } from '../../engine/refusal.js';
 import type { PhpCode } from '../shared/trace/code.js';
+import { usesBundle } from '../../../workspace/bundle.js';
 
 export const LOCATOR_PREFIX = 'outbox.mapping_locator.';
 
 /** Returns the edits of the generated configuration that let each bus convert. A kernel may lack some of the buses. */
 export function decorateLocators(code: PhpCode): readonly Edit[] {
   const { workspace, service } = code.context;
+  // The bundle does this when the container is compiled.
+  if (usesBundle(service)) return [];
   const locator = code.generatedClass('Integration/MappingHandlersLocator');
   const files = findWiringFiles(workspace, code.settings.files);
   if (files.length === 0)

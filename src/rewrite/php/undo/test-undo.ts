@@ -25,6 +25,7 @@ import {
   type PhpClass,
   type Property,
 } from '../shared/source/project.js';
+import { usesBundle } from '../../../workspace/bundle.js';
 
 /** Takes the doubles that a class no longer accepts out of tests that were written or edited since its rewrite. */
 export function removeDoubles(
@@ -70,6 +71,7 @@ export function findInjected(
 
 /** Returns the files of the in-memory classes that no test names. */
 export function unusedDoubles(workspace: Workspace, service: Placed): readonly string[] {
+  if (usesBundle(service)) return [];
   const project = new PhpProject(workspace, service.root);
   return ['InMemoryOutbox', 'InMemoryInbox']
     .filter((name) => project.filesMentioning(name).every((file) => isInFolder(file, service.outbox)))

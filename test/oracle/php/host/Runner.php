@@ -4,10 +4,10 @@ declare(strict_types=1);
 
 namespace Oracle;
 
-use App\Outbox\Runtime\Relay\Relay;
-use App\Outbox\Runtime\Relay\RelayOptions;
 use Doctrine\DBAL\Connection;
 use Doctrine\Persistence\ManagerRegistry;
+use Outboxify\Bundle\Relay\Relay;
+use Outboxify\Bundle\Relay\RelayOptions;
 use Symfony\Component\HttpFoundation\Request;
 use Symfony\Component\HttpFoundation\Response;
 use Symfony\Component\HttpKernel\Kernel;

@@ -5,8 +5,8 @@ declare(strict_types=1);
 namespace Acme\Shop\Subscribers;
 
 use Acme\Shop\Outbox\EventIdStamp;
-use Acme\Shop\Outbox\Runtime\EventId;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\EventId;
 use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerRunningEvent;

@@ -3,7 +3,7 @@ import type { Edit } from '../../../../core/edit.js';
 import { nameScopeAt, qualify } from '../../../../frontends/php/names.js';
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
-import { compareImports } from '../../../../scaffold/symfony/import-order.js';
+import { compareImports } from '../../../../scaffold/common/import-order.js';
 import { deleteStatement, indentAt, insert, lineEnd, withComments } from './layout.js';
 import type { PhpFile } from './nodes.js';
 

@@ -3,7 +3,7 @@ import { applyEdits } from '../../../../core/edit.js';
 import { classNameOf } from '../../../../frontends/php/names.js';
 import type { PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
-import { sortImports } from '../../../../scaffold/symfony/import-order.js';
+import { sortImports } from '../../../../scaffold/common/import-order.js';
 import { isPhp } from '../../../engine/languages.js';
 import { replace } from './layout.js';
 import { findAll } from './nodes.js';

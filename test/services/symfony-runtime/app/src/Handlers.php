@@ -7,9 +7,9 @@ namespace Acme\Shop;
 use Acme\Shop\Entity\Purchase;
 use Acme\Shop\Message\Call;
 use Acme\Shop\Message\StockChanged;
-use Acme\Shop\Outbox\Runtime\Inbox;
-use Acme\Shop\Outbox\Runtime\Outbox;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Inbox;
+use Outboxify\Bundle\Outbox;
 use Symfony\Component\Messenger\Attribute\AsMessageHandler;
 
 #[AsMessageHandler]

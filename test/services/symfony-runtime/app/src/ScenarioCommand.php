@@ -5,10 +5,10 @@ declare(strict_types=1);
 namespace Acme\Shop;
 
 use Acme\Shop\Entity\Purchase;
-use Acme\Shop\Outbox\Runtime\Inbox;
-use Acme\Shop\Outbox\Runtime\Messenger\ReceivedEventIds;
-use Acme\Shop\Outbox\Runtime\Outbox;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Inbox;
+use Outboxify\Bundle\Messenger\ReceivedEventIds;
+use Outboxify\Bundle\Outbox;
 use Symfony\Component\Console\Attribute\AsCommand;
 use Symfony\Component\Console\Command\Command;
 use Symfony\Component\Console\Input\InputInterface;

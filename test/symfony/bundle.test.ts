@@ -1,0 +1,176 @@
+import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { planImages } from '../../src/generate/bundle/images.js';
+import { readBundleOptions, withBundleOptions } from '../../src/scaffold/common/bundle-config.js';
+import { openWorkspace } from '../../src/workspace/disk.js';
+import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { outboxify } from '../cli/in-process.js';
+import { readTree } from '../codemods/harness.js';
+import { temporaryProject } from '../project.js';
+import {
+  copyProject,
+  editFile,
+  eighthSymfonyRelease,
+  readText,
+  symfonyRelease,
+  symfonyReleases,
+} from '../release/fixture.js';
+
+const configFile = 'config/packages/outbox.yaml';
+
+async function run(cwd: string, ...args: string[]) {
+  const { stdout, stderr } = await outboxify([...args, '--format', 'json'], { cwd });
+  return JSON.parse(stdout || JSON.stringify(stderr));
+}
+
+function copyHotel() {
+  const root = temporaryProject({});
+  cpSync('fixtures/apps/hotel', root, { recursive: true });
+  return root;
+}
+
+describe('a new set-up', () => {
+  it('has at most 12 files beside the bundle, and an undo leaves it as it was', async () => {
+    const root = copyHotel();
+    const before = readTree(root);
+    await run(root, 'init');
+    for (const table of ['outbox', 'inbox']) await run(root, 'migration', table, '--write');
+    const setUp = readTree(root);
+    const changed = [...setUp].filter(
+      ([file, text]) => before.get(file) !== text && !file.startsWith('outboxify-bundle/'),
+    );
+    expect(changed.length).toBeLessThanOrEqual(12);
+    expect(await run(root, 'rewrite', 'RoomService.close', '--to', 'dual-publish', '--write')).toMatchObject({
+      outcome: 'written',
+    });
+    await run(root, 'rewrite', 'RoomService.close', '--undo', '--write');
+    expect([...setUp].filter(([file, text]) => readText(root, file) !== text)).toEqual([]);
+  });
+
+  it('keeps edited options in an update, and reports an edited bundle or another table', async () => {
+    const root = copyHotel();
+    await run(root, 'migration', 'outbox', '--write');
+    editFile(root, configFile, (text) => text.replace("'outbox'", 'events'));
+    expect(await run(root, 'update', '--write')).toMatchObject({ outcome: 'nothing-to-do' });
+    editFile(root, 'outboxify-bundle/src/EventId.php', (text) => text.replace('1000', '999'));
+    const { problems } = await run(root, 'check');
+    expect(problems.filter(({ rule }) => rule === 'runtime-edited').map(({ file }) => file)).toEqual([
+      configFile,
+      'outboxify-bundle/src/EventId.php',
+    ]);
+  });
+
+  it.each([
+    ['it is asked for', (root: string) => run(root, 'init', '--runtime', 'copy')],
+    ['no list of bundles is found', (root: string) => rmSync(path.join(root, 'config/bundles.php'))],
+    [
+      'its code imports one',
+      (root: string) => writeFileSync(path.join(root, 'src/Own.php'), '<?php\nuse App\\Outbox\\OutboxInterface;'),
+    ],
+  ])('gets a copy if %s', async (_, prepare) => {
+    const root = copyHotel();
+    await prepare(root);
+    for (const table of ['outbox', 'inbox']) await run(root, 'migration', table, '--write');
+    expect(
+      ['src/Outbox/Runtime/Inbox.php', 'outboxify-bundle'].map((file) => existsSync(path.join(root, file))),
+    ).toEqual([true, false]);
+  });
+
+  it.each([
+    ['api/Dockerfile', 'COPY --link composer.* symfony.* ./', 'COPY --link outboxify-bundle outboxify-bundle'],
+    [
+      'Dockerfile',
+      'COPY ["api/composer.json", "/app/composer.json"]',
+      'COPY api/outboxify-bundle /app/outboxify-bundle',
+    ],
+    [
+      'api/docker/php.Dockerfile',
+      'RUN --mount=type=bind,source=composer.json,target=composer.json composer install',
+      'RUN --mount=type=bind,source=outboxify-bundle,target=outboxify-bundle \\',
+    ],
+    ['other/Dockerfile', 'COPY composer.json ./', undefined],
+    ['api/Dockerfile', 'COPY --from=composer /usr/bin/composer /usr/bin/', undefined],
+  ])('brings the bundle into %s before "%s"', (file, line, added) => {
+    const root = temporaryProject({
+      'api/composer.json': '{}',
+      'other/composer.json': '{}',
+      [file]: `FROM php\r\n${line}\r\n`,
+    });
+    const [change] = planImages(openWorkspace(root, { exclude: [] }), { root: 'api' });
+    expect(change?.after?.split('\r\n')[1]).toBe(added);
+  });
+});
+
+it.each([
+  ['outbox.yaml', '\uFEFFoutboxify:\r\n  repeat:\r\n    - A\r\n    - B\r\n  mode: ~ # kept\r\n  stamp_class: S'],
+  ['outbox.yaml', 'outboxify: { stamp_class: S } # kept'],
+  ['outbox.yaml', 'outboxify:\n  mode:\n  stamp_class: S # kept\nwhen@prod:\n  outboxify: { repeat: [A] }\n'],
+  [
+    'outbox.php',
+    "<?php $c->extension('outboxify', [\n  // 'mode' => 'x', kept\n  'repeat' => [\n\\A::class,\n],\n  \"stamp_class\" => \\S::class\n]);",
+  ],
+])('reads back each option that it sets in %s: %j', (file, text) => {
+  for (const mode of ['relay', null, "it's \\"])
+    for (const repeat of [[], ['App\\One', 'Two'], null]) {
+      const edited = withBundleOptions(file, text, { mode, repeat });
+      const workspace = memoryWorkspace({ 'composer.json': '{}', [file]: edited });
+      expect(readBundleOptions(workspace, { root: '.' })).toEqual({ mode, repeat, stamp_class: 'S' });
+      expect(edited).toContain('kept');
+    }
+});
+
+describe('update --bundle', () => {
+  it.each(symfonyReleases)('keeps the stages and the undo of the project of $version', async (release) => {
+    const root = copyProject({ release, isRewritten: true });
+    const listStages = async () => (await run(root, 'scan')).findings.map(({ id, stage }) => [id, stage]);
+    const stages = await listStages();
+    if (release === symfonyRelease) {
+      expect(await run(root, 'update', '--bundle', '--write')).toMatchObject({ reasons: [{ code: 'not-movable' }] });
+      await run(root, 'update', '--move-runtime', '--write');
+    }
+    const { outcome, reasons } = await run(root, 'update', '--bundle', '--write');
+    expect(outcome, JSON.stringify(reasons)).toBe('written');
+    expect(await listStages()).toEqual(stages);
+    expect(await run(root, 'update', '--bundle', '--write')).toMatchObject({ outcome: 'nothing-to-do' });
+    expect(await run(root, 'rewrite', 'RoomService.close', '--undo', '--write')).toMatchObject({ outcome: 'written' });
+    expect(
+      [...readTree(path.join(root, 'src'))].filter(([, text]) => /App\\Outbox\\(?:Runtime|\w+Interface)/.test(text)),
+    ).toEqual([]);
+  });
+
+  it("keeps the team's settings, and what a missing one meant", async () => {
+    const root = copyProject({ release: eighthSymfonyRelease });
+    editFile(root, 'src/Outbox/OutboxSettings.php', (text) =>
+      text.replace("'eventId'", 'NULL').replace('[]', '[\n"old", // until; May\n]'),
+    );
+    editFile(root, 'src/Outbox/RecoverySettings.php', (text) =>
+      text.replace('14', '3').replace(/public const REPEAT[^;]*;/, ''),
+    );
+    await run(root, 'update', '--bundle', '--write');
+    const options = parse(readText(root, configFile)).outboxify;
+    expect(options).toMatchObject({
+      event_id_property: null,
+      skipped_transports: ['old'],
+      keep_sent_days: 3,
+      mode: 'relay',
+      repeat: null,
+    });
+    expect(options).not.toHaveProperty('keep_inbox_days');
+  });
+
+  it.each([
+    ['src/Outbox/RecoverySettings.php', '14', '2 * 7'],
+    ['src/Outbox/Runtime/EventId.php', '1000', '999'],
+    [configFile, /$/, '    own.service: ~\n'],
+    ['src/Kernel.php', /$/, 'const TABLE = \\App\\Outbox\\StorageSettings::OUTBOX_TABLE;'],
+  ])('writes nothing if it would lose or break an edit of %s', async (file, old, replacement) => {
+    const root = copyProject({ release: eighthSymfonyRelease });
+    editFile(root, file, (text) => text.replace(old, replacement));
+    expect(await run(root, 'update', '--bundle', '--write')).toMatchObject({
+      outcome: 'refused',
+      reasons: [{ message: expect.stringContaining(file) }],
+    });
+  });
+});
