@@ -8,7 +8,7 @@ import { defaultTables, outboxTable } from '../../src/sql/tables.js';
 import { isLong, repetitions } from '../repetitions.js';
 import { drawIndexes } from './drawn-indexes.js';
 import { php, Shop } from './symfony-runtime/shop.js';
-import { isHere, target, type Dialect, type Target } from './target.js';
+import { isHere, mariadb, target, type Dialect, type Target } from './target.js';
 
 interface Run {
   readonly code: number;
@@ -130,8 +130,11 @@ describe.skipIf(!php.available)('app:outbox:check', () => {
   });
 
   it.skipIf(!isHere.mariadb)('exits with 2 if it cannot connect', async () => {
-    const { url } = await target('mariadb');
-    const ended = await shop.start(['app:outbox:check'], { DATABASE_URL: `pdo-${url}_missing` }).ended;
-    expect(ended).toMatchObject({ code: 2, stdout: '', output: expect.stringContaining('Unknown database') });
+    const { href } = Object.assign(new URL(mariadb.url), {
+      password: 'wrong',
+      search: 'serverVersion=10.11.0-MariaDB',
+    });
+    const ended = await shop.start(['app:outbox:check'], { DATABASE_URL: `pdo-${href}` }).ended;
+    expect(ended).toMatchObject({ code: 2, stdout: '', output: expect.stringContaining('Access denied') });
   });
 });
