@@ -12,6 +12,7 @@ import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { readTree } from '../codemods/harness.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
+import { readSource } from '../../src/scaffold/common/php-sources.js';
 
 type Files = Readonly<Record<string, string>>;
 
@@ -373,10 +374,10 @@ test.each([
   await shop.run('migration', 'inbox', ...inbox, '--write');
   await shop.run('migration', 'outbox', ...outbox, '--write');
   await shop.run('relay', '--with', 'leader', '--force', 'no handler yet', '--write');
-  const source = readTree('packages/runtime-php/src');
   const copy = readTree(path.join(shop.root, placed.runtime));
+  expect([...copy].filter(([, text]) => /Outboxify\\|\bSettings::/.test(text))).toEqual([]);
   expect(copy.has('Relay/LockLeader.php')).toBe(true);
-  expect([...copy.keys()].filter((name) => name.endsWith('.php') && copy.get(name) !== source.get(name))).toEqual([]);
+  expect([...copy.keys()].filter((name) => name.endsWith('.php') && copy.get(name) !== readSource(name))).toEqual([]);
   expect(shop.read('src/Outbox/StorageSettings.php')).toMatch(
     outbox.length === 0 ? /'outbox'[^]*'message_type'[^]*'inbox'/ : /'events'[^]*'type'[^]*'seen'/,
   );

@@ -123,7 +123,7 @@ it.each([
 
 describe('update --bundle', () => {
   it.each(symfonyReleases)('keeps the stages and the undo of the project of $version', async (release) => {
-    const root = copyProject({ release, isRewritten: true });
+    const root = copyProject({ release });
     const listStages = async () => (await run(root, 'scan')).findings.map(({ id, stage }) => [id, stage]);
     const stages = await listStages();
     if (release === symfonyRelease) {

@@ -11,7 +11,8 @@ export function composer(root: string, ...args: string[]): string {
   const env = {
     ...process.env,
     COMPOSER_HOME: temporaryProject({}),
-    COMPOSER_DISABLE_NETWORK: '1',
+    // Composer counts a clone as network even if it is of a local folder.
+    COMPOSER_DISABLE_NETWORK: args[0] === 'require' ? '0' : '1',
     COMPOSER_ALLOW_SUPERUSER: '1',
     COMPOSER_NO_AUDIT: '1',
   };

@@ -155,8 +155,8 @@ describe('scan, migration and rewrite agree', () => {
 
   it.each<[string, Files]>([
     ['mapped by YAML', { ...usual, 'config/packages/doctrine.yaml': bundles('type: yml, dir: config/orm') }],
-    ['did not write it', { ...usual, 'src/Outbox/Runtime/EventId.php': '<?php // ours' }],
-    ['did not write it', { ...usual, 'src/Outbox/Runtime/Outbox.php': '<?php // ours' }],
+    ['did not write it', { ...usual, 'src/Outbox/EventIdStamp.php': '<?php // ours' }],
+    ['did not write it', { ...usual, 'config/packages/outbox.yaml': '# ours' }],
     ['is not what would be written', { ...usual, 'src/Entity/OutboxMessage.php': '<?php // ours' }],
     [
       'has no entity manager',

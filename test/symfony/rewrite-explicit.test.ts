@@ -33,7 +33,7 @@ describe('the explicit form', () => {
   });
 
   it("passes no argument that an earlier release's store lacks", async () => {
-    const shop = new Shop(shopFiles(['Direct']));
+    const shop = new Shop(shopFiles(['Direct']), undefined, 'split');
     edit(shop, 'src/Outbox/Runtime/Outbox.php', (text) => text.replace(', bool $alsoSends = false', ''));
     await shop.rewrite('Direct.run', 'dual-publish', explicit);
 

@@ -306,7 +306,7 @@ skipRerun();
 
   it("writes quiet() for a runtime without scope(), unless the bus's transaction would then commit the write", async () => {
     const rewrite = async (files: Rule['files']) => {
-      const shop = subject(`${FLUSH} ${SEND}`, files);
+      const shop = open({ name: '', outcome: '', body: `${FLUSH} ${SEND}`, files }, 'dual-publish', 'split');
       const file = 'src/Outbox/Runtime/Outbox.php';
       const before = shop.files().get(file) ?? '';
       shop.write([{ file, before, after: before.replace('function scope(', 'function other(') }]);
@@ -317,7 +317,7 @@ skipRerun();
   });
 
   it('needs a runtime that has the quiet scope', async () => {
-    const shop = subject(`${FLUSH} ${SEND}`);
+    const shop = open({ name: '', outcome: '', body: `${FLUSH} ${SEND}` }, 'dual-publish', 'split');
     const file = 'src/Outbox/Runtime/Outbox.php';
     const before = shop.files().get(file) ?? '';
     shop.write([{ file, before, after: before.replace(/function (scope|quiet)\(/g, 'function no$1(') }]);

@@ -118,6 +118,7 @@ describe('a shared transaction', () => {
     const shop = open(
       { name: '', body: `${FLUSH} ${READ} ${READ} ${FLUSH} ${SEND}`, files: onMariadb, outcome: '' },
       'inbox',
+      'split',
     );
     const file = `src/Outbox/Runtime/${name}`;
     const before = shop.files().get(file) ?? '';

@@ -20,7 +20,6 @@ import { withSymfonyCopy } from '../../src/workspace/layout.js';
 import { toFirstOptions } from '../../src/generate/bundle/options.js';
 import { planConfiguration } from '../../src/generate/bundle/install.js';
 import { usualWiring } from '../../src/scaffold/symfony/wiring.js';
-import { findBundleAround } from '../../src/workspace/bundle.js';
 
 export const fixtures = path.join(root, 'fixtures/symfony-rewrites');
 
@@ -62,10 +61,7 @@ export class Shop {
         ...roles.map((role) => toFirstOptions(target, role, { stated: {}, hasTable: false })),
       );
       const configuration = planConfiguration(workspace, service, [usualWiring(workspace, service)], options);
-      return [
-        ...code.filter(({ file }) => findBundleAround(file) === null),
-        ...configuration.map(({ file, after }) => ({ file, content: after ?? '' })),
-      ];
+      return [...code, ...configuration.map(({ file, after }) => ({ file, content: after ?? '' }))];
     });
     const contents = new Map(generated.map(({ file, content }) => [file, content]));
     this.write([...contents].map(([file, after]) => ({ file, before: null, after })));

@@ -32,7 +32,7 @@ import { planMigration, type MigrationPlan, type MigrationRequest } from './plan
 import { findPlatformRefusals, takePackage, takePackageIfNeeded, type TakenPackage } from './runtime-form.js';
 import { planDependency, type Dependency } from '../sharing/runtime-dependency.js';
 import { packagePlace, usesPackage } from '../../workspace/runtime-package.js';
-import { withPossibleRuntime, checkSymfonyCode } from './symfony.js';
+import { WHY_A_COPY, withPossibleRuntime, checkSymfonyCode } from './symfony.js';
 import { planTenants } from './tenants.js';
 import { withoutUnusedRoutes } from './unused-routes.js';
 import { withSlots } from './route-slots.js';
@@ -49,6 +49,7 @@ import { ownSchema, wouldRename, wouldMove } from './table-names.js';
 import type { Dialect, TableRole } from '../../sql/tables.js';
 import type { Finding } from '../../core/finding.js';
 import { planOrmSchema } from './orm-schema.js';
+import { usesBundle } from '../../workspace/bundle.js';
 
 export interface SetUpProject extends Project {
   readonly configFile: string;
@@ -225,6 +226,7 @@ async function planFor(
     ],
     otherNotes: [
       ...code.reasons,
+      ...(writesCode && usesBundle(chosen) && !usesBundle(service) ? [WHY_A_COPY] : []),
       ...ownSchema(asked),
       ...kept.followUps,
       ...(writesCode ? findUntriedVersions(workspace, service) : []),

@@ -71,6 +71,12 @@ function planSettings(
   return { changes: [...configuration, ...changes], steps };
 }
 
+export const WHY_A_COPY = {
+  code: 'runtime-copied',
+  message:
+    "This application gets a copy of the runtime in place of the bundle, because its code imports the classes of a copy, or a kernel's list of bundles was not found.",
+};
+
 /** A new service gets a copy of the runtime if the bundle cannot be added to each of its kernels. */
 export function withPossibleRuntime(workspace: Workspace, service: ServiceConfig): ServiceConfig {
   if (!usesBundle(service) || hasGeneratedCode(workspace, service) || hasOwnBundleSource(workspace, service))

@@ -10,6 +10,7 @@ import { installStack, phpString } from '../../symfony/vendor.js';
 import { service } from '../service.js';
 import { target, type Dialect, type Target } from '../target.js';
 import { planBundleOptions, type BundleOptions } from '../../../src/scaffold/common/bundle-config.js';
+import { editFile } from '../../release/fixture.js';
 
 export const php = await service('php');
 
@@ -50,6 +51,8 @@ export interface ShopOptions {
   readonly recovers?: boolean;
   /** Keeps the settings of a new relay. By default it repeats every message, as one of an earlier release does. */
   readonly repeatsOnRequest?: boolean;
+  /** Imports the classes of a copy of the runtime, and so gets one in place of the bundle. */
+  readonly hasCopy?: boolean;
   /** Changes the project before anything is generated. */
   readonly prepare?: (root: string, database: Target) => void | Promise<void>;
   /** Changes it before its container is built. */
@@ -81,10 +84,12 @@ export class Shop {
     const shop = new Shop(await target(dialect, options.server));
     cpSync(path.resolve('test/services/symfony-runtime/app'), shop.root, { recursive: true });
     installStack(shop.root, php.url);
+    for (const file of options.hasCopy === true ? ['src/Handlers.php', 'src/ScenarioCommand.php'] : [])
+      editFile(shop.root, file, (text) => text.replaceAll('Outboxify\\Bundle', 'Acme\\Shop\\Outbox\\Runtime'));
     await prepare?.(shop.root, shop.database);
     for (const role of ['outbox', 'inbox'] as const)
       await shop.outboxify('migration', role, '--database', dialect, ...(flags?.[role] ?? []), '--write');
-    shop.allow();
+    shop.allow(options.hasCopy === true ? 'src/Outbox/Runtime' : 'outboxify-bundle');
     if (dialect !== 'sqlite' && recovers !== true)
       await shop.outboxify('relay', '--force', 'no scan needed', ...(flags?.relay ?? []), '--write');
     if (options.repeatsOnRequest !== true) shop.removeRepeatList();
@@ -210,11 +215,11 @@ export class Shop {
     await this.age('outbox', ['available_at'], 3600);
   }
 
-  private allow(): void {
+  private allow(runtime: string): void {
     const messages = ['OrderPlaced', 'OrderShipped', 'StockChanged', 'Reminder', 'Document'];
     const { newFiles } = symfonyRuntimeChanges(
       openWorkspace(this.root, { exclude: [] }),
-      { root: '.', outbox: 'src/Outbox', runtime: 'outboxify-bundle' },
+      { root: '.', outbox: 'src/Outbox', runtime },
       { messages: messages.map((name) => `Acme\\Shop\\Message\\${name}`), ports: ['Acme\\Shop\\Bus\\EventBus'] },
     );
     mkdirSync(path.join(this.root, 'src/Outbox/Routes'));

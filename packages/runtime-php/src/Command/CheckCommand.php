@@ -2,10 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Command;
+namespace Outboxify\Bundle\Command;
 
-use App\Outbox\Runtime\Schema\IndexCheck;
-use App\Outbox\StorageSettings;
+use Outboxify\Bundle\Schema\IndexCheck;
+use Outboxify\Bundle\Settings;
 use Symfony\Component\Console\Attribute\AsCommand;
 use Symfony\Component\Console\Command\Command;
 use Symfony\Component\Console\Input\InputInterface;
@@ -27,7 +27,7 @@ final class CheckCommand extends Command
 
     protected function execute(InputInterface $input, OutputInterface $output): int
     {
-        $table = StorageSettings::OUTBOX_TABLE;
+        $table = Settings::outboxTable();
         try {
             $problems = $this->check->findProblems($table);
         } catch (\Exception $error) {

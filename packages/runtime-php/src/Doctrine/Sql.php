@@ -169,10 +169,15 @@ final class Sql
     {
         $indexes = [];
         foreach (
-            $this->entityManager->getConnection()->fetchAllNumeric("SHOW INDEX FROM {$this->table($table)}")
+            $this->entityManager->getConnection()->fetchAllAssociative("SHOW INDEX FROM {$this->table($table)}")
             as $row
         ) {
-            [, , $index, $position, $column] = $row;
+            $row = array_change_key_case($row);
+            // A hint that names a hidden index is an error.
+            if ('YES' === ($row['ignored'] ?? '') || 'NO' === ($row['visible'] ?? '')) {
+                continue;
+            }
+            [, , $index, $position, $column] = array_values($row);
             $indexes[$index][$position] = $column;
         }
         foreach ($indexes as $index => $columns) {

@@ -2,10 +2,10 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Schema;
+namespace Outboxify\Bundle\Schema;
 
-use App\Outbox\Runtime\Doctrine\Sql;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\Sql;
 
 /** Applies the rules of `outboxify check --db` for the outbox's composite index. It only reads catalogs. */
 final class IndexCheck

@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace App\Outbox\Runtime\Schema;
+namespace Outboxify\Bundle\Schema;
 
 use Symfony\Component\DependencyInjection\Attribute\Exclude;
 
