@@ -72,7 +72,12 @@ describe.skipIf(!php.available || !first.available)('the bundle', () => {
     await app.outboxify('rewrite', 'GuestController.register', '--to', 'dual-publish', '--write');
     await app.deploy();
     await (await app.serve()).post('/guests', { name: 'Ada', email: 'ada@example.com' });
-    expect(await query(first.url, "SELECT 1 FROM outbox WHERE payload::text LIKE '%thrfgVq%'")).toHaveLength(1);
+    expect(
+      await query(
+        first.url,
+        "SELECT 1 FROM outbox WHERE payload::text LIKE '%encrypted%' AND payload::text NOT LIKE '%guestId%'",
+      ),
+    ).toHaveLength(1);
 
     const valid = readText(app.root, configFile);
     for (const [name, value] of [

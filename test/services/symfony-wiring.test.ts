@@ -67,7 +67,13 @@ const projects: readonly (readonly [string, Dialect, ShopOptions])[] = [
 describe.skipIf(!php.available)('the generated PHP is wired into a project', () => {
   it('that only consumes, and has the inbox alone', async () => {
     const shop = await Shop.create('sqlite');
-    for (const file of ['src/Outbox', 'src/ScenarioCommand.php', 'src/Handlers.php', 'var/cache'])
+    for (const file of [
+      'src/Outbox',
+      'config/packages/outbox.yaml',
+      'src/ScenarioCommand.php',
+      'src/Handlers.php',
+      'var/cache',
+    ])
       rmSync(path.join(shop.root, file), { recursive: true });
     await shop.outboxify('migration', 'inbox', '--database', 'sqlite', '--write');
     expect(await shop.console(['lint:container'])).toContain('[OK]');
