@@ -327,6 +327,8 @@ export interface InProcessDelivery {
   /** Null if the code does not tell, in which case the listeners are not known. */
   readonly destination: string | null;
   readonly listeners: readonly FunctionRef[];
+  /** Whether the bus always runs them in a transaction that ends with a flush, as `doctrine_transaction` does. */
+  readonly isTransactional?: boolean;
 }
 
 /** A function of the project. */

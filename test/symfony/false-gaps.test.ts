@@ -20,6 +20,8 @@ const members = String.raw`
     function storeOnce() { if ($this->db->getTransactionNestingLevel() > 0) { ${INSERT} return; } $this->db->transactional(function () { ${INSERT} }); }
     function route(array $rows) { if ($rows) { ${HTTP} return; } ${SEND} }
     function sendThenCall(array $rows) { if ($rows) { ${SEND} } ${HTTP} }
+    function plan(array $rows) { foreach ($rows as $row) { $days = (new \Carbon\CarbonPeriod('today'))->toArray(); array_shift($days)->roundSecond(); $days[0]->floorHour(); foreach ($days as $day) { $day->ceilHour(); } } ${FLUSH} }
+    function runAll(array $rows) { $days = array_values($rows); foreach ($days as $day) { $day->run(); } ${FLUSH} }
     function init() { $this->topology->declareQueues(); $this->isReady = true; }
     function tell() { if (!$this->isReady) { $this->init(); } ${SEND} }`;
 const files = {
@@ -58,6 +60,8 @@ it.each([
   ['date arithmetic before the only flush', `${SEND} $due = $this->clock->now()->add($rows[0])->sub($rows[1]); ${FLUSH}`, ''],
   ['arithmetic on an untyped date', `${SEND} $due = (clone $rows[0])->sub(new \\DateInterval('P1D')); ${FLUSH}`, ''],
   ['date arithmetic between two flushes', `${FLUSH} $due = (new \\DateTime())->modify('noon')->add($rows[0]); ${SEND} ${FLUSH}`, ''],
+  ["dates from a list, before a helper's flush", `$this->plan($rows); ${SEND}`, ''],
+  ["unknown objects from a list, before a helper's flush", `$this->runAll($rows); ${SEND}`, 'gap?'],
   ['an object without the connection', `${SEND} $days = new \\Acme\\Days('de'); $days->skip(2); ${FLUSH}`, ''],
   ['an object with the connection', `${SEND} $days = new \\Acme\\Days(); $days->setDb($this->db); $days->skip(2); ${FLUSH}`, 'gap?'],
   ['an unknown call before the only flush', `${SEND} $rows[0]->sub($rows[1]); ${FLUSH}`, 'gap?'],

@@ -4,6 +4,7 @@ import { functionName, SYNTAX } from '../../ir/php.js';
 import { classAt, isLateBound, rangeOf, reference, type Context } from './context.js';
 import { readClass } from './declarations.js';
 import { opaque, readExpression } from './expressions.js';
+import { narrow } from './narrowing.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from './syntax.js';
 
 const NAMES: ReadonlySet<string> = new Set(['name', 'qualified_name', 'relative_name', 'relative_scope']);
@@ -18,7 +19,10 @@ export function readClassReference(context: Context, node: PhpNode): Expression 
 }
 
 /** Returns `$object->name`, or `$object->$name` as an index. A property's name gets a `$`, since a method may have the same one. */
-export function readMember(context: Context, node: PhpNode, object: Expression): Expression {
+export function readMember(context: Context, node: PhpNode, receiver: Expression): Expression {
+  // An assignment to a property is tracked by the name of its variable.
+  const isAssigned = node.field === 'left' && node.parent?.type !== 'binary_expression';
+  const object = isAssigned ? receiver : narrow(context, node.children[0] ?? null, receiver);
   const name = fieldOf(node, 'name');
   const sigil = node.type.endsWith('access_expression') ? '$' : '';
   const range = { start: node.start, end: name?.end ?? node.end };
@@ -68,7 +72,9 @@ function readCallee(context: Context, node: PhpNode): Expression {
 }
 
 function readArguments(context: Context, list: readonly PhpNode[]): readonly Expression[] {
-  return list.map((argument) => readExpression(context, argument.children.at(-1) ?? null));
+  return list
+    .map((argument) => argument.children.at(-1) ?? null)
+    .map((node) => narrow(context, node, readExpression(context, node)));
 }
 
 /** PHP waits for every call. */

@@ -41,7 +41,7 @@ function lateType(context: TypeContext): TypeFact | null {
   return context.cls === null ? null : { ...classType(context, context.cls.name), isLate: true };
 }
 
-function unionOf(parts: readonly (TypeFact | null)[]): TypeFact | null {
+export function unionOf(parts: readonly (TypeFact | null)[]): TypeFact | null {
   const args = parts.filter((part) => part !== null);
   return args.length > 1 ? { kind: 'union', name: '', args } : (args[0] ?? null);
 }

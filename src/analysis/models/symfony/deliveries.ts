@@ -18,13 +18,14 @@ export interface Delivery {
   readonly message: Value;
   readonly listeners: readonly Listener[];
   readonly isGuess: boolean;
+  readonly isTransactional?: boolean;
 }
 
 /** Calls listeners one after another, as a synchronous bus does, and returns their effects. */
 export function deliver(
   state: InterpreterState,
   frame: Frame,
-  { bus, subject, message, listeners, isGuess }: Delivery,
+  { bus, subject, message, listeners, isGuess, isTransactional = false }: Delivery,
   call: Call,
 ): readonly Node[] {
   const listenerCall: Call = {
@@ -38,7 +39,10 @@ export function deliver(
   });
   const known = getOrMake(busState(state).deliveries, spanKey(spanOf(frame.file, call.fact)), () => []);
   const destination = shortName(subject);
-  if (!known.some((each) => each.destination === destination)) known.push({ destination, listeners: refs });
+  const earlier = known.find((each) => each.destination === destination);
+  if (earlier === undefined) known.push({ destination, listeners: refs, isTransactional });
+  // One call may dispatch on several buses.
+  else if (!isTransactional) known[known.indexOf(earlier)] = { ...earlier, isTransactional };
   return nodes.map((node) => (node.kind === 'call' ? { ...node, bus } : node));
 }
 

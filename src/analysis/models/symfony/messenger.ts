@@ -185,7 +185,14 @@ function handlersFor({ state, frame, bus }: Dispatch, { ancestors }: MessageClas
 
 function handle(dispatch: Dispatch, message: MessageClass): readonly Node[] {
   const { name: subject, value, isGuess } = message;
-  const delivery = { bus: MESSENGER, subject, message: value, listeners: handlersFor(dispatch, message), isGuess };
+  const delivery = {
+    bus: MESSENGER,
+    subject,
+    message: value,
+    listeners: handlersFor(dispatch, message),
+    isGuess,
+    isTransactional: isTransactional(dispatch.settings, dispatch.bus),
+  };
   return deliver(dispatch.state, dispatch.frame, delivery, dispatch.call);
 }
 

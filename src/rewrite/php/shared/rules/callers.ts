@@ -12,6 +12,7 @@ import type { PhpNode } from '../../../../frontends/php/syntax.js';
 import { ancestorsOf, describe, isCall, isClosure, isFunction, nameOf, spanOf, type Located } from '../source/nodes.js';
 import { isQuietScope, RUNS_TRANSACTION } from '../trace/actions.js';
 import type { PhpCode } from '../trace/code.js';
+import { handlesInTransaction } from '../trace/routing.js';
 import { isWrite, rootOf } from '../trace/steps.js';
 import { traceBody } from '../trace/traces.js';
 import { mayLeaveFlush } from './flushes.js';
@@ -113,8 +114,8 @@ export function hasCallerWithTransaction(
   });
 }
 
-function isInTransaction(site: Located, { deliveries, effects }: ResolvedCall): boolean {
-  return (deliveries !== undefined && effects.transaction) || isInOwnTransaction(site);
+function isInTransaction(site: Located, call: ResolvedCall): boolean {
+  return handlesInTransaction(call) || isInOwnTransaction(site);
 }
 
 function isInOwnTransaction({ file, node }: Located): boolean {

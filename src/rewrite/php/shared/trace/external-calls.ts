@@ -22,7 +22,7 @@ import {
 import { classAround, declaredClass } from '../source/project.js';
 import type { PhpCode } from './code.js';
 import { isAsynchronous } from './routing.js';
-import { assignedValues, classOf, parameterOf } from './types.js';
+import { assignedValues, classOf, listContents, parameterOf } from './types.js';
 
 /** PHP's functions that wait, or act outside the process. */
 const EXTERNAL_FUNCTIONS =
@@ -46,6 +46,9 @@ const VALUE_METHODS: readonly (readonly [type: RegExp, method: RegExp])[] = [
   [/^Symfony\\Component\\Console\\/, /^(?:createProgressBar|createTable|section)$/],
   [/^Twig\\Environment$/, /^(?:load|createTemplate)$/],
 ];
+/** PHP's functions that return an item, or some items, of their first argument. */
+const PICKS_ITEMS =
+  /^(?:array_(?:shift|pop|first|last|values|slice|reverse|filter|unique)|iterator_to_array|reset|end|current|next|prev|min|max)$/;
 const REQUEST_GETTERS = /^get(?:Session|FlashBag|(?:Current|Main|Master)Request)$/;
 const ENUM_METHODS = /^(?:cases|from|tryFrom)$/;
 
@@ -152,8 +155,8 @@ function isOnEnum(code: PhpCode, call: Located): boolean {
 }
 
 /**
- * Whether a call ends a chain that starts with a value, as `Criteria::expr()->eq()` does. A variable may hold its
- * start.
+ * Whether a call ends a chain that starts with a value, as `Criteria::expr()->eq()` does. A variable or a list may
+ * hold its start.
  */
 export function isOnValue(code: PhpCode, { file, node: call }: Located): boolean {
   const seen = new Set<PhpNode>();
@@ -162,6 +165,8 @@ export function isOnValue(code: PhpCode, { file, node: call }: Located): boolean
     const place = { file, node: unwrap(written) };
     const { node } = place;
     if (VALUE_MAKERS.test(classOf(code.project, place) ?? '')) return true;
+    const sources = listItemSources(place);
+    if (sources.length > 0) return sources.every(isValue);
     if (node.type === 'function_call_expression') return VALUE_MAKERS.test(nameOf(file, node));
     if (node.type === 'scoped_call_expression') return VALUE_MAKERS.test(receiverClass(code, place, undefined) ?? '');
     if (isMethodCall(node)) return isValueCall(code, place) || isValue(fieldOf(node, 'object'));
@@ -170,10 +175,18 @@ export function isOnValue(code: PhpCode, { file, node: call }: Located): boolean
     if (node.type !== 'variable_name') return false;
     const parameter = parameterOf(place);
     if (parameter !== undefined && !VALUE_MAKERS.test(declaredClass({ file, node: parameter }) ?? '')) return false;
-    const values = assignedValues(place);
+    const values = listContents(place);
     return values.length > 0 && values.every((value) => seen.has(value) || (seen.add(value) && isValue(value)));
   };
   return isValueCall(code, { file, node: call }) || isValue(fieldOf(call, 'object'));
+}
+
+/** Returns the list that an expression takes items from, as `$days[0]` does, or the items of a literal list. */
+function listItemSources({ file, node }: Located): readonly PhpNode[] {
+  if (node.type === 'subscript_expression') return node.children.slice(0, 1);
+  if (node.type === 'array_creation_expression') return node.children.flatMap(({ children }) => children.slice(-1));
+  const picksItems = node.type === 'function_call_expression' && PICKS_ITEMS.test(nameOf(file, node));
+  return picksItems ? argumentValues(node).slice(0, 1) : [];
 }
 
 /** Whether a call is on a value or returns one. Without a type, an interval as its argument shows a date. */
@@ -205,6 +218,8 @@ function isSelfContained(code: PhpCode, { file, node: call }: Located): boolean 
     seen.add(node);
     const type = classOf(code.project, place);
     if (VALUE_MAKERS.test(type ?? '')) return true;
+    const sources = listItemSources(place);
+    if (sources.length > 0) return sources.every(isPlain);
     if (isMethodCall(node)) return [fieldOf(node, 'object'), ...argumentValues(node)].every(isPlain);
     if (node.type === 'object_creation_expression')
       return type !== null && code.project.findClass(type) === null && argumentValues(node).every(isPlain);
@@ -212,7 +227,7 @@ function isSelfContained(code: PhpCode, { file, node: call }: Located): boolean 
     // Another call on the same variable may hand it the connection.
     const isOnVariable = (each: PhpNode): boolean =>
       isMethodCall(each) && sourceOf(file, fieldOf(each, 'object')) === sourceOf(file, node);
-    const values = assignedValues(place);
+    const values = listContents(place);
     return values.length > 0 && [...values, ...findAll([enclosingFunction(node) ?? node], isOnVariable)].every(isPlain);
   };
   // An active record finds its connection by itself.

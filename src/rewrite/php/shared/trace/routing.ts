@@ -1,5 +1,5 @@
 /** Reads Messenger's configuration: the transports that a message goes to, and the middleware of a bus. */
-import type { Finding } from '../../../../core/finding.js';
+import type { Finding, ResolvedCall } from '../../../../core/finding.js';
 import { DEFAULT_STAMPS_PROVIDER } from '../../../../ir/php.js';
 import type { MessengerTransport } from '../../../../ir/symfony-settings.js';
 import type { PhpCode } from './code.js';
@@ -32,6 +32,11 @@ export function hasTransactionMiddleware({ settings }: PhpCode, bus: string): bo
       .get(bus)
       ?.some((name) => /(?:doctrine_transaction|\\DoctrineTransactionMiddleware)$/.test(name)) ?? false
   );
+}
+
+/** Whether the bus of a dispatch runs its synchronous handlers in a transaction, which ends with a flush. */
+export function handlesInTransaction({ deliveries = [] }: ResolvedCall): boolean {
+  return deliveries.length > 0 && deliveries.every(({ isTransactional }) => isTransactional === true);
 }
 
 /** Whether the bus of a publish begins a transaction for it, and flushes after the send. */

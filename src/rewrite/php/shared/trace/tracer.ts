@@ -16,7 +16,7 @@ import { assignedProperty, mayBeManaged } from './entity-changes.js';
 import { flagsOf, isSwitchedOff } from './flags.js';
 import { listLoadListeners } from './load-listeners.js';
 import { messageClass } from './message-class.js';
-import { isOnFlushingBus, mayLeave } from './routing.js';
+import { handlesInTransaction, isOnFlushingBus, mayLeave } from './routing.js';
 import { feedsPublish, levelsOf, rootOf, type TraceFrame, type Level, type TraceStep, type StepKind } from './steps.js';
 
 /** A trace enters at most this many functions, counting each once for each situation. */
@@ -199,8 +199,7 @@ class Tracer {
     const resolved = this.code.resolved(level);
     const listeners = listenersOf(this.code, level, resolved);
     const isMessenger = resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\Messenger\\');
-    // The bus runs its handlers in a transaction, which ends with a flush.
-    const opens = isMessenger && resolved.effects.transaction && listeners.length > 0;
+    const opens = isMessenger && handlesInTransaction(resolved) && listeners.length > 0;
     const { writes, unflushed } = this;
     this.enterAll(locateAll(this.code, level, listeners), site, opens ? [level] : []);
     const hasChanged = this.writes > writes || this.unflushed !== unflushed;

@@ -81,6 +81,26 @@ export const assignedValues = oncePerNode(({ file, node }): readonly PhpNode[] =
   return assignments?.flatMap((each) => fieldOf(each, 'right') ?? []) ?? [];
 });
 
+/**
+ * Returns where a variable, or its items, may come from: what is assigned to it or to `$variable[…]`, and the lists
+ * over which it iterates.
+ */
+export const listContents = oncePerNode(({ file, node }): readonly PhpNode[] => {
+  const name = sourceOf(file, node);
+  const mentionsIt = (target: PhpNode | undefined): boolean =>
+    sourceOf(file, target)
+      .split(/[^$\w]+/)
+      .includes(name);
+  const findSource = ({ type, children: [first, second] }: PhpNode): PhpNode | undefined => {
+    if (type === 'foreach_statement') return mentionsIt(second) ? first : undefined;
+    if (type !== 'assignment_expression') return undefined;
+    const isTarget = first?.type === 'list_literal' ? mentionsIt(first) : sourceOf(file, first).split('[')[0] === name;
+    return isTarget ? second : undefined;
+  };
+  const method = ancestorsOf(node).findLast(isFunction) ?? node;
+  return findAll([method], (each) => findSource(each) !== undefined).flatMap((each) => findSource(each) ?? []);
+});
+
 const assignmentsIn = oncePerNode(({ file, node }) =>
   groupBy(
     findAll([node], ({ type }) => type === 'assignment_expression'),
