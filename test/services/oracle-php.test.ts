@@ -3,6 +3,7 @@ import { withBuses } from '../oracle/php/buses.js';
 import { programsFrom, runBatch, type Batch } from '../oracle/php/campaign.js';
 import { generate, outsideShapes, type Program, type Statement } from '../oracle/php/grammar.js';
 import { withHazards } from '../oracle/php/hazards.js';
+import { drawHook, drawPublishingHandler } from '../oracle/php/indirect.js';
 import { isLong, repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { service } from './service.js';
 
@@ -135,6 +136,18 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', hasOutages: true, programs });
     expect(failures).toEqual([]);
     expect(rewrites.filter(({ refusal }) => refusal === null).length).toBeGreaterThanOrEqual(2);
+  });
+
+  it.each([
+    ['a synchronous handler', drawPublishingHandler],
+    ['a listener', drawHook],
+  ])('finds no phantom where %s publishes before the flush', async (_, draw) => {
+    const programs = Array.from({ length: isLong() ? 16 : 5 }, (_, seed) => draw(seed));
+    const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', programs });
+    expect(failures).toEqual([]);
+    expect(new Set(rewrites.flatMap(({ refusal, protections }) => refusal ?? protections))).toEqual(
+      new Set(['all-writes']),
+    );
   });
 
   it('notices a lost write that is no error', async () => {

@@ -140,6 +140,44 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
       expect(shop.sent()).toMatchObject([{ orderId: 1 }]);
     });
 
+    it("follows a caller's transaction, its savepoints and a flush that fails in it", async () => {
+      const sentEarly = await run(`
+        $db = $this->em->getConnection();
+        $db->setNestTransactionsWithSavepoints(true);
+        $undone = fn () => [$db->beginTransaction(), $easyAdmin(1), $db->rollBack(), $this->em->clear()];
+        $undone();
+        $db->transactional($undone);
+        $sentEarly = $db->transactional(fn () => [$easyAdmin(1), $this->countSent()][1]);
+        $this->em->clear();
+        $db->transactional(fn () => $this->attempt(fn () => $easyAdmin(1)));
+        return $sentEarly;`);
+      expect([sentEarly, (await shop.rows()).length, shop.sent().length]).toEqual([0, 1, 1]);
+    });
+
+    it("does not wait for a test's transaction", async () => {
+      const code = `$_SERVER['APP_ENV'] = $_ENV['APP_ENV'] = 'test'; putenv('APP_ENV=test');
+        $this->em->beginTransaction(); $easyAdmin(1); return $this->countSent();`;
+      expect(await run(code)).toBe(1);
+    });
+
+    it("lets any scope without a write wait for its caller's flush, if an entity has changed", async () => {
+      const result = await run(`
+        $announce = fn ($id) => $this->outbox->scope()->dualPublish([OrderPlaced::class], fn () => $this->send(new OrderPlaced($id)));
+        $this->em->persist(new Purchase(7));
+        $announce(7);
+        $this->em->flush();
+        $states = $seen();
+        $announce(8);
+        $sent = $this->countSent();
+        $this->em->clear();
+        $this->em->persist(new Purchase(7));
+        $announce(9);
+        $this->attempt(fn () => $this->em->flush());
+        return [$states, $sent];`);
+      expect(result).toEqual([['0 0', '1 1'], 2]);
+      expect(shop.sent()).toMatchObject([{ orderId: 7 }, { orderId: 8 }]);
+    });
+
     it.each(hooks.slice(0, 2))('proves $name', async ({ name, id }) => {
       await run(`$other->executeStatement('DELETE FROM purchase'); $easyAdmin(${id});`);
       const [scenario] = globSync(shop.file('scenario-*.php'), { absolute: true });

@@ -87,8 +87,8 @@ class Outbox implements OutboxInterface
      * @param string              $protection    'all-writes', 'last-write' or 'gap'. The first two are checked
      * @param bool                $together      stores all messages with the write, and sends them when the scope ends
      * @param class-string[]|bool $afterFlush    the messages, or all, that precede their flush and wait for it
-     * @param bool|null           $inTransaction whether messages wait for a caller's transaction. By default they do
-     *                                           if it began during a dispatch, as that of `doctrine_transaction` does
+     * @param bool|null           $inTransaction whether messages wait for a caller's transaction. By default they do,
+     *                                           but with APP_ENV=test only for one that began during a dispatch
      * @param bool                $withdraw      throws during an outage too, as a catch may undo the work
      * @param bool                $hold          false commits each write at once, for work that others observe
      * @param string|null         $flush         in a hook: 'next' if the write is a flush after the scope, and 'last'

@@ -79,7 +79,9 @@ const WEAKEST_FIRST = ['gap', 'last-write'] as const;
 /** Rewrites the programs, and runs the old code. No sabotage changes either. */
 async function prepare(host: Host, { programs, by, form = 'default', hasOutages = false }: Batch) {
   const base = baseFiles();
-  const { files, rewrites } = (by === 'tool' ? byTool : byHand)(withOutbox(base), programs, form);
+  // The set-up adds the classes for hooks only to a project that has some.
+  const hooks = programs.filter(({ hook }) => hook !== undefined);
+  const { files, rewrites } = (by === 'tool' ? byTool : byHand)(withOutbox(withPrograms(base, hooks)), programs, form);
   const accepted = programs.filter((program) => rewrites.get(program)?.refusal === null);
   const runBefore = host.load(withPrograms(base, accepted));
   const baseline = await runOld(runBefore, accepted, hasOutages);

@@ -2,8 +2,8 @@ import { createRandom } from '../grammar.js';
 
 export type Block = readonly Statement[];
 
-/** `pending` only persists; `command` dispatches a synchronous message whose handler saves. */
-export type WritePath = 'direct' | 'repository' | 'pending' | 'dbal' | 'update' | 'command';
+/** `pending` only persists; `command` dispatches a synchronous message whose handler saves, and `publishing-command` one whose handler persists and publishes. */
+export type WritePath = 'direct' | 'repository' | 'pending' | 'dbal' | 'update' | 'command' | 'publishing-command';
 export type PublishPath = 'direct' | 'port' | 'swallowing-port' | 'helper' | 'listener';
 export type Stamp = 'none' | 'delay' | 'after-current-bus';
 /** How a direct dispatch is written: what else happens to the message, or to the dispatch's result. */
@@ -93,6 +93,8 @@ export interface Program {
   readonly callers: readonly Caller[];
   /** The property through which it dispatches. */
   readonly bus?: 'bus' | 'flushingBus' | 'workerBus';
+  /** The event of Doctrine at which a listener announces its new items. */
+  readonly hook?: 'prePersist' | 'preFlush' | 'onFlush';
   readonly body: Block;
 }
 

@@ -292,6 +292,8 @@ function renderWrite(statement: Of<'write'>, scope: Scope): Lines {
       ];
     case 'dbal':
       return [`$this->connection->insert('item', ['label' => ${label}]);`];
+    case 'publishing-command':
+      return [`$this->bus->dispatch(new Place(${label}));`];
     case 'command':
       return [`$this->bus->dispatch(new AddItem(${label}));`];
   }

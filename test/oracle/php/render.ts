@@ -14,6 +14,7 @@ const IMPORTS = [
   'Doctrine\\DBAL\\Connection',
   'Doctrine\\ORM\\EntityManagerInterface',
   'Psr\\Log\\LoggerInterface',
+  'Symfony\\Component\\DependencyInjection\\Attribute\\Autoconfigure',
   'Symfony\\Component\\EventDispatcher\\Attribute\\AsEventListener',
   ...[
     'Attribute\\AsMessageHandler',
@@ -87,6 +88,8 @@ export function render(program: Program, scope?: 'dualPublish' | 'storeOnly'): F
     ...(program.callers.includes('worker') ? handled('Job', 'worker.bus') : {}),
     ...(handler.includes('$this->publisher') ? port : {}),
     ...(handler.includes('$this->dispatcher') ? listener : {}),
+    ...(handler.includes('new Place(') ? publishingHandler : {}),
+    ...(program.hook === undefined ? {} : { ItemListener: renderHook(program) }),
   };
   const onBus = (code: string): string => code.replace(/(?<=\$this->|\$)bus\b/g, program.bus ?? 'bus');
   return Object.fromEntries(
@@ -114,6 +117,32 @@ const handled = (name: string, bus: string) => ({
     method(`public function __invoke(${name} $command): array`, ['return $this->handler->handle($command->flags);']),
   ]),
 });
+
+const publishingHandler = {
+  Place: `final class Place\n{\n${method('public function __construct(public string $label)', [])}\n}`,
+  PlaceHandler: service('#[AsMessageHandler]\nfinal class PlaceHandler', [
+    method('public function __invoke(Place $command): void', [
+      '$this->entityManager->persist(new Item($command->label));',
+      '$this->bus->dispatch(new Placed($command->label, $command->label));',
+    ]),
+  ]),
+};
+
+function renderHook({ seed, hook }: Program): string {
+  const scheduled = '$this->entityManager->getUnitOfWork()->getScheduledEntityInsertions()';
+  return service(
+    `#[Autoconfigure(tags: [['doctrine.event_listener' => ['event' => '${hook}']]])]\nfinal class ItemListener`,
+    [
+      method(`public function ${hook}($event): void`, [
+        `foreach (${hook === 'prePersist' ? '[$event->getObject()]' : scheduled} as $item) {`,
+        `    if ($item instanceof Item && str_starts_with($item->getLabel(), 'h${seed}x')) {`,
+        '        $this->bus->dispatch(new Placed($item->getLabel(), $item->getLabel()));',
+        '    }',
+        '}',
+      ]),
+    ],
+  );
+}
 
 const port = {
   Publisher:

@@ -9,11 +9,13 @@ use App\Outbox\Runtime\Scope\OutsideFlush;
 use App\Outbox\Runtime\Scope\Scope;
 use App\Outbox\Runtime\Scope\Scopes;
 use App\Outbox\Runtime\Scope\ScopeSwitch;
+use Doctrine\DBAL\Exception as DbalException;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Event\OnClearEventArgs;
 use Doctrine\ORM\Event\OnFlushEventArgs;
 use Doctrine\ORM\Event\PostFlushEventArgs;
 use Doctrine\ORM\Events;
+use Doctrine\ORM\OptimisticLockException;
 use Symfony\Component\DependencyInjection\Attribute\Autoconfigure;
 
 /**
@@ -62,15 +64,15 @@ final class FlushTransaction
             return;
         }
         $this->listeners[$events] ??= self::takeListeners($events);
-        $this->outsideFlush->hasWritten = Transactions::hasScheduledWrites(Transactions::managerOf($event));
-        if ($this->transactions->level() > 0 || !$this->outsideFlush->hasWritten) {
+        $this->outsideFlush->lastFlushHadWrites = Transactions::hasScheduledWrites(Transactions::managerOf($event));
+        if ($this->transactions->level() > 0 || !$this->outsideFlush->lastFlushHadWrites) {
             return;
         }
         // A hook whose scope is off would not commit the flush.
         if (null === $this->scopes->held && [] === ($this->switch?->offFor ?? [])) {
-            $this->outsideFlush->holdFor($this->countMarkedHooks());
+            $this->outsideFlush->holdFlushFor($this->countMarkedHooks());
         }
-        if ([] !== $this->listeners[$events] || $this->outsideFlush->hasWaiting()) {
+        if ([] !== $this->listeners[$events] || $this->outsideFlush->hasWaitingMessages()) {
             $this->lackedSavepoints = $this->transactions->enableSavepoints();
             $this->entityManager->getConnection()->beginTransaction();
             $this->isFlushing = true;
@@ -91,15 +93,15 @@ final class FlushTransaction
         // A flush inside a flush runs at a deeper level.
         if (!$this->isFlushing || 1 !== $this->transactions->level()) {
             // An empty flush in a transaction may be that of `doctrine_transaction`, with the bundle's still to come.
-            if ($this->outsideFlush->hasWritten || 0 === $this->transactions->level()) {
-                $this->outsideFlush->finish();
+            if ($this->outsideFlush->lastFlushHadWrites || 0 === $this->transactions->level()) {
+                $this->outsideFlush->releaseWaitingMessages();
             }
             $notify();
 
             return;
         }
         $this->isFlushing = false;
-        $hasMessages = $this->outsideFlush->hasWaiting();
+        $hasMessages = $this->outsideFlush->hasWaitingMessages();
         $this->storeWaiting(Transactions::managerOf($event));
         $this->scopes->runBeforeCommit(
             Scope::withoutMessages($this->transactions),
@@ -126,15 +128,15 @@ final class FlushTransaction
             $this->isFlushing = false;
             $this->end();
         }
-        $this->outsideFlush->dropWaiting();
-        $this->outsideFlush->commit();
+        $this->outsideFlush->dropWaitingMessages();
+        $this->outsideFlush->commitHeldFlush();
     }
 
     /** Before the rewrite, a dispatch that failed would have prevented the flush. */
     private function storeWaiting(EntityManagerInterface $manager): void
     {
         try {
-            $this->outsideFlush->storeWaiting();
+            $this->outsideFlush->storeWaitingMessages();
         } catch (\Throwable $error) {
             $this->end();
             $manager->close();
@@ -162,6 +164,11 @@ final class FlushTransaction
             $this->entityManager->getConnection()->commit();
         } catch (\Throwable $error) {
             $manager->close();
+            // The caller gets what the flush's own commit would have thrown.
+            $isOrm3 = !method_exists($manager->getUnitOfWork(), 'merge');
+            if ($isOrm3 && $error instanceof DbalException) {
+                throw new OptimisticLockException('Commit failed', null, $error);
+            }
 
             throw $error;
         } finally {

@@ -7,6 +7,7 @@ namespace App\Outbox\Runtime\Doctrine;
 use Doctrine\DBAL\Connection;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Events;
+use Doctrine\ORM\PersistentCollection;
 use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineTransport;
 
 /** Transactions on the default entity manager's connection. Unlike wrapInTransaction(), they add no flush. */
@@ -198,6 +199,58 @@ final class Transactions
     public function hasFailedFlush(): bool
     {
         return $this->level() > 0 && !$this->entityManager->isOpen();
+    }
+
+    /** Whether a flush would write. Doctrine's own computeChangeSets() would call listeners, and alter that flush. */
+    public function hasUnflushedChanges(): bool
+    {
+        if (self::hasScheduledWrites($this->entityManager)) {
+            return true;
+        }
+        foreach ($this->entityManager->getUnitOfWork()->getIdentityMap() as $entities) {
+            foreach ($entities as $entity) {
+                if ($this->isChanged($entity)) {
+                    return true;
+                }
+            }
+        }
+
+        return false;
+    }
+
+    private function isChanged(object $entity): bool
+    {
+        $class = $this->entityManager->getClassMetadata($entity::class);
+        if ($class->isReadOnly) {
+            return false;
+        }
+        // A proxy that is not loaded has no original values.
+        foreach ($this->entityManager->getUnitOfWork()->getOriginalEntityData($entity) as $name => $original) {
+            $isMapped = isset($class->fieldMappings[$name]) || $class->hasAssociation($name);
+            if (!$isMapped || $name === $class->versionField || $class->isIdentifier($name)) {
+                continue;
+            }
+            $value = $class->getFieldValue($entity, $name);
+            $isChanged =
+                $value instanceof PersistentCollection
+                    ? $value->isDirty()
+                    : self::withoutEnums($value) !== self::withoutEnums($original);
+            if ($isChanged) {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /** Doctrine holds an enum in some places, and its value in others. */
+    private static function withoutEnums(mixed $value): mixed
+    {
+        if (\is_array($value)) {
+            return array_map([self::class, 'withoutEnums'], $value);
+        }
+
+        return $value instanceof \BackedEnum ? $value->value : $value;
     }
 
     /** Whether the flush that is running has anything to write. */

@@ -43,7 +43,7 @@ final class QuietSenders
     {
         $isIdle = !$this->entityManager->getConnection()->isTransactionActive();
         if ($isIdle) {
-            $this->outsideFlush->commit();
+            $this->outsideFlush->commitHeldFlush();
         }
         $isPlainSend = $isIdle && $this->isActive() && $transports->isAsynchronous($envelope);
         $joins = $isPlainSend && $this->isStored($envelope, $transports->routed($envelope));

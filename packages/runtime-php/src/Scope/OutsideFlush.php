@@ -13,22 +13,38 @@ use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
 use Symfony\Component\Messenger\Event\WorkerMessageHandledEvent;
 
 /**
- * @internal ties the scope of a hook to a flush that a bundle makes outside it. With `flush: 'next'`, the messages wait
- *           for that flush. With `flush: 'last'`, its commit waits for the hook
+ * A message has to commit together with its write, so a scope normally stands around both. That is impossible in a
+ * hook, such as a `prePersist` listener or an EasyAdmin event: other code flushes, before or after the hook runs.
+ * This class keeps whichever comes first until the other one arrives.
+ *
+ * - The message comes first (`flush: 'next'`). It waits in memory, and is stored in the transaction of the next flush.
+ * - The flush comes first (`flush: 'last'`). It stays uncommitted, or "held", until a hook has stored its message.
+ *
+ * QuietScopes reports the messages and the hooks, and FlushTransaction reports the flushes. If the other one never
+ * arrives, the wait ends with the request, the command or the worker's message.
+ *
+ * @internal
  */
 final class OutsideFlush implements EventSubscriberInterface
 {
-    /** Whether the latest flush had anything to write. */
-    public bool $hasWritten = false;
+    /** Other listeners may rely on the commit, so it comes before them. */
+    private const COMMIT_PRIORITY = 4096;
 
-    /** @var list<array{\Closure, ?\Closure}> how each message is stored, and how its dispatch is undone */
-    private array $waiting = [];
+    /** Other listeners may still flush, so the release comes after them, and before AfterCommitSubscriber. */
+    private const RELEASE_PRIORITY = -1000;
+
+    public bool $lastFlushHadWrites = false;
+
+    /** @var list<array{store: ?\Closure, drop: ?\Closure}> */
+    private array $waitingMessages = [];
+
+    private bool $hasShutdownFunction = false;
 
     /** How many hooks the held flush still waits for. */
-    private int $hooks = 0;
+    private int $remainingHooks = 0;
 
+    /** Commits the held flush. Null if none is held. */
     private ?\Closure $endHold = null;
-    private bool $finishesAtShutdown = false;
 
     public function __construct(
         private Scopes $scopes,
@@ -38,91 +54,125 @@ final class OutsideFlush implements EventSubscriberInterface
 
     public static function getSubscribedEvents(): array
     {
-        $ends = ['kernel.terminate', 'console.terminate'];
-        $answers = [WorkerMessageHandledEvent::class, WorkerMessageFailedEvent::class];
+        $commit = ['commitHeldFlush', self::COMMIT_PRIORITY];
+        $release = ['releaseWaitingMessages', self::RELEASE_PRIORITY];
 
-        // A sub-request has a response too, and the bundle's flush may still follow it.
-        return array_fill_keys([...$ends, ...$answers], [['commit', 4096], ['finish', -1000]]) +
-            array_fill_keys(['kernel.exception', 'kernel.response', 'console.error'], ['commit', 4096]);
+        return [
+            // Messages go on waiting here, because a flush may still follow, as after the response of a sub-request.
+            'kernel.exception' => [$commit],
+            'kernel.response' => [$commit],
+            'console.error' => [$commit],
+
+            'kernel.terminate' => [$commit, $release],
+            'console.terminate' => [$commit, $release],
+            WorkerMessageHandledEvent::class => [$commit, $release],
+            WorkerMessageFailedEvent::class => [$commit, $release],
+        ];
     }
 
-    /** Calls $store in the next flush, or at the end of the request if none follows. Calls $undo if the flush fails. */
-    public function awaitNext(\Closure $store, ?\Closure $undo): void
+    /** Calls $store in the next flush, or at the end of the request if none follows. Calls $drop if the flush fails. */
+    public function waitForNextFlush(?\Closure $store, ?\Closure $drop): void
     {
-        $this->waiting[] = [$store, $undo];
-        if (!$this->finishesAtShutdown) {
-            $this->finishesAtShutdown = true;
-            $self = \WeakReference::create($this);
-            register_shutdown_function(static fn() => $self->get()?->finish());
+        $this->waitingMessages[] = ['store' => $store, 'drop' => $drop];
+        $this->releaseAtShutdown();
+    }
+
+    public function hasWaitingMessages(): bool
+    {
+        return [] !== $this->waitingMessages;
+    }
+
+    public function storeWaitingMessages(): void
+    {
+        while ($this->hasWaitingMessages()) {
+            $message = array_shift($this->waitingMessages);
+            $message['store']?->__invoke();
         }
     }
 
-    public function hasWaiting(): bool
+    public function dropWaitingMessages(): void
     {
-        return [] !== $this->waiting;
-    }
-
-    public function storeWaiting(): void
-    {
-        while (null !== ($message = array_shift($this->waiting))) {
-            $message[0]();
+        while ($this->hasWaitingMessages()) {
+            $message = array_shift($this->waitingMessages);
+            $message['drop']?->__invoke();
         }
     }
 
-    public function dropWaiting(): void
+    /** Stores the messages now. They are sent at once, or after the commit if a transaction is open. */
+    public function releaseWaitingMessages(): void
     {
-        while (null !== ($message = array_shift($this->waiting))) {
-            $message[1]?->__invoke();
+        if ($this->hasWaitingMessages()) {
+            $this->storeWaitingMessages();
+            $this->scopes->sendCommitted();
         }
     }
 
     /** Delays the commit of the flush that is about to write, until this many hooks have run. */
-    public function holdFor(int $hooks): void
+    public function holdFlushFor(int $hookCount): void
     {
-        if ($hooks > 0) {
+        if ($hookCount > 0) {
             [$this->scopes->held, $this->endHold] = HoldingConnection::open($this->entityManager, $this->sql);
-            $this->hooks = $hooks;
+            $this->remainingHooks = $hookCount;
         }
     }
 
-    /** Counts the flush as the first write of a hook's scope, so that a message after its commit is reported. */
+    /**
+     * Counts the last flush as a write of the hook's scope, although it came before that scope. If it has committed
+     * already, ProtectionCheck then reports the hook's message as unprotected.
+     */
     public function beginHook(Scope $scope, HeldTransaction $held): void
     {
-        if ($this->hasWritten && 0 === $scope->level && 0 === $held->lastWrite->number) {
-            $held->lastWrite->noteHeld();
-            if (!$held->isHolding()) {
-                $held->lastWrite->noteCommit('before-hook');
-            }
-        }
         $scope->writesBefore = 0;
-    }
-
-    /** Returns whether the flush stays held for another hook. */
-    public function endHook(): bool
-    {
-        return null !== $this->endHold && --$this->hooks > 0;
-    }
-
-    /** Commits the held flush, unless a scope is using it. */
-    public function commit(): void
-    {
-        if (null !== $this->endHold && [] === $this->scopes->quiet && null !== $this->scopes->held) {
-            [$held, $end, $this->scopes->held, $this->endHold] = [$this->scopes->held, $this->endHold, null, null];
-            $end();
-            if (null !== $held->loss) {
-                $this->entityManager->close();
-
-                throw $held->loss;
-            }
+        $isInCallersTransaction = $scope->level > 0;
+        $isAlreadyCounted = $held->lastWrite->number > 0;
+        if (!$this->lastFlushHadWrites || $isInCallersTransaction || $isAlreadyCounted) {
+            return;
+        }
+        $held->lastWrite->noteHeld();
+        if (!$held->isHolding()) {
+            $held->lastWrite->noteCommit('before-hook');
         }
     }
 
-    /** No flush has followed. The messages were sent before the rewrite too. */
-    public function finish(): void
+    public function endHook(): void
     {
-        if ($this->hasWaiting()) {
-            $this->storeWaiting();
-            $this->scopes->sendCommitted();
+        --$this->remainingHooks;
+    }
+
+    public function isHeldForAnotherHook(): bool
+    {
+        return null !== $this->endHold && $this->remainingHooks > 0;
+    }
+
+    /** Does nothing while a scope is running, because that scope commits when it ends. */
+    public function commitHeldFlush(): void
+    {
+        $held = $this->scopes->held;
+        $endHold = $this->endHold;
+        $isFlushHeld = null !== $held && null !== $endHold;
+        $isScopeRunning = [] !== $this->scopes->quiet;
+        if (!$isFlushHeld || $isScopeRunning) {
+            return;
         }
+        $this->scopes->held = null;
+        $this->endHold = null;
+        $endHold();
+        if (null !== $held->loss) {
+            // The commit has failed, but the entity manager believes that its changes are saved.
+            $this->entityManager->close();
+
+            throw $held->loss;
+        }
+    }
+
+    /** After exit(), and in a script that only boots the kernel, no event marks the end. */
+    private function releaseAtShutdown(): void
+    {
+        if ($this->hasShutdownFunction) {
+            return;
+        }
+        $this->hasShutdownFunction = true;
+        $self = \WeakReference::create($this);
+        register_shutdown_function(static fn() => $self->get()?->releaseWaitingMessages());
     }
 }

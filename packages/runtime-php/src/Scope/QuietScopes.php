@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Scope;
 
+use App\Outbox\Runtime\Doctrine\FlushTransaction;
 use App\Outbox\Runtime\Doctrine\HeldTransaction;
 use App\Outbox\Runtime\Doctrine\HoldingConnection;
 use App\Outbox\Runtime\Doctrine\Sql;
@@ -80,9 +81,12 @@ final class QuietScopes
 
             return;
         }
-        if ('next' === $publish->scope->quiet->flush && 0 === $publish->scope->level && null === $publish->postpone) {
+        $isHookBeforeFlush = 'next' === $publish->scope->quiet->flush;
+        $hasNoWrite = $isIdle && !$followsWrite && !$waitsForFlush;
+        $precedesOutsideFlush = $isHookBeforeFlush || ($hasNoWrite && $this->isWriteStillToCome($publish->scope));
+        if ($precedesOutsideFlush && 0 === $publish->scope->level && null === $publish->postpone) {
             $later = $publish->defer(fn(array $messages) => $this->publishWithOutsideFlush($publish, $messages));
-            $this->outsideFlush->awaitNext(static fn() => $later->send([]), $publish->undo);
+            $this->outsideFlush->waitForNextFlush(static fn() => $later->send([]), $publish->undo);
 
             return;
         }
@@ -104,6 +108,9 @@ final class QuietScopes
         if (null !== $publish->postpone) {
             $this->postpone($publish);
         } elseif (null === $publish->send || $this->waitsForCommit($publish)) {
+            if ($isHookBeforeFlush) {
+                $this->withdrawIfNextFlushFails($publish);
+            }
             $this->sendAfterCommit($publish);
         } else {
             $later = $isTogether ? $publish->defer($publish->send) : null;
@@ -180,7 +187,9 @@ final class QuietScopes
         $scope->level = $this->transactions->level();
         $scope->followsFailedFlush = 0 === $scope->level && !$this->entityManager->isOpen();
         $scope->writesBefore = $held->lastWrite->number;
-        $scope->expectsTransaction = $scope->quiet->inTransaction ?? $this->isInDispatch;
+        // A test may run in a transaction that never commits. That one began before any dispatch.
+        $mayBeOfTest = self::isTest() && !$this->isInDispatch;
+        $scope->expectsTransaction = $scope->quiet->inTransaction ?? !$mayBeOfTest;
         $held->lastWrite->recordsSites = $this->scopes->tracer->isOn();
         $isAfterFlush = 'last' === $scope->quiet->flush && [] === $this->scopes->quiet;
         if ($isAfterFlush) {
@@ -196,7 +205,10 @@ final class QuietScopes
         } finally {
             array_shift($this->scopes->quiet);
         }
-        if ($isAfterFlush && $this->outsideFlush->endHook() && null === $error && [] === $this->due) {
+        if ($isAfterFlush) {
+            $this->outsideFlush->endHook();
+        }
+        if ($isAfterFlush && $this->outsideFlush->isHeldForAnotherHook() && null === $error && [] === $this->due) {
             return $result;
         }
         try {
@@ -204,7 +216,7 @@ final class QuietScopes
             $this->commitAndSend(reason: 'scope-end');
         } finally {
             if ($isAfterFlush) {
-                $this->outsideFlush->commit();
+                $this->outsideFlush->commitHeldFlush();
             }
         }
         $leavesTransactionOpen = 0 === $scope->level && $this->transactions->level() > 0;
@@ -214,6 +226,36 @@ final class QuietScopes
         }
 
         return null === $error ? $result : throw $error;
+    }
+
+    /**
+     * Whether a scope that has neither a write nor a transaction leaves its write to a caller's flush. That is so if it
+     * was written for a transaction that turns out not to be open.
+     */
+    private function isWriteStillToCome(Scope $scope): bool
+    {
+        $options = $scope->quiet;
+        $mayWait = $options->isProtected && false !== $options->inTransaction && !$options->withdraw;
+        $isHook = null !== $options->flush;
+        $mayReportFailure = $this->scopes->held?->failedWrites > 0;
+        if (!$mayWait || $isHook || $mayReportFailure) {
+            return false;
+        }
+
+        // A copy of the runtime may lack the class that watches flushes.
+        return class_exists(FlushTransaction::class) && $this->transactions->hasUnflushedChanges();
+    }
+
+    /**
+     * With savepoints, a caller can catch a failed flush and still commit the row that was stored before it. No
+     * statement can run while the flush fails, so the row is deleted just before its send.
+     */
+    private function withdrawIfNextFlushFails(QuietPublish $publish): void
+    {
+        $flush = (object) ['hasFailed' => false];
+        $this->outsideFlush->waitForNextFlush(store: null, drop: static fn() => ($flush->hasFailed = true));
+        $check = fn(): bool => $flush->hasFailed && $this->withdraw($publish);
+        $this->scopes->sendAfterCommit($this->transactions, [DeferredSend::create([$check], [null], $check, true)], []);
     }
 
     /** @param object[] $messages as they were at their dispatch */
@@ -281,7 +323,7 @@ final class QuietScopes
         }
     }
 
-    /** Only a row can tell later whether the transaction has committed. One that nobody expected may never do so. */
+    /** Only a row can tell later whether the transaction has committed. That of a test may never do so. */
     private function waitsForCommit(QuietPublish $publish): bool
     {
         $isExpected = 0 === $publish->scope->level || $publish->scope->expectsTransaction;
@@ -317,7 +359,12 @@ final class QuietScopes
     {
         $isLeftToRelay = null === $publish->send && null !== $publish->directSend;
 
-        return $isLeftToRelay && $this->transactions->level() > 0 && 'test' !== ScopeSwitch::readVariable('APP_ENV');
+        return $isLeftToRelay && $this->transactions->level() > 0 && !self::isTest();
+    }
+
+    private static function isTest(): bool
+    {
+        return 'test' === ScopeSwitch::readVariable('APP_ENV');
     }
 
     /**
@@ -342,7 +389,7 @@ final class QuietScopes
             $hasWrite = fn(): bool => $held->isHolding() || $this->transactions->level() > 0;
             $this->unflushed->add($flushing, $held, static fn() => $hasWrite() ? $store() : null, $drop);
         } elseif ('next' === $publish->scope->quiet->flush) {
-            $this->outsideFlush->awaitNext($store, $drop);
+            $this->outsideFlush->waitForNextFlush($store, $drop);
         }
         $this->postpone($publish, $store);
     }

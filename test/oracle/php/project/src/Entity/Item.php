@@ -28,6 +28,11 @@ class Item
         return $this->id;
     }
 
+    public function getLabel(): string
+    {
+        return $this->label;
+    }
+
     public function rename(string $label): void
     {
         $this->label = $label;
