@@ -24,6 +24,7 @@ return static function (ContainerConfigurator $container, ContainerBuilder $buil
             '{Integration,Relay,Routing,Schema,Storage}',
             'Outbox.php',
             'Command/{Check,Dispatch,Metrics,Purge,RetryFailed}Command.php',
+            'Doctrine/FlushTransaction.php',
             'Messenger/Servers.php',
             'SelfTest/{Outbox,Relay}Checks.php',
         );
