@@ -163,16 +163,25 @@ final class FlushTransaction
         try {
             $this->entityManager->getConnection()->commit();
         } catch (\Throwable $error) {
-            $manager->close();
-            // The caller gets what the flush's own commit would have thrown.
-            $isOrm3 = !method_exists($manager->getUnitOfWork(), 'merge');
-            if ($isOrm3 && $error instanceof DbalException) {
-                throw new OptimisticLockException('Commit failed', null, $error);
-            }
-
-            throw $error;
+            self::failCommit($manager, $error);
         } finally {
             $this->end();
+        }
+    }
+
+    /** Throws what the flush would have thrown if its own commit had failed. */
+    private static function failCommit(EntityManagerInterface $manager, \Throwable $error): void
+    {
+        $manager->close();
+        $isOrm3 = !method_exists($manager->getUnitOfWork(), 'merge');
+        $isWrapped = $isOrm3 && $error instanceof DbalException;
+        try {
+            throw $isWrapped ? new OptimisticLockException('Commit failed', null, $error) : $error;
+        } finally {
+            // An older DBAL still counts the transaction. This then throws, with the first error as its cause.
+            if ($manager->getConnection()->isTransactionActive()) {
+                $manager->getConnection()->rollBack();
+            }
         }
     }
 
