@@ -31,6 +31,7 @@ const FEATURES = {
   heldOutput: 9,
   inboxPurge: 9,
   newestClients: 9,
+  phpOpenTransactions: 9,
   storedInstances: 9,
 } as const;
 

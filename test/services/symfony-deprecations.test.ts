@@ -30,10 +30,9 @@ describe.skipIf(!php.available || !isHere.postgresql)('deprecations', () => {
   it("are not raised by a generated class under the debug mode's class loader", async () => {
     const byClass = (await shop.run(String.raw`
       $loader = new Symfony\Component\ErrorHandler\DebugClassLoader('strlen');
-      $files = new RecursiveIteratorIterator(new RecursiveDirectoryIterator('src/Outbox', FilesystemIterator::SKIP_DOTS));
       $found = [];
-      foreach (new RegexIterator($files, '/\.php$/') as $file) {
-        $class = new ReflectionClass('Acme\Shop'.strtr(substr($file, 3, -4), '/', '\\'));
+      foreach (glob('{src/Outbox,outboxify-bundle/src}/{,*/}*.php', GLOB_BRACE) as $file) {
+        $class = new ReflectionClass(strtr($file, ['outboxify-bundle/src' => 'Outboxify\Bundle', 'src' => 'Acme\Shop', '/' => '\\', '.php' => '']));
         $found[$class->name] = $loader->checkAnnotations($class, $class->name);
       }
       return $found;`)) as Record<string, string[]>;

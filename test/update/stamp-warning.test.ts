@@ -29,5 +29,5 @@ it("the set-up's commit says so too, and which files need no review", async () =
   const { env, git } = createRepository(cwd);
   await outboxify(['migration', 'outbox', '--commit'], { cwd, env });
   expect(git('log', '-1', '--format=%b')).toMatch(warning);
-  expect(git('log', '-1', '--format=%b')).toContain('src/Outbox/Runtime/');
+  expect(git('log', '-1', '--format=%b')).toContain('outboxify-bundle/');
 });

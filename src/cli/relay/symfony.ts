@@ -114,7 +114,7 @@ function listStartSteps(service: ServiceConfig, parts: readonly string[], option
     ...(parts.includes('ordering') && !hasLeader ? ['set OUTBOX_ORDER for every worker and command alike'] : []),
     hasLeader
       ? `start ${command}, and give the Messenger workers OUTBOX_RECOVERY=off: a worker cannot lead`
-      : `deploy this, and restart the Messenger workers, which then relay too; without workers, run ${command}`,
+      : `deploy this, clear the cache, and restart the Messenger workers, which then relay too; without workers, run ${command}`,
     'schedule the purge of the inbox with an outbox-purge unit, and set INBOX_MESSAGE_DAYS and INBOX_RETRY_DAYS for it',
   ];
 }

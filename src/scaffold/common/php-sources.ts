@@ -6,12 +6,12 @@ import { sortImports } from './import-order.js';
 /** Returns a file of the runtime, or the template of one of the team's classes, in the namespace `App\Outbox`. */
 export function readSource(name: string): string {
   if (name === '.gitattributes') return '* linguist-generated\n';
-  const isTemplate = !isRuntimeClass(name) || name === 'README.md';
-  const text = readPackageFile(`${isTemplate ? 'templates/symfony' : 'packages/runtime-php/src'}/${name}`).replaceAll(
-    '\r\n',
-    '\n',
-  );
-  return isTemplate ? text : toCopy(text);
+  const read = (file: string): string => readPackageFile(file).replaceAll('\r\n', '\n');
+  if (name === 'README.md') {
+    const [, forUsers = ''] = read('packages/runtime-php/README.md').split(/\n(?=## (?:Guarantees|For maintainers))/);
+    return `${read('templates/symfony/README.md')}\n${forUsers}`;
+  }
+  return isRuntimeClass(name) ? toCopy(read(`packages/runtime-php/src/${name}`)) : read(`templates/symfony/${name}`);
 }
 
 /** What a copy has in place of these calls of the bundle's `Settings`. Any other call becomes the constant of its name. */
@@ -36,7 +36,7 @@ function toCopy(source: string): string {
     .replaceAll(bundleNamespace, 'App\\Outbox\\Runtime');
   const used = new Set(text.replace(/^\s*(?:\/?\*|\/\/).*/gm, '').match(TEAM_CLASSES));
   const added = [...used].map((name) => `use App\\Outbox\\${name};\n`).join('');
-  if (added === '') return text;
+  if (added === '') return sortImports(text);
   return text.replace(
     /(?<=^namespace .*\n\n)((?:use .*\n)*)\n?/m,
     (_, imports: string) => `${sortImports(added + imports)}\n`,

@@ -32,7 +32,7 @@ const HOOKS =
 /** Classes that only some rewrites or tests call, and the code that shows that a project may need them. */
 const CALLED: Readonly<Record<TableRole, readonly { readonly names: Part; readonly sign: RegExp }[]>> = {
   outbox: [
-    { names: ['BeforeCommit.php', 'Doctrine/FlushTransaction.php', 'Doctrine/BundleHooks.php'], sign: HOOKS },
+    { names: ['BeforeCommit.php'], sign: HOOKS },
     { names: ['ClientCall.php', 'ClientMethods.php'], sign: CLIENTS },
     { names: ['Routing/ConfirmedCalls.php'], sign: CLIENTS },
     { names: ['Testing/InMemoryOutbox.php'], sign: /\bInMemoryOutbox\b/ },

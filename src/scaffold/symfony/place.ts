@@ -75,6 +75,8 @@ const own: Readonly<Record<TableRole, readonly string[]>> = {
     'Outbox.php',
     'OutboxInterface.php',
     'OutboxMethods.php',
+    'Doctrine/BundleHooks.php',
+    'Doctrine/FlushTransaction.php',
     'Command/CheckCommand.php',
     'Messenger/OtherServerException.php',
     'Messenger/Servers.php',

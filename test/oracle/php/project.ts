@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { analyse } from '../../../src/analysis/analyse.js';
-import { planMigration } from '../../../src/generate/set-up/plan.js';
 import { isForOutbox, type Finding } from '../../../src/core/finding.js';
 import type { Protection } from '../../../src/core/outcome.js';
 import { questionId } from '../../../src/rewrite/engine/verdict.js';
@@ -21,6 +20,7 @@ import { folderOf, render, type Files } from './render.js';
 import { contextFor, type RewriteInput } from '../../../src/rewrite/engine/context.js';
 import type { RewriteStage } from '../../../src/rewrite/engine/codemod.js';
 import { toChanges } from '../../../src/rewrite/engine/verification.js';
+import { planPhpSetup } from '../../../src/cli/explain/php-setup.js';
 
 /** What became of one program. */
 export interface Rewrite {
@@ -64,17 +64,13 @@ function serviceOf(files: Files): ReturnType<typeof resolveServices>[number] {
 
 /** Adds what `migration outbox` and `relay` write. */
 export function withOutbox(files: Files): Files {
-  const wishes = {
-    role: 'outbox',
-    name: null,
-    now: 0,
-    tool: null,
-    database: 'postgresql',
-    live: null,
-    isConcurrent: false,
-  } as const;
   const target = { workspace: memoryWorkspace(files), service: serviceOf(files), tables: defaultConfig.tables };
-  const { changes } = planMigration({ ...target, config: defaultConfig, ...wishes });
+  const { changes } = planPhpSetup(
+    target.workspace,
+    defaultConfig,
+    { ...target.service, database: 'postgresql' },
+    'outbox',
+  );
   return {
     ...files,
     ...Object.fromEntries(changes.map(({ file, after }) => [file, after ?? ''])),

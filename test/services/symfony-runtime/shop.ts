@@ -140,6 +140,8 @@ export class Shop {
 
   /** Runs a command with the application's own `DATABASE_URL`, and returns what it prints. */
   async outboxify(...args: string[]): Promise<string> {
+    // `relay` changes the bundle's options, which are compiled into the container.
+    if (args[0] === 'relay') rmSync(path.join(this.root, 'var/cache'), { recursive: true, force: true });
     const result = await outboxify(args, { cwd: this.root, env: { DATABASE_URL: this.databaseUrl() } });
     expect(result, result.stdout + result.stderr).toMatchObject({ code: 0 });
     return result.stdout;

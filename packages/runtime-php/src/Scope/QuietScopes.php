@@ -6,7 +6,6 @@ namespace Outboxify\Bundle\Scope;
 
 use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\ORM\EntityManagerInterface;
-use Outboxify\Bundle\Doctrine\FlushTransaction;
 use Outboxify\Bundle\Doctrine\HeldTransaction;
 use Outboxify\Bundle\Doctrine\HoldingConnection;
 use Outboxify\Bundle\Doctrine\Sql;
@@ -242,8 +241,7 @@ final class QuietScopes
             return false;
         }
 
-        // A copy of the runtime may lack the class that watches flushes.
-        return class_exists(FlushTransaction::class) && $this->transactions->hasUnflushedChanges();
+        return $this->transactions->hasUnflushedChanges();
     }
 
     /**

@@ -103,6 +103,6 @@ export function markListener(plan: Plan, { file, node }: Located, imports: Impor
       'hook',
       `'${plan.subject.name}' (${file.path}) listens to 'postFlush'. Give the method that name, and run this again.`,
     );
-  else requireGenerated(plan, 'Doctrine/FlushTransaction.php');
+  else requireGenerated(plan, 'BeforeCommit.php');
   return markBeforeCommit(plan.code, { file, node }, imports);
 }

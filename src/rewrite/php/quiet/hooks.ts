@@ -20,6 +20,8 @@ import { findBarriers } from './barriers.js';
 import { isFlushObserved } from './observing-bundles.js';
 import { findPairings } from './pairings.js';
 import type { Protected } from './protection.js';
+import { supports } from '../../../scaffold/api-level.js';
+import type { ScopeOptions } from './scope-call.js';
 
 export interface Hook {
   /** The value of the scope's option `flush`. */
@@ -70,8 +72,16 @@ export function checkHookProtection(hook: Hook, { protection, places: [place] }:
 /** Checks that the generated code can run a hook's scope, and returns the edits besides that scope. */
 export function prepareHook(plan: ScopePlan, handler: Located, { side }: Hook, imports: Imports): readonly Edit[] {
   requireQuietScope(plan, 'phpScope');
-  if (plan.verdict.reasons.length === 0) requireGenerated(plan, 'Doctrine/FlushTransaction.php');
+  if (plan.verdict.reasons.length === 0)
+    requireGenerated(plan, side === 'last' ? 'BeforeCommit.php' : 'Doctrine/FlushTransaction.php');
   return side === 'last' ? [markBeforeCommit(plan.code, handler, imports)] : [];
+}
+
+/** Any caller of a flush may have a transaction open. The runtime of 0.8.0 waits for it only if it is told to. */
+export function withFlushCallers({ code }: ScopePlan, hook: Hook | undefined, scope: ScopeOptions): ScopeOptions {
+  const waitsByDefault = hook?.side === 'next' && scope.followsBus && scope.outcome?.option !== 'withdraw';
+  if (!waitsByDefault || supports(code.context.workspace, code.context.service, 'phpOpenTransactions')) return scope;
+  return { ...scope, followsBus: false, isInTransaction: true };
 }
 
 export function describeHook({ code }: ScopePlan, { side, flush }: Hook): readonly (string | Note)[] {

@@ -65,7 +65,7 @@ import { isIn, planCommits, type Commits } from './commits.js';
 import { chooseOutcome } from './failed-sends.js';
 import { checkFailureNotice, explainLoss } from './failure-notices.js';
 import { askAboutGap, describeLimit, listDeclarable, refuseUseless } from './gaps.js';
-import { checkHookProtection, describeHook, findHook, prepareHook, withHeldFlush } from './hooks.js';
+import { withFlushCallers, checkHookProtection, describeHook, findHook, prepareHook, withHeldFlush } from './hooks.js';
 import { findProtections, findWeakest, listLastWrites, type MessageProtection } from './protection.js';
 import { planPublishFirst } from './publish-first.js';
 import { findQuietRegions, findPairings, sendsInPlace, withClearPositions, type Pairing } from './pairings.js';
@@ -139,7 +139,7 @@ export function planQuietly(
     const edits = [
       ...wrapRegion(region, captures, [
         renderScopeCall(
-          { ...scope, protection: stated, flush: hook?.side, method, hasDefaults },
+          { ...withFlushCallers(survey, hook, scope), protection: stated, flush: hook?.side, method, hasDefaults },
           injector.use('Outbox'),
           imports,
         ),

@@ -15,7 +15,7 @@ export interface ScopeOptions {
   readonly isAllAhead: boolean;
   /** Whether a transaction may be open when the scope begins. */
   readonly isInTransaction: boolean;
-  /** Whether it is right to wait for the transaction of a bus, and for no other, as `scope()` does by default. */
+  /** Whether the default of `scope()` is right: no transaction but that of a bus is known, and messages may wait. */
   readonly followsBus: boolean;
   /** Undefined if the scope sends nothing that it stores. */
   readonly outcome: SendOutcome | undefined;
