@@ -1,9 +1,7 @@
 import { openFrame, runIn } from './state/frames.js';
 
-/**
- * Marks the queries that a scope with `holdsOnly: name` takes into its transaction. Its other queries run as they would
- * without a scope. For any other caller, this only calls `work`. Await the result.
- */
+// Marks the queries that a scope with `holdsOnly: name` takes into its transaction. For any other caller, it only calls `work`.
+/** Only in patches before 0.9.0. See "Reading an old patch" in the manual's upgrade page. */
 export function holdWrites<T>(name: string, work: () => T): T {
   const frame = openFrame();
   const levels = frame?.scope.quiet;

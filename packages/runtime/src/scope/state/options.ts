@@ -47,12 +47,9 @@ export interface QuietOptions {
     | 'conditional'
     | 'gap'
     | Readonly<Record<string, 'all-writes' | 'last-write' | 'conditional' | 'gap'>>;
-  /**
-   * Limits which writes have their commit delayed for a message: only those before the first message (`until-send`), or
-   * `none`. By default, every write does.
-   */
+  /** With `none`, no write has its commit delayed for a message. The other value is only in patches before 0.9.0. */
   readonly holds?: 'until-send' | 'none';
-  /** Delays only the commit of writes inside a `holdWrites` of this name. */
+  /** Only in patches before 0.9.0. See "Reading an old patch" in the manual's upgrade page. */
   readonly holdsOnly?: string;
   /** At `dual-publish`: sends each message before it is stored, so that no later call overtakes it. */
   readonly sendFirst?: boolean;
