@@ -33,9 +33,9 @@ export const protectionUntrue: CodeRule = {
   title: 'A scope states more protection than its code has',
   severity: 'error',
   problem:
-    'An edit has put a further write or an outside call before the publish, or has left the last write outside `holdWrites`. The scope commits without the event there, so a crash can lose more than its option `protection` says.',
+    'An edit has put a further write or an outside call before the publish, or has taken the last write out of the scope. The scope commits without the event there, so a crash can lose more than its option `protection` says.',
   solution:
-    'Move the call after the publish, put the writes in one transaction, or restore `holdWrites`. Or state the lower protection, or accept it with `outboxify check --update-baseline`.',
+    'Move the call after the publish, or put the writes in one transaction inside the scope. Or state the lower protection, or accept it with `outboxify check --update-baseline`.',
 };
 
 export const callInHold: CodeRule = {

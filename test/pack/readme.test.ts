@@ -83,6 +83,21 @@ describe('the README', () => {
 });
 
 describe('the manual', () => {
+  test.each([
+    ['README.md', '## Documentation'],
+    ['docs/guide.md', '## The steps'],
+    ['docs/tutorial.md', '## 7.'],
+    ['docs/tutorial-symfony.md', '## 7.'],
+  ])('uses no later term in %s before "%s"', (file, heading) => {
+    const glossary = read('docs/concepts.md').split('## Glossary')[1];
+    const linked = matches(glossary, /\[([a-z -]+)\]/g).flatMap((terms) => terms.split(' and '));
+    const terms = [...linked, 'relay', 'inbox', 'stage', 'gate', 'quiet', 'dual write', 'direct publish'];
+    const prose = proseOf(file)
+      .split(heading)[0]
+      .replace(/`[^`]*`|\]\([^)]*\)|at risk/g, '');
+    expect(terms.filter((term) => new RegExp(`\\b${term}`, 'i').test(prose))).toEqual([]);
+  });
+
   test('lists every page in its contents', () => {
     const listed = ['README.md', ...linksOf('docs/README.md')];
     expect(manual.filter((file) => !listed.includes(path.basename(file)))).toEqual([]);
