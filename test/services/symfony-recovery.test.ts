@@ -390,7 +390,6 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         'relays from the workers without a second copy, with the order %s',
         async (order) => {
           await shop.outboxify('relay', '--with', 'ordering', '--write');
-          if (order === 'aggregate') rmSync(`${shop.root}/var/cache`, { recursive: true });
           await shop.run(
             `${scoped}(new OrderPlaced(1)); ${unsent}(new OrderPlaced(2)); $this->store(new OrderPlaced(3));`,
           );
