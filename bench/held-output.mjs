@@ -1,6 +1,6 @@
-// What held output costs a service, as ratios to a runtime without it in one run. See "Held output" in docs/measurements.md.
+// What held output costs a service, as ratios to the same runtime without its socket hooks in one run. See "Held output" in docs/measurements.md.
 //   npm run build && node bench/held-output.mjs [--rounds 40] [--seconds 0.4]
-// It starts its own PostgreSQL. The other runtime is release 0.8.0. Exits with 1 if a figure misses its limit.
+// It starts its own PostgreSQL. Exits with 1 if a figure misses its limit.
 import { execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -33,7 +33,7 @@ async function startService(name, tarball) {
   const database = await createDatabase('postgresql', serverUrl);
   await database.reset();
   for (const table of ['items', 'outbox']) await database.query(`ALTER TABLE ${table} ADD transaction_id bigint DEFAULT txid_current()`);
-  const child = fork(path.join(root, 'bench/held-output/service.cjs'), [path.join(folder, 'package/dist'), database.url], { execArgv: [] });
+  const child = fork(path.join(root, 'bench/held-output/service.cjs'), [path.join(folder, 'package/dist'), database.url, name], { execArgv: [] });
   const [port] = await once(child, 'message');
   const agent = new Agent({ keepAlive: true });
   const request = (route) =>
@@ -77,27 +77,25 @@ async function inTurns(measure) {
 }
 
 const packed = execFileSync('npm', ['pack', '--silent', path.join(root, 'packages/runtime')], { cwd: scratch, encoding: 'utf8' });
-const services = [
-  await startService('earlier', path.join(root, 'fixtures/release-0.8.0/package/project/outboxify-runtime-0.8.0.tgz')),
-  await startService('current', path.join(scratch, packed.trim().split('\n').pop())),
-];
+const tarball = path.join(scratch, packed.trim().split('\n').pop());
+const services = [await startService('unhooked', tarball), await startService('hooked', tarball)];
 for (let round = 0; round < 8; round += 1) for (const service of services) await runFullLoad(service, 5);
 
 const full = await inTurns((service) => runFullLoad(service, 5));
 const [{ share }] = await services[1].database.query(
   'SELECT count(items.id)::float / count(*) AS share FROM outbox LEFT JOIN items USING (transaction_id)',
 );
-const rate = median(full.map(([earlier]) => earlier)) / 2;
+const rate = median(full.map(([unhooked]) => unhooked)) / 2;
 const half = await inTurns((service) => runAtRate(service, rate));
 const plain = await inTurns((service) => runFullLoad(service, Infinity));
 await Promise.all(services.map(({ stop }) => stop()));
 rmSync(scratch, { recursive: true });
 
-const [ratios, plainRatios] = [full, plain].map((pairs) => pairs.map(([earlier, current]) => current / earlier));
+const [ratios, plainRatios] = [full, plain].map((pairs) => pairs.map(([unhooked, hooked]) => hooked / unhooked));
 const describe = (numbers) => `${median(numbers).toFixed(2)} (${Math.min(...numbers).toFixed(2)} to ${Math.max(...numbers).toFixed(2)})`;
-const added = half.map(([earlier, current]) => current - earlier);
+const added = half.map(([unhooked, hooked]) => hooked - unhooked);
 console.log(`throughput with a fifth of the requests in a scope: ${describe(ratios)} of ${Math.round(rate * 2)} a second`);
-console.log(`median of the other requests at half that load: ${describe(added)} ms more than ${median(half.map(([earlier]) => earlier)).toFixed(2)} ms`);
+console.log(`median of the other requests at half that load: ${describe(added)} ms more than ${median(half.map(([unhooked]) => unhooked)).toFixed(2)} ms`);
 console.log(`throughput without a scope: ${describe(plainRatios)}`);
 console.log(`messages that committed with their write under full load: ${share.toFixed(4)}`);
 const isWithinLimits =

@@ -1,4 +1,4 @@
-// The service of bench/held-output.mjs: `node service.cjs <the runtime's dist> <database>`. Both routes use one table.
+// The service of bench/held-output.mjs: `node service.cjs <the runtime's dist> <database> hooked|unhooked`. Both routes use one table.
 const { randomUUID } = require('node:crypto');
 const { createServer } = require('node:http');
 const path = require('node:path');
@@ -19,6 +19,8 @@ const { dualPublish } = load('scope');
 const { capture } = load('capture');
 const { bullmqBus } = load('buses/bullmq');
 
+// The runtime takes its hooks for installed, so it holds writes and delays no socket.
+if (process.argv[4] === 'unhooked') load('output/state').output.isHooked = true;
 const pool = load('join').joinPool(new Pool({ connectionString: process.argv[3] }));
 const route = { type: 'item.added', transport: 'bullmq', destinations: ['items'] };
 const queue = { name: 'items', add: async () => ({ id: '1' }) };

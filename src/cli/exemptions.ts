@@ -15,6 +15,7 @@ import { unignoreRuntimes } from '../generate/set-up/runtime-ignores.js';
 import { findRuntimeAround } from '../workspace/shipped.js';
 import { chain } from '../workspace/changes.js';
 import { isSettingsFile } from '../workspace/layout.js';
+import { findBundleAround } from '../workspace/bundle.js';
 
 type Project = Pick<CommandContext, 'workspace' | 'config'> & Partial<Pick<CommandContext, 'out'>>;
 
@@ -59,7 +60,10 @@ async function addExemptions(project: Project, given: readonly Change[]): Promis
   const own = checked.some(({ file }) => isOwn(file)) ? ownPaths : [];
   const records = checked.map(({ file }) => file).filter((file) => path.posix.basename(file) === recordName);
   const created = checked.filter(({ file, before }) => before === null && !isOwn(file)).map(({ file }) => file);
-  const folders = generatedFolders(workspace, project.config);
+  const folders = [
+    ...generatedFolders(workspace, project.config),
+    ...new Set(created.flatMap((file) => findBundleAround(file) ?? [])),
+  ];
   const placeOf = (file: string): string => folders.find((folder) => isInFolder(file, folder)) ?? file;
   const unformatted = checked.flatMap(({ file }) => findRuntimeAround(workspace, file) ?? []);
   for (const file of created)

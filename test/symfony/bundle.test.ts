@@ -49,6 +49,13 @@ describe('a new set-up', () => {
     expect([...setUp].filter(([file, text]) => readText(root, file) !== text)).toEqual([]);
   });
 
+  it("exempts the bundle from the front end's formatter as one folder", async () => {
+    const root = copyHotel();
+    writeFileSync(path.join(root, 'biome.json'), '{}');
+    await run(root, 'migration', 'outbox', '--write');
+    expect(readText(root, 'biome.json').match(/outboxify-bundle[^"]*/g)).toEqual(['outboxify-bundle/**']);
+  });
+
   it('keeps edited options in an update, and reports an edited bundle or another table', async () => {
     const root = copyHotel();
     await run(root, 'migration', 'outbox', '--write');
