@@ -56,6 +56,22 @@ describe('a new set-up', () => {
     expect(readText(root, 'biome.json').match(/outboxify-bundle[^"]*/g)).toEqual(['outboxify-bundle/**']);
   });
 
+  it('turns the relay on also where production overrides the mode, and warns of a mode that it cannot read', async () => {
+    const root = copyHotel();
+    await run(root, 'migration', 'outbox', '--write');
+    const override = 'config/services_prod.yaml';
+    writeFileSync(path.join(root, override), "outboxify: { mode: '%mode%' }");
+    editFile(root, configFile, (text) => `${text}when@prod:\n    outboxify: { mode: recover }\n`);
+    expect((await run(root, 'check')).problems).toContainEqual(expect.objectContaining({ rule: 'runtime-edited' }));
+    await run(root, 'relay', '--force', 'no handler yet', '--write');
+    const [main, production] = [configFile, override].map((file) => parse(readText(root, file)));
+    expect([main, main['when@prod'], production].map(({ outboxify }) => outboxify.mode)).toEqual([
+      'relay',
+      'relay',
+      'relay',
+    ]);
+  });
+
   it('keeps edited options in an update, and reports an edited bundle or another table', async () => {
     const root = copyHotel();
     await run(root, 'migration', 'outbox', '--write');

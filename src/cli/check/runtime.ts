@@ -17,6 +17,7 @@ import { usesBundle } from '../../workspace/bundle.js';
 import { findBundleConfigs, readBundleOptions } from '../../scaffold/common/bundle-config.js';
 import { displayName } from '../../sql/identifiers.js';
 import type { TableRole } from '../../sql/tables.js';
+import { planRegistration } from '../../generate/bundle/registration.js';
 
 /** Warns of each edited file of a runtime, and of each runtime that differs from this version's. */
 export function findRuntimeProblems(context: CommandContext): readonly KeyedProblem[] {
@@ -63,6 +64,16 @@ function compareRuntime(context: CommandContext, service: ServiceConfig): readon
       (stated[`${role}_table`] ?? displayName(tables, role)) !== displayName(tables, role);
     const [file = ''] = findBundleConfigs(context.workspace, service);
     if (differs('outbox') || differs('inbox')) report(runtimeEdited, file, otherTables);
+    if ('mode' in stated && !['recover', 'relay', null].some((mode) => mode === stated['mode']))
+      report(runtimeEdited, file, {
+        message: "outboxify cannot read the bundle's 'mode', and takes it for 'recover'.",
+        fix: "Write 'recover' or 'relay' as a literal.",
+      });
+    for (const list of planRegistration(context.workspace, service).changes)
+      report(runtimeEdited, list.file, {
+        message: 'This list lacks OutboxifyBundle.',
+        fix: `Run '${invocation} update --write'.`,
+      });
   }
   const outdated: string[] = [];
   for (const { file, content } of renderAgain(context, service, generated)) {

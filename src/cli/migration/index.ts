@@ -58,12 +58,16 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     refusals.length > 0
       ? { outcome: 'refused', reasons: refusals, files: [], patch: '' }
       : await save(context, options, setUp);
+  const needsComposer = outcome.files.some(({ path }) => path.endsWith('composer.json'));
   report(context, {
     options,
     service,
     outcome,
     edits: describeEdits(plan, service, (text) => `'${text}'`),
-    next: withFileNames(nextSteps(role, plan, service, { isOnlyService }), codeStyleOf(context.workspace, service)),
+    next: withFileNames(
+      nextSteps(role, plan, service, { isOnlyService, needsComposer }),
+      codeStyleOf(context.workspace, service),
+    ),
   });
   const hasConflict = outcome.reasons.some((reason) => reason.code === 'conflict');
   return outcome.outcome === 'refused' || hasConflict ? exitCode.findings : exitCode.ok;

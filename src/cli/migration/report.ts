@@ -107,9 +107,9 @@ export function nextSteps(
   table: TableRole,
   { howToMigrate, followUps, code: files }: MigrationPlan,
   { name, orm, outbox, runtime }: ServiceConfig,
-  { isOnlyService }: { readonly isOnlyService: boolean },
+  { isOnlyService, needsComposer = false }: { readonly isOnlyService: boolean; readonly needsComposer?: boolean },
 ): string {
-  const first = `Next: ${howToMigrate}.`;
+  const first = `Next: ${needsComposer ? "run 'composer install', and then " : ''}${howToMigrate}.`;
   const all = `--all${isOnlyService ? '' : ` --service ${shellWord(name)}`}`;
   if (followUps.some(({ code }) => code === 'table-only')) return first;
   if (table === 'inbox') return `${first} Then run 'outboxify inbox ${all}' to see which subscribers can get an inbox.`;

@@ -115,7 +115,7 @@ function listStartSteps(service: ServiceConfig, parts: readonly string[], option
     hasLeader
       ? `start ${command}, and give the Messenger workers OUTBOX_RECOVERY=off: a worker cannot lead`
       : `deploy this, clear the cache, and restart the Messenger workers, which then relay too; without workers, run ${command}`,
-    'schedule the purge of the inbox with an outbox-purge unit, and set INBOX_MESSAGE_DAYS and INBOX_RETRY_DAYS for it',
+    "unless 'keep_inbox_days' is set, schedule the purge of the inbox with an outbox-purge unit, and set INBOX_MESSAGE_DAYS and INBOX_RETRY_DAYS for it",
   ];
 }
 

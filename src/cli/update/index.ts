@@ -27,6 +27,7 @@ import { chain, withChanges } from '../../workspace/changes.js';
 import { findPackageUpgrade } from '../../scaffold/node/package-upgrade.js';
 import { sharesRuntime } from '../../workspace/layout.js';
 import { findOtherKind } from '../../scaffold/node/runtime-kind.js';
+import { findBundleAround } from '../../workspace/bundle.js';
 
 /** A runtime that is replaced or moved in part may not work, so with one of these reasons nothing is written. */
 const REFUSALS = ['runtime-edited', 'not-movable'];
@@ -166,14 +167,23 @@ function chooseServices(
   );
 }
 
-function report({ out }: CommandContext, { format }: UpdateOptions, outcome: ChangeOutcome): void {
+/** The move to the bundle deletes one folder and creates another, which would bury the team's own files. */
+function toRuntimeFolder(file: string): string {
+  return findBundleAround(file)?.concat('/') ?? file.replace(/(?<=\/Outbox\/Runtime\/).*/, '');
+}
+
+function report({ out }: CommandContext, { format, bundle }: UpdateOptions, outcome: ChangeOutcome): void {
   if (format === 'json') {
     out.print(JSON.stringify(outcome, null, 2));
     return;
   }
   if (outcome.outcome === 'nothing-to-do') out.print('The generated code is up to date.');
   else if (outcome.outcome === 'dry-run') out.print(outcome.patch.replace(/\n$/, ''));
-  else for (const { path, change } of outcome.files) out.print(`${change}  ${path}`);
+  else
+    for (const line of new Set(
+      outcome.files.map(({ path, change }) => `${change}  ${bundle === true ? toRuntimeFolder(path) : path}`),
+    ))
+      out.print(line);
   for (const { code, message } of outcome.reasons) out.print(`  ${code}  ${message}`);
   if (outcome.outcome === 'refused') out.note('Nothing was written.');
   if (outcome.outcome === 'dry-run') out.note("Nothing was written. Run it again with '--write'.");

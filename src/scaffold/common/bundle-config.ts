@@ -10,6 +10,7 @@ import { foldersUp, joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import { parsePhpValue, PHP_VALUE, renderPhpValue, type SettingValue } from './php-values.js';
+import { isForProduction } from '../../frontends/symfony/containers.js';
 
 export type BundleOptions = Readonly<Record<string, SettingValue>>;
 
@@ -22,6 +23,8 @@ interface Entry {
   /** From the start of the key to the end of the value. */
   readonly start: number;
   readonly end: number;
+  /** The entry for all environments, if this one is under `when@prod`. */
+  readonly overridden?: Entry | undefined;
 }
 
 /** Returns the files that configure the bundle for a service: one, unless its kernels load different folders. */
@@ -34,17 +37,32 @@ export function findBundleConfigs(workspace: Reader, { root }: Owner): readonly 
   );
 }
 
+/** Returns the files that override options in production, such as `config/packages/prod/outbox.yaml`. */
+function findOverrides(workspace: Reader, configFile: string): readonly string[] {
+  const folder = path.posix.dirname(configFile).replace(/\/packages$/, '');
+  return filesIn(workspace, folder)
+    .filter(
+      (file) =>
+        file !== configFile && /\.(?:ya?ml|php)$/.test(file) && isForProduction(path.posix.relative(folder, file)),
+    )
+    .filter((file) => /^\s*outboxify:|['"]outboxify['"]/m.test(workspace.read(file) ?? ''));
+}
+
 /** Returns the options that the service states for production. */
 export function readBundleOptions(workspace: Reader, service: Owner): Readonly<Record<string, unknown>> {
-  const [file] = findBundleConfigs(workspace, service);
-  const entries = file === undefined ? [] : [...findEntries(file, workspace.read(file) ?? '')];
+  const [main] = findBundleConfigs(workspace, service);
+  const files = main === undefined ? [] : [main, ...findOverrides(workspace, main)];
+  const entries = files.flatMap((file) => [...findEntries(file, workspace.read(file) ?? '')]);
   return Object.fromEntries(entries.map(([name, { value }]) => [name, value]));
 }
 
+/** Sets options for all environments, and wherever production overrides them. */
 export function planBundleOptions(workspace: Reader, service: Owner, options: BundleOptions): readonly Change[] {
-  return findBundleConfigs(workspace, service).flatMap((file) => {
+  const main = findBundleConfigs(workspace, service);
+  return [...new Set([...main, ...main.flatMap((file) => findOverrides(workspace, file))])].flatMap((file) => {
     const before = workspace.read(file) ?? '';
-    const after = withBundleOptions(file, before, options);
+    const due = Object.entries(options).filter(([name]) => main.includes(file) || findEntries(file, before).has(name));
+    const after = withBundleOptions(file, before, Object.fromEntries(due));
     return after === before ? [] : { file, before, after };
   });
 }
@@ -59,8 +77,9 @@ function withOption(file: string, text: string, name: string, value: SettingValu
   if (isSet(text)) return text;
   const line = file.endsWith('.php') ? `'${name}' => ${renderPhpValue(value)}` : `${name}: ${renderYamlValue(value)}`;
   const present = findEntries(file, text).get(name);
-  const after =
-    present === undefined ? addLine(file, text, line) : text.slice(0, present.start) + line + text.slice(present.end);
+  const lastFirst = [present ?? [], present?.overridden ?? []].flat().sort((a, b) => b.start - a.start);
+  const replaced = lastFirst.reduce((each, { start, end }) => each.slice(0, start) + line + each.slice(end), text);
+  const after = present === undefined ? addLine(file, text, line) : replaced;
   if (isSet(after)) return after;
   throw new ToolError(`Cannot set '${name}' in '${file}': its layout is not understood.`, {
     code: 'bad-config',
@@ -111,7 +130,7 @@ function parseYaml(text: string): ReadonlyMap<string, Entry> | string {
       if (!isScalar(key) || !isNode(value)) continue;
       const name = String(key.value);
       const end = text.slice(0, value.range?.[1]).trimEnd().length;
-      entries.set(name, { value: values[name], start: key.range?.[0] ?? 0, end });
+      entries.set(name, { value: values[name], start: key.range?.[0] ?? 0, end, overridden: entries.get(name) });
     }
   }
   return entries;
