@@ -1,5 +1,7 @@
 import { ts } from '../core/typescript.js';
 import { checksumOf, isChecksum } from '../workspace/checksum.js';
+import { toLintedText } from '../workspace/eslint.js';
+import type { Workspace } from '../workspace/workspace.js';
 import { withoutLintHeader } from './lint-header.js';
 
 /**
@@ -20,6 +22,12 @@ function lettersOf(text: string): string {
 /** Whether a text is the one that the record of generated code has, as a text or as its checksum. */
 export function isAsRecorded(file: string, recorded: string, text: string): boolean {
   return isChecksum(recorded) ? checksumOf(text) === recorded : isSameCode(file, recorded, text);
+}
+
+/** Like `isAsRecorded`, for a file outside the runtime. The record has its text without the fixes of the project's ESLint. */
+export function isUnedited(workspace: Workspace, file: string, recorded: string, text: string): boolean {
+  if (isAsRecorded(file, recorded, text)) return true;
+  return !isChecksum(recorded) && isSameCode(file, toLintedText(workspace, file, recorded), text);
 }
 
 export function withLf(text: string): string {

@@ -15,7 +15,7 @@ import type { Workspace } from './workspace.js';
 export function withLintFixes(workspace: Workspace, changes: readonly Change[]): readonly Change[] {
   const sources = changes.filter(
     ({ file, before, after }) =>
-      after !== null && after !== before && /\.[cm]?[jt]sx?$/.test(file) && findRuntimeAround(workspace, file) === null,
+      after !== null && after !== before && isLinted(workspace, file),
   );
   const fixed = new Map<Change, string>();
   for (const [folder, group] of groupBy(sources, ({ file }) => findEslintFolder(workspace, file))) {
@@ -30,6 +30,18 @@ export function withLintFixes(workspace: Workspace, changes: readonly Change[]):
     const after = fixed.get(change) ?? change.after;
     return after === change.after ? change : { ...change, after };
   });
+}
+
+/** Returns a generated text with the fixes that it gets as a new file, or unchanged if ESLint cannot run. */
+export function toLintedText(workspace: Workspace, file: string, after: string): string {
+  const folder = isLinted(workspace, file) ? findEslintFolder(workspace, file) : null;
+  if (folder === null) return after;
+  const { text } = toObject(runEslint(workspace, folder, [{ file, before: null, after }])[0]);
+  return typeof text === 'string' ? text : after;
+}
+
+function isLinted(workspace: Workspace, file: string): boolean {
+  return /\.[cm]?[jt]sx?$/.test(file) && findRuntimeAround(workspace, file) === null;
 }
 
 function runEslint(workspace: Workspace, folder: string, changes: readonly Change[]): readonly unknown[] {

@@ -46,7 +46,7 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
         patch: '',
       }
     : await saveChanges(
-        { cwd, out },
+        { cwd, out, workspace },
         options,
         before === after ? [] : [{ file, before, after }],
         ciSummary(file, provider, [...warnings.map(({ message }) => message), ...access], { proves: prove !== null }),

@@ -11,6 +11,7 @@ import {
 } from '../../workspace/branches.js';
 import { commit, createBranch, currentBranch, git, head, ignoredFiles } from '../../workspace/git.js';
 import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
+import type { Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
 import type { GitOptions } from '../options.js';
 import { assertCanCommit } from './checks.js';
@@ -27,6 +28,8 @@ export interface SaveOptions extends GitOptions {
   readonly stackedOn?: string;
   /** Files that are written already and belong in the commit. */
   readonly attached?: readonly string[];
+  /** The changes have the fixes of the project's ESLint already, because other work builds on their final text. */
+  readonly isLinted?: boolean;
 }
 
 export interface Saved {
@@ -39,16 +42,24 @@ export interface Saved {
   readonly url?: string;
 }
 
-/** Like `applyChanges`, and prints the notes. They go to standard error, so JSON output stays one document. */
+/** Applies the project's ESLint fixes, saves as `applyChanges` does, and prints the notes. They go to standard error, so JSON output stays one document. */
 export async function saveChanges(
-  { cwd, out }: Pick<CommandContext, 'cwd' | 'out'>,
+  { cwd, out, workspace }: Pick<CommandContext, 'cwd' | 'out' | 'workspace'>,
   options: SaveOptions,
   changes: readonly Change[],
   description: Description,
 ): Promise<ChangeOutcome> {
-  const { outcome, notes } = await applyChanges(cwd, options, changes, description);
+  const linted = options.isLinted === true ? changes : await lintScripts(workspace, changes);
+  const { outcome, notes } = await applyChanges(cwd, options, linted, description);
   for (const { text } of notes) out.note(text);
   return outcome;
+}
+
+/** A command that writes no script does not load the compiler. */
+async function lintScripts(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
+  if (!changes.some(({ file }) => /\.[cm]?[jt]sx?$/.test(file))) return changes;
+  const { lintChanges } = await import('../../editing/format.js');
+  return lintChanges(workspace, changes);
 }
 
 /** For a command that must know before its other work that it will be able to commit. */
@@ -56,7 +67,10 @@ export async function assertCanSave(cwd: string, options: GitOptions, files: rea
   if (wantsCommit(options)) await assertCanCommit(cwd, options, files);
 }
 
-/** Previews, writes, commits, branches or opens a pull request, as the flags say. The checks come before any change. */
+/**
+ * Previews, writes, commits, branches or opens a pull request, as the flags say. The checks come before any change.
+ * Only a rewrite and its undo call this directly: their text is verified, so it must not change any more.
+ */
 export async function applyChanges(
   cwd: string,
   options: SaveOptions,

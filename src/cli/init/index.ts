@@ -91,7 +91,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     },
     ...sharing.changes,
   ]);
-  await saveChanges({ cwd: root, out }, { ...options, write: true }, changes, initSummary(file, sharing.notes));
+  await saveChanges({ cwd: root, out, workspace }, { ...options, write: true }, changes, initSummary(file, sharing.notes));
   const { stacks } = analysis.result;
   // No wrapper resolves a publish that a library calls.
   const unresolved = analysis.result.unresolved.filter(({ unpaired }) => unpaired === undefined);

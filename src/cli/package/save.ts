@@ -9,7 +9,7 @@ import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import type { Attachment } from '../embedding.js';
 import { quoteProse, type Description } from '../git/description.js';
-import { assertCanSave, saveChanges } from '../git/save.js';
+import { assertCanSave, saveChanges, type SaveOptions } from '../git/save.js';
 import type { WriteOptions } from '../options.js';
 import { saveWithAttachments, takeBackAttachments } from './attachments.js';
 import { findLocks, updateLock, type Lock, type LockUpdate } from './lock-file.js';
@@ -26,7 +26,7 @@ interface Request {
 /** Saves changes together with the runtime's tarballs and the lock files. The outcome's reasons say what is left to do. */
 export async function saveWithPackage(
   context: CommandContext,
-  options: WriteOptions,
+  options: WriteOptions & SaveOptions,
   { changes, description, packings, earlier = [] }: Request,
 ): Promise<ChangeOutcome> {
   const { cwd } = context;

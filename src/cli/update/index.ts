@@ -7,6 +7,7 @@ import { joinProblems } from '../../plan/join-problems.js';
 import { generatedFile, readGenerated, recordName, writeGenerated } from '../../workspace/generated.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { resolveServices } from '../../workspace/services.js';
+import { lintChanges } from '../../editing/format.js';
 import type { Change } from '../../workspace/sink.js';
 import { assertServices, openContext, type CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
@@ -91,6 +92,7 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       : services
           .filter(({ service }) => !libraryOutboxes(workspace).includes(service.outbox))
           .flatMap(({ service }) => joinProblems(workspace, service));
+  planned = await lintChanges(workspace, planned);
   if (options.write === true)
     planned = chain(planned, await followCreatedFiles(withChanges(workspace, planned), planned));
   // The records come last: of an update that is cut off, the next one knows what it still has to do.
@@ -109,7 +111,7 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       services.map(({ service }) => service),
     )),
   ];
-  const saved = await saveWithPackage(context, options, {
+  const saved = await saveWithPackage(context, { ...options, isLinted: true }, {
     changes: all,
     description: withDeploySteps(updateSummary(options, upgrades), [
       ...steps,

@@ -4,7 +4,7 @@ import { ToolError, UsageError } from '../../core/errors.js';
 import { withLineEndsOf } from '../../core/line-ends.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatChanges, formatNewFiles } from '../../editing/format.js';
-import { isAsRecorded, isSameCode } from '../../editing/same-code.js';
+import { isSameCode, isUnedited } from '../../editing/same-code.js';
 import { findAppModule, type AppModule } from '../../scaffold/node/app-module.js';
 import { findBrokerVariables } from '../../scaffold/node/broker-variables.js';
 import { isWhitelist, readRouteFiles } from '../../scaffold/node/captured-routes.js';
@@ -33,6 +33,7 @@ import type { RouteEntry } from '../../scaffold/node/routes.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { findManifests } from '../../workspace/manifests.js';
 import { isInFolder } from '../../workspace/paths.js';
+import { toLintedText } from '../../workspace/eslint.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Project } from '../project.js';
 import { recordFiles } from '../update/record.js';
@@ -158,7 +159,7 @@ export async function generateRelay(
     after: content,
   }));
   const replaced = files.filter((change) =>
-    isToReplace(change, known?.files.get(path.posix.relative(service.outbox, change.file))),
+    isToReplace(workspace, change, known?.files.get(path.posix.relative(service.outbox, change.file))),
   );
   const routesText = workspace.read(routesFile) ?? '';
   // Without its export, it is another file that happens to have this name.
@@ -179,7 +180,7 @@ export async function generateRelay(
       ),
     },
     ...(extended === null ? [] : [{ file: publishersFile, before: own, after: extended }]),
-    ...replaced.filter(({ file }) => file !== publishersFile),
+    ...replaced.filter(({ file }) => file !== publishersFile).map((change) => ({ ...change, after: toLintedText(workspace, change.file, change.after ?? '') })),
     ...(hasOwnParts && repeatsOnRequest ? editOwnParts(context, service) : []),
   ];
   const opensDatabase = relayFrame(service, plan.appModule) !== 'nest';
@@ -257,7 +258,7 @@ function canChooseParts({ workspace }: Project, service: ServiceConfig, known: G
   const file = codeFile(workspace, service, 'relay/parts');
   const text = workspace.read(file);
   const written = known?.files.get(path.posix.relative(service.outbox, file)) ?? '';
-  return layoutOf(service).choosesParts && (text === null || isAsRecorded(file, written, text));
+  return layoutOf(service).choosesParts && (text === null || isUnedited(workspace, file, written, text));
 }
 
 function editOwnParts({ workspace }: Project, service: ServiceConfig): readonly Change[] {
@@ -267,9 +268,10 @@ function editOwnParts({ workspace }: Project, service: ServiceConfig): readonly 
 }
 
 /** A file that is as it was written, and would be written otherwise now. The whitelist is replaced even if it was edited. */
-function isToReplace({ file, before, after }: Change, written: string | undefined): boolean {
+function isToReplace(workspace: Project['workspace'], { file, before, after }: Change, written: string | undefined): boolean {
   if (before === null || isSameCode(file, before, after ?? '')) return false;
-  return isWhitelist(file) || (written !== undefined && isAsRecorded(file, written, before));
+  if (isWhitelist(file)) return true;
+  return written !== undefined && !isSameCode(file, written, after ?? '') && isUnedited(workspace, file, written, before);
 }
 
 function stepsFor({
@@ -298,7 +300,7 @@ function stepsFor({
     ...(missing.length > 0
       ? [`before the next build, add what the relay imports to the dependencies: ${missing.join(', ')}`]
       : []),
-    ...(variable === null ? [] : [`set ${variable} as the service has it: the relay opens that database`]),
+    ...(variable === null ? [] : [`set ${variable} to the URL of the service's database: the relay opens its own connection`]),
     ...(appModule === null
       ? []
       : [

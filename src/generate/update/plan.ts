@@ -5,7 +5,7 @@ import { withLineEndsOf } from '../../core/line-ends.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { conflictLines, mergeTexts } from '../../editing/merge.js';
-import { isAsRecorded, isSameCode, withLf } from '../../editing/same-code.js';
+import { isAsRecorded, isSameCode, isUnedited, withLf } from '../../editing/same-code.js';
 import { isWhitelist, readRouteFiles } from '../../scaffold/node/captured-routes.js';
 import { loggerExport, planEntry } from '../../scaffold/node/entry.js';
 import { withChanges } from '../../workspace/changes.js';
@@ -17,6 +17,7 @@ import { API_LEVEL, readGenerated, tablesOf, type GeneratedCode } from '../../wo
 import { isRuntimeCode, isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
 import { joinPath } from '../../workspace/paths.js';
 import { version } from '../../workspace/package.js';
+import { toLintedText } from '../../workspace/eslint.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { Project } from '../project.js';
@@ -188,12 +189,16 @@ function replace({ file, base, yours, theirs }: States, overwrite: boolean): Fil
 
 async function bringUp(workspace: Workspace, { file, base, yours, theirs }: States): Promise<FileUpdate> {
   const isSame = (one: string, other: string): boolean => isSameCode(file, one, other);
+  const lint = async (text: string): Promise<string> => {
+    const content = toLintedText(workspace, file, text);
+    return content === text ? text : ((await formatNewFiles(workspace, [{ file, content }]))[0]?.content ?? content);
+  };
   if (theirs === null) {
     if (yours === null || base === null) return {};
-    return isSame(yours, base) ? { after: null } : { note: 'not-needed' };
+    return isUnedited(workspace, file, base, yours) ? { after: null } : { note: 'not-needed' };
   }
   if (isWhitelist(file))
-    return yours !== null && isSame(yours, theirs) ? { base: theirs } : { after: theirs, base: theirs };
+    return yours !== null && isUnedited(workspace, file, theirs, yours) ? { base: theirs } : { after: await lint(theirs), base: theirs };
   if (yours === null) {
     if (base === null) return { after: theirs, base: theirs };
     return isSame(base, theirs) ? { base } : { base: theirs, note: 'deleted' };
@@ -202,12 +207,16 @@ async function bringUp(workspace: Workspace, { file, base, yours, theirs }: Stat
   if (base === null) return { note: 'not-recorded' };
   if (isSame(base, theirs) || conflictLines(yours).length > 0) return { base };
   const own = withOwnValues(file, { base, yours, theirs });
-  if (isSame(yours, own.base)) return { after: own.theirs, base: theirs };
+  if (isUnedited(workspace, file, own.base, yours)) return { after: await lint(own.theirs), base: theirs };
+  const start = await formattedLike(workspace, { file, text: own.base, yours });
+  // In a file that has ESLint's fixes, they are not edits, so the other two sides get them too.
+  const hasFixes = (await lint(yours)) === yours;
   return {
     after: mergeTexts({
       ...own,
       file,
-      base: await formattedLike(workspace, { file, text: own.base, yours }),
+      base: hasFixes ? await lint(start) : start,
+      theirs: hasFixes ? await lint(own.theirs) : own.theirs,
       label: `outboxify ${version()}`,
     }),
     base: theirs,

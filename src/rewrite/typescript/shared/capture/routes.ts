@@ -116,7 +116,7 @@ function placeRoute(
       verdict.notes.addAbout(file.file, (files) =>
         note(
           'task',
-          `${files}: outboxify cannot tell the destination from the code, so the route allows any. Narrow 'destinations' if you can.`,
+          `${files}: the route allows any destination. Narrow 'destinations' if you can.`,
         ),
       );
     plannedFiles(verdict).set(file.file, file.content);
