@@ -3,7 +3,7 @@ import { invocation } from '../core/invocation.js';
 
 /** `outboxify --help`: written by hand, by what people look for. */
 export function programHelp(): string {
-  return `outboxify: finds every handler that saves and then publishes, and moves it to an outbox and an inbox.
+  return `outboxify: finds every handler that saves and then publishes, and has it store its event in an outbox table.
 
 Usage: outboxify [command] [flags]        without a command, on a terminal: the wizard
 
@@ -18,10 +18,10 @@ Prepare
 
 Change (a dry run that prints a patch, until you add --write, --commit, --branch or --pr)
   migration outbox|inbox        the table, in your own migration tool, and its code
-  rewrite <handler> --to <stage>  dual-publish protects it; outbox-only is optional
+  rewrite <handler> --to <step> dual-publish: store the event and still publish it; outbox-only: only store it
   recovery                      have an older outbox send its unsent events from the service
   inbox <subscriber>            make one subscriber ignore duplicates
-  relay                         generate the relay and its deployment files
+  relay                         optional: generate a process that sends stored events
   update                        update the generated code, and keep your edits
 
 Guard and operate
@@ -39,7 +39,7 @@ Flags of every command
   --no-cache                    parse and analyse every file again
   --version, --help             'outboxify <command> --help' explains one command
 
-Exit codes: 0 clean or done, 1 findings or a gate that is not met, 2 usage or tool error, 130 cancelled.
+Exit codes: 0 clean or done, 1 findings or a refused step, 2 usage or tool error, 130 cancelled.
 
 Examples
   $ ${invocation} scan
@@ -156,7 +156,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   status: {
     usage: 'status [flags]',
     about:
-      'Shows the stage and gates of every handler, and live figures if the database can be reached. Only --record writes a file.',
+      'Shows where each handler stands and what it waits for, and live figures if the database can be reached. Only --record writes a file.',
     examples: ['status', 'status --db "$DATABASE_URL"'],
   },
   check: {

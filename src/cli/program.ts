@@ -41,7 +41,7 @@ export function createProgram(done: (code: ExitCode) => void, commands: Commands
   for (const command of [program, ...program.commands.filter((each) => commandsWithGates.includes(each.name()))])
     command.option(
       '--subscribers <file...>',
-      "output of 'scan --format json' from other repositories, whose subscribers the gates must check too",
+      "output of 'scan --format json' from other repositories, whose subscribers must be checked too",
     );
   for (const command of program.commands) command.configureHelp({ formatHelp: () => commandHelp(command) });
   for (const command of [program, ...program.commands]) {
@@ -94,7 +94,7 @@ function addReading(program: Command, commands: Commands, run: Run): void {
     )
     .option(
       '--record',
-      "save the database's figures in .outboxify/evidence.json; the gate before outbox-only accepts them for a week",
+      "save the database's figures in .outboxify/evidence.json; a rewrite to outbox-only accepts them for a week",
     )
     .action(run(commands.status));
   common(program.command('check'), problemFormats)
@@ -156,24 +156,24 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
   change(program.command('rewrite').argument('[handler]', 'Class.method, file:line, or the id of a finding'))
     .addOption(
       new Option(
-        '--to <stage>',
-        'next stage: first store the event and still publish it, later leave publishing to the relay',
+        '--to <step>',
+        'dual-publish stores the event and still publishes it; later, outbox-only only stores it',
       ).choices(['dual-publish', 'outbox-only']),
     )
-    .option('--force <why>', 'override a gate that is not met, giving the reason')
-    .option('--db <url>', 'database in which to check that the relay delivers, before a rewrite to outbox-only')
+    .option('--force <why>', 'override a precondition that is not met, giving the reason')
+    .option('--db <url>', 'database in which to check that stored events are sent, before a rewrite to outbox-only')
     .option('--answer <id=value>', 'answer a question of the rewrite; repeatable', appendValue)
     .option('--accept <id>', 'accept a list of risks, by the id that is printed below it; repeatable', appendValue)
     .option('--event <name>', 'message type to store the event under; by default it is taken from the code')
     .addOption(
       new Option(
         '--form <form>',
-        "write out the transaction and a call of 'store', or wrap the existing code in a scope; by default a scope if the pool is joined",
+        "'explicit' writes out the transaction and a call of 'store', 'captured' wraps the existing code in a scope; by default a scope if the service calls 'joinPool'",
       ).choices(['explicit', 'captured']),
     )
     .option(
       '--integration-event',
-      'Symfony: have the relay send a generated class of primitive values instead of the original message',
+      'Symfony: store and send a generated class of primitive values instead of the original message',
     )
     .option(
       '--aggregate-type <name>',
@@ -238,7 +238,7 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
       'add optional parts: ordering, leader, wake-up, low-priority, module, monitoring',
       toNames,
     )
-    .option('--force <why>', 'override a gate that is not met, giving the reason')
+    .option('--force <why>', 'override a precondition that is not met, giving the reason')
     .addOption(
       new Option('--cdc <tool>', "instead of the relay, write a connector that reads the database's log").choices([
         'debezium',
@@ -277,7 +277,14 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
 
 function addMigration(program: Command, commands: Commands, run: Run): void {
   common(
-    program.command('migration').addArgument(new Argument('<role>', 'outbox or inbox').choices(['outbox', 'inbox'])),
+    program
+      .command('migration')
+      .addArgument(
+        new Argument('<role>', 'outbox (stores events) or inbox (lets subscribers skip duplicates)').choices([
+          'outbox',
+          'inbox',
+        ]),
+      ),
     dataFormats,
   )
     .option('--write', 'write the files; without it, print the patch')
@@ -291,9 +298,9 @@ function addMigration(program: Command, commands: Commands, run: Run): void {
     .addOption(databaseOption())
     .option('--service <name>', 'in a monorepo, the service to generate this for')
     .option('--table <name>', 'name of the table (default: outbox or inbox)')
-    .option('--schema <name>', 'database schema that holds both tables')
+    .option('--schema <name>', 'database schema of both tables')
     .option('--key <name>', 'name of the primary key')
-    .option('--index <name>', 'name of the outbox index that the relay uses')
+    .option('--index <name>', 'name of the outbox index that finds unsent events')
     .addOption(
       new Option(
         '--columns <names>',
@@ -313,7 +320,7 @@ function addMigration(program: Command, commands: Commands, run: Run): void {
     )
     .option(
       '--traceparent',
-      'add a W3C Trace Context column, which is filled if the service has OpenTelemetry, and which the relay forwards',
+      'add a W3C Trace Context column, which is filled if the service has OpenTelemetry, and is sent with the event',
     )
     .option(
       '--storage <parameters>',
@@ -323,7 +330,7 @@ function addMigration(program: Command, commands: Commands, run: Run): void {
     .addOption(
       new Option(
         '--form <form>',
-        "form of this service's rewrites; 'explicit' does not join the connection pool",
+        "form of this service's rewrites; 'explicit' leaves the connection pool as it is",
       ).choices(['explicit', 'captured']),
     )
     .option('--manual', "Node: also generate 'store' or 'isFirstDelivery', for code that you change by hand")

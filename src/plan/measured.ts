@@ -94,7 +94,7 @@ export function describeMeasured({ rows, withWrite, noWrite, earlyCommits: [usua
     parts.push(`${rows - withWrite - noWrite} after an early commit, most often ${cause}`);
   }
   if (noWrite === rows)
-    parts.push('the scope saw no write: the handler makes none in it, or uses a pool that is not joined');
+    parts.push('the scope saw no write: the handler makes none in it, or uses a pool that is not passed to joinPool');
   else if (noWrite > 0) parts.push(`for ${noWrite} the scope saw no write`);
   return parts.join('; ');
 }

@@ -63,20 +63,22 @@ export interface Progress {
 }
 
 /** Said where no command is next. */
-export const noStep = `No automatic step is left: the rest needs a change by hand or waits for a gate. For both, see: ${invocation} plan`;
+export const noStep = `No automatic step is left: the rest needs a change by hand or waits for an earlier step. For both, see: ${invocation} plan`;
 
 /** Said where the rewritten handlers wait for no relay. */
-export function describeRest({ handlers }: ProjectFacts): string {
+export function describeRest({ handlers, figures }: ProjectFacts): string {
   const describe = (wanted: Protection, rest: string): readonly string[] => {
     const { length } = handlers.filter(({ protection }) => protection === wanted);
     return length === 0 ? [] : [`${length === 1 ? '1 handler has' : `${length} handlers have`} ${rest}`];
   };
+  const advice = figures.size > 0 ? '' : ` '${invocation} status --db <url>' counts those runs.`;
   const limits = [
     ...describe('gap', 'a gap, in which a crash still loses the event.'),
-    ...describe('conditional', `conditional protection, which '${invocation} status --db <url>' measures.`),
+    ...describe('conditional', `a gap only in a run whose write commits early.${advice}`),
   ];
-  if (limits.length === 0) return `Recovery protects the rewritten handlers, so they need nothing more. ${SECOND_HALF}`;
-  return `Recovery sends what the rewritten handlers have stored. ${limits.join(' ')} ${SECOND_HALF}`;
+  const later = `${SECOND_HALF} They start with a relay, which can take over all sending.`;
+  if (limits.length === 0) return `Recovery protects the rewritten handlers, so they need nothing more. ${later}`;
+  return `Recovery sends what the rewritten handlers have stored. ${limits.join(' ')} ${later}`;
 }
 
 const firstHalf: readonly StepId[] = ['init', 'plan', 'baseline', 'outbox-table', 'dual-publish', 'recovery'];
@@ -210,7 +212,7 @@ const texts: Readonly<Record<StepId, { readonly title: string; readonly why: str
   },
   recovery: {
     title: 'Add recovery',
-    why: 'The service then sends the events that it has stored but not sent, old ones too. That needs no inbox and no relay.',
+    why: 'The service then sends the events that it has stored but not sent, old ones too.',
   },
   'inbox-table': {
     title: 'Add the inbox table',

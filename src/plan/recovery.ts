@@ -4,7 +4,7 @@ import { serviceFacts, type ProjectFacts, type ServiceFacts } from './facts.js';
 import type { HandlerState } from './handlers.js';
 
 export const SECOND_HALF =
-  'A relay, outbox-only and inboxes are optional. With them, no request waits for the broker, events can keep their order, and a duplicate has no effect.';
+  'The later steps are optional. With them, no request waits for the broker, events can keep their order, and a duplicate has no effect.';
 
 /** Ten times the default grace period. */
 const OVERDUE_SECONDS = 300;

@@ -66,7 +66,7 @@ function explainNoStatement(on: readonly TraceRecord[]): Cause {
   if (on.some(({ site }) => /\.php:\d+$/.test(site)))
     return { reason: 'it ran without a database connection', remedy: 'Add a test that calls it on a real database.' };
   return {
-    reason: 'no statement of it reached the joined pool, so its write is mocked or uses another pool',
+    reason: "no statement of it reached the outbox's pool, so its write is mocked or uses another pool",
     remedy: "Let a test run its write, on a pool that is passed to 'joinPool'.",
   };
 }

@@ -134,10 +134,10 @@ function judgeCrash({ on, crash }: Calls, { cite, protection }: Surroundings): J
   const parts = [
     `${compared}, values not compared`,
     `${rows.length} of ${count(rows.length, 'outbox row')} deliverable`,
-    ...(repeats > 0 ? [`${count(repeats, 'stored call')} repeated`] : []),
+    ...(repeats > 0 ? [`${count(repeats, 'call')} repeated`] : []),
     ...describeConditions(on, cite),
     ...(protection === 'gap' ? [`its stated gap remains: ${CRASH_LEAVES.gap}`] : []),
-    ...(protection === 'conditional' ? [`its protection is conditional: a crash could have lost ${early}`] : []),
+    ...(protection === 'conditional' ? [`its write may commit early: a crash could have lost ${early}`] : []),
   ];
   return { verdict: 'proved', rule: null, summary: parts.join('; '), details: [...new Set(apart)] };
 }

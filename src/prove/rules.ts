@@ -13,7 +13,7 @@ const texts = {
     title: 'A crash would still lose an event',
     severity: 'error',
     problem:
-      'A call wrote to the database, and its message has no outbox row that the relay would send, or got it only after the write had committed.',
+      'A call wrote to the database, and its message has no outbox row that could be sent, or got it only after the write had committed.',
     solution: "Look for lines that begin with 'outbox:' in the command's output, and run `outboxify check`.",
   },
   'command-unreliable': {

@@ -19,7 +19,7 @@ export const findingRules: Readonly<Record<FindingKind, RuleText>> = {
     problem:
       'The handler commits to the database and publishes afterwards. A crash, a deployment or a broker that is down between the two loses the event.',
     pain: 'The change is saved, but no other service learns of it. Nothing is logged, because the process that would log it has died.',
-    cure: 'Store the event in the outbox within the transaction of the write, so that recovery or the relay can send it.',
+    cure: 'Store the event in the outbox within the transaction of the write, so that recovery can send it.',
   },
   'phantom-event': {
     id: 'phantom-event',
@@ -35,9 +35,9 @@ export const safeReasons: Readonly<Record<SafeReason, string>> = {
   'no-write': 'No function that reaches this publish also reaches a write.',
   'exclusive-branches':
     'The write and the publish are in mutually exclusive branches or in separate tasks, and no loop can run both.',
-  'same-transaction': 'The queue lives in the database and joins the transaction of the write.',
+  'same-transaction': 'The queue lives in the database and shares the transaction of the write.',
   'outbox-store': 'The event is stored in the outbox with the write, and only there.',
-  relay: 'The publish belongs to a relay, which sends events that are already stored.',
+  relay: 'The publish belongs to code that sends events that are already stored.',
   'request-reply': 'Request and reply: the caller waits for the result, and sees a failure.',
   'never-sent':
     "The request is sent only when something subscribes to its reply, and nothing does. To send it, use 'await lastValueFrom(…)' or call '.subscribe()'.",
@@ -50,10 +50,13 @@ export const safeReasons: Readonly<Record<SafeReason, string>> = {
   test: 'The publish is in test code.',
 };
 
+export function stageLabel(stage: Stage): string {
+  return stage === 'legacy' ? 'not rewritten' : stage;
+}
+
 export const stageTexts: Readonly<Record<Stage, string>> = {
   legacy: 'The handler writes and publishes; nothing is stored in the outbox.',
-  'dual-publish':
-    'The event is stored in the outbox with the write, and the direct publish still sends the same event.',
+  'dual-publish': 'The event is stored in the outbox with the write, and the handler still publishes it.',
   'outbox-only': 'The event is stored in the outbox with the write; only the relay publishes it.',
 };
 

@@ -2,6 +2,7 @@ import { invocation } from '../core/invocation.js';
 import { gateFor } from '../plan/gates.js';
 import { countMails } from '../plan/mails.js';
 import { describeRest, type StepId } from '../plan/next.js';
+import { stageLabel } from '../report/rules.js';
 import { isAtRest, isSecondHalfOptional, SECOND_HALF } from '../plan/recovery.js';
 import { count } from '../report/figures.js';
 import { printable } from '../report/text.js';
@@ -19,10 +20,14 @@ const PHASES: readonly { readonly title: string; readonly about: string; readonl
     about: 'each handler stores its event, and the service resends a lost one',
     steps: ['dual-publish', 'recovery'],
   },
-  { title: 'Relay', about: 'inside the service, or as a separate process', steps: ['cut-over', 'relay'] },
+  {
+    title: 'Relay',
+    about: 'takes over all sending, inside the service or as a separate process',
+    steps: ['cut-over', 'relay'],
+  },
   {
     title: 'Inboxes',
-    about: 'subscribers skip duplicates; a separate relay is tried with both copies',
+    about: 'subscribers skip duplicates',
     steps: ['inbox-table', 'inbox', 'repeat', 'relay-stable'],
   },
   { title: 'Outbox-only', about: 'each handler stops publishing directly', steps: ['outbox-only'] },
@@ -56,7 +61,7 @@ export function showPosition(
 ): void {
   const index = PHASES.findIndex(({ steps }) => next !== undefined && steps.includes(next));
   const stages = (['legacy', 'dual-publish', 'outbox-only'] as const).map(
-    (stage) => `${facts.handlers.filter((handler) => handler.stage === stage).length} ${stage}`,
+    (stage) => `${facts.handlers.filter((handler) => handler.stage === stage).length} ${stageLabel(stage)}`,
   );
   const waiting = inFlight.length === 0 ? '' : `; ${count(inFlight.length, 'branch', 'branches')} to merge`;
   const title =

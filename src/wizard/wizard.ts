@@ -65,7 +65,7 @@ async function confirmWorkTree({ git, print, style, asker }: Session): Promise<b
     `\n${style.yellow(`${count(files.length, 'file has', 'files have')} uncommitted changes: ${listSome(files)}`)}`,
   );
   const choices = [
-    { value: 'continue', label: 'Continue', about: 'Commits will hold only the files that outboxify changes.' },
+    { value: 'continue', label: 'Continue', about: 'Commits will contain only the files that outboxify changes.' },
     { value: 'stop', label: 'Stop, so that I can commit first' },
   ];
   return (await asker.choose({ message: 'Continue with uncommitted changes?', choices })) === 'continue';

@@ -14,8 +14,7 @@ import type { Workspace } from './workspace.js';
 /** Returns the changes with the fixes of the project's installed ESLint in their new lines. If that fails, a change stays as it is, with a warning. */
 export function withLintFixes(workspace: Workspace, changes: readonly Change[]): readonly Change[] {
   const sources = changes.filter(
-    ({ file, before, after }) =>
-      after !== null && after !== before && isLinted(workspace, file),
+    ({ file, before, after }) => after !== null && after !== before && isLinted(workspace, file),
   );
   const fixed = new Map<Change, string>();
   for (const [folder, group] of groupBy(sources, ({ file }) => findEslintFolder(workspace, file))) {

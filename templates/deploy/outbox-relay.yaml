@@ -36,7 +36,7 @@ spec:
               value: production
             - name: OUTBOX_MONITORING_PORT
               value: "9464"
-          # Settings of database (DATABASE_URL, where relay/main.ts reads it) and broker as the service has them. After a cut-over, OUTBOX_CUT_OVER_AT too.
+          # The addresses of the database (DATABASE_URL, where relay/main.ts reads it) and the broker. After a cut-over, OUTBOX_CUT_OVER_AT too.
           envFrom:
             - configMapRef:
                 name: example-service-outbox-relay

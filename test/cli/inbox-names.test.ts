@@ -68,6 +68,6 @@ test('status accounts for every subscriber that scan lists', async () => {
   });
   expect(JSON.parse((await outboxify(['scan', '--format', 'json'], { cwd })).stdout).subscribers).toHaveLength(2);
   expect((await outboxify(['status'], { cwd })).stdout).toContain(
-    '2 subscribers: 0 with an inbox, 1 marked as idempotent, 1 with neither. 1 is outside the configured services.',
+    '2 subscribers: 0 with an inbox (which skips duplicates), 1 marked as idempotent, 1 with neither. 1 is outside the configured services.',
   );
 });

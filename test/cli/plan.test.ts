@@ -246,7 +246,7 @@ describe('status', () => {
   test('stage, gates and the next command, as text and as JSON', async () => {
     const root = temporaryProject(project);
     expect(await run(root, ['status'])).toMatch(
-      /legacy +OrderService\.place +order\.placed +waiting for: outbox table/,
+      /not rewritten +OrderService\.place +order\.placed +waiting for: outbox table/,
     );
     await run(root, ['migration', 'outbox', '--write']);
     const rewrite = await outboxify(['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write'], {

@@ -10,8 +10,8 @@ it('rewrites the caller of a helper that has its scope already', async () => {
 
   const rewrite = async (handler) =>
     (await outboxify(['rewrite', handler, '--to', 'dual-publish', '--write', '--format', 'json'], { cwd })).stdout;
-  expect(await rewrite('sendOnErrand')).not.toContain('adds no protection');
-  expect(await rewrite('orderSuit')).toContain('this scope adds no protection');
+  expect(await rewrite('sendOnErrand')).not.toContain('protects nothing more');
+  expect(await rewrite('orderSuit')).toContain('this scope protects nothing more');
 
   const { stdout } = await outboxify(['scan', '--format', 'json'], { cwd });
   expect(JSON.parse(stdout)).toMatchObject({ findings: [{ stage: 'dual-publish' }, { stage: 'dual-publish' }] });

@@ -276,7 +276,7 @@ it('counts a gap in the summary of a scan, and fails check only for a new one', 
   expect((await outboxify(['scan'], { cwd })).stdout).toContain(
     ', 1 can still lose an event in a gap, 1 stores the event and still publishes it',
   );
-  expect((await outboxify(['status'], { cwd })).stdout).toMatch(/^ +protection gap: gap /m);
+  expect((await outboxify(['status'], { cwd })).stdout).toMatch(/^ +stated +gap: gap /m);
   await run('check', '--update-baseline');
   expect((await run('check')).problems).toEqual([]);
   const [before, plain] = read('src/loans.js').split('function plain');

@@ -34,7 +34,9 @@ describe('a service whose ESLint opposes the style of the templates', () => {
   ])('passes its lint after %s', { timeout: 120_000 }, async (command) => {
     await runAll(cwd, command);
     const results = await new ESLint({ cwd, ignorePatterns: ['app/outbox/runtime'] }).lintFiles('app');
-    expect(results.flatMap(({ filePath, messages }) => messages.map(({ line, ruleId }) => `${filePath}:${line} ${ruleId}`))).toEqual([]);
+    expect(
+      results.flatMap(({ filePath, messages }) => messages.map(({ line, ruleId }) => `${filePath}:${line} ${ruleId}`)),
+    ).toEqual([]);
   });
 
   it('counts no fix as an edit', { timeout: 120_000 }, async () => {
@@ -43,15 +45,19 @@ describe('a service whose ESLint opposes the style of the templates', () => {
     expect(await runAll(cwd, 'check')).not.toMatch(/runtime-(?:edited|outdated)/);
   });
 
-  it.each(['', '// Ours.\n'])('updates a file of an older template, and keeps the edit %j', { timeout: 120_000 }, async (edit) => {
-    const [file, recordFile, name] = ['app/outbox/relay/main.js', 'app/outbox/.generated.json', 'relay/main.js'];
-    const current = edit + read(file);
-    const record = JSON.parse(read(recordFile)) as { files: Record<string, string> };
-    const recorded = gunzipSync(Buffer.from(record.files[name] ?? '', 'base64')).toString();
-    record.files[name] = gzipSync(`${recorded}start({ process });\n`).toString('base64');
-    writeFileSync(path.join(cwd, recordFile), JSON.stringify(record));
-    writeFileSync(path.join(cwd, file), `${current}start({ process: process })\n`);
-    await runAll(cwd, 'update --write');
-    expect(read(file)).toBe(current);
-  });
+  it.each(['', '// Ours.\n'])(
+    'updates a file of an older template, and keeps the edit %j',
+    { timeout: 120_000 },
+    async (edit) => {
+      const [file, recordFile, name] = ['app/outbox/relay/main.js', 'app/outbox/.generated.json', 'relay/main.js'];
+      const current = edit + read(file);
+      const record = JSON.parse(read(recordFile)) as { files: Record<string, string> };
+      const recorded = gunzipSync(Buffer.from(record.files[name] ?? '', 'base64')).toString();
+      record.files[name] = gzipSync(`${recorded}start({ process });\n`).toString('base64');
+      writeFileSync(path.join(cwd, recordFile), JSON.stringify(record));
+      writeFileSync(path.join(cwd, file), `${current}start({ process: process })\n`);
+      await runAll(cwd, 'update --write');
+      expect(read(file)).toBe(current);
+    },
+  );
 });

@@ -101,7 +101,7 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
         name: 'order',
         verdict: 'proved',
         summary: expect.stringMatching(
-          /; 1 of 1 outbox row deliverable; its protection is conditional: a crash could have lost 1 of 1 message$/,
+          /; 1 of 1 outbox row deliverable; its write may commit early: a crash could have lost 1 of 1 message$/,
         ),
         observed: { outsideCalls: [], earlyCommits: 1 },
       },
@@ -158,7 +158,7 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
     );
     expect(stdout).toMatch(/ship +1 call +same statements.*row deliverable\n +the scope committed early \(session\)/);
     expect(stdout).toMatch(
-      /order +1 call +same statements.*is conditional.*\n +.* was stored after an early commit \(session\)/,
+      /order +1 call +same statements.*may commit early.*\n +.* was stored after an early commit \(session\)/,
     );
     expect(stdout).toContain("'GET 127.0.0.1' left the process while the transaction was open");
     expect(code).toBe(1);

@@ -126,7 +126,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     git(root, 'merge', '--quiet', '--squash', branch);
     git(root, 'commit', '--quiet', '--message=Squashed');
     const merged = onTerminal([], root, env);
-    await merged.until('0 legacy, 1 dual-publish, 0 outbox-only\n');
+    await merged.until('0 not rewritten, 1 dual-publish, 0 outbox-only\n');
     await merged.choose('What next?', 'Finish');
     expect(await merged.done).toBe(0);
   }, 180_000);

@@ -135,7 +135,7 @@ describe('outboxify relay', () => {
     });
     const notes = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     expect((await relay(cwd, { write: true, quiet: false })).code).toBe(0);
-    expect(notes.mock.calls.join('')).toContain('set PARCELS_DB as the service has it');
+    expect(notes.mock.calls.join('')).toContain('set PARCELS_DB to the URL');
     const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
     expect(read('src/outbox/relay/main.ts')).toContain("databaseVariable: 'PARCELS_DB'");
     expect(read('src/outbox/runtime/dispatch/relay/fault-advice.ts')).not.toContain('DATABASE_URL');

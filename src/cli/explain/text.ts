@@ -46,7 +46,7 @@ export function findingText(
     head.join('\n'),
     section('The path', witnessLines(finding, style), style),
     ...(stage === 'legacy' ? [section('Why it hurts', [rule.problem, rule.pain], style)] : []),
-    section('Stage', [`${stage}: ${stageTexts[stage]}`, ...delivery], style),
+    section('Where it stands', [stageTexts[stage], ...delivery], style),
     ...(proof === undefined
       ? []
       : [section('Proof', [proofSentence(proof, printable), ...observedLines(proof).map(printable)], style)]),

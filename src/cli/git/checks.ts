@@ -46,7 +46,7 @@ async function assertClean(cwd: string, { allowDirty }: GitOptions, files: reado
   if (first === undefined) return;
   throw new ToolError(`This command changes files that have uncommitted changes: ${listed(own)}.`, {
     code: 'dirty-file',
-    hint: 'Commit or stash them first, so that the new commit holds nothing else.',
+    hint: 'Commit or stash them first, so that the new commit contains nothing else.',
     file: first.slice((await git(cwd, ['rev-parse', '--show-prefix'])).length),
   });
 }

@@ -91,7 +91,12 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     },
     ...sharing.changes,
   ]);
-  await saveChanges({ cwd: root, out, workspace }, { ...options, write: true }, changes, initSummary(file, sharing.notes));
+  await saveChanges(
+    { cwd: root, out, workspace },
+    { ...options, write: true },
+    changes,
+    initSummary(file, sharing.notes),
+  );
   const { stacks } = analysis.result;
   // No wrapper resolves a publish that a library calls.
   const unresolved = analysis.result.unresolved.filter(({ unpaired }) => unpaired === undefined);
@@ -205,6 +210,6 @@ function facts(
     // MongoDB needs none.
     ...(service.database === 'mongodb' ? [] : [['migrations', service.migrations?.directory ?? null] as const]),
     ['outbox code', service.outbox],
-    ['connection', `$${service.databaseUrlEnv}`],
+    ['connection', `$${service.databaseUrlEnv} (where outboxify looks for the database's URL)`],
   ];
 }

@@ -81,12 +81,16 @@ async function save(context: CommandContext, options: MigrationOptions, setUp: S
     runtime: plan.code.length > 0 && !usesPackage(service) ? service.runtime : undefined,
   });
   const toDo = [...(summary.toDo ?? []), ...[...compilerNotes, ...otherNotes].map(({ message }) => message)];
-  const saved = await saveWithPackage(context, { ...options, isLinted: true }, {
-    changes: await withExemptions(context, await lintChanges(context.workspace, changes)),
-    description: withDeploySteps({ ...summary, toDo }, followUps),
-    packings: dependency === null ? [] : [dependency],
-    earlier,
-  });
+  const saved = await saveWithPackage(
+    context,
+    { ...options, isLinted: true },
+    {
+      changes: await withExemptions(context, await lintChanges(context.workspace, changes)),
+      description: withDeploySteps({ ...summary, toDo }, followUps),
+      packings: dependency === null ? [] : [dependency],
+      earlier,
+    },
+  );
   return { ...saved, reasons: [...packageNotes, ...saved.reasons, ...compilerNotes, ...followUps, ...otherNotes] };
 }
 

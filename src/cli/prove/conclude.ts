@@ -39,7 +39,7 @@ const failures: readonly { readonly kind: PassKind; readonly rule: ProofRuleId; 
 ];
 
 const checkSetUp =
-  "The cause may be the set-up, not the tests: the generated files, the join and the migration are in use with scopes off too. Read the first error above. If the command also fails on the commit before 'outboxify migration', choose tests that pass.";
+  "The cause may be the set-up, not the tests: the generated files, 'joinPool' and the migration are in use with scopes off too. Read the first error above. If the command also fails on the commit before 'outboxify migration', choose tests that pass.";
 
 export function findFailure(
   passes: readonly Pass[],

@@ -69,7 +69,7 @@ function findNamed(all: readonly Subject[], given: string): readonly Subject[] {
   if (found.length > 0) return found;
   throw new UsageError(`No rewritten handler is called '${given}'.`, {
     code: 'unknown-handler',
-    hint: `${didYouMean(given, all)}'${invocation} status' lists the handlers with their stages.`,
+    hint: `${didYouMean(given, all)}'${invocation} status' lists the handlers.`,
   });
 }
 

@@ -75,8 +75,13 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
   const width = Math.max(...cells.map(([name = '']) => name.length));
   for (const [name = '', status = '', more = ''] of cells)
     out.print(`${name.padEnd(width)}  ${status.padEnd(9)}  ${oneLine(more)}`.trimEnd());
-  if (rows.some(({ protection }) => protection === 'conditional'))
-    out.print(`\nconditional: ${CRASH_LEAVES.conditional}. 'outboxify status --db <url>' counts such runs.`);
+  const legend = Object.entries(CRASH_LEAVES)
+    .filter(([name]) => rows.some(({ protection }) => protection === name))
+    .map(
+      ([name, meaning]) =>
+        `${name}: ${meaning}.${name === 'conditional' ? " 'outboxify status --db <url>' counts such runs." : ''}`,
+    );
+  if (legend.length > 0) out.print(`\n${legend.join('\n')}`);
   for (const line of remarkLines(remarks)) out.print(line);
   for (const { name, notes = [] } of rows)
     for (const text of textsOf(notes, 'observed')) out.print(`\n${oneLine(name)}: ${text}`);

@@ -68,7 +68,7 @@ export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
   const published = known === null ? null : await publishProof({ context, analysis: known }, options, handler);
   if (published !== null) return report(context, options, published);
   if (to === undefined)
-    throw new UsageError(`The stage for '${handler}' is missing.`, {
+    throw new UsageError(`'--to' is missing for '${handler}'.`, {
       code: 'stage-missing',
       hint: `Add '--to dual-publish' or '--to outbox-only'.${wantsCommit(options) ? " To add a proof to a rewrite, first run 'outboxify prove' on its branch." : ''}`,
     });

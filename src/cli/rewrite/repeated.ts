@@ -12,6 +12,7 @@ import { findMissingInboxes, findUnknownSubscribers } from '../../plan/repeat-ga
 import type { Prepared } from '../../rewrite/execute.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
+import { lintChanges } from '../../editing/format.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
@@ -80,7 +81,7 @@ export async function endUnsafeTrials(
     if (ended.length === 0) continue;
     const relay = recovery?.relay === 'inside' ? 'inside' : 'process';
     const settings = await planRelaySettings(withChanges(context.workspace, result.changes), config, { relay, repeat });
-    result.changes = chain(result.changes, settings);
+    result.changes = chain(result.changes, await lintChanges(workspace, settings));
     result.notes.push(
       `The relay no longer repeats ${ended.join(', ')}, because a subscriber has no inbox. Deploy '${config.name}' first.`,
     );

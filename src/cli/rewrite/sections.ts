@@ -94,7 +94,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     ...(addsOption(prepared, 'withdraw') ? ['An outage of the broker loses the event, as today.'] : []),
   ];
   return [
-    { title: 'Limited protection', lines: followUps(prepared, quote, 'limit') },
+    { title: 'Limits', lines: followUps(prepared, quote, 'limit') },
     {
       title: 'Why',
       lines: isFirstStage
@@ -226,7 +226,7 @@ function describeRecovery({ hasRelay, hasConnector, recovery }: HandlerChange, p
   const isUsed = recovery != null && !hasRelay && hasConnector !== true && isQuiet(prepared);
   return isUsed
     ? [
-        'Recovery runs in this service, and polls the table for unsent events. A row holds the whole message until it is purged.',
+        'Recovery runs in this service, and polls the table for unsent events. A row keeps the whole message until it is purged.',
       ]
     : [];
 }

@@ -32,6 +32,7 @@ import {
 } from '../../plan/recovery.js';
 import { toJsonSubscriber } from '../../report/json.js';
 import { partialCommitSentence } from '../../report/partial-commits.js';
+import { stageLabel } from '../../report/rules.js';
 import { pad, printable, type TextStyle } from '../../report/text.js';
 import { version } from '../../workspace/package.js';
 import { commandLine } from '../../wizard/question.js';
@@ -85,6 +86,13 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
     ({ subscriber }) => usesInbox(subscriber) && service.subscribers.includes(subscriber),
   );
   const blind = new Set(idless.map(({ subscriber }) => subscriber));
+  const needsNoRelay =
+    !service.hasRelay &&
+    service.recovery?.unrecoveredTypes.length === 0 &&
+    cutOver === null &&
+    !needsCutOver(service) &&
+    advice === null;
+  const hasInbox = service.inbox.hasCode || service.inbox.migration !== null || service.subscribers.some(usesInbox);
   // Whether it will need a cut-over shows only after its set-up.
   const isUntouched = !service.outbox.hasCode && service.handlers.every(({ stage }) => stage === 'legacy');
   return [
@@ -97,7 +105,7 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
             ? []
             : [line('connector', connectorText(connectorProblem(facts, name)))]),
         ]),
-    ...(service.handlers.length === 0 || hasOnlyConnector(service) || isUntouched
+    ...(service.handlers.length === 0 || hasOnlyConnector(service) || isUntouched || needsNoRelay
       ? []
       : [
           line('relay', relayText(service)),
@@ -115,17 +123,24 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
     ...[...distinctRoutes(service.missingRoutes), ...service.unconfirmedRoutes].map(({ message }) =>
       line('warning', printable(message)),
     ),
-    ...protectionLines(service.handlers).map((text) => line('protection', printable(text))),
+    ...protectionLines(service.handlers).map((text) => line('stated', printable(text))),
+    ...(service.handlers.some(({ protection }) => protection !== undefined)
+      ? [line('', "'outboxify check' tests whether that is still true")]
+      : []),
     ...service.handlers
       .filter(({ partialCommits }) => partialCommits.length > 0)
       .map((handler) => line('note', printable(partialCommitSentence(handler, handler.partialCommits)))),
     ...(service.subscribers.length === 0
       ? []
       : [
-          line(
-            'inbox',
-            `${table(service.inbox)}; ${service.subscribers.filter(usesInbox).length} of ${service.subscribers.length} subscribers use it${blind.size === 0 ? '' : `, but ${blind.size} ${blind.size === 1 ? 'gets' : 'get'} messages without an id`}`,
-          ),
+          ...(!hasInbox && !service.hasRelay
+            ? []
+            : [
+                line(
+                  'inbox',
+                  `${table(service.inbox)}; ${service.subscribers.filter(usesInbox).length} of ${service.subscribers.length} subscribers use it${blind.size === 0 ? '' : `, but ${blind.size} ${blind.size === 1 ? 'gets' : 'get'} messages without an id`}`,
+                ),
+              ]),
           ...service.subscribers.flatMap(coverageLines),
           ...idless.map((each) => line('warning', printable(describeMissingId(each)))),
         ]),
@@ -224,14 +239,14 @@ function figureLines({ outbox, inbox }: Figures, hasRecovery = false): readonly 
       'rows',
       outbox === null
         ? 'no outbox table in the database'
-        : `${outbox.pending.count} pending${waiting}, ${outbox.failed.count} failed, ${outbox.sent.count} sent (${outbox.cutOver.count} by the cut-over)`,
+        : `${outbox.pending.count} pending${waiting}, ${outbox.failed.count} failed, ${outbox.sent.count} sent${outbox.cutOver.count === 0 ? '' : ` (${outbox.cutOver.count} by the cut-over)`}`,
     ),
     ...(outbox === null || outbox.missed.count === 0
       ? []
       : [
           line(
             'missed',
-            `${countText(outbox.missed)} ${outbox.missed.count === 1 ? 'event' : 'events'} that the direct publish did not send; ${hasRecovery ? 'they wait for recovery, or their send is under way' : 'the relay delivers them after the cut-over'}`,
+            `${countText(outbox.missed)} ${outbox.missed.count === 1 ? 'event' : 'events'} that the handler did not send; ${hasRecovery ? 'they wait for recovery, or their send is under way' : 'the relay delivers them after the cut-over'}`,
           ),
         ]),
     ...(outbox === null || (!hasRecovery && outbox.recovered.count === 0)
@@ -263,7 +278,7 @@ function handlerLines({ handlers, ...facts }: ProjectFacts, style: TextStyle): r
     const gate = isAtRest(handler, { handlers, ...facts }) ? protection : waiting;
     const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
     const below = proof === undefined ? '' : `\n${' '.repeat(18)}proof: ${proofSentence(proof, printable)}`;
-    return `  ${pad(handler.stage, 13)} ${pad(printable(handler.label), width)}  ${printable(handler.namedEvents.map(({ label }) => label).join(', '))}${gate}${below}`;
+    return `  ${pad(stageLabel(handler.stage), 13)} ${pad(printable(handler.label), width)}  ${printable(handler.namedEvents.map(({ label }) => label).join(', '))}${gate}${below}`;
   });
   return [style.bold('handlers'), ...lines, ''];
 }
@@ -289,7 +304,7 @@ function measuredLines(facts: ProjectFacts, style: TextStyle): readonly string[]
   ];
   return lines.length === 0
     ? []
-    : [style.bold('measured protection'), ...lines.map((each) => `  ${printable(each)}`), ''];
+    : [style.bold('measured in the database'), ...lines.map((each) => `  ${printable(each)}`), ''];
 }
 
 /** Counts all subscribers that `scan` lists. The line of a service has only those in its folder. */
@@ -301,13 +316,13 @@ function subscriberCounts({ subscribers, services }: ProjectFacts): readonly str
   const outside = total - services.flatMap((service) => service.subscribers).length;
   const note = outside === 0 ? '' : ` ${outside} ${outside === 1 ? 'is' : 'are'} outside the configured services.`;
   return [
-    `${total} ${total === 1 ? 'subscriber' : 'subscribers'}: ${withInbox} with an inbox, ${ready - withInbox} marked as idempotent, ${total - ready} with neither.${note}`,
+    `${total} ${total === 1 ? 'subscriber' : 'subscribers'}: ${withInbox} with an inbox (which skips duplicates), ${ready - withInbox} marked as idempotent, ${total - ready} with neither.${note}`,
   ];
 }
 
 function counts(handlers: readonly HandlerState[]): string {
   const at = (stage: HandlerState['stage']): number => handlers.filter((handler) => handler.stage === stage).length;
-  return `${at('legacy')} legacy, ${at('dual-publish')} dual-publish, ${at('outbox-only')} outbox-only.`;
+  return `${at('legacy')} not rewritten, ${at('dual-publish')} dual-publish, ${at('outbox-only')} outbox-only.`;
 }
 
 /** The status as JSON: services, handlers with the gates before their next stage, and the commands that can be run now. */
@@ -391,7 +406,7 @@ function toJsonProof(proof: ProofState | undefined): object | undefined {
   return { verdict, outdated: isOutdated, summary, observed, command, recordedAt };
 }
 
-/** Names the handlers that have less than full protection. */
+/** Returns the protections that the scopes state. A later edit may have made one untrue. */
 function protectionLines(handlers: readonly HandlerState[]): readonly string[] {
   return Object.entries(CRASH_LEAVES).flatMap(([name, meaning]) => {
     const own = handlers.filter(({ protection }) => protection === name);

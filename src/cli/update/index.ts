@@ -111,14 +111,18 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       services.map(({ service }) => service),
     )),
   ];
-  const saved = await saveWithPackage(context, { ...options, isLinted: true }, {
-    changes: all,
-    description: withDeploySteps(updateSummary(options, upgrades), [
-      ...steps,
-      ...reasons.filter(({ code }) => ['runtime-overwritten', 'dependency-added'].includes(code)),
-    ]),
-    packings: upgrades,
-  });
+  const saved = await saveWithPackage(
+    context,
+    { ...options, isLinted: true },
+    {
+      changes: all,
+      description: withDeploySteps(updateSummary(options, upgrades), [
+        ...steps,
+        ...reasons.filter(({ code }) => ['runtime-overwritten', 'dependency-added'].includes(code)),
+      ]),
+      packings: upgrades,
+    },
+  );
   const outcome = {
     ...saved,
     reasons: [

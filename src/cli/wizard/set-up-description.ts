@@ -82,7 +82,7 @@ function describeJoins({ services, changes }: SetUp, quote: Quote): readonly str
   if (files.length === 0) return [];
   const named = files.length > 2 ? `${files.length} files` : files.join(' and ');
   return [
-    `${named} now ${files.length === 1 ? 'passes' : 'pass'} the database client to ${quote('joinPool')}, so that a rewritten handler's queries join its transaction. That may hook private members of the ORM or driver: test again when you upgrade it.`,
+    `${named} now ${files.length === 1 ? 'passes' : 'pass'} the database client to ${quote('joinPool')}, so that a rewritten handler's queries can share its transaction. That may hook private members of the ORM or driver: test again when you upgrade it.`,
   ];
 }
 

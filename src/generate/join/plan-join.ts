@@ -43,7 +43,7 @@ export interface JoinPlan {
 
 /** Returns the edits that join a service's pool, or why there are none. */
 export function planJoin(project: Project, service: ServiceConfig): JoinPlan | string {
-  if (service.orm === null) return 'its ORM has no pool that can be joined';
+  if (service.orm === null) return 'its ORM has no pool that joinPool supports';
   const code = new Code({ ...contextFor(project, service.outbox, {}), service });
   const own = findSites(code);
   const sites = own.length === 0 ? findSitesOfRunner(code) : own;
@@ -121,7 +121,7 @@ function notesOn(code: Code, joined: readonly Site[], sharedPool: string | null)
   if (first !== undefined && others.length > 0)
     notes.push({
       code: 'pool-chosen',
-      message: `'${name}' makes several pools, and ${module === undefined ? describe(first.at) : `the default connection of '${fileOf(module.node)}'`} is joined. Run the migration on its database, or move 'joinPool' to the right pool.`,
+      message: `'${name}' makes several pools, and ${module === undefined ? describe(first.at) : `the default connection of '${fileOf(module.node)}'`} is passed to 'joinPool'. Run the migration on its database, or move 'joinPool' to the right pool.`,
     });
   if (sharedPool !== null && sharedPool !== root)
     notes.push({

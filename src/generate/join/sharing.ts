@@ -34,7 +34,7 @@ function toSharing(code: Code, sites: readonly Site[]): Sharing | string {
       const pool = 'file' in imported ? sharedPoolOf(workspace, { outbox: joinPath(imported.file, '..') }) : null;
       if (pool !== null) pools.add(pool);
       else if (!canImportOutbox(workspace, service, fileOf(node)))
-        return `${describe(node)} is joined for another service alone`;
+        return `${describe(node)} is passed to 'joinPool' for another service alone`;
     } else if (!canImportOutbox(workspace, service, fileOf(node))) {
       const library = findLibrary(workspace, service, fileOf(node), services);
       if (typeof library === 'string') return library.replace(/\.$/, '');

@@ -180,7 +180,9 @@ export async function generateRelay(
       ),
     },
     ...(extended === null ? [] : [{ file: publishersFile, before: own, after: extended }]),
-    ...replaced.filter(({ file }) => file !== publishersFile).map((change) => ({ ...change, after: toLintedText(workspace, change.file, change.after ?? '') })),
+    ...replaced
+      .filter(({ file }) => file !== publishersFile)
+      .map((change) => ({ ...change, after: toLintedText(workspace, change.file, change.after ?? '') })),
     ...(hasOwnParts && repeatsOnRequest ? editOwnParts(context, service) : []),
   ];
   const opensDatabase = relayFrame(service, plan.appModule) !== 'nest';
@@ -268,10 +270,16 @@ function editOwnParts({ workspace }: Project, service: ServiceConfig): readonly 
 }
 
 /** A file that is as it was written, and would be written otherwise now. The whitelist is replaced even if it was edited. */
-function isToReplace(workspace: Project['workspace'], { file, before, after }: Change, written: string | undefined): boolean {
+function isToReplace(
+  workspace: Project['workspace'],
+  { file, before, after }: Change,
+  written: string | undefined,
+): boolean {
   if (before === null || isSameCode(file, before, after ?? '')) return false;
   if (isWhitelist(file)) return true;
-  return written !== undefined && !isSameCode(file, written, after ?? '') && isUnedited(workspace, file, written, before);
+  return (
+    written !== undefined && !isSameCode(file, written, after ?? '') && isUnedited(workspace, file, written, before)
+  );
 }
 
 function stepsFor({
@@ -300,7 +308,9 @@ function stepsFor({
     ...(missing.length > 0
       ? [`before the next build, add what the relay imports to the dependencies: ${missing.join(', ')}`]
       : []),
-    ...(variable === null ? [] : [`set ${variable} to the URL of the service's database: the relay opens its own connection`]),
+    ...(variable === null
+      ? []
+      : [`set ${variable} to the URL of the service's database: the relay opens its own connection`]),
     ...(appModule === null
       ? []
       : [

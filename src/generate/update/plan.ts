@@ -198,7 +198,9 @@ async function bringUp(workspace: Workspace, { file, base, yours, theirs }: Stat
     return isUnedited(workspace, file, base, yours) ? { after: null } : { note: 'not-needed' };
   }
   if (isWhitelist(file))
-    return yours !== null && isUnedited(workspace, file, theirs, yours) ? { base: theirs } : { after: await lint(theirs), base: theirs };
+    return yours !== null && isUnedited(workspace, file, theirs, yours)
+      ? { base: theirs }
+      : { after: await lint(theirs), base: theirs };
   if (yours === null) {
     if (base === null) return { after: theirs, base: theirs };
     return isSame(base, theirs) ? { base } : { base: theirs, note: 'deleted' };

@@ -45,7 +45,7 @@ export function noteGuesses(
   return (needed.length > 0 ? needed : candidates).map((id) =>
     note(
       'guess',
-      `The protection rests on a guess by name${causes.get(id) ?? ''}: ${guesses[id]} If that is wrong here, add "${id}" to "disabledHeuristics" in outboxify.json.`,
+      `This rewrite rests on a guess by name${causes.get(id) ?? ''}: ${guesses[id]} If that is wrong here, add "${id}" to "disabledHeuristics" in outboxify.json.`,
     ),
   );
 }

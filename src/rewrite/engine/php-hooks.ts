@@ -43,7 +43,10 @@ export function findHookObstacle(
   const flush = findOutsideFlush(finding);
   if (flush === undefined || flush.order === 'after') return null;
   if (flush.listenersBefore === undefined)
-    return { id: 'hook', message: explainHook(finding, flush, 'that flush cannot be held until this hook runs') };
+    return {
+      id: 'hook',
+      message: explainHook(finding, flush, 'that flush cannot stay uncommitted until this hook runs'),
+    };
   const [other] = flush.listenersBefore;
   if (other === undefined) return null;
   return {

@@ -44,7 +44,7 @@ function toHashedText(text: string): string {
   return text
     .replace(/(?<=\.\w+):\d+| \('harmless' covers .*?\.\)| Or --answer .*/g, '')
     .replace('Is a placeholder enough', 'Is a stand-in enough')
-    .replace('with the direct publishes', 'with the legacy sends');
+    .replace('in order with the publishes. Recovery', 'in order with the legacy sends. The relay');
 }
 
 function hashOf(lines: readonly string[]): string {

@@ -35,7 +35,7 @@ export function describeSecrets(message: string, fields: readonly string[], mode
   const whole = model === undefined ? '' : `a whole ${model}, and with it `;
   return note(
     'warning',
-    `${message} appears to hold ${whole}a secret (${names.map((name) => `'${name}'`).join(', ')}). ${KEPT_UNENCRYPTED}`,
+    `${message} appears to contain ${whole}a secret (${names.map((name) => `'${name}'`).join(', ')}). ${KEPT_UNENCRYPTED}`,
   );
 }
 
@@ -48,7 +48,7 @@ export function describeHashedValues(message: string, values: readonly string[])
   if (names.length === 0) return null;
   return note(
     'warning',
-    `${message} appears to hold ${names.map((name) => `'${name}'`).join(', ')}, of which your database keeps only a hash. ${KEPT_UNENCRYPTED}`,
+    `${message} appears to contain ${names.map((name) => `'${name}'`).join(', ')}, of which your database keeps only a hash. ${KEPT_UNENCRYPTED}`,
   );
 }
 

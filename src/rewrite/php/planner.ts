@@ -179,7 +179,7 @@ function guardFinding(finding: Finding): void {
   const at = `${publish.file}:${publish.line}`;
   guardOwnOutbox(finding);
   if (publish.transport === 'in-process')
-    refuse('in-process', `The message at ${at} is handled in this process, so a relay has nobody to send it to.`);
+    refuse('in-process', `The message at ${at} is handled in this process, so the outbox has nobody to send it to.`);
   if (publish.bus === OUTBOX)
     refuse(
       'own-outbox',

@@ -29,14 +29,14 @@ export const PHP_INSIDE: Choice = {
 
 export const PHP_COMMIT_BEFORE: Choice = {
   value: 'commit-before',
-  text: "What was written before the call is committed first, as it is today, and the event commits with the writes after the call. A crash or a failure in between leaves the first writes, and what the call did, without that event. Inside a caller's transaction, scope or inbox nothing commits early.",
+  text: "What was written before the call is committed first, as it is today, and the event commits with the writes after the call. A crash or a failure in between leaves the first writes, and what the call did, without that event. Inside a caller's transaction or scope nothing commits early.",
 };
 
 export function phpAfterChoice(mayThrow: boolean): Choice {
   const failure = mayThrow ? ' If it fails, the caller still gets the error, but the messages after it are sent.' : '';
   return {
     value: 'after',
-    text: `It runs after the commit, in the old order, and its arguments are computed only then. The relay does not wait for it.${failure}`,
+    text: `It runs after the commit, in the old order, and its arguments are computed only then. Recovery does not wait for it.${failure}`,
   };
 }
 
@@ -91,11 +91,11 @@ export function externalText({
 
 export function removalQuestion({ call, isReplacement }: Readonly<{ call: string; isReplacement: boolean }>): Wording {
   return {
-    text: `${call} removes a job that an earlier call may have left for the relay. May that job be added after its removal?`,
+    text: `${call} removes a job that an earlier call may have left in the outbox. May that job be added after its removal?`,
     choices: [
       {
         value: 'yes',
-        text: `A job that the relay has not sent yet is added later, and runs although it was removed. Its subscriber has to check that it is still wanted.${isReplacement ? ' If its replacement has the same id, the queue keeps the old job and drops the new one. A rollback does not bring a removed job back.' : ''}`,
+        text: `A stored job that is not sent yet is added later, and runs although it was removed. Its subscriber has to check that it is still wanted.${isReplacement ? ' If its replacement has the same id, the queue keeps the old job and drops the new one. A rollback does not bring a removed job back.' : ''}`,
       },
     ],
   };
@@ -127,7 +127,7 @@ export function cacheEntryQuestion(entry: string): Wording {
 
 export const AFTER_COMMIT: Choice = {
   value: 'after',
-  text: 'It runs after the commit, in order with the direct publishes. The relay does not wait for it, so a subscriber can get the event before it is done. After a rollback, or a crash that follows the commit, it does not run at all, so a lock that it frees would stay taken. If it fails, the writes stay and the messages are still sent.',
+  text: 'It runs after the commit, in order with the publishes. Recovery does not wait for it, so a subscriber can get the event before it is done. After a rollback, or a crash that follows the commit, it does not run at all, so a lock that it frees would stay taken. If it fails, the writes stay and the messages are still sent.',
 };
 
 export const INSIDE: Choice = {

@@ -73,7 +73,7 @@ export function skippedCatchQuestion(change: string, statement: string): Wording
     choices: [
       {
         value: 'go-on',
-        text: 'A failed send is logged, and the message waits in the outbox until recovery or a relay sends it. What the catch does today, such as undoing the write or telling the caller, no longer happens.',
+        text: 'A failed send is logged, and the message waits in the outbox until recovery sends it. What the catch does today, such as undoing the write or telling the caller, no longer happens.',
       },
     ],
   };
@@ -101,7 +101,7 @@ export function compensationQuestion({
     choices: [
       {
         value: 'go-on',
-        text: `The message waits in the outbox until recovery or a relay sends it. What the catch does today, such as undoing the write or recording a failure, no longer happens.${isSubscriber ? ' The error is logged, and the delivery counts as processed.' : ''}`,
+        text: `The message waits in the outbox until recovery sends it. What the catch does today, such as undoing the write or recording a failure, no longer happens.${isSubscriber ? ' The error is logged, and the delivery counts as processed.' : ''}`,
       },
     ],
   };
@@ -113,7 +113,7 @@ export function outcomeQuestion(reader: string): Wording {
     choices: [
       {
         value: 'go-on',
-        text: 'It reports success once the message is stored. A failed send is logged, and the message waits in the outbox until recovery or a relay sends it.',
+        text: 'It reports success once the message is stored. A failed send is logged, and the message waits in the outbox until recovery sends it.',
       },
     ],
   };

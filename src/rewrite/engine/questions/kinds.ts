@@ -63,7 +63,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     package: {
       choices: ['yes'],
-      about: 'The publish is inside a package that no adapter knows. The relay would repeat the call.',
+      about: 'The publish is inside a package that no adapter knows. A resend would repeat the call.',
       example: ["await companyBus.publish('placed', order);"],
     },
     skip: {
@@ -170,7 +170,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     repeat: {
       choices: ['yes'],
-      about: 'The relay has no publisher for a client, and would repeat its call.',
+      about: 'The outbox has no publisher for a client, so a resend would repeat its call.',
       example: ["await inngest.send({ name: 'order/placed', data });"],
     },
     'sns-structure': {
@@ -181,7 +181,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     removal: {
       choices: ['yes'],
-      about: 'The code removes a job that the relay may add again afterwards.',
+      about: 'The code removes a job that a resend may add again afterwards.',
       example: ['await queue.remove(jobId);', "await queue.add('remind', data, { jobId });"],
     },
     mail: {
@@ -270,7 +270,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     client: {
       choices: ['by-hand'],
-      about: 'The relay cannot find the client whose call it has to repeat.',
+      about: 'A resend cannot find the client whose call it has to repeat.',
       example: ["await clientFor(request).emit('placed', order);"],
     },
     result: {

@@ -18,7 +18,7 @@ export function skippedReactionText(reaction: string, publish: string): string {
 
 export const PHP_GO_ON: Choice = {
   value: 'go-on',
-  text: 'A failed send is only logged: the write stands, and no fallback, compensation or error response follows. A stored message waits until the relay runs after the cut-over, and one that the scope does not store is lost.',
+  text: 'A failed send is only logged: the write stands, and no fallback, compensation or error response follows. A stored message waits in the outbox until recovery sends it, and one that the scope does not store is lost.',
 };
 
 export function resultQuestion({
@@ -57,7 +57,7 @@ export function sendModeQuestion(call: string): Wording {
     choices: [
       {
         value: 'log',
-        text: 'The handler waits for each send, also where it did not. A failure is logged and no longer reaches the caller; the message waits in the outbox until recovery or a relay sends it.',
+        text: 'The handler waits for each send, also where it did not. A failure is logged and no longer reaches the caller; the message waits in the outbox until recovery sends it.',
       },
       {
         value: 'throw',
@@ -65,7 +65,7 @@ export function sendModeQuestion(call: string): Wording {
       },
       {
         value: 'background',
-        text: 'The handler waits for no send. A failure is logged; the message waits in the outbox until recovery or a relay sends it.',
+        text: 'The handler waits for no send. A failure is logged; the message waits in the outbox until recovery sends it.',
       },
     ],
   };
@@ -82,7 +82,7 @@ export function orderQuestion({
     choices: [
       {
         value: 'commit-first',
-        text: `The write commits even if the broker is down. The message then waits in the outbox until recovery or a relay sends it, so a row can say that it is sent before it is.${ignoresJobId ? '' : ` ${jobIdChanges}`}`,
+        text: `The write commits even if the broker is down. The message then waits in the outbox until recovery sends it, so a row can say that it is sent before it is.${ignoresJobId ? '' : ` ${jobIdChanges}`}`,
       },
     ],
   };

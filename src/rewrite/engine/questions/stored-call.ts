@@ -67,7 +67,7 @@ export function withMoveOf(stored: CodemodResult, usual: CodemodResult, gapId: s
 
 /** Names the answer for a conditional protection, about which nothing is asked. */
 export function describeOffer(id: string, call: string): Note {
-  const text = `For more protection, store the call ${call}, if it may run twice and late: --answer ${id}=yes`;
+  const text = `To lose less in a crash, store the call ${call}, if it may run twice and late: --answer ${id}=yes`;
   return { ...note('task', text), questionId: id };
 }
 

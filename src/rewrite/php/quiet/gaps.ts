@@ -122,7 +122,9 @@ export function describeLimit(
   const extent = scopes.some(({ outcome }) => outcome?.option === 'recover')
     ? 'This patch protects only against an outage of the broker, not against a crash.'
     : 'This patch does not protect against every crash.';
-  const cause = holdsWrite ? 'The write and its message can still commit separately.' : 'Its scope holds no write.';
+  const cause = holdsWrite
+    ? 'The write and its message can still commit separately.'
+    : 'Its scope keeps no write uncommitted.';
   return [note('limit', `${extent} ${cause}`)];
 }
 

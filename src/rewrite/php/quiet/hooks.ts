@@ -66,7 +66,7 @@ export function withHeldFlush(plan: ScopePlan, hook: Hook): ScopePlan {
 /** Refuses a gap, which no transaction in the hook could close. */
 export function checkHookProtection(hook: Hook, { protection, places: [place] }: Protected): void {
   if (protection === 'gap' && place !== undefined)
-    refuseHook(hook, `that flush has to commit before ${describe(place)}, so the message cannot join it`);
+    refuseHook(hook, `that flush has to commit before ${describe(place)}, so the message cannot commit with it`);
 }
 
 /** Checks that the generated code can run a hook's scope, and returns the edits besides that scope. */
@@ -94,6 +94,6 @@ export function describeHook({ code }: ScopePlan, { side, flush }: Hook): readon
     .flatMap((text) => code.project.sourcesMentioning(text))
     .flatMap(({ path }) => (code.isGenerated(path) ? [] : path));
   if (files.length === 0) return [held];
-  const exception = `This protection does not cover an entity that is saved through your own code in ${[...new Set(files)].join(', ')}. That flush commits at once, which the runtime reports as an early commit. Dispatch there instead.`;
+  const exception = `This scope does not cover an entity that is saved through your own code in ${[...new Set(files)].join(', ')}. That flush commits at once, which the runtime reports as an early commit. Dispatch there instead.`;
   return [held, note('warning', exception)];
 }

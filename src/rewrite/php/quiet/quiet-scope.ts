@@ -359,7 +359,7 @@ function describeChange(plan: ScopePlan, pairings: readonly Pairing[]): readonly
   const notes: string[] = [];
   if (hasPhantom || outer.length > 0)
     notes.push(
-      'A message that was sent before its write had committed now follows the commit, and is dropped if the write fails. If its send fails, that is logged and recovery or a relay sends it.',
+      'A message that was sent before its write had committed now follows the commit, and is dropped if the write fails. If its send fails, that is logged and recovery sends it.',
     );
   if (outer.some(({ style }) => isHook || style !== 'ambient')) notes.push(SENT_AFTER_CALLERS_TRANSACTION);
   if (findings.some(needsOnlyTransaction)) notes.push(QUIET_OWN_DATABASE);

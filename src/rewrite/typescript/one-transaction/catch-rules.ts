@@ -28,8 +28,7 @@ export function checkCatches(state: PlanState): string | null {
     for (const { node, frame } of catchesOf(step, step.bus.isAsync).filter(({ node }) => doesMoreThanLog(node))) {
       const text = `The 'catch' around ${describe(step.call)} no longer runs when the send fails`;
       // A `catch` in a helper gets a note, and one in the handler itself a question.
-      if (frame.parent !== null)
-        verdict.notes.add(`${text}. The message waits in the outbox until recovery or a relay sends it.`);
+      if (frame.parent !== null) verdict.notes.add(`${text}. The message waits in the outbox until recovery sends it.`);
       else verdict.decide({ id: handlerQuestionId(state, 'send'), ...skippedCatchQuestion(text, describe(node)) });
     }
   for (const step of steps.filter(isPublish)) {

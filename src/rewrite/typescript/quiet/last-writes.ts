@@ -46,5 +46,5 @@ export function describeUnchangedProtection(parts: readonly Part[]): string | nu
   const [first] = messages;
   if (first === undefined || !messages.every(commitsInHelper)) return null;
   const call = describe(levelsOf(first.send.step).at(-1)?.node ?? first.send.step.call);
-  return `${call} already stores the event with a write of its own, so this scope adds no protection: it only marks the handler as migrated. To commit this handler's write with the event too, rewrite it with '--answer gap=close' instead.`;
+  return `${call} already stores the event with a write of its own, so this scope protects nothing more: it only marks the handler as migrated. To commit this handler's write with the event too, rewrite it with '--answer gap=close' instead.`;
 }

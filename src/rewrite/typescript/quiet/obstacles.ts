@@ -57,7 +57,7 @@ export function findObstacles(plan: Plan, moved: Verdict): Pick<Draft, 'obstacle
   return { obstacle: isProved ? null : OLD_RUNTIME, doubt };
 }
 
-const OLD_RUNTIME = "The runtime is too old to hold it here: run 'outboxify update --write' first.";
+const OLD_RUNTIME = "The runtime is too old to delay its commit here: run 'outboxify update --write' first.";
 
 /** A doubtful hold must not cost the handler its offer: a scope that begins later may pass the rules for the database. */
 function findRefusal(state: PlanState): string | null {
@@ -87,9 +87,9 @@ function findObstacle({ state, commits: { stuck, writes }, coverage, traced, unc
       coverage.messages.every(({ send }) => endsBefore(call, send.step) && runsWith(call, send.step)) &&
       !precedesLastWrites(coverage, call),
   );
-  if (unheld !== undefined) return `A scope cannot hold ${describe(unheld.node)} in its transaction.`;
+  if (unheld !== undefined) return `A scope cannot keep ${describe(unheld.node)} in its transaction.`;
   const race = findRace(state);
-  if (race !== undefined) return `A query that ${describe(race)} stops waiting for would still hold up the message.`;
+  if (race !== undefined) return `A query that ${describe(race)} stops waiting for would still delay the message.`;
   const serializable = indexOf(steps).controls.all.findLast(({ node }) => isSerializable(node));
   const followsCommit = coverage.messages.some(({ send }) => !send.isInTransaction);
   if (serializable !== undefined && followsCommit && !precedesLastWrites(coverage, serializable))

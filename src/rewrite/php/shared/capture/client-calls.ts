@@ -149,10 +149,10 @@ export function checkClientCall(plan: ScopePlan, call: ClientCall, bus: string):
   );
   if (isAmqp)
     plan.verdict.notes.add(
-      `The relay repeats ${describe(call)} on the same client, and waits for RabbitMQ's confirmation.`,
+      `A resend repeats ${describe(call)} on the same client, and waits for RabbitMQ's confirmation.`,
     );
   else
     plan.verdict.notes.add(
-      `The relay repeats ${describe(call)} and marks the message as sent when that returns, so it has to send at once and wait for the broker's confirmation. An object in its arguments needs a route, and an id or time that it generates differs between the copies.`,
+      `A resend repeats ${describe(call)} and marks the message as sent when that returns, so it has to send at once and wait for the broker's confirmation. An object in its arguments needs a route, and an id or time that it generates differs between the copies.`,
     );
 }

@@ -83,7 +83,7 @@ export function findStoredCalls(plan: ScopePlan): StoredCalls {
 function refuseClient({ verdict }: ScopePlan, obstacle: string): void {
   verdict.refuse(
     'no-codemod',
-    `${obstacle}, so the relay cannot repeat the publish. Move all use of the client into one method of a service, which takes scalars and arrays or one typed message.`,
+    `${obstacle}, so a resend cannot repeat the publish. Move all use of the client into one method of a service, which takes scalars and arrays or one typed message.`,
   );
 }
 
@@ -132,7 +132,7 @@ function checkWiring({ code, verdict }: ScopePlan, call: PortCall, property: str
   if (!isOwn || candidates.length === 0 || candidates.some((node) => isWiredByName(code, { file: call.file, node })))
     verdict.refuse(
       'client-unknown',
-      `${describe(call)} may use another '${shortName(call.port)}' than the one that is autowired by type, which the relay would use. Give this one an interface of its own, and take it in the constructor.`,
+      `${describe(call)} may use another '${shortName(call.port)}' than the one that is autowired by type, which a resend would use. Give this one an interface of its own, and take it in the constructor.`,
     );
 }
 
@@ -151,7 +151,7 @@ function checkPort(plan: ScopePlan, call: PortCall): void {
   if (write !== undefined)
     verdict.refuse(
       'publisher-does-more',
-      `${describe(call)} also writes, in ${describe(write)}, which the relay would repeat. Separate the write from the publish.`,
+      `${describe(call)} also writes, in ${describe(write)}, which a resend would repeat. Separate the write from the publish.`,
     );
   for (const clause of inner.flatMap((step) => (step.kind === 'publish' ? swallowersOf(step, SEND_ERRORS) : [])))
     if (isInside(clause, call)) checkSwallower(plan, clause);
@@ -165,7 +165,7 @@ function checkPort(plan: ScopePlan, call: PortCall): void {
   verdict.notes.add(
     note(
       'task',
-      `The relay calls '${shortName(call.port)}::${nameOf(call.file, call.node)}' and marks the message as sent when that returns. Let it wait for the broker's confirmation.`,
+      `A resend calls '${shortName(call.port)}::${nameOf(call.file, call.node)}' and marks the message as sent when that returns. Let it wait for the broker's confirmation.`,
     ),
   );
 }
@@ -181,12 +181,12 @@ function checkSwallower({ verdict }: ScopePlan, clause: Level): void {
   );
   if (handsOn && doesMoreThanLog(clause))
     verdict.notes.add(
-      `While the broker is down, the relay's messages go to the fallback in ${describe(clause)} and count as sent.`,
+      `While the broker is down, resent messages go to the fallback in ${describe(clause)} and count as sent.`,
     );
   else
     verdict.refuse(
       'publisher-does-more',
-      `${describe(clause)} swallows the broker's errors, so the relay would mark lost messages as sent. Let the error through; the scope can log it.`,
+      `${describe(clause)} swallows the broker's errors, so a resend would mark lost messages as sent. Let the error through; the scope can log it.`,
     );
 }
 

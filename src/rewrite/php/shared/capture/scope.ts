@@ -86,7 +86,7 @@ function dispatchedClasses({ verdict }: Plan, finding: Finding): readonly string
   if (messageClasses.length === 0)
     verdict.refuse(
       'message-shape-unknown',
-      `The class of the message at ${file}:${line} is not known, and the relay builds only listed classes. Declare its class or interface as a type.`,
+      `The class of the message at ${file}:${line} is not known, and the outbox builds only listed classes. Declare its class or interface as a type.`,
     );
   return messageClasses;
 }
@@ -169,7 +169,7 @@ export function toResult(
 }
 
 export const DEPLOY_FIRST =
-  "Before this goes live, run the outbox's migration and restart the workers and the relay with the generated code: messages now carry its EventIdStamp.";
+  "Before this goes live, run the outbox's migration and restart all workers with the generated code: messages now carry its EventIdStamp.";
 
 /** Returns the edits that put a `commitSoFar()` at each commit point. */
 export function insertCommits(
@@ -218,4 +218,4 @@ export function renderSnippet(findings: HandlerFindings): string {
 }
 
 export const SENT_AFTER_CALLERS_TRANSACTION =
-  "Doctrine does not report the commit of a caller's transaction. Messages stored in one are sent at the next dispatch outside a transaction, or when the request, message or command ends. A long command holds them in memory until then, unless a scope is put around its transaction. If it is killed, they wait for the relay.";
+  "Doctrine does not report the commit of a caller's transaction. Messages stored in one are sent at the next dispatch outside a transaction, or when the request, message or command ends. A long command keeps them in memory until then, unless a scope is put around its transaction. If it is killed, they wait in the outbox.";

@@ -35,7 +35,7 @@ export function checkSends(plan: ScopePlan): boolean {
   if (uncaught !== undefined)
     ask(plan, ['send'], { text: mixedSendsText(describe(first), describe(uncaught)), choices: [PHP_GO_ON] });
   plan.verdict.notes.add(
-    `A failed send no longer reaches the 'catch' around ${describe(first)}. The outbox logs it, and the relay sends the stored copy.`,
+    `A failed send no longer reaches the 'catch' around ${describe(first)}. The outbox logs it, and recovery sends the stored copy.`,
   );
   return true;
 }

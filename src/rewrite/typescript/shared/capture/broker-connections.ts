@@ -46,7 +46,7 @@ export function askForConnection(
   // Without a relay the answer changes nothing yet, and 'outboxify relay' names the variable.
   const hasRelay = findCodeFile(workspace, service, 'relay/relay') !== null;
   const variable = connectionVariable(name, bus.transport);
-  const assumption = `The service has several connections for ${bus.transport}, so the relay gets one of its own for ${describe(call)}. 'outboxify relay --write' adds it, and the relay then does not start without its address in ${variable}.`;
+  const assumption = `The service has several connections for ${bus.transport}, so a relay (an optional process that sends stored events) gets one of its own for ${describe(call)}. 'outboxify relay --write' adds it, and the relay then does not start without its address in ${variable}.`;
   const answer = verdict.assume(
     {
       id: questionId('connection', code.context.service.name, bus.transport, name),

@@ -39,7 +39,7 @@ export function capturePackagePublish(state: ScopeState, step: PublishStep): voi
   const body = call.arguments[bodyAt];
   if (body === undefined) {
     const cause =
-      repeated === undefined ? 'publishes through a package that no adapter knows' : 'can be captured only as a whole';
+      repeated === undefined ? 'publishes through a package that no adapter knows' : 'can be stored only as a whole';
     return verdict.refuse(
       'by-name',
       `${describe(call)} ${cause}, and it is not clear which argument is the message. Pass it one object, besides a destination and constants.`,

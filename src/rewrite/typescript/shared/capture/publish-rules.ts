@@ -41,12 +41,12 @@ export function checkFound({ steps, findings, verdict }: ScopeState): void {
     if (publish.isCommand)
       verdict.refuse(
         'no-codemod',
-        `The call of '${busLabel(publish)}' (${publish.file}:${publish.line}) is a request: its receiver replies, and gets no inbox that would drop the relay's copy. Make it an event on both sides, such as 'emit' with '@EventPattern', and run this again.`,
+        `The call of '${busLabel(publish)}' (${publish.file}:${publish.line}) is a request: its receiver replies, and would not skip a resent copy. Make it an event on both sides, such as 'emit' with '@EventPattern', and run this again.`,
       );
     else
       verdict.refuse(
         'no-codemod',
-        `The publish to '${busLabel(publish)}' (${publish.file}:${publish.line}) is not a call that can be captured. Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.`,
+        `The publish to '${busLabel(publish)}' (${publish.file}:${publish.line}) is not a call that a scope can store. Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.`,
       );
   }
 }
@@ -74,7 +74,7 @@ export function checkCapturable(state: ScopeState, step: PublishStep, block: Sen
     verdict.notes.addAbout(describe(call), (calls) =>
       note(
         'task',
-        `The relay does not declare the exchange or queue of ${calls}. Before outbox-only, make it durable or have its subscribers declare it.`,
+        `A resend does not declare the exchange or queue of ${calls}. Before outbox-only, make it durable or have its subscribers declare it.`,
       ),
     );
   if (bus.isFleeting === true)
@@ -92,6 +92,6 @@ function checkRequest({ verdict }: ScopeState, { call, bus }: PublishStep): void
       `${describe(call)} is not sent by '.promise()'. Call that on it, and await the result.`,
     );
   verdict.notes.add(
-    `The relay sends with '@aws-sdk/client-${bus.transport}', which has to be installed. It does not see 'AWS.config': give it region and credentials in the environment.`,
+    `A relay (an optional process that sends stored events) sends with '@aws-sdk/client-${bus.transport}', which has to be installed. It does not see 'AWS.config': give it region and credentials in the environment.`,
   );
 }

@@ -19,7 +19,7 @@ import type { Bound } from '../values/constants.js';
 const CHOOSES_ID = /\b(?:repeat|deduplication|debounce)\b/;
 
 export const JOB_ID_CHANGES =
-  "Unless the call sets 'jobId', the job's id is now a UUID and no longer a number, so a column or client that takes it has to accept text. From outbox-only on, the queue knows that id only once the relay has sent the job.";
+  "Unless the call sets 'jobId', the job's id is now a UUID and no longer a number, so a column or client that takes it has to accept text. From outbox-only on, the queue knows that id only once the stored job is sent.";
 
 const QUEUE_CHOOSES_ID =
   "With 'deduplication' or 'debounce' the id is that of a new job, even if the queue then keeps an earlier one instead. With 'repeat' it is missing, or the call's own 'jobId'.";
@@ -87,7 +87,7 @@ export function checkResult(state: PlanState, step: PublishStep, flow: Flow, pla
     if (kind === 'job') changes.push(JOB_ID_CHANGES);
     if (isIdUnsure) changes.push(QUEUE_CHOOSES_ID);
     if (flow.isUnawaited)
-      changes.push('The handler does not wait for the real send, whose failure is logged and left to the relay.');
+      changes.push('The handler does not wait for the real send, whose failure is logged and left to recovery.');
     verdict.decide({
       id: `${handlerQuestionId(state, 'result')}:${step.bus.transport}`,
       ...resultQuestion({ call, reader: describe(statementOf(doubt)?.statement ?? doubt), changes: changes.join(' ') }),

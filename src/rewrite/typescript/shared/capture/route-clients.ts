@@ -72,7 +72,7 @@ function locateCalledObject(state: PlanState, step: PublishStep, origin: ts.Expr
   if (isLongLived(origin) && (!isFunction || isStoredCall(step))) return askForClient(state, step, object);
   verdict.refuse(
     'client-unknown',
-    `The relay has to repeat ${describe(step.call)}, and cannot get at ${describe(object)}. Export that object from a module of its own, or let Nest inject it.`,
+    `A resend has to repeat ${describe(step.call)}, and cannot get at ${describe(object)}. Export that object from a module of its own, or let Nest inject it.`,
   );
   return {};
 }
@@ -103,7 +103,7 @@ function locateInjectedClient(
   if (isLongLived(origin) || isGiven(code, step, origin)) return askForClient(state, step, origin);
   verdict.refuse(
     'client-unknown',
-    `The relay cannot get at ${describe(receiver.node)}. Inject it with '@Inject(token)', where the token is a string or an exported constant.`,
+    `A resend cannot get at ${describe(receiver.node)}. Inject it with '@Inject(token)', where the token is a string or an exported constant.`,
   );
   return {};
 }

@@ -114,10 +114,7 @@ function placeRoute(
     if (present !== null) return { route, file: null };
     if (route.destinations.includes(ANY_STRING))
       verdict.notes.addAbout(file.file, (files) =>
-        note(
-          'task',
-          `${files}: the route allows any destination. Narrow 'destinations' if you can.`,
-        ),
+        note('task', `${files}: the route allows any destination. Narrow 'destinations' if you can.`),
       );
     plannedFiles(verdict).set(file.file, file.content);
     return { route, file };

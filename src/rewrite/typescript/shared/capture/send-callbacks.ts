@@ -42,7 +42,7 @@ export function checkCallback(state: PlanState, step: PublishStep): void {
   const standIn = PASSES_STAND_IN.test(bus.file) ? standInOf(bus) : NO_STAND_IN;
   const realAnswerUse = findRealAnswerUse(code, callback, frame, standIn);
   if (realAnswerUse !== undefined) return refuseResult(state, step, realAnswerUse);
-  const change = `is told at once that the send has succeeded, with ${standIn.text} as the answer. A failed send is logged, and the message waits in the outbox until recovery or a relay sends it.`;
+  const change = `is told at once that the send has succeeded, with ${standIn.text} as the answer. A failed send is logged, and the message waits in the outbox until recovery sends it.`;
   if (identifiersIn(callback).every((name) => settlerOf(name, frame) === null))
     return void verdict.notes.add(`The callback of ${describe(call)} ${change}`);
   verdict.decide({ id: questionId('confirm', fileOf(call), method), ...confirmQuestion(describe(call), change) });

@@ -137,7 +137,7 @@ export function bodyIdNotes(code: Code, findings: readonly Finding[]): readonly 
     ...bare.map((body) =>
       note(
         'task',
-        `The message ${describe(body)} is not a JSON object, so it carries no event id, and no inbox can drop the relay's copy. Send an object before a relay repeats it: until then, that gate stays shut for each subscriber that is not marked as idempotent.`,
+        `The message ${describe(body)} is not a JSON object, so it carries no event id, and a subscriber cannot recognise a resent copy. Send an object, unless every subscriber is idempotent.`,
       ),
     ),
   ];

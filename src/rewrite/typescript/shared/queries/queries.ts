@@ -178,7 +178,7 @@ function refuseUnsupported(verdict: Verdict, node: Invocation, link: Link | unde
     });
   else
     verdict.refuse('query-unsupported', {
-      cause: `A scope cannot hold ${describe(node)} in its transaction.`,
+      cause: `A scope cannot keep ${describe(node)} in its transaction.`,
       advice: 'Move it before the write or after the publish.',
     });
 }

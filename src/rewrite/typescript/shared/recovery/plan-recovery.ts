@@ -53,7 +53,7 @@ export function planRecovery(
     verdict.notes.addAbout(describe(unreported.call), (calls) =>
       note(
         'unrecovered',
-        `Nothing reports whether the send of ${calls} succeeded, so recovery never sends its events. They are protected once a relay runs.`,
+        `Nothing reports whether the send of ${calls} succeeded, so recovery never sends its events. They are protected once a relay runs, which is a separate process that sends stored events.`,
       ),
     );
   const unacknowledged = findUnacknowledgedSend(code.context, route.transport);
@@ -76,7 +76,7 @@ export function planRecovery(
       verdict.notes.addAbout(`'${route.type}'`, (types) =>
         note(
           'unrecovered',
-          `The code for recovery does not pass the checks here, so only a relay can protect ${types}.`,
+          `The code for recovery does not pass the checks here, so only a relay can protect ${types}. That is a separate process that sends stored events.`,
         ),
       );
     return file.content;
@@ -191,7 +191,11 @@ function fallBack(state: State, route: RouteToRecover['route'], step: PublishSte
   const way = throughClient(route, step.bus);
   const offer = `Where the service makes that client, add: recoverWith('${clientName(route)}', (send) => send(client)).`;
   verdict.notes.addAbout(`'${route.type}'`, (types) => {
-    if (way === null) return note('unrecovered', `${unreached}, so only a relay can protect ${types}.`);
+    if (way === null)
+      return note(
+        'unrecovered',
+        `${unreached}, so only a relay can protect ${types}. That is a separate process that sends stored events.`,
+      );
     const text = takesNewest
       ? `${unreached} at start-up, so for ${types} ${NEWEST} That is wrong if requests use different brokers or accounts. To avoid the wait, add recoverWith('${clientName(route)}', (send) => send(client)) where the service makes that client.`
       : `${unreached}. ${offer} Until then, events of ${types} that were not sent wait in the outbox.`;

@@ -246,7 +246,7 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
   if (code.isJoined && (isQuiet || state.kind === 'handler') && !isNamed && !pointsToOtherPool(state, queries, isQuiet))
     verdict.require(
       question,
-      `check that the queries on ${describeClients(queries)} use the joined pool: the service has several connections (${[...new Set(pools)].join(', ')}). A write on another one commits by itself, as it does today, and a crash can still lose its event. ${isQuiet ? "'outboxify status --db' then says that the scope saw no write." : "A read there misses the handler's writes."}`,
+      `check that the queries on ${describeClients(queries)} use the pool that is passed to 'joinPool': the service has several connections (${[...new Set(pools)].join(', ')}). A write on another one commits by itself, as it does today, and a crash can still lose its event. ${isQuiet ? "'outboxify status --db' then says that the scope saw no write." : "A read there misses the handler's writes."}`,
     );
   else verdict.decide(question);
 }

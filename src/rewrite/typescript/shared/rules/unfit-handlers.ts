@@ -16,7 +16,7 @@ export function guardBus(finding: Finding): void {
   if (publish.transport === 'in-process')
     refuse(
       'in-process',
-      `'${publish.bus}' ${at} is an in-process bus: nobody outside of this process hears of it, so a relay has nobody to publish to.`,
+      `'${publish.bus}' ${at} is an in-process bus: nobody outside of this process hears of it, so the outbox has nobody to publish to.`,
     );
   if (publish.bus === OUTBOX)
     refuse(

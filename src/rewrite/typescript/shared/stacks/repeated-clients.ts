@@ -63,7 +63,7 @@ const repeatedClients: readonly RepeatedClient[] = [
     bodyAt: 2,
     idIn: false,
     hasHandle: true,
-    caveat: "The relay's call may come late, and then brings back a schedule that was changed or removed since.",
+    caveat: 'A resend may come late, and then brings back a schedule that was changed or removed since.',
   },
   {
     call: /^bullmq:FlowProducer\.add$/,

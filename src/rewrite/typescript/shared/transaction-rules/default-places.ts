@@ -183,7 +183,7 @@ function justifyMove(state: PlanState, move: Move): string | null {
   return `The outcome of ${named} is at most logged, so it runs after the commit. ${RELAY_NOTE}`;
 }
 
-const RELAY_NOTE = 'The relay does not wait for it.';
+const RELAY_NOTE = 'Recovery does not wait for it.';
 
 function isAllSettled(node: ts.Node): boolean {
   return ts.isCallExpression(node) && methodOf(node) === 'allSettled';

@@ -129,7 +129,7 @@ function checkPublish(state: ScopeState, step: PublishStep, block: SendBlock | n
     );
   if (levelsOf(step).some(({ frame }) => frame.kind === 'retry'))
     verdict.notes.add(
-      `The retry around ${describe(call)} no longer sees a failed send. The message waits in the outbox until recovery or a relay sends it.`,
+      `The retry around ${describe(call)} no longer sees a failed send. The message waits in the outbox until recovery sends it.`,
     );
 }
 

@@ -19,7 +19,7 @@ export function checkRemoval(state: PlanState, step: ExternalStep, isDeferred: b
   if (!steps.filter(isPublish).every(keepsOrder))
     return verdict.refuse(
       'publisher-does-more',
-      `${describe(step.node)} removes messages from the broker, and the relay could not keep its order with the publish. Let the subscriber skip outdated messages instead.`,
+      `${describe(step.node)} removes messages from the broker, and a resend could not keep its order with the publish. Let the subscriber skip outdated messages instead.`,
     );
   verdict.decide({
     id: handlerQuestionId(state, 'removal', step.node),

@@ -80,7 +80,7 @@ export function askForLaterWrite(
     state.verdict.assume(
       question,
       'commit-first',
-      `${describe(write.node)} now commits with the earlier writes, even if the send of ${describe(step.call)} then fails. The message waits in the outbox until recovery or a relay sends it.`,
+      `${describe(write.node)} now commits with the earlier writes, even if the send of ${describe(step.call)} then fails. The message waits in the outbox until recovery sends it.`,
     );
 }
 
