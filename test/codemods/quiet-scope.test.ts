@@ -546,7 +546,7 @@ async function enqueue(data) { await far.add('mail', data); }`;
     (await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is')).notes.join('\n');
   const [shared, invite] = [await notesOf('shared'), await notesOf('invite')];
   expect.soft(shared).toMatch(/Protection: gap\..*axios\.post\('\/books'\)/);
-  expect.soft(invite).toMatch(/'enqueue\({ link }\)' \S+ appears to hold a secret \('inviteLink'\)/);
+  expect.soft(invite).toMatch(/'enqueue\({ link }\)' \S+ appears to contain a secret \('inviteLink'\)/);
   expect.soft(invite).not.toContain('several connections');
 });
 

@@ -19,7 +19,7 @@ export interface ChangeSet {
 
 /** Like `saveChanges`, without its check of other files. The attachments are taken back unless the changes are written. */
 export async function saveWithAttachments(
-  context: Pick<CommandContext, 'cwd' | 'out'>,
+  context: Pick<CommandContext, 'cwd' | 'out' | 'workspace'>,
   options: SaveOptions,
   { changes, attachments, description }: ChangeSet,
 ): Promise<ChangeOutcome> {

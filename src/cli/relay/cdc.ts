@@ -101,7 +101,7 @@ async function write(
       })),
     );
   return saveChanges(
-    { cwd, out },
+    { cwd, out, workspace },
     options,
     await withExemptions(
       { workspace, config },

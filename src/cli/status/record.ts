@@ -57,7 +57,7 @@ export async function recordFigures(
   let after = before;
   for (const record of [...records, ...more]) ({ after } = addEvidence({ read: () => after }, record));
   await saveChanges(
-    { cwd, out },
+    { cwd, out, workspace },
     { ...options, write: true },
     [{ file: evidenceFile, before, after }],
     figuresSummary([...figures.keys()]),
