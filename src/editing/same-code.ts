@@ -25,7 +25,11 @@ export function isAsRecorded(file: string, recorded: string, text: string): bool
 }
 
 /** Like `isAsRecorded`, for a file outside the runtime. The record has its text without the fixes of the project's ESLint. */
-export function isUnedited(workspace: Workspace, file: string, recorded: string, text: string): boolean {
+export function isUnedited(
+  { workspace, file }: { readonly workspace: Workspace; readonly file: string },
+  recorded: string,
+  text: string,
+): boolean {
   if (isAsRecorded(file, recorded, text)) return true;
   return !isChecksum(recorded) && isSameCode(file, toLintedText(workspace, file, recorded), text);
 }

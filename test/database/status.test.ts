@@ -146,7 +146,7 @@ describe.skipIf(!database.available)('status, check and the gate on a database',
     const status = async (): Promise<string> =>
       (await outboxify(['status', '--db', readOnlyUrl], { cwd: root })).stdout;
     await query("UPDATE outbox SET last_error = 'legacy publish: not confirmed'");
-    expect(await status()).toMatch(/missed +1 event that the direct publish did not send/);
+    expect(await status()).toMatch(/missed +1 event that the handler did not send/);
     await query('UPDATE outbox SET last_error = NULL');
     expect(await outboxify(cutOver, { cwd: root })).toMatchObject({ code: 0 });
     expect(await status()).toContain('could not tell whether 1 row was sent');

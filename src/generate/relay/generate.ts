@@ -260,7 +260,7 @@ function canChooseParts({ workspace }: Project, service: ServiceConfig, known: G
   const file = codeFile(workspace, service, 'relay/parts');
   const text = workspace.read(file);
   const written = known?.files.get(path.posix.relative(service.outbox, file)) ?? '';
-  return layoutOf(service).choosesParts && (text === null || isUnedited(workspace, file, written, text));
+  return layoutOf(service).choosesParts && (text === null || isUnedited({ workspace, file }, written, text));
 }
 
 function editOwnParts({ workspace }: Project, service: ServiceConfig): readonly Change[] {
@@ -278,7 +278,7 @@ function isToReplace(
   if (before === null || isSameCode(file, before, after ?? '')) return false;
   if (isWhitelist(file)) return true;
   return (
-    written !== undefined && !isSameCode(file, written, after ?? '') && isUnedited(workspace, file, written, before)
+    written !== undefined && !isSameCode(file, written, after ?? '') && isUnedited({ workspace, file }, written, before)
   );
 }
 

@@ -195,10 +195,10 @@ async function bringUp(workspace: Workspace, { file, base, yours, theirs }: Stat
   };
   if (theirs === null) {
     if (yours === null || base === null) return {};
-    return isUnedited(workspace, file, base, yours) ? { after: null } : { note: 'not-needed' };
+    return isUnedited({ workspace, file }, base, yours) ? { after: null } : { note: 'not-needed' };
   }
   if (isWhitelist(file))
-    return yours !== null && isUnedited(workspace, file, theirs, yours)
+    return yours !== null && isUnedited({ workspace, file }, theirs, yours)
       ? { base: theirs }
       : { after: await lint(theirs), base: theirs };
   if (yours === null) {
@@ -209,7 +209,7 @@ async function bringUp(workspace: Workspace, { file, base, yours, theirs }: Stat
   if (base === null) return { note: 'not-recorded' };
   if (isSame(base, theirs) || conflictLines(yours).length > 0) return { base };
   const own = withOwnValues(file, { base, yours, theirs });
-  if (isUnedited(workspace, file, own.base, yours)) return { after: await lint(own.theirs), base: theirs };
+  if (isUnedited({ workspace, file }, own.base, yours)) return { after: await lint(own.theirs), base: theirs };
   const start = await formattedLike(workspace, { file, text: own.base, yours });
   // In a file that has ESLint's fixes, they are not edits, so the other two sides get them too.
   const hasFixes = (await lint(yours)) === yours;
