@@ -276,7 +276,7 @@ it('counts a gap in the summary of a scan, and fails check only for a new one', 
   expect((await outboxify(['scan'], { cwd })).stdout).toContain(
     ', 1 can still lose an event in a gap, 1 stores the event and still publishes it',
   );
-  expect((await outboxify(['status'], { cwd })).stdout).toMatch(/^ +protection gap: gap /m);
+  expect((await outboxify(['status'], { cwd })).stdout).toMatch(/^ +stated +gap: gap /m);
   await run('check', '--update-baseline');
   expect((await run('check')).problems).toEqual([]);
   const [before, plain] = read('src/loans.js').split('function plain');
@@ -546,7 +546,7 @@ async function enqueue(data) { await far.add('mail', data); }`;
     (await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is')).notes.join('\n');
   const [shared, invite] = [await notesOf('shared'), await notesOf('invite')];
   expect.soft(shared).toMatch(/Protection: gap\..*axios\.post\('\/books'\)/);
-  expect.soft(invite).toMatch(/'enqueue\({ link }\)' \S+ appears to hold a secret \('inviteLink'\)/);
+  expect.soft(invite).toMatch(/'enqueue\({ link }\)' \S+ appears to contain a secret \('inviteLink'\)/);
   expect.soft(invite).not.toContain('several connections');
 });
 
