@@ -71,6 +71,7 @@ describe('a command line and the options it becomes', () => {
     ['init', 'init', usual],
     ['migration inbox --manual', 'migration', { ...usual, table: 'inbox', manual: true }],
     ['update --move-runtime --overwrite', 'update', { ...usual, moveRuntime: true, overwrite: true }],
+    ['update --bundle', 'update', { ...usual, bundle: true }],
     ['init --force --format json', 'init', { ...usual, format: 'json', force: true }],
     ['init --database mariadb', 'init', { ...usual, database: 'mariadb' }],
     ['plan', 'plan', usual],

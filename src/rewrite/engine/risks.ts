@@ -44,6 +44,8 @@ function toHashedText(text: string): string {
   return text
     .replace(/(?<=\.\w+):\d+| \('harmless' covers .*?\.\)| Or --answer .*/g, '')
     .replace('Is a placeholder enough', 'Is a stand-in enough')
+    .replace('left in the outbox. May', 'left for the relay. May')
+    .replace('A stored job that is not sent', 'A job that the relay has not sent')
     .replace('in order with the publishes. Recovery', 'in order with the legacy sends. The relay');
 }
 

@@ -82,7 +82,7 @@ function withOption(file: string, text: string, name: string, value: SettingValu
   const after = present === undefined ? addLine(file, text, line) : replaced;
   if (isSet(after)) return after;
   throw new ToolError(`Cannot set '${name}' in '${file}': its layout is not understood.`, {
-    code: 'bad-config',
+    code: 'config-unreadable',
     hint: `Add "${line}" to 'outboxify' there, and run this again.`,
     file,
   });
@@ -111,7 +111,7 @@ function findEntries(file: string, text: string): ReadonlyMap<string, Entry> {
   const entries = (file.endsWith('.php') ? findPhpEntries : findYamlEntries)(file, text);
   if (typeof entries !== 'string') return entries;
   throw new ToolError(`'${file}' is not valid YAML: ${entries}`, {
-    code: 'bad-config',
+    code: 'config-unreadable',
     hint: 'Fix it, and run this again.',
     file,
   });

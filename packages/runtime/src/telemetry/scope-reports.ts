@@ -25,7 +25,7 @@ const plannedReasons = {
   'earlier-message': "an earlier message committed it; list that one in 'defer'",
   'outside-call': "it called 'commitSoFar', or a Sequelize transaction had an 'afterCommit' hook",
   'scope-end': 'the scope had ended; await the work that publishes',
-  'not-held': "its option 'holds' or 'holdsOnly' let the write commit by itself",
+  'not-held': "an option such as 'holds' let the write commit by itself, or the process cannot hold output",
   transaction: 'it then began a transaction that wrote nothing',
 } as const;
 

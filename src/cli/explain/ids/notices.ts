@@ -107,6 +107,8 @@ export const notices: Readonly<Record<string, string>> = {
     "The table is in Drizzle's schema. Create it with 'drizzle-kit push', or with 'drizzle-kit generate' and 'drizzle-kit migrate'.",
   'runtime-differs':
     "The runtime's package does not fit this service. The message says whether to upgrade the outbox or to use a copy.",
+  'runtime-copied':
+    "A Symfony application gets a copy of the runtime. 'outboxify update --bundle' replaces it with the bundle.",
   'runtime-overwritten': 'A file of the runtime has your edits, which the move replaces. Save what you need first.',
   'runtime-package-outdated': "The code needs a newer version of the runtime's package. Install it before you deploy.",
   'schedule-rotation': 'A partitioned outbox needs a daily job that creates new partitions and drops old ones.',

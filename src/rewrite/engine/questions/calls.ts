@@ -29,7 +29,7 @@ export const PHP_INSIDE: Choice = {
 
 export const PHP_COMMIT_BEFORE: Choice = {
   value: 'commit-before',
-  text: "What was written before the call is committed first, as it is today, and the event commits with the writes after the call. A crash or a failure in between leaves the first writes, and what the call did, without that event. Inside a caller's transaction or scope nothing commits early.",
+  text: "What was written before the call is committed first, as it is today, and the event commits with the writes after the call. A crash or a failure in between leaves the first writes, and what the call did, without that event. Inside a caller's transaction, scope or inbox nothing commits early.",
 };
 
 export function phpAfterChoice(mayThrow: boolean): Choice {

@@ -21,11 +21,11 @@ export function entityManagerQuestion(write: string): Wording {
 
 export function tenantsQuestion(file: string): Wording {
   return {
-    text: `'${file}' chooses a connection's database at run time, as for tenants. Does each database of the default connection get the tables and its own process that sends stored events?`,
+    text: `'${file}' chooses a connection's database at run time, as for tenants. Does each database of the default connection get the tables and a relay of its own?`,
     choices: [
       {
         value: 'yes',
-        text: 'Rows go to the database that is selected at the time. Without the tables there, every call fails. Without that process, its events are never delivered at outbox-only, and no check or metric shows that.',
+        text: 'Rows go to the database that is selected at the time. Without the tables there, every call fails. Without a relay there, its events are never delivered at outbox-only, and no check or metric shows that.',
       },
     ],
   };
@@ -114,7 +114,7 @@ export function sharedLibraryQuestion({
     choices: [
       {
         value: 'yes',
-        text: `${needs} Without the tables every call fails, and without recovery or another sender no stored event is sent.`,
+        text: `${needs} Without the tables every call fails, and without the relay no stored event is sent.`,
       },
     ],
   };
@@ -126,11 +126,11 @@ export function poolQuestion({
   isJoined,
 }: Readonly<{ pools: string; queries: string; isJoined: boolean }>): Wording {
   return {
-    text: `The service has several connections (${pools}). Do the queries on ${queries} all use ${isJoined ? "the pool that is passed to 'joinPool'" : 'one connection pool'}, for the database that holds the outbox?`,
+    text: `The service has several connections (${pools}). Do the queries on ${queries} all use ${isJoined ? 'the joined pool' : 'one connection pool'}, for the database that holds the outbox?`,
     choices: [
       {
         value: 'yes',
-        text: "The event or the inbox record is stored through the pool of the first write; in the wrong database, nothing ever sends the event. A query on another pool commits by itself, stays after a rollback, and can wait for ever for the transaction's locks.",
+        text: "The event or the inbox record is stored through the pool of the first write; in the wrong database, no relay ever sends the event. A query on another pool commits by itself, stays after a rollback, and can wait for ever for the transaction's locks.",
       },
     ],
   };

@@ -22,11 +22,11 @@ export function integrationEventQuestion(message: string, readers: string): Word
 
 export function entityQuestion(message: string, entity: string): Wording {
   return {
-    text: `'${message}' contains the entity '${entity}'. May the outbox store it, with its loaded relations? It is safer to give the message the entity's id.`,
+    text: `'${message}' holds the entity '${entity}'. May the outbox store it, with its loaded relations? It is safer to give the message the entity's id.`,
     choices: [
       {
         value: 'store',
-        text: 'The row contains a copy of all that the entity refers to, also secrets and personal data. A value that cannot be stored fails the request with its write, and recovery cannot send a class that neither a property type nor a route names.',
+        text: 'The row holds a copy of all that the entity refers to, also secrets and personal data. A value that cannot be stored fails the request with its write, and the relay cannot deliver a class that neither a property type nor a route names.',
       },
     ],
   };
@@ -59,7 +59,7 @@ export function consumerQuestion(message: string, stamp: string): Wording {
 export function clientDuplicatesText({ call, isAmqp }: Readonly<{ call: string; isAmqp: boolean }>): string {
   const ids = isAmqp
     ? "Both copies have one 'message_id', but no generated inbox reads it"
-    : 'Consumers cannot tell a resent copy from the original';
+    : "Consumers cannot tell the relay's copy from the original";
   return `${call} publishes without Messenger. ${ids}. Do its consumers bear each message twice?`;
 }
 
@@ -69,7 +69,7 @@ export const BEAR_DUPLICATES: Choice = {
 };
 
 export function portDuplicatesText(message: string, port: string): string {
-  return `'${message}' has no 'eventId', and '${port}' carries no stamp, so consumers cannot tell a resent copy from the original. Do they bear each message twice? If not, give the class an 'eventId' first.`;
+  return `'${message}' has no 'eventId', and '${port}' carries no stamp, so consumers cannot tell the relay's copy from the original. Do they bear each message twice? If not, give the class an 'eventId' first.`;
 }
 
 export function connectionQuestion({
@@ -105,7 +105,7 @@ export function connectionQuestion({
 }
 
 const REPEATS =
-  "The arguments are stored, and a resend repeats the call with the message as plain JSON: a Date or an ObjectId arrives as text, and a delay counts from the resend. A separate sending process runs no start-up code, so connect or start the client in the route's 'findClient'.";
+  "The arguments are stored, and the relay repeats the call with the message as plain JSON: a Date or an ObjectId arrives as text, and a delay counts from the relay's call. The relay runs no start-up code, so connect or start the client in the route's 'findClient'.";
 
 export function repeatQuestion({
   call,
@@ -114,7 +114,7 @@ export function repeatQuestion({
 }: Readonly<{ call: string; lacksId: boolean; caveat: string }>): Wording {
   const copies = lacksId
     ? ''
-    : "A message that is one JSON object gains 'eventId'. outboxify may not find its subscribers, so they have to drop the copy themselves. ";
+    : "A message that is one JSON object gains 'eventId'. outboxify may neither find its subscribers nor give them an inbox, so they have to drop the copy themselves. ";
   return {
     text: `To resend the event, the outbox would repeat ${call}. Can its subscribers take each message twice, as they can after a crash?`,
     choices: [{ value: 'yes', text: `${REPEATS} ${copies}${caveat}`.trim() }],
@@ -128,7 +128,7 @@ export function entryQuestion({
   loss,
 }: Readonly<{ call: string; position: string; isConfirmed: boolean; loss: string }>): Wording {
   return {
-    text: `${call} can be stored only as a whole. Does it do nothing but publish its ${position}argument as JSON, with an added field 'eventId' and nothing else of the request? And may an event count as sent once the call has resolved${isConfirmed ? '' : ', although the broker may not have it yet'}?`,
+    text: `${call} can be captured only as a whole. Does it do nothing but publish its ${position}argument as JSON, with an added field 'eventId' and nothing else of the request? And may an event count as sent once the call has resolved${isConfirmed ? '' : ', although the broker may not have it yet'}?`,
     choices: [
       {
         value: 'yes',
@@ -144,7 +144,7 @@ export function packageQuestion(call: string, position: string): Wording {
     choices: [
       {
         value: 'yes',
-        text: "The arguments are stored, and a resend repeats the call with the message as plain JSON. If the client has to be connected first, do that in the route's 'findClient'. If the package hides a failure, the event counts as sent and is lost; if it drops 'eventId', subscribers process it twice.",
+        text: "The arguments are stored, and the relay repeats the call with the message as plain JSON. If the client has to be connected first, do that in the route's 'findClient'. If the package hides a failure, the event counts as sent and is lost; if it drops 'eventId', subscribers process it twice.",
       },
     ],
   };
@@ -164,11 +164,11 @@ export function bullmqProQuestion(name: string): Wording {
 
 export function clientQuestion(call: string, client: string): Wording {
   return {
-    text: `A resend has to repeat ${call}, and the source does not show how it can get ${client}. Is that the same client for every request, and will you say in the route where it is?`,
+    text: `The relay has to repeat ${call}, and the source does not show how it can get ${client}. Is that the same client for every request, and will you tell the relay where it is?`,
     choices: [
       {
         value: 'by-hand',
-        text: "The route gets a 'findClient' that throws, for you to fill in. The handler works at once, but a separate sending process cannot send this event, and may not start, until you have. If you return another client, resent copies go to the wrong broker.",
+        text: "The route gets a 'findClient' that throws, for you to fill in. The handler works at once, but the relay cannot send this event, and may not start, until you have. If you return another client, the relay's copies go to the wrong broker.",
       },
     ],
   };

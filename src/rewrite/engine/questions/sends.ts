@@ -18,7 +18,7 @@ export function skippedReactionText(reaction: string, publish: string): string {
 
 export const PHP_GO_ON: Choice = {
   value: 'go-on',
-  text: 'A failed send is only logged: the write stands, and no fallback, compensation or error response follows. A stored message waits in the outbox until recovery sends it, and one that the scope does not store is lost.',
+  text: 'A failed send is only logged: the write stands, and no fallback, compensation or error response follows. A stored message waits until the relay runs after the cut-over, and one that the scope does not store is lost.',
 };
 
 export function resultQuestion({

@@ -52,7 +52,7 @@ export function canHoldCommits({ workspace, service }: CodemodContext): boolean 
   return major > 3 || (major === 3 && minor >= 3);
 }
 
-/** Whether recovery sends the stored messages. Code that is yet to be generated has recovery. */
+/** Whether recovery or a relay sends the stored messages. Code that is yet to be generated has recovery. */
 export function sendsStoredMessages({ workspace, service }: CodemodContext): boolean {
   return !hasSymfonyCode(workspace, service, 'outbox') || readClass(workspace, service, 'Relay/Relay.php') !== null;
 }
