@@ -7,6 +7,7 @@ export const endToEnd = [
   'test/cli/{bin,encodings,first-commit,floor,gates,hostile-names,join,later-edits,linked,plan,pool-choice}.test.ts',
   'test/cli/{proofs,pull-requests,rewrite-projects,symfony-code}.test.ts',
   'test/codemods/{command,explicit-flow,readable-diffs,risks,small-diffs,standalone,undo}.test.ts',
+  'test/codemods/{hidden-effects,inbox-kind,owner-review,publish-side,scope}.test.ts',
   'test/database/{schema-check,shared-library,shared-runtime,status}.test.ts',
   'test/pack/pack.test.ts',
   'test/scan/{after-edit,cut-short,robustness}.test.ts',

@@ -2,6 +2,7 @@ import { applyEdits, format, modify, parse, type Edit, type JSONPath, type Parse
 import { lineIn } from '../core/place.js';
 import { joinPath } from './paths.js';
 import type { Workspace } from './workspace.js';
+import { oncePerFileText } from '../core/memo.js';
 
 /** JSON as people write it in tsconfig files: comments and trailing commas. Null when it can't be read even so. */
 export function parseLooseJson(text: string): unknown {
@@ -94,8 +95,10 @@ export function toStrings(value: unknown): readonly string[] {
 
 /** Returns the object in a JSON file, or an empty one if the file is missing or broken. */
 export function readObject(workspace: Pick<Workspace, 'read'>, file: string): JsonObject {
-  return toObject(parseLooseJson(workspace.read(file) ?? ''));
+  return parseObject(file, workspace.read(file) ?? '');
 }
+
+const parseObject = oncePerFileText((text) => toObject(parseLooseJson(text)));
 
 export function manifestIn(workspace: Pick<Workspace, 'read'>, folder: string): JsonObject {
   return readObject(workspace, joinPath(folder, 'package.json'));

@@ -70,9 +70,7 @@ export const listPackageFiles = oncePerText((folder: string): readonly string[] 
 });
 
 /** Whether the package ships a file; relative to its root. */
-export function hasPackageFile(file: string): boolean {
-  return existsSync(path.join(packageRoot(), file));
-}
+export const hasPackageFile = oncePerText((file: string): boolean => existsSync(path.join(packageRoot(), file)));
 
 /** Returns the path of the configuration's JSON Schema in a project that has outboxify installed. */
 export function installedSchema(project: string): string | undefined {

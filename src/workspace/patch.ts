@@ -51,10 +51,22 @@ function textPatch({ file, before, after }: Change, isExecutable: (file: string)
   let text = `diff --git ${oldName} ${newName}\n`;
   if (before === null) text += `new file mode ${mode}\n`;
   if (after === null) text += `deleted file mode ${mode}\n`;
-  const { hunks } = structuredPatch(file, file, before ?? '', after ?? '', undefined, undefined, { context: 3 });
+  const hunks = findHunks(before ?? '', after ?? '');
   if (hunks.length === 0) return text;
   text += `--- ${before === null ? '/dev/null' : withTab(oldName)}\n+++ ${after === null ? '/dev/null' : withTab(newName)}\n`;
   return text + hunks.map(hunkText).join('');
+}
+
+function findHunks(before: string, after: string): readonly Hunk[] {
+  // A set-up creates hundreds of files, which need no search for common lines.
+  if (before === '' && after.endsWith('\n')) {
+    const lines = after
+      .slice(0, -1)
+      .split('\n')
+      .map((line) => `+${line}`);
+    return [{ oldStart: 1, oldLines: 0, newStart: 1, newLines: lines.length, lines }];
+  }
+  return structuredPatch('', '', before, after, undefined, undefined, { context: 3 }).hunks;
 }
 
 function hunkText({ oldStart, oldLines, newStart, newLines, lines }: Hunk): string {

@@ -99,9 +99,7 @@ describe('of several pools', () => {
     expect(await questions()).toBeNull();
     await run('init');
     await run('migration', 'outbox', '--tool', 'sql', '--write');
-    expect(JSON.stringify(await run('rewrite', 'place', '--to', 'dual-publish'))).toContain(
-      'use the pool that is passed',
-    );
+    expect(JSON.stringify(await run('rewrite', 'place', '--to', 'dual-publish'))).toContain('use the joined pool');
   });
 
   it('a query is a question if the owner has joined another one', async () => {

@@ -16,6 +16,7 @@ import {
 } from '../../workspace/runtime-package.js';
 import { layoutOf } from '../legacy/layouts.js';
 import { inFolders } from './runtime-folders.js';
+import { oncePerText } from '../../core/memo.js';
 
 type Placed = Pick<ServiceConfig, 'outbox' | 'runtime' | 'runtimeImport'>;
 
@@ -23,7 +24,7 @@ type Placed = Pick<ServiceConfig, 'outbox' | 'runtime' | 'runtimeImport'>;
 export function inLayout(service: Placed, files: readonly NewFile[], style: CodeStyle): NewFile[] {
   if (!layoutOf(service).separatesRuntime) return [...files];
   const rendered = new Set(files.map(({ file }) => withoutExtension(file)));
-  const placeOf = (file: string): string => {
+  const placeOf = oncePerText((file: string): string => {
     if (!isInFolder(file, service.outbox) || isRuntimeFile(service, file)) return file;
     const name = path.posix.relative(service.outbox, file);
     // A route may import a file that the project itself keeps in the outbox folder.
@@ -32,7 +33,7 @@ export function inLayout(service: Placed, files: readonly NewFile[], style: Code
       isSettingsFile(name) ||
       hasTemplate(`outbox/${withoutExtension(name)}.ts`);
     return isGenerated ? pathInLayout(service, name) : file;
-  };
+  });
   const placed = files.map(({ file, content }) => ({
     file: placeOf(file),
     content: replaceSpecifiers(content, (specifier) =>

@@ -6,13 +6,14 @@ import { pathInCopy, type Layout } from '../../workspace/layout.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { isEntryPoint, isInLibrary, toModuleName, toSpecifier } from '../../workspace/runtime-modules.js';
 import type { CodeStyle } from './code-style.js';
+import { oncePerText } from '../../core/memo.js';
 
 /** Moves the runtime's files from their names to their folders, and adds the forwarders of the entry points. */
 export function inFolders(service: Layout, files: readonly NewFile[], style: CodeStyle): NewFile[] {
-  const placeOf = (file: string): string => {
+  const placeOf = oncePerText((file: string): string => {
     const name = findInRuntime(service, file);
     return name === null ? file : pathInCopy(service, name);
-  };
+  });
   const moved = files.map(({ file, content }) => {
     const name = findInRuntime(service, file);
     if (name === null || !isInLibrary(name)) return { file, content };
