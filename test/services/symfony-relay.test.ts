@@ -1,5 +1,4 @@
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { repetitions, withoutRerun } from '../repetitions.js';
 import { eventually, freePort } from './relay-kit.js';
