@@ -99,7 +99,9 @@ describe('of several pools', () => {
     expect(await questions()).toBeNull();
     await run('init');
     await run('migration', 'outbox', '--tool', 'sql', '--write');
-    expect(JSON.stringify(await run('rewrite', 'place', '--to', 'dual-publish'))).toContain('use the joined pool');
+    expect(JSON.stringify(await run('rewrite', 'place', '--to', 'dual-publish'))).toContain(
+      'use the pool that is passed',
+    );
   });
 
   it('a query is a question if the owner has joined another one', async () => {

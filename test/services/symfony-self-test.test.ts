@@ -25,6 +25,13 @@ describe.each(['postgresql', 'mariadb'] as const)(
         $this->inbox->handleOnce(new OrderPlaced(1, (string) Uuid::v4()), 'billing', fn () => 1);`);
       });
 
+      it.runIf(dialect === 'mariadb')('uses a second index while the first is ignored', async () => {
+        await shop.database.run(
+          'ALTER TABLE outbox ALTER INDEX idx_outbox_status_time IGNORED, ADD INDEX later (status, occurred_at, id)',
+        );
+        expect(await runTest()).toMatchObject({ code: 0 });
+      });
+
       /** Whether it passes or fails, the test leaves the tables as they were and sends nothing. */
       async function runTest(): Promise<{ readonly code: number | null; readonly stdout: string }> {
         const read = async (): Promise<unknown> => [

@@ -197,3 +197,29 @@ describe('update --bundle', () => {
     });
   });
 });
+
+it("tells a copy of 0.8.0 to wait for a caller's transaction in a hook, which the bundle does by itself", async () => {
+  const root = copyProject({ release: eighthSymfonyRelease });
+  writeFileSync(
+    path.join(root, 'src/Greeter.php'),
+    String.raw`<?php
+namespace App;
+
+#[\Doctrine\Bundle\DoctrineBundle\Attribute\AsDoctrineListener(event: 'prePersist')]
+class Greeter
+{
+    public function __construct(private \Symfony\Component\Messenger\MessageBusInterface $eventBus) {}
+
+    public function prePersist(\Doctrine\ORM\Event\PrePersistEventArgs $event): void
+    {
+        $this->eventBus->dispatch(new Message\GuestRegistered(1));
+    }
+}`,
+  );
+  // That release wrote this class only for a project with hooks.
+  writeFileSync(path.join(root, 'src/Outbox/Runtime/Doctrine/FlushTransaction.php'), '<?php');
+  const preview = async () => JSON.stringify(await run(root, 'rewrite', 'Greeter.prePersist', '--to', 'dual-publish'));
+  expect(await preview()).toContain("scope(flush: 'next', inTransaction: true)");
+  await run(root, 'update', '--bundle', '--write');
+  expect(await preview()).toContain("scope(flush: 'next')");
+});
