@@ -14,7 +14,7 @@ export interface Note {
 }
 
 export type NoteKind =
-  /** That a patch protects none of its messages from a crash. It is shown before anything else. */
+  /** That a patch protects less than its other notes say. It is shown before anything else. */
   | 'limit'
   /** What a crash can still lose. */
   | 'protection'

@@ -32,7 +32,7 @@ export function withSeparateWrites(
 export const CRASH_LEAVES: Readonly<Record<Protection, string>> = {
   'all-writes': 'a crash leaves all writes up to the publish with their event, or none',
   'last-write': 'a crash after the last write still delivers the event',
-  conditional: 'a crash after the last write still delivers the event, unless that run has waited for an outside call',
+  conditional: 'a crash after the last write still delivers the event, unless that run has a gap',
   gap: 'a crash between the last write and the publish still loses the event',
 };
 

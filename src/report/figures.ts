@@ -78,7 +78,7 @@ export function figuresSentence({
     );
   if (inProcess > 0)
     parts.push(
-      `${parts.length === 0 ? count(inProcess, 'handler') : formatCount(inProcess)} can lose or announce one that stays in the process`,
+      `${parts.length === 0 ? count(inProcess, 'handler') : formatCount(inProcess)} can lose or announce an event that stays in the process`,
     );
   if (guessed > 0)
     parts.push(

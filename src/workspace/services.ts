@@ -2,7 +2,7 @@ import { OUTER_FOLDERS, type Config, type OrmId, type ServiceConfig } from '../c
 import { composerDatabase, composerPackages, findComposerManifests, phpBusPackages } from './composer.js';
 import type { PartialServiceConfig } from './config.js';
 import { findDatabaseVariable, variablesIn } from './database-variable.js';
-import { findManifests, findManifestsBeside, findNestProjects, type Manifest } from './manifests.js';
+import { findManifests, findManifestsBeside, findNestProjects, isNestApplication, type Manifest } from './manifests.js';
 import { manifestIn, readObject, toObject, toStrings } from './json.js';
 import { declaredOrms, detectOrm } from './orm.js';
 import { foldersUp, isInFolder, isOfTests, joinPath } from './paths.js';
@@ -193,16 +193,22 @@ function findCandidates(workspace: Workspace): readonly Candidate[] {
   const root = manifestOf(manifests, '.');
   const found = own.map((manifest) => candidate(manifest.root, manifest, manifest.name));
   if (isService(root)) {
+    const isApplication = isRootApplication(workspace);
+    // Beside an application, a package has only its own dependencies. One that was set up stays a service.
+    const isSeparate = (folder: string): boolean =>
+      isApplication &&
+      manifests.some((manifest) => manifest.root === folder) &&
+      !filesIn(workspace, folder).some((file) => file.endsWith('/.generated.json'));
     const projects = findNestProjects(workspace).filter(
-      (project) => !own.some((manifest) => manifest.root === project.root),
+      (project) => !own.some((manifest) => manifest.root === project.root) && !isSeparate(project.root),
     );
     const withOwn = (folder: string): Manifest => ({
       ...root,
       dependencies: new Set([...root.dependencies, ...manifestOf(manifests, folder).dependencies]),
     });
-    if (projects.length > 0)
-      found.push(...projects.map((project) => candidate(project.root, withOwn(project.root), project.name)));
-    else if (found.length === 0 || hasSource(workspace, '.')) found.push(candidate('.', root, root.name));
+    found.push(...projects.map((project) => candidate(project.root, withOwn(project.root), project.name)));
+    const hasOnlyOwnSource = projects.length === 0 && hasSource(workspace, '.');
+    if (found.length === 0 || isApplication || hasOnlyOwnSource) found.push(candidate('.', root, root.name));
   }
   if (found.length === 0) {
     const main = findMainManifest(workspace, manifests);
@@ -467,6 +473,12 @@ export function sourceFolder(workspace: Workspace, root: string): string {
     (folder) => filesIn(workspace, folder).length > 0,
   );
   return found ?? root;
+}
+
+/** True if the root has an entry point of its own, and no nest-cli.json lists the applications. */
+function isRootApplication(workspace: Workspace): boolean {
+  const hasEntry = filesIn(workspace, 'src').some((file) => /^src\/(?:main|server|app)\.[cm]?[jt]s$/.test(file));
+  return hasEntry && !findNestProjects(workspace).some(({ root }) => isNestApplication(workspace, root));
 }
 
 function hasSource(workspace: Workspace, root: string): boolean {

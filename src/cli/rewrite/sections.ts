@@ -93,12 +93,18 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     ...followUps(prepared, quote, 'guess', 'unrecovered'),
     ...(addsOption(prepared, 'withdraw') ? ['An outage of the broker loses the event, as today.'] : []),
   ];
+  const limits = followUps(prepared, quote, 'limit');
+  // A limit may be that the order of commit and publish is not known.
+  const risks =
+    limits.length === 0
+      ? describeRisks(findings, quote)
+      : [`Today ${handler} writes and publishes ${events} separately. A crash can leave one without the other.`];
   return [
-    { title: 'Limits', lines: followUps(prepared, quote, 'limit') },
+    { title: 'Limits', lines: limits },
     {
       title: 'Why',
       lines: isFirstStage
-        ? describeRisks(findings, quote)
+        ? risks
         : [
             `Today ${handler} sends ${events}, and ${repeatsAll ? 'the relay sends the stored copy' : 'stores it'} too. One path is enough.`,
           ],

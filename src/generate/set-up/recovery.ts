@@ -19,7 +19,7 @@ export function describeAlert({ orm }: Pick<ServiceConfig, 'orm'>): string {
     orm === 'doctrine'
       ? "'outbox_pending_seconds' of 'bin/console app:outbox:metrics' is above 120"
       : "the metric 'outbox_pending_seconds' stays above 30 for a minute";
-  return `Failed requests will no longer show an outage of the broker, so alert when ${sign}.`;
+  return `Events can wait in the outbox while no request fails, so alert when ${sign}.`;
 }
 
 const INBOX_DAYS = 30;

@@ -155,10 +155,9 @@ export function modelQuestion({ object, call, orm }: Readonly<{ object: string; 
 }
 
 export function bypassQuestion(write: string): Wording {
-  const cause = `${write} is not given the transaction around it, and survives its rollback today.`;
   return {
-    cause,
-    text: `${cause} May a rollback undo it, and any other such write?`,
+    cause: `outboxify cannot show that ${write} uses the transaction around it.`,
+    text: `${write} is not given the transaction around it, and survives its rollback today. May a rollback undo it, and any other such write?`,
     choices: [
       {
         value: 'roll-back',

@@ -179,7 +179,7 @@ export function describeProtection(protection: Protection, place: string): Note 
   if (protection === 'conditional') return describeConditions([place], []);
   const meanings = {
     'all-writes': 'A crash leaves all writes up to the publish with their event, or none.',
-    'last-write': `The event commits together with the last write that runs before it${place === '' ? '' : `: ${place}`}. Each earlier write commits by itself, so a crash before the last one leaves it without an event, as today.`,
+    'last-write': `The event commits together with the last write that runs before it${place === '' ? '' : `: ${place}`}. The event is not tied to an earlier write, so a crash can leave that write without it, as today.`,
     gap: `A crash between the write and its publish, where ${place} runs, loses the event, as today.`,
   };
   return note('protection', `Protection: ${protection}. ${meanings[protection]}`);
@@ -191,7 +191,7 @@ export function describeConditions(calls: readonly string[], doubts: readonly st
     'Protection: conditional. The event commits together with the last write before it, unless that write commits early.',
     ...(calls.length > 0 ? [`That can happen at ${listAlternatives(calls)}.`] : []),
     ...new Set(doubts),
-    "A crash in such a run still loses the event, as today. 'outboxify status --db' counts those runs.",
+    "Such a run has a gap, in which a crash still loses the event, as today. 'outboxify status --db' counts those runs.",
   ];
   return note('protection', sentences.join(' '));
 }

@@ -11,9 +11,10 @@ import { supports } from '../../../scaffold/api-level.js';
 import { refuse } from '../../engine/refusal.js';
 import type { Code } from '../shared/code/code.js';
 import { methodOf } from '../shared/code/method-name.js';
-import { findInSources, isInSources } from '../shared/code/sources.js';
+import { sourcesWith, findInSources } from '../shared/code/sources.js';
 import { describe } from '../shared/code/steps.js';
 import { follow } from '../shared/values/constants.js';
+import { configuresTransport } from '../shared/rules/id-place.js';
 
 /** Expressions whose value differs from process to process. */
 const OF_PROCESS =
@@ -49,7 +50,9 @@ export function isBroadcast(code: Code, { bus, via }: Subscriber): boolean {
     ts.isCallExpression(node) && methodOf(node).endsWith('Microservice') && node.getText().includes('Transport.NATS');
   const servers = findInSources(code, /Transport\.NATS/, servesNats);
   const hasGroups = servers.length > 0 && servers.every(hasGroup);
-  return (isInSources(code, 'Transport.NATS') && !hasGroups) || isInSources(code, /Transport\.(?:REDIS|MQTT)\b/);
+  const uses = (transport: RegExp): boolean =>
+    sourcesWith(code, transport).some(({ text }) => configuresTransport(text));
+  return (uses(/Transport\.NATS/) && !hasGroups) || uses(/Transport\.(?:REDIS|MQTT)\b/);
 }
 
 function findOwnQueue(code: Code, { bus, span, via }: Subscriber): ts.Node | undefined {

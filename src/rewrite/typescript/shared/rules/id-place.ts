@@ -23,12 +23,21 @@ export function hasIdInBody(project: Project, { bus, span }: Pick<Publish, 'bus'
   return !WITH_HEADERS.test(bus) || text.includes('MessageStructure');
 }
 
+/** False for a health check, which names a transport only to ping its server. */
+export function configuresTransport(text: string): boolean {
+  return (
+    !text.includes('pingCheck') ||
+    /ClientsModule|ClientProxyFactory|@Client\(|(?:create|connect)Microservice/.test(text)
+  );
+}
+
 /** True if all Nest transports in the project support headers, and none sets a custom `serializer`. */
 export function hasNestHeaders(project: Project): boolean {
   const texts = project
     .filesMentioning('Transport.')
     .filter((file) => !isTestFile(file))
-    .map((file) => project.source(file)?.text ?? '');
+    .map((file) => project.source(file)?.text ?? '')
+    .filter(configuresTransport);
   const transports = texts.flatMap(
     (text) => text.match(/(?<=\bTransport\.)(?:RMQ|KAFKA|NATS|MQTT|REDIS|TCP)\b/g) ?? [],
   );
