@@ -94,7 +94,9 @@ export function describeMeasured({ rows, withWrite, noWrite, earlyCommits: [usua
     parts.push(`${rows - withWrite - noWrite} after an early commit, most often ${cause}`);
   }
   if (noWrite === rows)
-    parts.push('the scope saw no write: the handler makes none in it, or uses a pool that is not passed to joinPool');
-  else if (noWrite > 0) parts.push(`for ${noWrite} the scope saw no write`);
+    parts.push(
+      'the scope saw no write: the handler makes none in it, its last one fails, or it uses a pool that is not passed to joinPool',
+    );
+  else if (noWrite > 0) parts.push(`for ${noWrite} the scope saw no write, or its last one failed`);
   return parts.join('; ');
 }

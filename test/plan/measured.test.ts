@@ -36,7 +36,7 @@ describe('measured protection', () => {
       { scope: 7 },
     );
     expect([...byHandler.values()].map(describeMeasured)).toEqual([
-      '996 of 1000 events (99%) committed with a write; 3 after an early commit, most often at b.ts:2 (output); for 1 the scope saw no write',
+      '996 of 1000 events (99%) committed with a write; 3 after an early commit, most often at b.ts:2 (output); for 1 the scope saw no write, or its last one failed',
     ]);
   });
 });

@@ -343,7 +343,7 @@ describe('the entity', () => {
         "const { EntitySchema } = require('typeorm');
 
         /**
-         * An event that waits for the relay, or was published.
+         * An event that waits to be sent, or was sent.
          * Declared so that \`migration:generate\` leaves table, key and index alone.
          * Rows are written by SQL, never through this entity.
          */

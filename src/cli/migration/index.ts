@@ -116,7 +116,7 @@ function chooseService({ workspace, config }: CommandContext, name: string | und
   const writing = services.filter(({ orm }) => orm !== null);
   const service = findOnlyService(workspace, writing.length > 0 ? writing : services);
   if (service === null)
-    throw new UsageError('The project has several services with a database.', {
+    throw new UsageError('The project has several services.', {
       code: 'service-needed',
       hint: nameOne(services),
     });

@@ -127,7 +127,10 @@ export function report(
   if (outcome.snippet !== undefined) out.print(`\nTo do it by hand:\n\n${outcome.snippet}`);
   for (const text of textsOf(notes, 'limit')) out.note(text);
   printFiles(context, outcome);
-  for (const line of noteLines(notes, answers)) out.note(line);
+  const lines = noteLines(notes, answers);
+  const namesOldLines = outcome.outcome === 'written' && lines.some((line) => /\.\w+:\d+\)/.test(line));
+  if (namesOldLines) out.note('The line numbers below are from before this change.');
+  for (const line of lines) out.note(line);
   if (outcome.outcome === 'dry-run') out.note("Nothing was written. Add '--write', or '--commit' to write and commit.");
   return code;
 }

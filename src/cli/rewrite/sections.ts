@@ -142,7 +142,9 @@ function describeMixedProtection(
     `${listEvents([finding], quote)} of the old line ${(finding.publish.path[0] ?? finding.publish).line}`;
   const list = (group: readonly Finding[]): string => listSubjects([...new Set(group.map(describe))]);
   const limit = others.some(({ id }) => protections[id] === 'conditional') ? ', unless it has to commit early' : '';
-  return [`A crash can still lose ${list(inGap)}. The last write commits together with ${list(others)}${limit}.`];
+  return [
+    `A crash can still lose ${list(inGap)}. The last write before ${list(others)} commits together with it if that write succeeds${limit}. A crash or a failure can leave an earlier write without it.`,
+  ];
 }
 
 function describeCommits({ changes }: Prepared, quote: Quote): readonly string[] {
@@ -232,7 +234,7 @@ function describeRecovery({ hasRelay, hasConnector, recovery }: HandlerChange, p
   const isUsed = recovery != null && !hasRelay && hasConnector !== true && isQuiet(prepared);
   return isUsed
     ? [
-        'Recovery runs in this service, and polls the table for unsent events. A row keeps the whole message until it is purged.',
+        'Recovery runs in this service, and polls the table for unsent events. A row keeps the whole message until recovery deletes it, by default 14 days after its send.',
       ]
     : [];
 }
@@ -349,7 +351,9 @@ export function subscriberSections(change: SubscriberChange, prepared: Prepared,
   return [
     {
       title: 'Why',
-      lines: [`If ${message} is delivered twice, ${name} (${quote(`${file}:${line}`)}) does its work twice.`],
+      lines: [
+        `If a message of ${message} is delivered twice, ${name} (${quote(`${file}:${line}`)}) does its work twice.`,
+      ],
     },
     {
       title: 'What changes',

@@ -121,7 +121,7 @@ function notesOn(code: Code, joined: readonly Site[], sharedPool: string | null)
   if (first !== undefined && others.length > 0)
     notes.push({
       code: 'pool-chosen',
-      message: `'${name}' makes several pools, and ${module === undefined ? describe(first.at) : `the default connection of '${fileOf(module.node)}'`} is passed to 'joinPool'. Run the migration on its database, or move 'joinPool' to the right pool.`,
+      message: `The source of '${name}' has several connections, and ${module === undefined ? describe(first.at) : `the default connection of '${fileOf(module.node)}'`} is passed to 'joinPool'. Run the migration on its database, or move 'joinPool' to the right pool.`,
     });
   if (sharedPool !== null && sharedPool !== root)
     notes.push({

@@ -11,7 +11,7 @@ import { usesBundle } from '../../workspace/bundle.js';
 import { hasSymfonyCode } from '../../scaffold/common/php-application.js';
 
 export const NOTICE =
-  'The service will itself send an event that was stored but not sent within 30 s; a subscriber gets a duplicate only if the process died just after a send, or if a send failed that had arrived.';
+  'The service will itself send an event that was stored but not sent within 30 s; a subscriber can get a duplicate, as when the process died just after a send, or a send failed that had arrived.';
 
 /** Says what to alert on. On Symfony, a command prints the gauge. */
 export function describeAlert({ orm }: Pick<ServiceConfig, 'orm'>): string {

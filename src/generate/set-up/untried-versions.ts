@@ -24,6 +24,6 @@ export function findUntriedVersions(workspace: Workspace, { root, orm }: Service
     const isUntried = version !== undefined && !tried.some((each) => `${version}.`.startsWith(`${each}.`));
     return isUntried ? [`'${name}' ${version} (only with ${tried.join(', ')})`] : [];
   });
-  const message = `The generated code was never run with ${untried.join('; ')}. Try a rewritten handler on real servers before you deploy.`;
+  const message = `The generated code was never run with ${untried.join('; ')}. If a rewritten handler uses that, try it on real servers before you deploy.`;
   return untried.length === 0 ? [] : [{ code: 'untried-version', message }];
 }

@@ -7,7 +7,7 @@ import { mappedName, mappedSchema } from './statements.js';
 export const entityClasses: Readonly<Record<TableRole, string>> = { outbox: 'OutboxMessage', inbox: 'InboxMessage' };
 
 const purpose: Readonly<Record<TableRole, string>> = {
-  outbox: 'An event that waits for the relay, or was published.',
+  outbox: 'An event that waits to be sent, or was sent.',
   inbox: 'A message that a consumer has processed.',
 };
 

@@ -16,7 +16,7 @@ export const entityClasses: Readonly<Record<TableSpec['role'], string>> = {
 };
 
 const purpose: Readonly<Record<TableSpec['role'], string>> = {
-  outbox: 'An event that waits for the relay, or was published',
+  outbox: 'An event that waits to be sent, or was sent',
   inbox: 'A message that a consumer has processed',
 };
 

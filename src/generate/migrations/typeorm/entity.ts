@@ -26,7 +26,7 @@ function comment(role: TableRole): string[] {
   return [
     '/**',
     ` * ${purpose[role]}.`,
-    ' * Declared so that `migration:generate` leaves table, key and index alone.',
+    ' * If TypeORM loads this, `migration:generate` keeps table, key and index.',
     ' * Rows are written by SQL, never through this entity.',
     ' */',
   ];

@@ -88,7 +88,7 @@ export function gapQuestion(id: string, { calls, other, lines, declarable, move 
       ...(typeof move === 'string' ? [] : [{ value: PUBLISH_FIRST, text: describeMove(move) }]),
       {
         value: 'close',
-        text: 'All writes and messages share one transaction, which an error rolls back. You place each call inside it or after it.',
+        text: 'All writes and messages share one transaction, which an error rolls back. Further questions ask whether each call runs before or after its commit.',
       },
     ],
     recommended: { value: 'as-is', reason: 'It changes nothing that the handler does.' },
@@ -191,14 +191,15 @@ export function describeConditions(calls: readonly string[], doubts: readonly st
     'Protection: conditional. The event commits together with the last write before it, unless that write commits early.',
     ...(calls.length > 0 ? [`That can happen at ${listAlternatives(calls)}.`] : []),
     ...new Set(doubts),
-    "Such a run has a gap, in which a crash still loses the event, as today. 'outboxify status --db' counts those runs.",
+    "A run with such a commit has a gap, in which a crash still loses the event, as today. 'outboxify status --db' counts those runs.",
   ];
   return note('protection', sentences.join(' '));
 }
 
 /** For a gap that no outside call of the scope makes. `cause` names what does. */
 export function describeOtherGap(cause: string | null): Note {
-  const loss = 'Protection: gap. A crash between the write and its publish loses the event, as today.';
+  const loss =
+    'Protection: gap. For at least one event, a crash between the write and its publish loses the event, as today.';
   return note('protection', cause === null ? loss : `${loss} ${cause}`);
 }
 

@@ -106,6 +106,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   if (mayNotHold(draft, sendsFirst)) fields.push(`holds: ${quoted(style, 'none')}`);
   if (sendsFirst) fields.push('sendFirst: true');
   if (deferredTypes.length > 0) {
+    state.verdict.notes.add("With 'defer', a send waits until the later events of the same write are stored.");
     const types = `[${deferredTypes.map((type) => quoted(style, type)).join(', ')}]`;
     fields.push(deferredTypes.length === events.length ? 'defer: true' : `defer: ${types}`);
   }
