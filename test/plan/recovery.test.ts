@@ -144,5 +144,5 @@ test('a pull request says which of two messages a crash can still lose', () => {
     (text) => text,
   );
   const [loss] = sections.find(({ title }) => title === 'What can still be lost').lines;
-  expect(loss).toMatch(/still lose the job open .*line 1\. .*commits together with the job kept/);
+  expect(loss).toMatch(/still lose the job open .*line 1\. .*before the job kept .*commits together/);
 });

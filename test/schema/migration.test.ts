@@ -310,7 +310,7 @@ describe('the entity', () => {
 
       /**
        * A message that a consumer has processed.
-       * Declared so that \`migration:generate\` leaves table, key and index alone.
+       * If TypeORM loads this, \`migration:generate\` keeps table, key and index.
        * Rows are written by SQL, never through this entity.
        */
       @Entity({ name: 'inbox' })
@@ -344,7 +344,7 @@ describe('the entity', () => {
 
         /**
          * An event that waits to be sent, or was sent.
-         * Declared so that \`migration:generate\` leaves table, key and index alone.
+         * If TypeORM loads this, \`migration:generate\` keeps table, key and index.
          * Rows are written by SQL, never through this entity.
          */
         module.exports = new EntitySchema({
