@@ -1,6 +1,5 @@
-import { oncePerFileText } from '../core/memo.js';
 import type { Database } from './data-source.js';
-import { parseLooseJson, toObject } from './json.js';
+import { readObject, toObject } from './json.js';
 import type { Manifest } from './manifests.js';
 import { isInFolder, joinPath } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
@@ -25,7 +24,7 @@ export function findComposerManifests(workspace: Workspace): readonly Manifest[]
     .files()
     .filter((file) => /(?:^|\/)composer\.json$/.test(file) && !/(?:^|\/)vendor\//.test(file))
     .map((file) => {
-      const { name } = readJson(workspace, file);
+      const { name } = readObject(workspace, file);
       const root = joinPath(file, '..');
       return {
         root,
@@ -42,7 +41,7 @@ export function composerPackages(
   root: string,
   fields: readonly ('require' | 'require-dev')[] = ['require', 'require-dev'],
 ): ReadonlySet<string> {
-  const manifest = readJson(workspace, joinPath(root, 'composer.json'));
+  const manifest = readObject(workspace, joinPath(root, 'composer.json'));
   return new Set(fields.flatMap((field) => Object.keys(toObject(manifest[field]))));
 }
 
@@ -52,14 +51,14 @@ export function composerVersion(
   root: string,
   name: string,
 ): readonly [major: number, minor: number] | null {
-  const { packages } = readJson(workspace, joinPath(root, 'composer.lock'));
+  const { packages } = readObject(workspace, joinPath(root, 'composer.lock'));
   const locked = Array.isArray(packages)
     ? packages.map(toObject).find((entry) => entry['name'] === name)?.['version']
     : undefined;
   const [, major, minor] = /^v?(\d+)\.(\d+)/.exec(String(locked)) ?? [];
   if (major !== undefined) return [Number(major), Number(minor)];
   const majors = [
-    ...String(toObject(readJson(workspace, joinPath(root, 'composer.json'))['require'])[name] ?? '').matchAll(
+    ...String(toObject(readObject(workspace, joinPath(root, 'composer.json'))['require'])[name] ?? '').matchAll(
       /(?<![\d.])\d+/g,
     ),
   ].map(Number);
@@ -94,7 +93,7 @@ export function autoloaded(
   root: string,
   section: 'autoload' | 'autoload-dev' = 'autoload',
 ): readonly { readonly prefix: string; readonly folder: string }[] {
-  const prefixes = toObject(toObject(readJson(workspace, joinPath(root, 'composer.json'))[section])['psr-4']);
+  const prefixes = toObject(toObject(readObject(workspace, joinPath(root, 'composer.json'))[section])['psr-4']);
   return Object.entries(prefixes).flatMap(([prefix, folders]) =>
     [folders]
       .flat()
@@ -158,10 +157,4 @@ function databaseIn(workspace: Workspace, files: readonly string[]): ComposerDat
   // MySQL has no version 10; MariaDB has had no other since 2012.
   const isMariadb = scheme === 'mariadb' || /mariadb|^1\d\./i.test(version ?? '');
   return { database: isMariadb ? 'mariadb' : 'mysql', isExact: isMariadb || version !== undefined };
-}
-
-const parseJson = oncePerFileText((text) => toObject(parseLooseJson(text)));
-
-export function readJson(workspace: Workspace, file: string): Readonly<Record<string, unknown>> {
-  return parseJson(file, workspace.read(file) ?? '');
 }

@@ -1,11 +1,12 @@
 import { isInFolder, isOfTests, joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { autoloaded, composerPackages, findComposerManifests, readJson } from '../../workspace/composer.js';
+import { autoloaded, composerPackages, findComposerManifests } from '../../workspace/composer.js';
 import { findFiles } from './glob.js';
 import { applicationFiles } from '../../workspace/php-sources.js';
 import { findKernelClasses, type KernelClass } from './kernel-classes.js';
 import { constantReader } from './php/constants.js';
 import { readKernelFolder } from './php/read-php.js';
+import { readObject } from '../../workspace/json.js';
 
 /** One container of an application. Most have one; some have one per folder in `apps`. */
 export interface Kernel {
@@ -124,7 +125,7 @@ function ownFiles(workspace: Workspace, root: string): readonly string[] {
 export function findBundledFiles(workspace: Workspace, root: string): readonly string[] {
   const required = composerPackages(workspace, root, ['require']);
   const isRequired = (folder: string): boolean =>
-    required.has(String(readJson(workspace, joinPath(folder, 'composer.json'))['name']));
+    required.has(String(readObject(workspace, joinPath(folder, 'composer.json'))['name']));
   const packages = findComposerManifests(workspace).map((manifest) => manifest.root);
   return [...new Set([root, ...packages.filter(isRequired)].flatMap((folder) => ownFiles(workspace, folder)))];
 }

@@ -3,8 +3,7 @@ import { createHash } from 'node:crypto';
 import type { ServiceConfig } from '../../core/config.js';
 import { findBundleRepository, listLockedPackages, renderBundle } from '../../scaffold/symfony/bundle-files.js';
 import { bundleFolder, bundlePackage } from '../../workspace/bundle.js';
-import { readJson } from '../../workspace/composer.js';
-import { editJson, isObject, parseLooseJson, toObject } from '../../workspace/json.js';
+import { readObject, editJson, isObject, parseLooseJson, toObject } from '../../workspace/json.js';
 import { readPackageFile, version } from '../../workspace/package.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
@@ -38,7 +37,7 @@ function withRepository(workspace: Workspace, service: ServiceConfig, manifest: 
 
 function planLock(workspace: Workspace, service: ServiceConfig, oldManifest: string, manifest: string): Change[] {
   const file = joinPath(service.root, 'composer.lock');
-  const [before, lock] = [workspace.read(file), readJson(workspace, file)];
+  const [before, lock] = [workspace.read(file), readObject(workspace, file)];
   if (before === null || !Array.isArray(lock['packages'])) return [];
   const packages = listLockedPackages(workspace, service);
   const present = packages.findIndex(({ name }) => name === bundlePackage);

@@ -1,8 +1,8 @@
 // The files of the bundle's path repository.
 import type { NewFile } from '../../core/outcome.js';
 import { bundleFolder, bundlePackage } from '../../workspace/bundle.js';
-import { composerPackages, readJson } from '../../workspace/composer.js';
-import { toObject } from '../../workspace/json.js';
+import { composerPackages } from '../../workspace/composer.js';
+import { readObject, toObject } from '../../workspace/json.js';
 import { listPackageFiles, readPackageFile } from '../../workspace/package.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -12,7 +12,7 @@ const SOURCES = 'packages/runtime-php';
 
 /** Returns the index or name of the path repository in composer.json. */
 export function findBundleRepository(workspace: Workspace, { root }: Placed): string | number | undefined {
-  const { repositories } = readJson(workspace, joinPath(root, 'composer.json'));
+  const { repositories } = readObject(workspace, joinPath(root, 'composer.json'));
   const entries: [string | number, unknown][] = Array.isArray(repositories)
     ? [...repositories.entries()]
     : Object.entries(toObject(repositories));
@@ -51,6 +51,6 @@ export function describeBundle(workspace: Workspace, service: Placed): string {
 }
 
 export function listLockedPackages(workspace: Workspace, { root }: Placed): Readonly<Record<string, unknown>>[] {
-  const { packages } = readJson(workspace, joinPath(root, 'composer.lock'));
+  const { packages } = readObject(workspace, joinPath(root, 'composer.lock'));
   return Array.isArray(packages) ? packages.map(toObject) : [];
 }
