@@ -286,6 +286,8 @@ describe('the data source', () => {
       ['register-entity'],
     ],
     ['a variable', "entities: ['src/**/*.entity.ts'], migrations: [process.env.MIGRATIONS]", ['register-migration']],
+    ['synchronize by environment', "entities: ['src/**/*.entity.ts'], synchronize: !isProduction", ['synchronize']],
+    ['synchronize off', "entities: ['src/**/*.entity.ts'], synchronize: false", []],
     ['synchronize', "entities: ['src/**/*.entity.ts'], synchronize: true", ['synchronize']],
     [
       'listed migrations',

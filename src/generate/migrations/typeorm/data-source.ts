@@ -17,7 +17,7 @@ export function connectionFollowUps(
   const registration = findEntityRegistration(texts, root, entity.file);
   const listed = findListedMigrations(texts);
   const byVariable = texts.find(({ text }) => /\bmigrations\s*:\s*\[?[^\],]*\bprocess\.env\b/.test(text))?.file;
-  const synchronizing = texts.find(({ text }) => /\bsynchronize\s*:\s*true\b/.test(text))?.file;
+  const synchronizing = texts.find(({ text }) => /\bsynchronize\s*:(?!\s*(?:false|boolean)\b)/.test(text))?.file;
   const known = "'migration:generate' knows the table's key and index.";
   const register: Readonly<Record<EntityRegistration['kind'], (file: string) => string>> = {
     matched: () => '',
@@ -36,7 +36,7 @@ export function connectionFollowUps(
       : [
           {
             code: 'synchronize',
-            message: `'${synchronizing}' has 'synchronize: true': TypeORM would make the table from the entity when the service starts, and the migration would then fail. Turn it off, or run the migration first.`,
+            message: `'${synchronizing}' sets 'synchronize'. Wherever that is on and the new entity is loaded, TypeORM creates the table at start-up, and the migration then fails. Run the migration first there.`,
           },
         ]),
     ...(byVariable === undefined
