@@ -181,7 +181,7 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
     expect(printed.join('')).toMatch(/"payload": \{"total": 12345678901234567890\}/);
     const output = await text({ action: 'show', ids: [id] });
     expect(output).toContain('status    failed, 5 failed attempts\n');
-    expect(output).toMatch(/inbox {5}billing {2}\S+Z, 1 duplicates dropped\n/);
+    expect(output).toMatch(/inbox {5}billing {2}\S+Z, 1 duplicate dropped\n/);
     await expect(runOps(complete({ action: 'show', ids: [randomUUID()] }))).rejects.toMatchObject({
       code: 'unknown-event',
     });

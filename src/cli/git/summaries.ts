@@ -12,9 +12,12 @@ function describeConfig(file: string, quote: Quote): string {
   return `${quote(file)} lists the detected services. The application does not read it.`;
 }
 
-export function initSummary(file: string, notes: readonly string[] = []): Description {
+export function initSummary(file: string, notes: readonly string[], changed: readonly string[]): Description {
   const description = summary('outbox: add the outboxify configuration', 'init', (quote) => [
     describeConfig(file, quote),
+    ...changed
+      .filter((each) => each.endsWith('.prettierignore'))
+      .map((each) => `${quote(each)} keeps Prettier away from outboxify's own files.`),
   ]);
   return {
     ...description,

@@ -95,7 +95,11 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     { cwd: root, out, workspace },
     { ...options, write: true },
     changes,
-    initSummary(file, sharing.notes),
+    initSummary(
+      file,
+      sharing.notes,
+      changes.map((change) => change.file),
+    ),
   );
   const { stacks } = analysis.result;
   // No wrapper resolves a publish that a library calls.

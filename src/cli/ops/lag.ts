@@ -36,7 +36,9 @@ export async function runLag({ context, options, database }: OpsRun): Promise<Ex
     }
   }
   for (const { consumer, messages, duplicates } of inbox?.consumers ?? []) {
-    out.print(`inbox    ${printable(consumer)}  ${messages} messages, ${duplicates} duplicates dropped`);
+    out.print(
+      `inbox    ${printable(consumer)}  ${messages} ${messages === 1 ? 'message' : 'messages'}, ${duplicates} ${duplicates === 1 ? 'duplicate' : 'duplicates'} dropped`,
+    );
   }
   return exitCode.ok;
 }

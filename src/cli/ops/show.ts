@@ -73,7 +73,7 @@ function toText(message: StoredMessage | null, receipts: readonly Receipt[]): st
         ];
   const received = receipts.map(
     ({ consumer, processedAt, duplicates }) =>
-      `inbox     ${printable(consumer)}  ${processedAt}, ${duplicates} duplicates dropped`,
+      `inbox     ${printable(consumer)}  ${processedAt}, ${duplicates} ${duplicates === 1 ? 'duplicate' : 'duplicates'} dropped`,
   );
   return [...lines, ...(received.length === 0 ? ['inbox     no consumer has it here'] : received)].join('\n');
 }

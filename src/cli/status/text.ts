@@ -256,7 +256,10 @@ function figureLines({ outbox, inbox }: Figures, hasRecovery = false): readonly 
       ? []
       : [line('', "'outboxify ops failed' shows the errors; 'outboxify explain failed-rows' says what to do")]),
     ...(inbox?.consumers ?? []).map(({ consumer, messages, duplicates }) =>
-      line('consumer', `${printable(consumer)}: ${messages} messages, ${duplicates} duplicates dropped`),
+      line(
+        'consumer',
+        `${printable(consumer)}: ${messages} ${messages === 1 ? 'message' : 'messages'}, ${duplicates} ${duplicates === 1 ? 'duplicate' : 'duplicates'} dropped`,
+      ),
     ),
   ];
 }
