@@ -410,7 +410,7 @@ export interface StackAdapter {
   readonly contexts?: readonly ContextMatcher[];
   /** Decorators that give the injection token of a parameter or field in their first argument. */
   readonly injectors?: readonly ExternalName[];
-  /** What a parameter or field with one of these decorators is, where its declared type does not tell. */
+  /** What a parameter or field with one of these decorators or tokens is, where its declared type does not tell. */
   readonly injects?: Readonly<Record<ExternalName, ExternalName>>;
   /** Functions that are given a list of objects, and what then stands for the token in the `name` of each: `ClientsModule.register([{ name: 'ORDERS' }])`. */
   readonly registers?: Readonly<Record<ExternalName, ExternalName>>;

@@ -15,8 +15,6 @@ import { cut, link, pad, printable, widthOf, wrap, type TextStyle } from './text
 import { ONE_OFF_TITLE, splitOneOffs } from '../core/one-off.js';
 
 export interface PrettyOptions {
-  /** Why the findings' order of commit and publish may be wrong. */
-  readonly caveat?: string | undefined;
   readonly style: TextStyle;
   /** Text of a source file, for the excerpts. */
   readonly read: (file: string) => string | null;
@@ -292,7 +290,7 @@ function callChain(effect: PlacedEffect): string {
   return ` (${printable(functions.length === 0 ? where : `${functions.join(' → ')}, ${where}`)})`;
 }
 
-function summary(result: ScanResult, { style, next, caveat, width = Infinity }: PrettyOptions): string {
+function summary(result: ScanResult, { style, next, width = Infinity }: PrettyOptions): string {
   const figures = countFigures(result);
   const lines = [`${style.bold(figuresSentence(figures))} ${statsSentence(result)}`];
   const totals = totalsSentence(result);
@@ -304,7 +302,6 @@ function summary(result: ScanResult, { style, next, caveat, width = Infinity }: 
       ),
     );
   }
-  if (caveat !== undefined) lines.push(style.yellow(printable(caveat)));
   for (const remark of remarksOf(result)) lines.push(style.yellow(printable(remark)));
   for (const { file, message } of result.skipped.slice(0, 5))
     lines.push(style.yellow(`Skipped: ${printable(file)} (${printable(message)}).`));

@@ -11,17 +11,21 @@ const files = {
   'src/main.ts': 'app.connectMicroservice({ transport: Transport.KAFKA });',
   'src/health.ts': "indicator.pingCheck('cache', { transport: Transport.REDIS });",
   'src/db.ts': "import knex from 'knex';\nexport const db = knex({ client: 'pg' });\n",
-  'src/middleware.ts':
-    "import { db } from './db';\nexport async function begin(req, res, next) { req.db = await db.transaction(); next(); }",
+  'src/middleware.ts': `import { Request } from 'express';
+import { Knex } from 'knex';
+import { db } from './db';
+export interface Visit extends Request { db?: Knex }
+export async function begin(req: Visit, res, next) { req.db = await db.transaction(); next(); }`,
   'src/visits.ts': `import { Controller, Inject } from '@nestjs/common';
 import { ClientKafka, EventPattern } from '@nestjs/microservices';
 import { db } from './db';
+import { Visit } from './middleware';
 
 @Controller()
 export class Visits {
   constructor(@Inject('KAFKA') private readonly client: ClientKafka) {}
 
-  async add(req) {
+  async add(req: Visit) {
     await (req.db ?? db)('visits').insert({ id: 1 });
     this.client.emit('visited', { id: 1 });
   }
@@ -44,8 +48,8 @@ test('a root service beside a package, with a health check and a transaction on 
   expect(JSON.parse(stdout).config.services.map(({ root }) => root)).toEqual(['.']);
   for (const table of ['outbox', 'inbox']) await run(`migration ${table} --write`);
   const outputs = [await run('scan'), await run('rewrite Visits.add --to dual-publish --write')];
-  for (const output of outputs)
-    expect(output).toContain("'src/middleware.ts' appears to run requests in a transaction");
+  expect(outputs[0]).toContain('phantom-event');
+  expect(outputs[0]).not.toContain('committed');
   expect(outputs[1]).not.toContain("gains the field 'eventId'");
   expect(await run('inbox Visits.greet --write')).toContain('modified src/visits.ts');
 });

@@ -71,6 +71,7 @@ const nest = {
     },
   ],
   injectors: ['@nestjs/common:Inject'],
+  injects: { '@nestjs/core:REQUEST': 'express:Request' },
   injected: [{ decorator: '@nestjs/websockets:WebSocketServer', yields: 'socket.io:Server', ambient: false }],
   modules: ['@nestjs/common:Module'],
 } satisfies StackAdapter;

@@ -197,6 +197,9 @@ function tooDeep(file: string): SkippedFile {
 }
 
 function shorten(text: string): string {
-  const line = text.replace(/\s+/g, ' ').trim();
+  const line = text
+    .replace(/\s*\n\s*(?=\??\.\w)/g, '')
+    .replace(/\s+/g, ' ')
+    .trim();
   return line.length <= 100 ? line : `${line.slice(0, 99)}…`;
 }

@@ -82,7 +82,7 @@ function commitStep({ write, commit }: Pair, textOf: TextOf): Draft {
       role: 'commit',
       text: effect.isHandedIn
         ? 'committed at once, unless the caller has a transaction open'
-        : 'committed at once: no transaction is open',
+        : 'committed at once: no transaction was found around it',
     };
   return {
     file: commit.span.file,

@@ -33,9 +33,10 @@ export function runCallbacks(state: InterpreterState, frame: Frame, call: Call, 
     state,
     call.args.filter((arg) => arg.kind === 'object' && triedIn(arg) === arg),
   );
+  const args = frame.piped?.operator === call.fact ? [frame.piped.value] : values;
   const results: Value[] = [];
   for (const fn of allAlternatives(call.args).map(triedIn))
-    if (fn.kind === 'function') results.push(runInPlace(state, frame, fn, call, values));
+    if (fn.kind === 'function') results.push(runInPlace(state, frame, fn, call, args));
   return union(...results);
 }
 

@@ -43,6 +43,7 @@ import { collect, pushChoice } from './steps.js';
 import { withoutPassThroughs } from './transaction-runners.js';
 import { noteUnknownStore } from './unknown-stores.js';
 import { noteComputed, noteLeftOut } from './unresolved-calls.js';
+import { holdsHandle } from './transaction-handles.js';
 
 /** A call site with its arguments evaluated. */
 export interface Call {
@@ -99,6 +100,8 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
   const isRegistration =
     state.isJavaScript && registersHandlers(state, frame.file, fact, receiver === null ? target : object);
   frame.registers ||= isRegistration;
+  // `of(runner).pipe(switchMap((runner) => …))`. An observable has the abstract value of what it emits.
+  if (method === 'pipe' && holdsHandle(state, object)) frame.piped = { operator: fact.args[0], value: object };
   let args: readonly Value[] = [];
   const argumentEffects = collect(frame, () => {
     args = fact.args.map((arg) => markConstant(state, frame, arg, evaluate(state, frame, arg)));

@@ -47,6 +47,7 @@ import { readTransactionField } from './transaction-fields.js';
 import { heldField } from './type-arguments.js';
 import { filledByType, typeValue } from './typing.js';
 import { foreignHandle, unknownOf } from './unknown-packages.js';
+import { holdsHandle } from './transaction-handles.js';
 
 /** Properties in which libraries report the number of rows that a write changed. */
 const ROW_COUNT_FIELDS = new Set([
@@ -155,6 +156,11 @@ function externalMember(state: InterpreterState, frame: Frame, value: ExternalVa
   const shape = state.catalog.type(type);
   // `puts`: the project may set members, `ctx.db = …`. `typed['']`: a type argument declares them, but a set value wins.
   const isDeclared = shape?.puts !== undefined && shape.typed?.[name] === undefined && shape.typed?.[''] !== undefined;
+  // `interface Scoped extends Request { manager: EntityManager }`: only the value that is set knows its transaction.
+  if (added !== undefined && shape?.isOfRequest === true) {
+    const assigned = extensionOf(state, { file: frame.file, type, name });
+    if (holdsHandle(state, assigned)) return assigned;
+  }
   if (added !== undefined && !isDeclared) return asMethod(state, added, value);
   const handle = state.catalog.ambientHandle(type, name);
   if (handle !== undefined) return externalOf(handleType(state, handle), { transaction: { kind: 'ambient' } });

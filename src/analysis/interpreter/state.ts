@@ -2,7 +2,7 @@ import type { Catalog } from '../../adapters/catalog.js';
 import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
 import type { DisabledHeuristics } from '../../core/heuristic.js';
 import { lineAt as lineIn } from '../../core/place.js';
-import type { CallFact, FunctionFact, Range } from '../../ir/facts.js';
+import type { CallFact, Expression, FunctionFact, Range } from '../../ir/facts.js';
 import type { Batch, Node, Transaction } from '../domain/effects.js';
 import type { Lists, ListUse } from '../domain/lists.js';
 import type { ExternalValue, FunctionValue, Scope, Value } from '../domain/values.js';
@@ -173,6 +173,8 @@ export interface Frame {
   at: Range | null;
   /** Functions passed here are being registered as handlers, and run later. */
   registers: boolean;
+  /** A transaction handle that an observable emits, and the operator whose callback receives it. */
+  piped?: { readonly operator: Expression | undefined; readonly value: Value };
   /** Effects that run after the function returns: `response.on('finish', …)`. */
   readonly atEnd: Node[];
   readonly batches: Batch[]; // transactions that take a list of writes: `prisma.$transaction([…])`

@@ -93,18 +93,12 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     ...followUps(prepared, quote, 'guess', 'unrecovered'),
     ...(addsOption(prepared, 'withdraw') ? ['An outage of the broker loses the event, as today.'] : []),
   ];
-  const limits = followUps(prepared, quote, 'limit');
-  // A limit may be that the order of commit and publish is not known.
-  const risks =
-    limits.length === 0
-      ? describeRisks(findings, quote)
-      : [`Today ${handler} writes and publishes ${events} separately. A crash can leave one without the other.`];
   return [
-    { title: 'Limits', lines: limits },
+    { title: 'Limits', lines: followUps(prepared, quote, 'limit') },
     {
       title: 'Why',
       lines: isFirstStage
-        ? risks
+        ? describeRisks(findings, quote)
         : [
             `Today ${handler} sends ${events}, and ${repeatsAll ? 'the relay sends the stored copy' : 'stores it'} too. One path is enough.`,
           ],

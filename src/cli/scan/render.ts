@@ -6,7 +6,6 @@ import { version } from '../../workspace/package.js';
 import type { CommandContext } from '../context.js';
 import type { Scan } from './run.js';
 import { adviseNext } from '../embedding.js';
-import { describeRequestTransaction, findRequestTransaction } from '../../workspace/request-transaction.js';
 
 export interface RenderOptions {
   readonly format: Exclude<Format, 'json'>;
@@ -24,11 +23,7 @@ export async function render({ result, analysis }: Scan, { format, context, urlO
       const { nextFirstStep } = await import('../first-steps.js');
       const hasConfig = context.config.services.length > 0 || context.workspace.read(configFileName) !== null;
       const { style, hasLinks } = context.out;
-      const middleware = result.findings.some(({ kind }) => kind === 'lost-event')
-        ? findRequestTransaction(context.workspace, '.')
-        : null;
       return renderPretty(result, {
-        caveat: middleware === null ? undefined : describeRequestTransaction(middleware),
         style,
         read: (file) => context.workspace.read(file),
         hasCodemod,

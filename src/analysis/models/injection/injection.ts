@@ -62,6 +62,7 @@ export function injectedValue(
   }
   const found = resolveLookup(state, file, type, asked, inFile);
   if (found.kind !== 'unknown') return found;
+  if (asked.token !== null) fallbackType ??= state.catalog.injects(tokenKey(state.program, file, asked.token) ?? '');
   if (fallbackType === undefined)
     return asked.token !== null && isForClass ? valueOfToken(state, file, asked.token) : found;
   return externalOf(

@@ -26,7 +26,6 @@ import type { ScopeEvent, ScopeState } from './scope-edits.js';
 import { renderSnippet } from './snippet.js';
 import { withTrailingReturn } from './trailing-return.js';
 import { needsAsync, wrapRegion } from './wrap.js';
-import { describeRequestTransaction, findRequestTransaction } from '../../../../workspace/request-transaction.js';
 
 const DECORATORS = { dualPublish: 'DualPublish', withOutbox: 'WithOutbox' } as const;
 
@@ -95,12 +94,7 @@ export function finishScopes(
     kind: 'edits',
     edits: edits.finish(),
     newFiles: [...routes.values(), ...edits.supportFiles()],
-    followUps: [
-      summary,
-      ...(edits.isQuiet ? requestTransactionNotes(code, findings) : []),
-      ...verdict.notes,
-      ...payloadNotes(code, findings),
-    ],
+    followUps: [summary, ...verdict.notes, ...payloadNotes(code, findings)],
     answers,
     protection,
   };
@@ -125,15 +119,6 @@ function addToRecovery(scopes: readonly FinishedScope[], routes: Map<string, New
     }
   }
   writeOffers(offers);
-}
-
-function requestTransactionNotes({ context }: Code, findings: readonly Finding[]): readonly Note[] {
-  const assumesCommit = findings.some(({ kind, stage }) => kind === 'lost-event' && stage === 'legacy');
-  const file = assumesCommit ? findRequestTransaction(context.workspace, context.service.root) : null;
-  if (file === null) return [];
-  const advice =
-    "This patch does not change that. If all of the handler's writes use that transaction, give its scope 'inTransaction: true', and the send waits for the commit.";
-  return [note('limit', `${describeRequestTransaction(file)} ${advice}`)];
 }
 
 export const GAINS_ID = note(
