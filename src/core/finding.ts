@@ -141,6 +141,8 @@ export interface Finding {
   readonly protection?: Protection;
   /** On Node: what that scope's options state, which may be more than `protection`. Internal. */
   readonly statedProtection?: Protection;
+  /** A write that has committed at the publish in some runs is still uncommitted in others. Internal. */
+  readonly mayBeUncommitted?: true;
   /** Only a setting puts the publish in the place of a write to the project's own outbox. Internal. */
   readonly bypassesOwnOutbox?: true;
   /** The handler makes several writes for the event that share no transaction. Internal. */

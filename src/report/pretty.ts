@@ -191,7 +191,7 @@ function toRows(finding: Finding, read: (file: string) => string | null): readon
   const shown = writes.slice(0, 3);
   const home = finding.handler.file;
   const toRow = (write: Write): Row =>
-    effectRow(write, { read, home, text: `${writeText(write, kind)}${callChain(write)}` });
+    effectRow(write, { read, home, text: `${writeText(write, finding)}${callChain(write)}` });
   // A lost event's own writes are told first; one that comes later stands where it is.
   const isLater = (write: Write): boolean => kind === 'lost-event' && write.order === 'after';
   const writeRows = shown.filter((write) => !isLater(write)).map(toRow);
@@ -222,16 +222,18 @@ function toRows(finding: Finding, read: (file: string) => string | null): readon
   );
 }
 
-function writeText({ order, transaction }: Write, kind: Finding['kind']): string {
+function writeText({ order, transaction }: Write, { kind, mayBeUncommitted }: Finding): string {
+  if (order === 'committed' && mayBeUncommitted === true) return 'written, perhaps committed';
   if (order === 'started') return 'started, not awaited';
   if (kind === 'phantom-event') return transaction === null ? 'committed' : 'written';
   return { committed: 'committed', pending: 'written, not committed yet', after: 'written afterwards' }[order];
 }
 
-function crashText({ kind, stage, protection }: Finding, event: string): string {
+function crashText({ kind, stage, protection, mayBeUncommitted }: Finding, event: string): string {
   if (protection === 'gap') return `a crash here still loses ${event}`;
   if (protection === 'conditional') return `a crash here loses ${event} only in a run whose write commits early`;
   if (stage !== 'legacy') return `a crash here loses nothing: ${event} is in the outbox`;
+  if (mayBeUncommitted === true) return `if committed, a crash here loses ${event}`;
   return kind === 'lost-event'
     ? `a crash here loses ${event}, and no log says so`
     : `a failure here leaves ${event} announced, and nothing saved`;

@@ -53,3 +53,13 @@ test('a root service beside a package, with a health check and a transaction on 
   expect(outputs[1]).not.toContain("gains the field 'eventId'");
   expect(await run('inbox Visits.greet --write')).toContain('modified src/visits.ts');
 });
+
+test("a write that only sometimes joins the request's transaction is not called committed", async () => {
+  const write = `const save = (on) => on('visits').insert({ id: 1 });
+    if (req.query.together) await save(req.db);
+    else await db.transaction((own) => save(own));`;
+  const cwd = temporaryProject({ ...files, 'src/visits.ts': files['src/visits.ts'].replace(/await \(req.*/, write) });
+  const { stdout } = await outboxify(['scan'], { cwd });
+  expect(stdout).toContain('perhaps committed');
+  expect(stdout).not.toMatch(/\d {2}committed/);
+});

@@ -315,6 +315,7 @@ function toFinding(
     stage,
     ...withSeparateWrites(protection, hasSeparateWrites),
     ...(hasSeparateWrites && { hasSeparateWrites }),
+    ...(isLost && decisive.some((pair) => isPendingInAnotherRun(pair, pairs)) && { mayBeUncommitted: true }),
     ...(logWrites !== undefined && { logWrites }),
     ...(isShortcut && { bypassesOwnOutbox: true }),
     severity:
@@ -335,13 +336,18 @@ function toFinding(
 }
 
 /** Whether a write is taken for committed at once as nobody knows the handle that it is given, and another entry that gets there has a transaction open. */
-function isOpenAfterAll({ write: { effect, transaction }, order }: Pair, pairs: readonly Pair[]): boolean {
+function isOpenAfterAll(pair: Pair, pairs: readonly Pair[]): boolean {
+  const { effect, transaction } = pair.write;
   return (
-    order === 'committed' &&
+    pair.order === 'committed' &&
     transaction === null &&
     (effect.isHandedIn || isOnlyDeclared(effect.transaction)) &&
-    pairs.some((other) => other.order === 'pending' && spanKey(other.write.effect.span) === spanKey(effect.span))
+    isPendingInAnotherRun(pair, pairs)
   );
+}
+
+function isPendingInAnotherRun({ write: { effect } }: Pair, pairs: readonly Pair[]): boolean {
+  return pairs.some((other) => other.order === 'pending' && spanKey(other.write.effect.span) === spanKey(effect.span));
 }
 
 /** Whether a write is committed by itself while the transaction is open that the event tells of: `tx.order.create(…)`, `db.auditLog.create(…)`, and then the event, before the one is committed. */

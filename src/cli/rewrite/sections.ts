@@ -302,6 +302,8 @@ function describeRisks(findings: readonly Finding[], quote: Quote): readonly str
 
 function risk(finding: Finding, events: string, quote: Quote): string {
   const handler = quote(finding.handler.name);
+  if (finding.mayBeUncommitted === true && finding.stage === 'legacy')
+    return `Today ${handler} publishes ${events} before or after its write commits, depending on the run. A crash or a rollback can leave one without the other.`;
   if (finding.kind === 'phantom-event')
     return `Today ${handler} publishes ${events} before its write is committed. If the write fails, subscribers act on something that never happened.`;
   if (finding.protection === 'gap')

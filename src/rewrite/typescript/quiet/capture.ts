@@ -114,6 +114,15 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   // The runtime would take a transaction of work that nothing awaits for the handler's, and drop the message with it.
   const ignoresTransactions = keepsPhantoms || (!sendsInTransaction && startsOtherWork(draft));
   if (isInOuterTransaction || ignoresTransactions) fields.push(`inTransaction: ${String(!ignoresTransactions)}`);
+  if (isInOuterTransaction && !ignoresTransactions) {
+    if (findings.some(({ kind }) => kind === 'lost-event'))
+      verdict.notes.add(
+        "A send waits for the caller's commit only if the last query before it ran in that transaction.",
+      );
+  } else if (findings.some(({ mayBeUncommitted }) => mayBeUncommitted))
+    verdict.notes.add(
+      "The send does not wait for a caller's transaction. If that rolls back, the event is sent without its write, as today.",
+    );
   return { events, failedSend, ...spellScope(state, events, fields) };
 }
 
@@ -179,7 +188,7 @@ function checkSend(state: ScopeState, send: Send): void {
   verdict.notes.addAbout(
     describe(step.call),
     (calls) =>
-      `A message that was sent inside a transaction now follows the commit: ${calls}. A failed send no longer rolls that transaction back: it is logged, and the message stays in the outbox.`,
+      `A message that was sent inside a transaction now follows the commit: ${calls}. A failed send does not roll that transaction back: it is logged, and the message stays in the outbox.`,
   );
 }
 
