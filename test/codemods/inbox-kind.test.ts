@@ -134,16 +134,30 @@ test('claims compile in a strict project', async () => {
     module: 'node16',
     types: ['node'],
   };
+  const bodies = [
+    '%',
+    'try { % } catch (error) { console.error(error); throw error; }',
+    "switch (to.id) { case 'a': % default: throw new Error('unknown'); }",
+  ];
+  const results = [
+    [": Promise<{ state: 'sent' }>", "{ state: 'sent' }"],
+    [": Promise<'sent' | undefined>", "'sent'"],
+    ['', 'true'],
+  ];
+  const methods = bodies.flatMap((body, row) =>
+    results.map(
+      ([type, value], column) => `  @EventPattern('mail${row}${column}')
+  async mail${row}${column}(@Payload() to: { id: string })${type} {
+    ${body.replace('%', `await fetch(to.id); return ${value};`)}
+  }`,
+    ),
+  );
   const source = `import { Ctx, EventPattern, Payload, RmqContext } from '@nestjs/microservices';
 import type { Channel } from 'amqplib';
 import './db';
 
 export class Mails {
-  @EventPattern('typed')
-  async typed(@Payload() to: { id: string }): Promise<{ state: 'sent' }> {
-    await fetch(to.id);
-    return { state: 'sent' };
-  }
+${methods.join('\n')}
 
   @EventPattern('acks')
   async acks(@Payload() to: { id: string }, @Ctx() context: RmqContext): Promise<void> {
@@ -157,11 +171,11 @@ export class Mails {
   const files = { 'tsconfig.json': JSON.stringify({ compilerOptions }), 'src/mails.ts': source };
   const { cwd, run } = await inboxProject(files, { packages: ['@nestjs/microservices', 'typescript'] });
   symlinkSync(path.join(root, 'node_modules'), path.join(cwd, 'node_modules'), 'junction');
-  for (const name of ['Mails.typed', 'Mails.acks']) {
-    const { reasons, notes } = await run('inbox', name, '--write');
-    expect(reasons).toEqual([]);
-    expect(notes.join()).not.toContain('Types were not checked');
-  }
+  const all = await run('inbox', '--all');
+  expect(all.results.map(({ status }) => status)).toEqual(Array(methods.length + 1).fill('ready'));
+  const { outcome, notes } = await run('inbox', 'Mails.acks', '--write');
+  expect(outcome).toBe('written');
+  expect(notes.join()).not.toContain('Types were not checked');
 });
 
 test.each([

@@ -12,6 +12,7 @@ import { alwaysExits, findExits } from '../../shared/values/exits.js';
 import { findDoneCallback } from '../broker-answers.js';
 import { checkReturnedValue } from './outcome.js';
 import { findFloatingPromise, refuseAnswer, type ClaimRegion, type Work } from './region.js';
+import { readDeclaredResult } from '../result.js';
 
 interface Claim extends ClaimRegion {
   readonly consumer: string;
@@ -43,7 +44,10 @@ export function writeClaim(work: Work, claim: Claim, { edits, verdict }: Tools):
   const isReturned = first === undefined || endsBranch || returns.some(({ expression }) => expression !== undefined);
   const resultType = isReturned && done === null ? checkReturnedValue(work, verdict) : null;
   // Without its type, a callback that returns on only some paths fails `noImplicitReturns`.
-  const keepsType = isReturned && first !== undefined && isAsync(fn) && !alwaysExits(rest.at(-1) ?? first);
+  // And unless the result is cast, a literal that it returns is widened.
+  const mayWiden = resultType === null && !/^(?:void|any|unknown)$/.test(readDeclaredResult(fn).promised ?? 'any');
+  const keepsType =
+    isReturned && isAsync(fn) && (mayWiden || (first !== undefined && !alwaysExits(rest.at(-1) ?? first)));
   const annotation = keepsType && fn.type !== undefined ? `: ${fn.type.getText()}` : '';
   // Bull gives an error that is thrown at once to the job, so such work has to stay as it is.
   const keyword = isAsync(fn) ? 'async ' : '';
@@ -52,7 +56,8 @@ export function writeClaim(work: Work, claim: Claim, { edits, verdict }: Tools):
     const options = answering === null ? [] : [answering.option];
     const list = [quoted(style, consumer), message, ...options, callback.replace('async () =>', () => head)];
     const call = `skipDuplicates(${list.join(', ')})`;
-    return resultType === null ? call : `${call} as Promise<${resultType}>`;
+    // The parentheses keep the cast inside an `await`.
+    return resultType === null ? call : `(${call} as Promise<${resultType}>)`;
   };
   edits.need(fn, 'skipDuplicates', 'skip-duplicates');
   if (first === undefined || !isStatementList(first.parent)) wrapExpression(edits.set, body, toCall);
