@@ -21,22 +21,22 @@ export function findDatabaseVariable(workspace: Workspace, root: string): string
 }
 
 /** Calls that open a connection: they take the address as their first argument, or among their options. */
-const clients = String.raw`\b(?:new\s+(?:\w+\.)?(?:DataSource|Sequelize|Pool|Client|MongoClient|Prisma\w+)|(?:TypeOrm|Sequelize|Mongoose|MikroOrm)Module\.forRoot|MikroORM\.init|mongoose\.connect|createPool|createConnection|postgres|drizzle|knex|neon)\(`;
+const clients = String.raw`\b(?:new\s+(?:\w+\.)?(?:DataSource|Sequelize|Pool|Client|MongoClient|Prisma\w+)|(?:TypeOrm|Sequelize|Mongoose|MikroOrm)Module\.forRoot(?:Async)?|MikroORM\.init|mongoose\.connect|createPool|createConnection|postgres|drizzle|knex|neon)\(`;
 const asArgument = new RegExp(String.raw`${clients}\s*$`);
 const amongOptions = new RegExp(clients);
 /** Options by themselves name the kind of database. */
 const databaseOption = new RegExp(
   String.raw`\b(?:type|dialect|client|provider)['"]?\s*:\s*['"](?:${[...Object.keys(databaseTypes), 'pg', 'mysql2', 'mongodb'].join('|')})['"]`,
 );
-/** An argument or an option that begins with a variable, and does not just compare it. */
+/** An argument or an option that begins with a variable, also through Nest's `ConfigService`, and does not just compare it. */
 const fromVariable =
-  /(\(|\b(?:url|connectionString|uri|clientUrl|connection)['"]?\s*:)\s*process\.env(?:\.|\[['"])(\w+)(?!\w|(?:['"]\])?\s*(?:[=!]==?|\?(?![?.])))(?:['"]\])?/g;
+  /(\(|\b(?:url|connectionString|uri|clientUrl|connection)['"]?\s*:)\s*(?:process\.env(?:\.|\[['"])|[\w.]*[cC]onfigService\.get(?:OrThrow)?(?:<\w+>)?\(['"](?=[A-Z][A-Z\d_]*['"]\)))(\w+)(?!\w|(?:['"][\])])?\s*(?:[=!]==?|\?(?![?.])))(?:['"][\])])?/g;
 /** So many characters before and behind it tell what an option belongs to: bundles are long. */
 const reach = 4_000;
 
 export function variablesIn(file: string, text: string): readonly string[] {
   if (file.endsWith('.prisma')) return /\burl\s*=\s*env\("(\w+)"\)/.exec(datasourceIn(text) ?? '')?.slice(1) ?? [];
-  if (!text.includes('process.env')) return [];
+  if (!/process\.env|onfigService/.test(text)) return [];
   const code = text.replaceAll(/^[ \t]*\/\/.*$/gm, '');
   return [...code.matchAll(fromVariable)].flatMap(({ 0: whole, 1: place = '', 2: name = '', index }) => {
     const before = withoutClosed(code.slice(Math.max(0, index - reach), index));

@@ -17,6 +17,18 @@ async function init(files: Record<string, string>) {
   return { cwd, services, guessed: guesses?.map(({ field }) => field) };
 }
 
+test.each([
+  ["configService.getOrThrow<string>('STORE_URI')", 'STORE_URI'],
+  ["configService.get('store.uri')", 'DATABASE_URL'],
+  ["configService.get('STAGE') === 'dev' ? local : remote", 'DATABASE_URL'],
+])('the address %s is read from %s', async (value, variable) => {
+  const { services } = await init({
+    'package.json': manifest('desk', 'mongoose', 'bullmq'),
+    'src/store.ts': `MongooseModule.forRootAsync({ useFactory: (configService) => ({ uri: ${value} }) });`,
+  });
+  expect(services).toEqual([`mongodb  ${variable}`]);
+});
+
 describe('a service with two data sources', () => {
   const project = {
     'package.json': manifest('kiln', 'typeorm', 'pg', 'mysql2', 'amqplib'),
