@@ -38,6 +38,8 @@ export interface TableFacts {
   readonly migration: string | null;
   /** Whether the generated code beside it is there. */
   readonly hasCode: boolean;
+  /** Set on MongoDB. */
+  readonly isCollection?: true;
 }
 
 export interface ServiceFacts {
@@ -199,7 +201,7 @@ function tableFacts(
       : sources.find((source) => createsTable(source, tables[role]));
   const hasCode =
     service.orm === 'doctrine' ? hasSymfonyCode(workspace, service, role) : hasTableCode(workspace, service, role);
-  return { migration: migration?.file ?? null, hasCode };
+  return { migration: migration?.file ?? null, hasCode, ...(service.database === 'mongodb' && { isCollection: true }) };
 }
 
 /** A collection is made by a migration of migrate-mongo, or by a function that the service calls when it starts. */

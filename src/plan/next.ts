@@ -77,7 +77,8 @@ export function describeRest({ handlers, figures }: ProjectFacts): string {
     ...describe('conditional', `a gap only in a run whose write commits early.${advice}`),
   ];
   const later = `${SECOND_HALF} They start with a relay, which can take over all sending.`;
-  if (limits.length === 0) return `Recovery protects the rewritten handlers, so they need nothing more. ${later}`;
+  if (limits.length === 0)
+    return `Once deployed as their commits describe, the rewritten handlers need nothing more. ${later}`;
   return `Recovery sends what the rewritten handlers have stored. ${limits.join(' ')} ${later}`;
 }
 

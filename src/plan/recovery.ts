@@ -22,9 +22,11 @@ export function isProtected({ stage, service, storedTypes }: HandlerState, facts
 
 /** Returns what the live figures of a service show against its recovery. */
 export function findRecoveryProblem(facts: ProjectFacts, service: string): string | null {
-  const { recovery = null } = serviceFacts(facts, service) ?? {};
+  const { recovery = null, config } = serviceFacts(facts, service) ?? {};
   const outbox = facts.figures.get(service)?.outbox;
   if (recovery === null || outbox === undefined) return null;
+  if (outbox === null && config?.database === 'mongodb')
+    return "the outbox's indexes have not been created in this database";
   if (outbox === null) return 'recovery protects nothing in this database until the migration has run there';
   const isOverdue = outbox.missed.count > 0 && (outbox.oldestPendingSeconds ?? 0) > OVERDUE_SECONDS;
   return isOverdue && outbox.missed.count === outbox.pending.count

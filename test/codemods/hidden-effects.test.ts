@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { toSourcePath } from '../../src/workspace/runtime-modules.js';
 import { outboxify } from '../cli/in-process.js';
-import { closedProject, script } from './publish-kit.js';
+import { project, closedProject, script } from './publish-kit.js';
 
 // These tests are about verdicts. test/services/oracle-concurrent.test.ts runs the cache and the unique keys on real databases.
 
@@ -248,6 +248,8 @@ it('says that fields which it cannot see are stored in plain text', async () => 
     whole: 'await tell(flag);',
     spread: "await queue.add('lent', { ...flag, id });",
     row: "const [user] = await db('users').where({ id });\n  await queue.add('lent', { user });",
+    optional: 'await tell({ ...(flag ? { id } : {}), ...(flag && { id }) });',
+    passedOn: 'await tell({ id, payload: flag.payload });',
     listed: 'await tell({ id, title: flag.title });',
   };
   const { run } = await closedProject(script(`${queue}\nconst tell = (data) => queue.add('told', data);`, bodies), [
@@ -256,7 +258,19 @@ it('says that fields which it cannot see are stored in plain text', async () => 
   const noted = [];
   for (const name of Object.keys(bodies))
     if (JSON.stringify(await run('rewrite', name, '--to', 'dual-publish')).includes('in plain text')) noted.push(name);
-  expect(noted).toEqual(['whole', 'spread', 'row']);
+  expect(noted).toEqual(['whole', 'spread', 'row', 'passedOn']);
+});
+
+it('does not promise that an event in a catch commits with the write that has failed', async () => {
+  const writes = "await db('loans').insert({ id }); await db('fees').insert({ id });";
+  const bodies = {
+    onFailure: `try { ${writes} } catch (error) { await queue.add('failed', { id }); }`,
+    onSuccess: `${writes} await queue.add('lent', { id });`,
+  };
+  const { run } = await project(script(queue, bodies), ['bullmq']);
+  const said = async (name) => (await run('rewrite', name, '--to', 'dual-publish')).notes.join();
+  expect(await said('onFailure')).toMatch(/^(?!.*'fees').*stored by itself/);
+  expect(await said('onSuccess')).toMatch(/^(?!.*stored by itself).*'fees'/);
 });
 
 it.each([

@@ -133,9 +133,9 @@ it('does not call a handler protected while no code offers its client', async ()
   const { cwd, agree, read, write } = await project(files, ['kafkajs']);
   await agree('lend');
   const status = async () => (await outboxify(['status'], { cwd })).stdout.replace(/\s+/g, ' ');
-  expect(await status()).toContain('Recovery protects the rewritten handlers');
+  expect(await status()).toContain('the rewritten handlers need nothing more');
   write('src/loans.js', read('src/loans.js').replace(/^recoverWith\(.*\n/m, ''));
   const without = await status();
-  expect(without).not.toContain('Recovery protects the rewritten handlers');
+  expect(without).not.toContain('the rewritten handlers need nothing more');
   expect(without).toContain("recoverWith('kafka', (send) => send(client))");
 });

@@ -102,9 +102,7 @@ export function migrationSummary(
     ...(configFile === undefined ? [] : [describeConfig(configFile, quote)]),
     ...(runtime === undefined
       ? []
-      : [
-          `${quote(`${runtime}/`)} is generated and not yours to maintain; its README says what it guarantees. Review the other files.`,
-        ]),
+      : [`${quote(`${runtime}/`)} is generated and not yours to maintain. Review the other files.`]),
     'outboxify has not changed the database. Run any new migration before you deploy code that uses the table.',
     ...notes,
   ]);

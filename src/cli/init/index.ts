@@ -34,6 +34,7 @@ import { usesPackage } from '../../workspace/runtime-package.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { installedSchema } from '../../workspace/package.js';
 import { usesBundle } from '../../workspace/bundle.js';
+import { listSubjects } from '../../core/note.js';
 
 /** `outboxify init`: detects, and writes `outboxify.json`. With `--force`, services are detected anew and the rest is kept. */
 export async function runInit(options: InitOptions): Promise<ExitCode> {
@@ -110,6 +111,8 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     return exitCode.ok;
   }
   printServices(workspace, services, { out, file, stacks, guesses });
+  const others = changes.map((change) => change.file).filter((each) => each !== file);
+  if (others.length > 0) out.print(`Also wrote ${printable(listSubjects(others))}.`);
   for (const service of services)
     for (const note of [...databaseNotes(workspace, service, file), ...messengerNotes(workspace, service)])
       out.note(note);
@@ -201,6 +204,7 @@ function suggestWrappers(
   );
   for (const call of unresolved.slice(0, 5))
     out.print(`  ${printable(`${call.file}:${call.line}`)}  ${printable(call.text)}`);
+  if (unresolved.length > 5) out.print(`  and ${unresolved.length - 5} more`);
 }
 
 function facts(

@@ -94,7 +94,7 @@ export function describeEdits(
       ]
     : [];
   const tests = joinedIn.filter(isTestFile);
-  const ofTests = `Tests make their own connection in ${tests.map(quote).join(', ')}. Run the migration on their database too.`;
+  const ofTests = `Tests make their own connection in ${tests.map(quote).join(', ')}. Run the migration on the database of these and any other tests too.`;
   return [
     `This edits your code: ${joinedIn.map(quote).join(', ')} ${joinedIn.length === 1 ? 'passes' : 'pass'} the database connection to joinPool, so that the queries of a rewritten handler can share the outbox's transaction.`,
     ...(tests.length === 0 ? [] : [ofTests]),

@@ -92,7 +92,7 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
   if (notes.some(({ kind }) => kind === 'next'))
     out.note(`Next, on each branch: ${invocation} prove -- <your test command>`);
   if (left > 0) out.note(`${left} more to go. Run the command again to continue.`);
-  if (!wantsCommit(options))
+  if (!wantsCommit(options) && rows.some(({ status }) => status !== 'refused'))
     out.note("Nothing was written. Add '--branch' for one branch each, or '--pr' for one pull request each.");
 }
 

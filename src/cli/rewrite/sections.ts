@@ -91,7 +91,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
   const losses = [
     ...describeCrash(change, prepared, quote),
     ...followUps(prepared, quote, 'guess', 'unrecovered'),
-    ...(addsOption(prepared, 'withdraw') ? ['An outage of the broker loses the event, as today.'] : []),
+    ...(addsOption(prepared, 'withdraw') ? ['A send that fails loses the event, as today.'] : []),
   ];
   return [
     { title: 'Limits', lines: followUps(prepared, quote, 'limit') },
@@ -228,7 +228,7 @@ function describeRecovery({ hasRelay, hasConnector, recovery }: HandlerChange, p
   const isUsed = recovery != null && !hasRelay && hasConnector !== true && isQuiet(prepared);
   return isUsed
     ? [
-        'Recovery runs in this service, and polls the table for unsent events. A row keeps the whole message until recovery deletes it, by default 14 days after its send.',
+        'Recovery runs in this service, and polls the table for unsent events. A row keeps the whole message, with any secret in it, until it is deleted, by default 14 days after its send.',
       ]
     : [];
 }
@@ -389,6 +389,8 @@ function tableLine(
   without: string,
 ): string {
   const migration = table?.migration ?? null;
+  if (table?.isCollection === true)
+    return `The indexes of the ${role} collection of ${quote(service)}${migration === null ? '' : `, from ${quote(migration)}`}. MongoDB 4.4 and later create a missing collection by themselves, but not its indexes.`;
   return `The ${role} table of ${quote(service)}${migration === null ? '' : `: run the migration ${quote(migration)}`}. Without the table, ${without}.`;
 }
 

@@ -281,7 +281,7 @@ function handlerLines({ handlers, ...facts }: ProjectFacts, style: TextStyle): r
     const gate = isAtRest(handler, { handlers, ...facts }) ? protection : waiting;
     const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
     const below = proof === undefined ? '' : `\n${' '.repeat(18)}proof: ${proofSentence(proof, printable)}`;
-    return `  ${pad(stageLabel(handler.stage), 13)} ${pad(printable(handler.label), width)}  ${printable(handler.namedEvents.map(({ label }) => label).join(', '))}${gate}${below}`;
+    return `  ${pad(stageLabel(handler.stage), 13)} ${pad(printable(handler.label), width)}  ${printable(listMessages(handler))}${gate}${below}`;
   });
   return [style.bold('handlers'), ...lines, ''];
 }
@@ -417,4 +417,10 @@ function protectionLines(handlers: readonly HandlerState[]): readonly string[] {
       name === 'all-writes' ? `${own.length} of ${handlers.length} handlers` : own.map(({ label }) => label).join(', ');
     return own.length === 0 ? [] : `${name}: ${named} (${meaning})`;
   });
+}
+
+/** One publish with several possible job names sends only one of them. */
+function listMessages({ namedEvents, findings }: HandlerState): string {
+  const labels = namedEvents.map(({ label }) => label).join(', ');
+  return findings.some(({ publish }) => (publish.jobs?.length ?? 0) > 1) ? `some of: ${labels}` : labels;
 }

@@ -114,7 +114,7 @@ export function migrateMongoStyle(found: FoundTool, project: ToolProject): Scrip
 /** What a service passes to the function of `writeCreation`. TypeORM has its own copy of the driver's types. */
 const creationArguments = {
   mongodb: 'client.db()',
-  mongoose: 'mongoose.connection',
+  mongoose: 'YourModel.db',
   typeorm: 'dataSource.mongoManager.mongoQueryRunner.databaseConnection.db()',
 };
 

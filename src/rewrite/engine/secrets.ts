@@ -53,5 +53,5 @@ export function describeHashedValues(message: string, values: readonly string[])
 }
 
 export function describeUnseenFields(values: string): string {
-  return `The fields of ${values} cannot be seen. The outbox stores them in plain text.`;
+  return `The fields of ${values} cannot be seen by outboxify, so check them for secrets. The outbox stores the whole message in plain text.`;
 }

@@ -179,7 +179,7 @@ export function describeProtection(protection: Protection, place: string): Note 
   if (protection === 'conditional') return describeConditions([place], []);
   const meanings = {
     'all-writes': 'A crash leaves all writes up to the publish with their event, or none.',
-    'last-write': `The event commits together with the last write that runs before it${place === '' ? '' : `: ${place}`}. The event is not tied to an earlier write, so a crash can leave that write without it, as today.`,
+    'last-write': `The event commits together with the last write that runs before it${place === '' ? '' : `: ${place}`}. If a run has earlier writes, a crash can leave those without the event, as today.`,
     gap: `A crash between the write and its publish, where ${place} runs, loses the event, as today.`,
   };
   return note('protection', `Protection: ${protection}. ${meanings[protection]}`);
@@ -206,5 +206,5 @@ export function describeOtherGap(cause: string | null): Note {
 /** The first thing to know about a scope with `recover`. */
 export const OUTAGE_FAILS_NO_REQUEST = note(
   'outage',
-  'An outage of the broker does not fail this request or job: the error is logged, the handler goes on, and recovery sends the event later. It comes twice if the failed send arrives after all.',
+  'An outage of the broker does not fail this request or job: the error is logged, the handler goes on, and recovery sends the event later. It can come twice if the failed send arrives after all.',
 );

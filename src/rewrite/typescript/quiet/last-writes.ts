@@ -4,6 +4,8 @@ import { describe, isInFrame, levelsOf } from '../shared/code/steps.js';
 import { listLaterHookWrites, type MessageCoverage } from './protection.js';
 import type { Part } from './regions.js';
 import { describeHook } from './triggered-hooks.js';
+import { isInCatch } from '../shared/trace/flow.js';
+import { note, type Note } from '../../../core/note.js';
 
 /**
  * Names each write by the handler's own call that leads to it, which is the one that the patch shows. Where a hook
@@ -15,7 +17,7 @@ export function describeLastWrites(parts: readonly Part[]): string {
   for (const { draft, protections } of parts) {
     const { state, coverage } = draft;
     const pairs = coverage.messages
-      .filter(({ send }) => protections.get(send.step) === 'last-write')
+      .filter(({ send }) => protections.get(send.step) === 'last-write' && !isInCatch(send.step))
       .flatMap((message) => message.lastWrites.map((write) => ({ write, publish: message.send.step })));
     for (const { write, publish } of pairs) {
       const inHooks = listLaterHookWrites(state, write, publish).toReversed();
@@ -47,4 +49,15 @@ export function describeUnchangedProtection(parts: readonly Part[]): string | nu
   if (first === undefined || !messages.every(commitsInHelper)) return null;
   const call = describe(levelsOf(first.send.step).at(-1)?.node ?? first.send.step.call);
   return `${call} already stores the event with a write of its own, so this scope protects nothing more: it only marks the handler as migrated. To commit this handler's write with the event too, rewrite it with '--answer gap=close' instead.`;
+}
+
+/** A `catch` can be reached before any write, or after a failed one, whose predecessors have committed by then. */
+export function findCatchNotes(parts: readonly Part[]): readonly Note[] {
+  const calls = parts
+    .flatMap(({ draft }) => draft.sends)
+    .filter(({ step }) => isInCatch(step))
+    .map(({ step }) => describe((levelsOf(step).at(-1) ?? step).node));
+  if (calls.length === 0) return [];
+  const text = `${listAlternatives(calls)} publishes in a 'catch'. If no write has succeeded just before, that event is stored by itself, and a crash until then loses it, as today.`;
+  return [note('limit', text)];
 }

@@ -36,7 +36,7 @@ import { hasIdInBody } from '../shared/rules/id-place.js';
 import { checkReplicaSet } from '../shared/rules/mongodb-rules.js';
 import { checkDatabase } from '../shared/rules/service-rules.js';
 import { writeScope } from './capture.js';
-import { describeLastWrites, describeUnchangedProtection } from './last-writes.js';
+import { findCatchNotes, describeLastWrites, describeUnchangedProtection } from './last-writes.js';
 import { chooseParts } from './parts.js';
 import { planPublishFirst } from './publish-first.js';
 import { findPublisher } from './publishers.js';
@@ -104,6 +104,7 @@ export function planQuietly(
   );
   if (verdict.reasons.length === 0) for (const note of bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
   for (const note of findWriteConcernNotes(code)) verdict.notes.add(note);
+  if (protection !== 'gap') for (const note of findCatchNotes(parts)) verdict.notes.add(note);
   verdict.notes.add(() => describeUnchangedProtection(parts));
   const place = protection === 'gap' ? gapCalls[0] : describeLastWrites(weakestParts);
   let statement = describeOtherGap(cause);

@@ -31,7 +31,7 @@ export const OUTAGE_OF_ANY_CLIENT = toNote('unknown');
 function toNote(kind: Kind): Note {
   return note(
     'outage',
-    `${OPENINGS[kind]} the error is logged, the handler goes on, and recovery sends the event later, even if the request then fails. It comes twice if the failed send arrives after all.`,
+    `${OPENINGS[kind]} the error is logged, the handler goes on, and recovery sends the event later, even if the request then fails. It can come twice if the failed send arrives after all.`,
   );
 }
 

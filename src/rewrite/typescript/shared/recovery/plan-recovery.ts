@@ -176,7 +176,7 @@ function fallBack(state: State, route: RouteToRecover['route'], step: PublishSte
   const publisher = throughPublisher(code, route);
   const takesNewest = canTakeNewest(code, step);
   if (publisher !== null) {
-    const otherwise = takesNewest ? ` Without that, ${NEWEST}` : '';
+    const otherwise = takesNewest ? ` If the environment lacks that setting, ${NEWEST}` : '';
     const needs = publisher.variables.length === 0 ? "the SDK's usual settings" : publisher.variables.join(' and ');
     verdict.notes.addAbout(`'${file}'`, (files) =>
       note(

@@ -84,6 +84,9 @@ function findRecords(code: Code, part: Part, depth: number): readonly EmbeddedRe
   const within = (inner: ts.Node, isWhole = part.isWhole): readonly EmbeddedRecord[] =>
     findRecords(code, { node: inner, frame, isWhole }, depth + 1);
   if (ts.isLiteralExpression(node) || ts.isTemplateExpression(node)) return [];
+  if (ts.isConditionalExpression(node)) return [node.whenTrue, node.whenFalse].flatMap((each) => within(each));
+  if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.AmpersandAmpersandToken)
+    return within(node.right);
   if (ts.isArrayLiteralExpression(node)) return node.elements.flatMap((each) => within(each));
   if (ts.isObjectLiteralExpression(node))
     return node.properties.flatMap((each) => {
@@ -113,7 +116,7 @@ function findCopiedRow(node: ts.Node): ts.Expression | null {
 /** Whether the value of a field appears to have fields of its own, as a row or the body of a request does. */
 function isRecord(node: ts.Node): boolean {
   if (ts.isAwaitExpression(node)) return true;
-  if (!ts.isIdentifier(node)) return /\.(?:body|data|rows(?:\[0\])?)$/.test(node.getText());
+  if (!ts.isIdentifier(node)) return /\.(?:body|data|payload|rows(?:\[0\])?)$/.test(node.getText());
   const variable = findVariable(node, node.text);
   if (variable === null || isIdName(node.text)) return false;
   const declaration = ts.isBindingElement(variable) ? ts.walkUpBindingElementsAndPatterns(variable) : variable;

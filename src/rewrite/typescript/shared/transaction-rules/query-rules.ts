@@ -146,7 +146,7 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
   if (lost !== null || (isUnstarted && use.kind === 'discarded'))
     return verdict.refuse(
       'write-not-awaited',
-      `Nothing waits for ${describe((lost ?? step).node)}, so its query may run after the transaction. Await it where it stands.`,
+      `outboxify cannot tell that the query of ${describe((lost ?? step).node)} ends before the transaction does. Await that query directly.`,
     );
   if (isUnstarted && use.kind === 'returned' && !isAsync(step.frame.fn) && !code.isJoined) {
     const builder = code.callersOf(step.frame.fn).find((call) => useOf(call).kind === 'value');
