@@ -6,6 +6,7 @@ import { type ModuleResolver } from '../ir/modules.js';
 import { filesIn, type Workspace } from '../workspace/workspace.js';
 import { parseOnce } from './edits.js';
 import { parseJson, property } from './style.js';
+import { hasTestName } from '../workspace/paths.js';
 
 export type TypeDeclaration = ts.ClassDeclaration | ts.InterfaceDeclaration;
 
@@ -168,6 +169,7 @@ export function isSource(file: string): boolean {
 export function isTestFile(file: string): boolean {
   return (
     /(?:^|\/)(?:tests?|__tests__|__mocks__|e2e|spec)\//.test(file) ||
-    /\.(?:spec|test|e2e-spec|mock)\.[cm]?[jt]sx?$/.test(file)
+    hasTestName(file) ||
+    /\.mock\.[cm]?[jt]sx?$/.test(file)
   );
 }

@@ -9,6 +9,7 @@ import { findCodeFile } from '../scaffold/common/language.js';
 import { literalOf } from '../scaffold/node/routes.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { gateReason } from './reasons.js';
+import { hasTestName } from '../workspace/paths.js';
 
 /** A route through a Nest client on which `sent` does not prove that a broker has stored the message. */
 export interface UnconfirmedRoute {
@@ -101,7 +102,7 @@ function findRegistrations(project: Project, service: ServiceConfig, token: stri
     for (const file of new Set(
       ['Client', 'Transport', 'provide'].flatMap((word) => project.filesMentioning(word, root)),
     )) {
-      const source = /\.(?:spec|test|e2e-spec)\.\w+$/.test(file) ? null : project.source(file);
+      const source = hasTestName(file) ? null : project.source(file);
       if (source === null) continue;
       walk(source, (node) => {
         const key = ts.isObjectLiteralExpression(node) ? (valueOf(node, 'provide') ?? valueOf(node, 'name')) : null;

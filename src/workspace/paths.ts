@@ -17,7 +17,12 @@ export function isDeclaration(file: string): boolean {
 
 /** Whether a file belongs to tests, which set up something else than the project runs. */
 export function isOfTests(file: string): boolean {
-  return /(?:^|\/)(?:tests?|e2e|__tests__)\/|\.(?:test|spec|e2e-spec)\./.test(file);
+  return /(?:^|\/)(?:tests?|e2e|__tests__)\//.test(file) || hasTestName(file);
+}
+
+/** True for `order.spec.ts`, `order.int-spec.ts` and `order.test.unit.js`, but not for `ab-test.ts` or `api.latest.ts`. */
+export function hasTestName(file: string): boolean {
+  return /\.(?:[\w-]*spec|(?:[\w-]+-)?test|e2e)\./.test(file);
 }
 
 /** Matches a path with a segment that is empty, `.` or `..`. */

@@ -212,6 +212,18 @@ describe('the first set-up', () => {
     expect(stdout).toContain("Tests make their own connection in 'tests/testing.module.ts'.");
   });
 
+  it('does not count the pools of tests, whatever their files are called', async () => {
+    const other = "import { Pool } from 'pg';\nconst pool = new Pool({ database: 'other' });\n";
+    const names = ['int-spec', 'integration-test', 'spec.unit', 'ispec', 'e2e'];
+    const { setUp, read } = project(['pg'], {
+      'src/db.ts': pool,
+      'src/orders.check.ts': `${other}describe('orders', () => {});\n`,
+      ...Object.fromEntries(names.map((name) => [`src/orders.${name}.ts`, other])),
+    });
+    await setUp();
+    expect(read('src/db.ts')).toContain('joinPool(');
+  });
+
   it.each([
     ['two pools', `${pool}export const db = new Pool({ database: 'other' });\n`, 'it makes several pools'],
     [

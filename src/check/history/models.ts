@@ -13,6 +13,7 @@ import { isOurs } from './follow.js';
 import { newModel, toLive } from './model.js';
 import { find, play } from './play.js';
 import type { Declared } from '../../tables/models/declared.js';
+import { hasTestName } from '../../workspace/paths.js';
 
 const ROLES: readonly TableRole[] = ['outbox', 'inbox'];
 /** Words that a file has which maps one of the tables, whatever that is called. */
@@ -34,7 +35,7 @@ export function modelProblems(workspace: Workspace, tables: TablesConfig): reado
     if (
       !/\.(?:prisma|php|xml|[cm]?[jt]s)$/.test(file) ||
       /(?:^|\/)(?:migrations?|tests?|__tests__|fixtures?|node_modules|vendor)\//i.test(file) ||
-      /\.(?:spec|test)\.\w+$/.test(file)
+      hasTestName(file)
     )
       return [];
     const text = workspace.read(file) ?? '';

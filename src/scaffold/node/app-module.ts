@@ -2,7 +2,7 @@ import path from 'node:path';
 import { ts } from '../../core/typescript.js';
 import type { ServiceConfig } from '../../core/config.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { isInFolder } from '../../workspace/paths.js';
+import { hasTestName, isInFolder } from '../../workspace/paths.js';
 
 /** The root module of a Nest application: its file, relative to the project root, and the exported class. */
 export interface AppModule {
@@ -14,10 +14,7 @@ export interface AppModule {
 export function findAppModule(workspace: Workspace, service: Pick<ServiceConfig, 'root'>): AppModule | null {
   const files = workspace
     .files()
-    .filter(
-      (file) =>
-        isInFolder(file, service.root) && /\.[cm]?ts$/.test(file) && !/\.(?:spec|test|e2e-spec)\.ts$/.test(file),
-    );
+    .filter((file) => isInFolder(file, service.root) && /\.[cm]?ts$/.test(file) && !hasTestName(file));
   for (const file of files) {
     if (file.includes('/outbox/relay/')) continue;
     const text = workspace.read(file) ?? '';

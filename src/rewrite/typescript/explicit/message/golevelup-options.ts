@@ -9,6 +9,7 @@ import { refuse } from '../../../engine/refusal.js';
 import { lineOf, walk } from '../../../../editing/ast.js';
 import { projectOf, type Declared, type Project } from '../../../../editing/project.js';
 import { findReachableNodes, propertyNameOf } from '../../../../editing/reachable.js';
+import { hasTestName } from '../../../../workspace/paths.js';
 
 /**
  * Refuses if golevelup's connection may have an option that changes every message. Its options often come from a
@@ -48,7 +49,7 @@ function findRegistrations(project: Project, root: string): readonly Declared<ts
 function nodesOfFilesWith(project: Project, word: string, root: string): readonly Declared<ts.Node>[] {
   const nodes: Declared<ts.Node>[] = [];
   for (const file of project.filesMentioning(word, root)) {
-    const source = /\.(?:spec|test|e2e-spec)\.\w+$/.test(file) ? null : project.source(file);
+    const source = hasTestName(file) ? null : project.source(file);
     if (source !== null) walk(source, (node) => void nodes.push({ file, node }));
   }
   return nodes;

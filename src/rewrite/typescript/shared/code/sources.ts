@@ -5,7 +5,7 @@ import type { ts } from '../../../../core/typescript.js';
 import { walk } from '../../../../editing/ast.js';
 import { isSource, isTestFile, type Project } from '../../../../editing/project.js';
 import { builtBy } from '../../../../frontends/typescript/built.js';
-import { isBuilt } from '../../../../frontends/typescript/sources.js';
+import { isBuilt, isTestSuite } from '../../../../frontends/typescript/sources.js';
 import { isInFolder } from '../../../../workspace/paths.js';
 import { filesIn } from '../../../../workspace/workspace.js';
 import type { Code } from './code.js';
@@ -25,7 +25,7 @@ const sourceAt = oncePerPair((project: Project, file: string): Source | null => 
   const listed = listedIn(project);
   if (!isSource(file) || isTestFile(file) || !listed.has(file) || isBuilt(file, listed)) return null;
   const text = project.text(file) ?? '';
-  return builtBy(file, text) === null ? { file, text } : null;
+  return builtBy(file, text) === null && !isTestSuite(text) ? { file, text } : null;
 });
 
 const knownImports = oncePerObject((_: Project) => new Map<string, readonly string[]>());

@@ -33,11 +33,19 @@ import { endsOf } from '../values/origins.js';
 
 const MAX_DEPTH = 4;
 
+function isInCommentLine(text: string, offset: number): boolean {
+  return /^\s*(?:\/\/|(?!.*\*\/)\/?\*)/.test(text.slice(text.lastIndexOf('\n', offset) + 1, offset));
+}
+
 /** Returns the file of each connection pool that a service makes. A place that runs more than once is listed twice. */
 export const findPools = oncePerService((code, orm: OrmRewriter): readonly string[] => {
   const isDuplicate = toDuplicatePoolTest(code);
   const matched = sourcesOf(code)
-    .flatMap(({ file, text }) => offsetsIn(text, orm).map((start) => ({ file, start })))
+    .flatMap(({ file, text }) =>
+      offsetsIn(text, orm)
+        .filter((start) => !isInCommentLine(text, start))
+        .map((start) => ({ file, start })),
+    )
     .filter(({ file }) => isLoadedAtRunTime(code, file))
     .flatMap(({ file, start }) => {
       const source = code.project.source(file);
