@@ -120,7 +120,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   inbox: {
     usage: 'inbox <subscriber> [flags]\n       outboxify inbox --all [flags]',
     about:
-      'Makes one subscriber skip the copies of an event. It claims each event before its work, or, if the work only queries and publishes, records it in the same transaction.\nName the subscriber by its function, its queue or topic, or file:line.',
+      'Makes one subscriber skip the copies of an event. It claims each event before its work, or, if the work only queries and publishes or the service does not call joinPool, records it in the same transaction.\nName the subscriber by its function, its queue or topic, or file:line.',
     examples: [
       'inbox PaymentsController.onOrderPlaced',
       'inbox PaymentsController.onOrderPlaced --write',

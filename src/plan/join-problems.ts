@@ -25,7 +25,7 @@ export function joinProblems(workspace: Workspace, service: ServiceConfig): read
       poolNotJoined,
       scope,
       `'${service.name}' has scopes and no joined pool, so each query below them needs its own 'enlist'.`,
-      `Run '${joinCommand(service)}' to join the pool and take those calls out.`,
+      `Run '${joinCommand(service)}'. It joins the pool and takes those calls out, or names the call that you have to add.`,
     );
   const router = findUnjoinedRouter(workspace, service);
   if (router !== null)

@@ -78,7 +78,7 @@ export function describeRest({ handlers, figures }: ProjectFacts): string {
   ];
   const later = `${SECOND_HALF} They start with a relay, which can take over all sending.`;
   if (limits.length === 0)
-    return `Once deployed as their commits describe, the rewritten handlers need nothing more. ${later}`;
+    return `Once deployed as their commits describe, the rewritten handlers need nothing more from outboxify. ${later}`;
   return `Recovery sends what the rewritten handlers have stored. ${limits.join(' ')} ${later}`;
 }
 

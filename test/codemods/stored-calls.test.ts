@@ -41,9 +41,9 @@ it('offers a stored call only where a row can repeat it, and recommends it only 
     asyncContext: ['gap as-is', 'await useContext();'],
     objectOfRequest: ['gap as-is', 'const desk = new Desk(flag); await desk.tell(id);'],
     closure: ['gap as-is', `async function own() { ${lookUp} ${send} } await own();`],
-    skipsQueued: ['entry behind', 'await unlessQueued(id);'],
-    skipsSeen: ['entry behind', 'await unlessSeen(id);'],
-    changesArgument: ['entry behind', 'await count({ count: 0 });'],
+    skipsQueued: ['entry state', 'await unlessQueued(id);'],
+    skipsSeen: ['entry state', 'await unlessSeen(id);'],
+    changesArgument: ['entry state', 'await count({ count: 0 });'],
     otherGap: ['gap as-is', `${lookUp} await tell(id);`],
   };
   const mapCases = (pick) => Object.fromEntries(Object.entries(cases).map(([name, each]) => [name, each[pick]]));
@@ -52,7 +52,7 @@ it('offers a stored call only where a row can repeat it, and recommends it only 
 
   const asked = (await run('scan')).findings.map(({ handler, rewrite: { questions } }) => {
     const [{ id, recommended, text }] = questions;
-    const words = [id.split(':')[0], recommended?.value, /undo|again|behind/.exec(text)?.[0]];
+    const words = [id.split(':')[0], recommended?.value, /undo|again|state/.exec(text)?.[0]];
     return [handler.name, words.filter(Boolean).join(' ')];
   });
 

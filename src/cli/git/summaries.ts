@@ -16,8 +16,8 @@ export function initSummary(file: string, notes: readonly string[], changed: rea
   const description = summary('outbox: add the outboxify configuration', 'init', (quote) => [
     describeConfig(file, quote),
     ...changed
-      .filter((each) => each.endsWith('.prettierignore'))
-      .map((each) => `${quote(each)} keeps Prettier away from outboxify's own files.`),
+      .filter((each) => /(?:\.prettierignore|biome\.jsonc?)$/.test(each))
+      .map((each) => `${quote(each)} now exempts outboxify's own files.`),
   ]);
   return {
     ...description,

@@ -128,8 +128,9 @@ export function report(
   for (const text of textsOf(notes, 'limit')) out.note(text);
   printFiles(context, outcome);
   const lines = noteLines(notes, answers);
-  const namesOldLines = outcome.outcome === 'written' && lines.some((line) => /\.\w+:\d+\)/.test(line));
-  if (namesOldLines) out.note('The line numbers below are from before this change.');
+  const namesOldLines =
+    outcome.outcome === 'written' && [...textsOf(notes, 'limit'), ...lines].some((line) => /\.\w+:\d+\)/.test(line));
+  if (namesOldLines) out.note('The line numbers here are from before this change.');
   for (const line of lines) out.note(line);
   if (outcome.outcome === 'dry-run') out.note("Nothing was written. Add '--write', or '--commit' to write and commit.");
   return code;

@@ -4,10 +4,10 @@ import { formatSourceLines } from '../../report/source-lines.js';
 import { isRisk, listRisks, riskLines } from '../../rewrite/engine/risks.js';
 
 export const IF_NONE_FITS =
-  "If no choice is true, leave the question unanswered and change the handler by hand. For an example, run 'outboxify explain' with the first word after '--answer'.";
+  "If no choice is true, leave the question unanswered and change the handler by hand. 'outboxify explain <kind>' gives an example; the kind is the question's id up to its first colon.";
 
 const IF_TOO_RISKY =
-  "To say no, leave it unanswered and change the handler by hand. For an example, run 'outboxify explain' with the first word after '--answer'.";
+  "To say no, leave it unanswered and change the handler by hand. 'outboxify explain <kind>' gives an example; the kind is the question's id up to its first colon.";
 
 /** Returns what the terminal shows of one rewrite's questions and risks. */
 export function decisionLines(questions: readonly Question[] = []): readonly string[] {

@@ -347,14 +347,13 @@ export function subscriberSections(change: SubscriberChange, prepared: Prepared,
   return [
     {
       title: 'Why',
-      lines: [
-        `If a message of ${message} is delivered twice, ${name} (${quote(`${file}:${line}`)}) does its work twice.`,
-      ],
+      lines: [`If a message of ${message} is delivered twice, ${name} (${quote(`${file}:${line}`)}) runs twice.`],
     },
     {
       title: 'What changes',
       lines: [
-        `${name} records the id of each message in the inbox, and skips a message that it has already processed.`,
+        `${name} records the id of each message that has one in the inbox, and skips a message that it has already processed.`,
+        ...(subscriber.bus === 'bullmq' ? ['A job that someone retries by hand can run again.'] : []),
         ...followUps(prepared, quote, 'outage', ...CHANGES),
       ],
     },

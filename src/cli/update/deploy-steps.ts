@@ -22,7 +22,7 @@ export function findDeploySteps(
 export function withDeploySteps(description: Description, steps: readonly Reason[]): Description {
   // The messages have the project's names in single quotes.
   const quoted = (message: string, quote: Quote): string =>
-    message.replace(/'([^']+)'/g, (_, name: string) => quote(name));
+    message.replace(/(?<!\w)'([^']+)'(?!\w)/g, (_, name: string) => quote(name));
   const messagesOf = (isRecovery: boolean): readonly string[] =>
     steps.filter(({ code }) => (code === 'recovery') === isRecovery).map(({ message }) => message);
   const linesOf = (isRecovery: boolean, quote: Quote): readonly string[] =>

@@ -18,6 +18,7 @@ import { calleeFunctions, endsOf } from '../../rewrite/typescript/shared/values/
 import { outboxLanguage } from '../../scaffold/common/language.js';
 import { forOldTypeorm, hasOldTypeorm } from '../../scaffold/node/old-typeorm.js';
 import { isInFolder } from '../../workspace/paths.js';
+import { listSubjects } from '../../core/note.js';
 
 /** Where a service makes its pool. */
 export type Site =
@@ -36,7 +37,7 @@ export function findSites(code: Code): readonly Site[] | string {
   if (chosen.length === 0 && others.length === 0)
     return code.context.service.orm === 'mongoose' ? findModelSites(code) : [];
   if (chosen.length === 0)
-    return `it makes several pools, at ${[...new Set(others.map(({ at }) => describe(at)))].join(' and ')}`;
+    return `it makes several pools, at ${listSubjects([...new Set(others.map(({ at }) => describe(at)))])}`;
   const sites = new Map<ts.Node, Site>();
   for (const instance of chosen) {
     const makesOthers = others.some(({ maker }) => maker === instance.maker);

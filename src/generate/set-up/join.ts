@@ -35,7 +35,7 @@ export async function withJoin(
   const taken = more.find(({ file }) => workspace.read(file) !== null && !isRuntimeFile(service, file));
   if (obstacle !== null || taken !== undefined) {
     const why = obstacle ?? `'${taken?.file ?? ''}' exists`;
-    const message = `The pool of '${service.name}' cannot share the outbox's transaction yet: ${why}. Rewrites will wrap each query in 'enlist'. To change that by hand, run '${joinCommand(service)}', and add the call that it names.`;
+    const message = `The pool of '${service.name}' cannot share the outbox's transaction yet: ${why}. Until it does, there is no recovery, more handlers are refused, and rewrites wrap each query in 'enlist'. Before the first rewrite, run '${joinCommand(service)}', and add the call that it names.`;
     return { ...plan, followUps: [...plan.followUps, { code: 'pool-not-joined', message }] };
   }
   const added = more

@@ -43,6 +43,8 @@ export function idsOf({ id: own, items }: RiskList): readonly string[] {
 function toHashedText(text: string): string {
   return text
     .replace(/(?<=\.\w+):\d+| \('harmless' covers .*?\.\)| Or --answer .*/g, '')
+    .replace(/ \(The answer also covers .*\.\)(?= If so: )/, '')
+    .replace('If that answer is wrong, a query', 'A query')
     .replace('Is a placeholder enough', 'Is a stand-in enough')
     .replace('left in the outbox. May', 'left for the relay. May')
     .replace('A stored job that is not sent', 'A job that the relay has not sent')

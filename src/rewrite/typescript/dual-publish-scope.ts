@@ -100,7 +100,7 @@ function adviseUpdate({ isJoined }: Code): string {
   const step = isJoined
     ? "run 'outboxify update --write' first"
     : "join the pool first: 'outboxify update --join --write' does that, or says how";
-  return `This scope is one transaction, which an error rolls back${needsRelay}. For one that changes nothing unless the process dies, ${step}.`;
+  return `This scope is one transaction, which an error rolls back${needsRelay}. For a scope that keeps today's commits, ${step}.`;
 }
 
 function withNote(result: CodemodResult, text: string): CodemodResult {

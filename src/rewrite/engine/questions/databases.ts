@@ -130,7 +130,7 @@ export function poolQuestion({
     choices: [
       {
         value: 'yes',
-        text: "The event or the inbox record is stored through the pool of the first write; in the wrong database, no relay ever sends the event. A query on another pool commits by itself, stays after a rollback, and can wait for ever for the transaction's locks.",
+        text: "The event or the inbox record is stored through the pool of the first write; in the wrong database, no relay ever sends the event. If that answer is wrong, a query on another pool commits by itself, stays after a rollback, and can wait for ever for the transaction's locks.",
       },
     ],
   };

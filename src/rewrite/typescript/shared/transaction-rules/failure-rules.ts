@@ -36,6 +36,7 @@ import {
 import { cannotFollow } from '../trace/branches.js';
 import { flowOf } from '../trace/flow.js';
 import { indexOf } from '../trace/step-index.js';
+import { listSubjects } from '../../../../core/note.js';
 
 /** Names of functions that only convert a value. A `throw` in one signals a bug, not a business decision. */
 const CONVERSION = /^(?:to|map|from|serialize|transform|format|build|make|create|get)(?:[A-Z]|$)/;
@@ -48,7 +49,7 @@ export function checkThrows(state: PlanState): boolean {
   const keep = keepChoice(state);
   const isBeforePublish = (step: TraceStep): boolean =>
     publishesAfter(state, step).some((publish) => !isInFailurePath(publish)) && !followsPublish(state, step);
-  const throwing = steps.find(
+  const [throwing, ...others] = steps.filter(
     (step) => undoesWrite(state, step) && (failureRecord === undefined || isBeforePublish(step)),
   );
   if (throwing === undefined) {
@@ -62,6 +63,8 @@ export function checkThrows(state: PlanState): boolean {
   let question = 'May it roll that write back?';
   if (failureRecord !== undefined)
     question = `A rollback would also undo ${describe(failureRecord.node)}. May the write stay without its event?`;
+  const further = new Set(others.filter(({ node }) => node !== throwing.node).map(({ node }) => describe(node)));
+  if (further.size > 0) question += ` (The answer also covers ${listSubjects([...further])}.)`;
   const decision = {
     id: handlerQuestionId(state, 'throw'),
     text: throwText(describe(throwing.node), question),
