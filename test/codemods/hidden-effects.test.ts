@@ -248,7 +248,7 @@ it('says that fields which it cannot see are stored in plain text', async () => 
     whole: 'await tell(flag);',
     spread: "await queue.add('lent', { ...flag, id });",
     row: "const [user] = await db('users').where({ id });\n  await queue.add('lent', { user });",
-    optional: 'await tell({ ...(flag ? { id } : {}), ...(flag && { id }) });',
+    optional: 'await tell({ ...(flag ? { id } : undefined), ...(flag && { id }) });',
     passedOn: 'await tell({ id, payload: flag.payload });',
     listed: 'await tell({ id, title: flag.title });',
   };

@@ -39,6 +39,24 @@ test('the id of a list survives the rewrite of another handler, and that of 0.4 
   expect((await rewrite('lend', '--accept', risks.id)).outcome).toBe('written');
 });
 
+test('without a joined pool, the risks name each throw and no comment, and keep their id of 0.4', async () => {
+  const files = script(`${kafka}\n// The pool comes from knex({ client: 'pg' }).`, {
+    lend: `${check} ${mark} if (id) throw new Error('lost'); ${send}`,
+  });
+  files['src/db.js'] += "exports.pool = knex({ client: 'pg', connection: 'postgres:///other' });\n";
+  const { run, write, rewrite } = await project(files, ['kafkajs']);
+  write('src/db.js', files['src/db.js']);
+  const { items } = (await rewrite('lend')).risks;
+  const said = items.map(({ text }) => text).join();
+  expect(said).toMatch(/'late'.*'lost'/);
+  expect(said).toContain('several connections (src/db.js)');
+  const toReleased = (text) =>
+    text.replace(/ \(The answer.*\)(?= If so)|(?<=\.\w+):\d+/g, '').replace('If that answer is wrong, a', 'A');
+  const lines = items.map(({ id, value, text }) => `${id}=${value} ${toReleased(text)}`);
+  const released = createHash('sha256').update(lines.sort().join('\n')).digest('hex').slice(0, 8);
+  expect((await run(...lend, '--accept', released)).outcome).toBe('dry-run');
+});
+
 test('--all begins with its table, and says once what handlers share', async () => {
   const names = Array.from({ length: 20 }, (_, index) => `lend${index}`);
   const head = `${kafka}\nasync function charge(id) { await fetch('https://pay.example', { method: 'POST' }); ${send} }`;

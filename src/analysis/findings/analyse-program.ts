@@ -198,7 +198,7 @@ function tooDeep(file: string): SkippedFile {
 
 function shorten(text: string): string {
   const line = text
-    .replace(/\s*\n\s*(?=\??\.\w)/g, '')
+    .replace(/\r?\n[ \t]*(?=\??\.\w)/g, '')
     .replace(/\s+/g, ' ')
     .trim();
   return line.length <= 100 ? line : `${line.slice(0, 99)}…`;

@@ -389,7 +389,7 @@ function tableLine(
 ): string {
   const migration = table?.migration ?? null;
   if (table?.isCollection === true)
-    return `The indexes of the ${role} collection of ${quote(service)}${migration === null ? '' : `, from ${quote(migration)}`}. MongoDB 4.4 and later create a missing collection by themselves, but not its indexes.`;
+    return `The indexes of the ${role} collection of ${quote(service)}${migration === null ? '' : `, from ${quote(migration)}`}. MongoDB 4.4 and later create a missing collection by themselves, but not its indexes.${role === 'inbox' ? ' Skipping a duplicate depends on them.' : ''}`;
   return `The ${role} table of ${quote(service)}${migration === null ? '' : `: run the migration ${quote(migration)}`}. Without the table, ${without}.`;
 }
 

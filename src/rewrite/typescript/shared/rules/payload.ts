@@ -83,7 +83,8 @@ function findRecords(code: Code, part: Part, depth: number): readonly EmbeddedRe
   const node = unwrap(value);
   const within = (inner: ts.Node, isWhole = part.isWhole): readonly EmbeddedRecord[] =>
     findRecords(code, { node: inner, frame, isWhole }, depth + 1);
-  if (ts.isLiteralExpression(node) || ts.isTemplateExpression(node)) return [];
+  if (ts.isLiteralExpression(node) || ts.isTemplateExpression(node) || /^(?:null|undefined)$/.test(node.getText()))
+    return [];
   if (ts.isConditionalExpression(node)) return [node.whenTrue, node.whenFalse].flatMap((each) => within(each));
   if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.AmpersandAmpersandToken)
     return within(node.right);
