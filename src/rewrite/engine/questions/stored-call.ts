@@ -35,7 +35,7 @@ export function storedCallQuestion(id: string, facts: StoredCallFacts): Decision
     work.length > 0 ? `Besides its send, it runs ${listCalls(work)}.` : '',
     writes.length > 0 ? `Each repeat writes again: ${listCalls(writes)}.` : '',
     removals.length > 0 ? 'It removes or replaces something, so a late run can undo a later request.' : '',
-    facts.mayRemember ? 'It depends on state that it changes, so a repeat may send something else.' : '',
+    facts.mayRemember ? 'It may depend on state that it changes, so a repeat may send something else.' : '',
     unfollowed.length > 0 ? `Not followed: ${listCalls(unfollowed)}.` : '',
     `${facts.takesInstances ? 'May' : 'Are its arguments plain data, and may'} it run twice, late, and outside the request?`,
   ];
