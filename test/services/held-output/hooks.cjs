@@ -112,12 +112,26 @@ async function tryClosingPeer() {
   return true;
 }
 
+/** Node throws an uncaught error if a socket that counts as destroyed still reads. */
+async function destroyBesideSendingPeer() {
+  let onPeer;
+  const accepted = new Promise((resolve) => (onPeer = resolve));
+  const socket = (await connect(onPeer)).resume();
+  const peer = await accepted;
+  peer.write('more');
+  const hold = beginHold();
+  handlers.run(hold, () => [socket.write('bye'), socket.destroy()]);
+  await pause(20);
+  hold.end();
+}
+
 async function main() {
   const report = { isHooked: installHooks(), committed: {}, lost: {}, randomFaults: [] };
   for (const [name, open] of Object.entries(transports)) {
     report.committed[name] = await tryTransport(open, 'end');
     report.lost[name] = await tryTransport(open, 'lose');
   }
+  await destroyBesideSendingPeer();
   for (let seed = 0; seed < 200; seed += 1) report.randomFaults.push(...(await tryRandomWrites(seed)));
   return { ...report, upload: await tryUpload(), survivesClosingPeer: await tryClosingPeer() };
 }

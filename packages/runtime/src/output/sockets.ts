@@ -103,6 +103,8 @@ function writeLastParts(socket: Socket, write: WriteChunks, close: () => unknown
   const parts = lastParts.get(socket);
   if (parts === undefined) return close();
   lastParts.delete(socket);
+  // Node takes the byte count of a read on a destroyed socket for an error number, and throws.
+  (propertyOf(socket, '_handle') as { readStop?(): void } | null)?.readStop?.();
   const writeAndClose = (): void => {
     if (queues.get(socket)?.isAborted !== true && !socket.connecting) writeAtOnce(socket, parts, write);
     close();
