@@ -33,6 +33,7 @@ const FEATURES = {
   newestClients: 9,
   phpOpenTransactions: 9,
   storedInstances: 9,
+  ownOutputOnly: 10,
 } as const;
 
 export type Feature = keyof typeof FEATURES;
