@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import pg from 'pg';
 import { temporaryProject } from '../project.js';
@@ -7,6 +7,8 @@ import { temporaryProject } from '../project.js';
 export interface Release {
   readonly version: string;
   readonly folder: string;
+  /** The release whose project this one updated. The folder then has only `updated/` and `deleted.txt`. */
+  readonly base?: Release;
 }
 
 export const firstRelease: Release = { version: '0.1.0', folder: path.resolve('fixtures/release-0.1.0') };
@@ -37,6 +39,17 @@ export const movedRelease: Release = { ...seventhRelease, folder: path.join(seve
 export const eighthRelease: Release = { version: '0.8.0', folder: path.resolve('fixtures/release-0.8.0') };
 export const eighthSymfonyRelease: Release = { ...eighthRelease, folder: path.join(eighthRelease.folder, 'symfony') };
 export const eighthPackageRelease: Release = { ...eighthRelease, folder: path.join(eighthRelease.folder, 'package') };
+export const ninthRelease: Release = {
+  version: '0.9.0',
+  folder: path.resolve('fixtures/release-0.9.0'),
+  base: eighthRelease,
+};
+export const ninthSymfonyRelease: Release = {
+  version: '0.9.0',
+  folder: path.join(ninthRelease.folder, 'symfony'),
+  base: eighthSymfonyRelease,
+};
+export const ninthPackageRelease: Release = { version: '0.9.0', folder: path.join(ninthRelease.folder, 'package') };
 
 /** The releases of the Node project. Each also has `surface/`. */
 export const releases = [
@@ -48,6 +61,7 @@ export const releases = [
   sixthRelease,
   seventhRelease,
   eighthRelease,
+  ninthRelease,
 ];
 export const symfonyReleases = [
   symfonyRelease,
@@ -85,8 +99,8 @@ export function editFile(folder: string, file: string, edit: (text: string) => s
 }
 
 /** Returns the path and the earlier text of each file that a rewrite changed. */
-export function readOriginals({ folder }: Release): [file: string, text: string][] {
-  const originals = path.join(folder, 'originals');
+export function readOriginals({ folder, base }: Release): [file: string, text: string][] {
+  const originals = path.join(base?.folder ?? folder, 'originals');
   return readdirSync(originals, { recursive: true, encoding: 'utf8' })
     .filter((file) => statSync(path.join(originals, file)).isFile())
     .map((file) => [file, readText(originals, file)]);
@@ -110,8 +124,8 @@ export function readCutOver(project: string): string {
  * Evidence expires, and `ops` looks back
  * a number of days by the database's clock, so the stored dates would make the results depend on today's date.
  */
-function withAge({ folder }: Release, text: string, hours: number): string {
-  const project = path.join(folder, 'project');
+function withAge({ folder, base }: Release, text: string, hours: number): string {
+  const project = path.join(base?.folder ?? folder, 'project');
   const instant = readCutOver(project) || (readJson<Evidence>(project, evidenceFile).records[0]?.recordedAt ?? '');
   const offset = startOfTests - hours * hourInMs - Math.floor(Date.parse(instant) / 1_000) * 1_000;
   return text.replace(/(\d{4}-\d\d-\d\d)([T ])(\d\d:\d\d:\d\d)/g, (_, day: string, separator: string, time: string) =>
@@ -122,7 +136,11 @@ function withAge({ folder }: Release, text: string, hours: number): string {
 /** Returns a temporary copy of the project that the release left. `isRewritten` adds the further forms of rewrite in `rewritten/`. */
 export function copyProject({ release = firstRelease, ageInHours = 1, isRewritten = false } = {}): string {
   const project = temporaryProject({});
-  cpSync(path.join(release.folder, 'project'), project, { recursive: true });
+  cpSync(path.join((release.base ?? release).folder, 'project'), project, { recursive: true });
+  if (release.base !== undefined) {
+    cpSync(path.join(release.folder, 'updated'), project, { recursive: true });
+    for (const file of readText(release.folder, 'deleted.txt').match(/.+/g) ?? []) rmSync(path.join(project, file));
+  }
   if (isRewritten) cpSync(path.join(release.folder, 'rewritten'), project, { recursive: true });
   editFile(project, evidenceFile, (text) => withAge(release, text, ageInHours));
   return project;
@@ -132,7 +150,7 @@ export function copyProject({ release = firstRelease, ageInHours = 1, isRewritte
 export async function restoreDatabase(url: string, release = firstRelease, dump = 'database.sql'): Promise<void> {
   await query(
     url,
-    `DROP SCHEMA public CASCADE; CREATE SCHEMA public; ${withAge(release, readText(release.folder, dump), 1)}`,
+    `DROP SCHEMA public CASCADE; CREATE SCHEMA public; ${withAge(release, readText((release.base ?? release).folder, dump), 1)}`,
   );
 }
 

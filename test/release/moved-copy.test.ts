@@ -15,6 +15,7 @@ import {
   editFile,
   eighthRelease,
   movedRelease,
+  ninthRelease,
   readText,
   seventhRelease,
   sixthRelease,
@@ -54,9 +55,9 @@ test('update moves a copy of 0.6.0 into folders, and its old paths keep their ex
 });
 
 test.each([
-  ...repetitions(['0.7.0 wrote', seventhRelease]),
+  ...repetitions(['0.7.0 wrote', seventhRelease], ['0.8.0 wrote', eighthRelease]),
   ['0.7.0 moved, with its forwarders', movedRelease],
-  ['0.8.0 wrote', eighthRelease],
+  ['0.9.0 updated', ninthRelease],
 ])('update keeps the paths and exports of a copy that %s', async (_, release) => {
   const project = copyProject({ release });
   const runtime = path.join(project, 'src/outbox/runtime');

@@ -50,7 +50,7 @@ export function describeStoredFiles(release: Release): void {
     it('fails check on a new dual write and on a handler that went back a stage', async () => {
       const project = copyProject({ release });
       editFile(project, service, () =>
-        readText(release.folder, `originals/${service}`).replace(
+        readText((release.base ?? release).folder, `originals/${service}`).replace(
           'remind(id: string): void {',
           "async remind(id: string): Promise<void> {\n    await this.parcels.update({ id }, { status: 'reminded' });",
         ),
@@ -124,7 +124,7 @@ export function describeStoredFiles(release: Release): void {
       const edit = (text: string): string => text.replace('parcel.reminder', 'parcel.overdue');
       editFile(project, service, edit);
       await runOk(project, ['rewrite', 'ParcelsService.pack', '--undo', '--write']);
-      expect(readText(project, service)).toBe(edit(readText(release.folder, `originals/${service}`)));
+      expect(readText(project, service)).toBe(edit(readText((release.base ?? release).folder, `originals/${service}`)));
     });
   });
 }

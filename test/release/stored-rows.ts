@@ -26,7 +26,7 @@ const inbox = { consumers: [{ consumer: 'parcels.LabelsController.onParcelPacked
 /** Declares the tests that open the rows which a release stored for the Node project. */
 export function describeStoredRows(release: Release, database: Service, { lastError, pending }: StoredRows): void {
   describe.skipIf(!database.available)(`the tables and rows of ${release.version}`, () => {
-    const hasCutOver = readCutOver(path.join(release.folder, 'project')) !== '';
+    const hasCutOver = readCutOver(path.join((release.base ?? release).folder, 'project')) !== '';
     const figures = {
       outbox: {
         pending: { count: pending.length },
@@ -36,7 +36,8 @@ export function describeStoredRows(release: Release, database: Service, { lastEr
       },
       inbox,
     };
-    const failedId = /VALUES \('([^']+)'.*, 'failed', 2, /.exec(readText(release.folder, 'database.sql'))?.[1] ?? '';
+    const failedId =
+      /VALUES \('([^']+)'.*, 'failed', 2, /.exec(readText((release.base ?? release).folder, 'database.sql'))?.[1] ?? '';
     let project: string;
     const run = (...args: string[]): Promise<unknown> => runOk(project, args, database.url);
 

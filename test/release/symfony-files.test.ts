@@ -10,6 +10,7 @@ import {
   eighthSymfonyRelease,
   fifthSymfonyRelease,
   fourthSymfonyRelease,
+  ninthSymfonyRelease,
   readCutOver,
   readOriginals,
   readText,
@@ -30,6 +31,7 @@ describe.each([
   ['0.6.0', 'as it is', sixthSymfonyRelease],
   ['0.7.0', 'as it is', seventhSymfonyRelease],
   ['0.8.0', 'as it is', eighthSymfonyRelease],
+  ['0.9.0', 'as it is', ninthSymfonyRelease],
 ])('the Symfony project of %s, %s,', (_, state, release) => {
   async function open(): Promise<string> {
     const project = copyProject({ release });
@@ -45,7 +47,8 @@ describe.each([
       'GuestController.register dual-publish',
       'RoomService.close dual-publish',
     ]);
-    const isOutdated = state === 'as it is';
+    // The bundle has not changed since 0.9.0.
+    const isOutdated = state === 'as it is' && release !== ninthSymfonyRelease;
     expect(await runOk(project, ['check'])).toMatchObject({
       problems: isOutdated ? [{ rule: 'runtime-outdated', severity: 'warning' }] : [],
     });

@@ -12,6 +12,7 @@ import {
   firstRelease,
   fourthRelease,
   hasIdsInHeaders,
+  ninthRelease,
   query,
   readCutOver,
   restoreDatabase,
@@ -45,8 +46,8 @@ async function start(release: Release, folder: string): Promise<RunningService> 
 }
 
 const releases = [
-  ...repetitions(thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease),
-  ...withoutRerun(eighthRelease),
+  ...repetitions(thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease),
+  ...withoutRerun(ninthRelease),
 ];
 
 for (const release of releases) describeJsonOutput(release, database);

@@ -2,6 +2,7 @@ import {
   eighthRelease,
   fifthRelease,
   fourthRelease,
+  ninthRelease,
   secondRelease,
   seventhRelease,
   sixthRelease,
@@ -15,8 +16,8 @@ import { freshDatabase } from './service.js';
 const database = await freshDatabase();
 
 for (const release of [
-  ...repetitions(secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease),
-  ...withoutRerun(eighthRelease),
+  ...repetitions(secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease),
+  ...withoutRerun(ninthRelease),
 ]) {
   describeStoredFiles(release);
   describeStoredRows(release, database, {

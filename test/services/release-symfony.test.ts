@@ -15,6 +15,7 @@ import {
   evidenceFile,
   fifthSymfonyRelease,
   fourthSymfonyRelease,
+  ninthSymfonyRelease,
   query,
   readCutOver,
   restoreDatabase,
@@ -105,11 +106,12 @@ describe
       fifthSymfonyRelease,
       sixthSymfonyRelease,
       seventhSymfonyRelease,
+      eighthSymfonyRelease,
     ),
-    ...withoutRerun(eighthSymfonyRelease),
+    ...withoutRerun(ninthSymfonyRelease),
   ])('the Symfony project of $version', (release) => {
   /** From 0.8.0 on, a relay repeats only the messages on its list, which a further rewrite does not join. */
-  const hasRepeatList = release === eighthSymfonyRelease;
+  const hasRepeatList = (release.base ?? release) === eighthSymfonyRelease;
 
   it('takes a further rewrite in one transaction and an inbox without update, and runs', async () => {
     const app = await openApp(release, { phpPath: oldPhp.url });

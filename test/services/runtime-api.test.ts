@@ -8,11 +8,17 @@ import { beforeAll, expect, test } from 'vitest';
 import { tarball } from '../cli/tarball.js';
 import { temporaryProject } from '../project.js';
 import { exportedNames } from '../release/exported-names.js';
-import { eighthPackageRelease, readJson, seventhPackageRelease, sixthPackageRelease } from '../release/fixture.js';
+import {
+  eighthPackageRelease,
+  ninthPackageRelease,
+  readJson,
+  seventhPackageRelease,
+  sixthPackageRelease,
+} from '../release/fixture.js';
 import { isRemoved } from '../release/removed-exports.js';
 import { copyPackedRuntime } from './packed-runtime.js';
 
-const releases = [sixthPackageRelease, seventhPackageRelease, eighthPackageRelease];
+const releases = [sixthPackageRelease, seventhPackageRelease, eighthPackageRelease, ninthPackageRelease];
 const root = temporaryProject({});
 const installed = (name) => path.join(root, name, 'node_modules/@outboxify/runtime');
 

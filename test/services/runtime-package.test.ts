@@ -17,6 +17,7 @@ import {
   copyProject,
   eighthPackageRelease,
   fifthPackageRelease,
+  ninthPackageRelease,
   packageRelease,
   query,
   readCutOver,
@@ -275,7 +276,7 @@ it('opens the answers and protections of 0.6.0, and replaces its tarball', async
   });
   await runOk(root, ['update', '--write']);
   // Git does not have the old tarball here, so it stays.
-  expect(globSync('*.tgz', { cwd: root }).sort()).toEqual(['outboxify-runtime-0.6.0.tgz', tarball]);
+  expect(globSync('*.tgz', { cwd: root }).sort()).toEqual(['outboxify-runtime-0.6.0.tgz', tarball].sort());
   expect(readText(root, 'package.json')).toContain(`file:${tarball}`);
   expect(readText(root, 'src/orders.js')).toBe(orders);
 });
@@ -429,6 +430,57 @@ orders.queue.waitUntilReady().then(() => orders.repeatOrder(4)).then(() => order
     // The marked call and the marked write have left each new event in the transaction of its order.
     const together = 'SELECT orders.id FROM orders JOIN outbox USING (tx) WHERE orders.id > 3 ORDER BY 1';
     expect(await query(released.url, together)).toEqual([{ id: 4 }, { id: 5 }]);
+  },
+);
+
+it('opens the undo records of 0.9.0', async () => {
+  skipRerun();
+  const root = copyProject({ release: ninthPackageRelease });
+  await runOk(root, ['inbox', 'bill', '--undo', '--write']);
+  for (const handler of ['takePayment', 'importOrder', 'placeOrder'])
+    await runOk(root, ['rewrite', handler, '--undo', '--write']);
+  // The pool stays joined.
+  const readHandlers = (folder: string, file: string): string =>
+    readText(folder, file).replace(/^[^]*?(?=async function)/, '');
+  expect(readHandlers(root, 'src/orders.js')).toBe(readHandlers(ninthPackageRelease.folder, 'originals/src/orders.js'));
+});
+
+it.skipIf(!released.available || !rabbitmq.available)(
+  'updates the service of 0.9.0, reads its commit notes, sends its row, and honours its fingerprints',
+  async () => {
+    skipRerun();
+    const root = copyProject({ release: ninthPackageRelease });
+    await restoreDatabase(released.url, ninthPackageRelease);
+    const early = expect.objectContaining({ reason: 'output', at: 'src/orders.js:31', count: 1 });
+    expect(await runOk(root, ['status', '--db', released.url])).toMatchObject({
+      services: [{ figures: { outbox: { commits: expect.arrayContaining([early]) } } }],
+    });
+    await runOk(root, ['update', '--write']);
+    unpack(root);
+    await runOk(root, ['check']);
+    for (const name of ['amqplib', 'pg'])
+      symlinkSync(path.resolve('node_modules', name), path.join(root, 'node_modules', name), 'junction');
+    // Recovery sends the three billed orders again, and the fourth for the first time.
+    await query(released.url, "UPDATE outbox SET status = 'pending', last_error = 'legacy publish: not confirmed'");
+    for (const table of ['orders', 'outbox'])
+      await query(released.url, `ALTER TABLE ${table} ADD tx bigint DEFAULT txid_current()`);
+    const script = "const orders = require('./src/orders'); orders.start().then(() => orders.importOrder(5));";
+    const env = { DATABASE_URL: released.url, AMQP_URL: rabbitmq.url };
+    const child = spawn(process.execPath, ['-e', script], { cwd: root, env, stdio: 'ignore' });
+    onTestFinished(async () => {
+      child.kill('SIGKILL');
+      const connection = await amqp.connect(rabbitmq.url);
+      const channel = await connection.createChannel();
+      for (const queue of ['orders.placed', 'orders.paid', 'payments']) await channel.deleteQueue(queue);
+      await connection.close();
+    });
+
+    const read = (statement: string) => expect.poll(() => query(released.url, statement), { timeout: 60_000 });
+    await read('SELECT duplicates FROM inbox ORDER BY 1').toEqual(
+      [0, 0, 1, 1, 1].map((duplicates) => ({ duplicates })),
+    );
+    await read('SELECT order_id AS id FROM bills ORDER BY 1').toEqual([1, 2, 3, 4, 5].map((id) => ({ id })));
+    expect(await query(released.url, 'SELECT orders.id FROM orders JOIN outbox USING (tx)')).toEqual([{ id: 5 }]);
   },
 );
 

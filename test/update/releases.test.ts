@@ -8,7 +8,7 @@ it.each([
   ...releases.map((release) => ['Node', release.version, release] as const),
   ...symfonyReleases.map((release) => ['Symfony', release.version, release] as const),
 ])('updates the %s project of %s with every form of rewrite, without a conflict', async (_, __, release) => {
-  const project = copyProject({ release, isRewritten: true });
+  const project = copyProject({ release, isRewritten: release.base === undefined });
   const listFiles = (): string[] =>
     readdirSync(project, { recursive: true, encoding: 'utf8' }).filter((file) =>
       statSync(path.join(project, file)).isFile(),
