@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -55,7 +56,7 @@ describe.skipIf(!postgres.available)('held output', { timeout: 60_000 }, () => {
   };
   let errors;
   beforeEach(() => {
-    setLimits({ ticks: 30_000, tableMs: 30_000, sharedMs: 30_000 });
+    setLimits({ outputMs: 30_000, overdueMs: 30_000, tableMs: 30_000, briefMs: 30_000 });
     errors = vi.spyOn(console, 'error').mockImplementation(ignore);
   });
   afterEach(() => void Object.assign(process.env, { OUTBOX_SCOPES: '', OUTBOX_TRACE: '' }));
@@ -79,15 +80,22 @@ describe.skipIf(!postgres.available)('held output', { timeout: 60_000 }, () => {
     expect([await kit.amount(), kit.earlyCommits()]).toEqual([21, 0]);
   });
 
-  it('holds no write in a process whose output cannot be held, and still stores the message', async () => {
+  it.each([
+    [undefined, []],
+    ['last-write', []],
+    ['conditional', ['a']],
+    [{ 'item.added': 'conditional' }, ['a']],
+  ])('without hooks, stores a message with the protection %j, before which others see %j', async (protection, seen) => {
     const { output } = kit.runtime.load('./output/state.js');
     const { isHooked } = output;
     output.isHooked = false;
     onTestFinished(() => void (output.isHooked = isHooked));
 
-    const [, seenByOthers] = await scope(async () => [await insert('a'), await items(), await add('a')]);
+    const [, seenByOthers] = await scope(async () => [await insert('a'), await items(), await add('a')], {
+      protection,
+    });
 
-    expect(seenByOthers).toEqual(['a']);
+    expect(seenByOthers).toEqual(seen);
     await kit.expectOnly('a');
   });
 
@@ -108,19 +116,14 @@ describe.skipIf(!postgres.available)('held output', { timeout: 60_000 }, () => {
     expect(kit.earlyCommits()).toBe(0);
   });
 
-  it('lets only the output of a harmless call leave, even while the output of others waits behind it', async () => {
+  it('lets only the output of a harmless call leave', async () => {
     const [cache, peer] = [await connectPeer(items), await connectPeer(items)];
     const { harmless } = kit.runtime.load('./harmless.js');
-    const tell = inOtherRequest(() => [cache.socket.write('other'), peer.socket.write('other')]);
-    const readCache = () => {
-      cache.socket.cork();
-      cache.socket.write('get');
-      return tell().then(() => (cache.socket.uncork(), cache.seen));
-    };
 
     await scope(async () => {
       await insert('a');
-      expect(await harmless(readCache)).toEqual([]);
+      expect(await harmless(() => (cache.socket.write('get'), cache.seen))).toEqual([]);
+      peer.socket.write('saved');
       await add('a');
     });
 
@@ -153,108 +156,97 @@ describe.skipIf(!postgres.available)('held output', { timeout: 60_000 }, () => {
   });
 
   it.each([
-    ['while its output waits', (send) => [send, killHolder]],
-    ['before it sends', (send) => [killHolder, loseUnseen, send]],
-  ])('tells nobody of a write that is lost %s, and lets the answer to that error leave', async (_, listSteps) => {
-    const [success, failure] = [await connectPeer(String), await connectPeer(String)];
+    ['while it waits', (answer) => [answer, killHolder], 'cut'],
+    ['before it is written', (answer) => [killHolder, loseUnseen, answer], 'cut'],
+    ['unless it tells of the error', () => [killHolder], 'failed'],
+  ])("cuts only the handler's own response if its write is lost %s", async (_, listSteps, expected) => {
+    const shared = await connectPeer(String);
     kit.runtime.limits.outputTurns = Infinity;
-
-    const handler = async () => {
+    let handling;
+    const handle = async (response) => {
       await insert('a');
-      for (const step of listSteps(() => success.socket.write('saved'))) await step();
-      await add('a').catch(() => failure.socket.write('failed'));
+      for (const step of listSteps(() => response.end('saved'))) await step();
+      shared.socket.write('changed');
+      await add('a').catch(() => response.writableEnded || response.end('failed'));
     };
-    await expect(scope(handler)).rejects.toThrow();
+    const server = createServer((_, response) => (handling = scope(() => handle(response)).catch(() => 'rejected')));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
 
-    expect([await success.seen, await failure.seen]).toEqual(['closed', 'failed']);
+    const answer = await fetch(`http://127.0.0.1:${server.address().port}`).then(
+      (each) => each.text(),
+      () => 'cut',
+    );
+
+    expect([answer, await handling, await shared.seen]).toEqual([expected, 'rejected', 'changed']);
     await kit.expectOnly();
   });
 
   it.each([
     ['a read', async () => [await readSlowly(), await add('a')]],
     ['a commit', () => add('a')],
-  ])('lets others go on beside %s that hangs, but for statements on the written table', async (_, finish) => {
+  ])('beside %s that hangs, delays only the readers of its table that fit a third of the pool', async (_, finish) => {
     const [own, other] = [await connectPeer(items), await connectPeer(items)];
     const slowBefore = countSlowHolds();
-    setLimits({ ticks: 25 });
-    const query = inOtherRequest(() => ({ ofTable: find('a'), unrelated: kit.db.query('SELECT 1') }));
-    const tell = inOtherRequest(() => other.socket.write('other'));
+    setLimits({ outputMs: 10, briefMs: 10 });
     await stall();
-    let onQueries;
-    const queries = new Promise((resolve) => (onQueries = resolve));
 
-    const handler = scope(async () => {
-      await insert('a');
-      own.socket.write('saved');
-      void [tell(), onQueries(query())];
-      await finish();
-    });
+    const handler = scope(async () => [await insert('a'), own.socket.write('saved'), await finish()]);
 
-    const { ofTable, unrelated } = await queries;
-    expect([await other.seen, (await unrelated).rowCount]).toEqual([[], 1]);
-    await sleep(2_000);
+    expect([await own.seen, countSlowHolds() - slowBefore]).toEqual([[], 1]);
+    const timed = await kit.db.query({ text: "SELECT FROM items WHERE id = 'a'", query_timeout: 60_000 });
+    await kit.db.query("SELECT 'FROM items', 1 AS items FROM parts ORDER BY 1, items");
+    other.socket.write('other');
+    expect([timed.rowCount, await other.seen]).toEqual([0, []]);
+    await insert('b');
+    const found = [];
+    const readers = times(8, async () => found.push(await find('a')));
+    await vi.waitUntil(() => found.length >= 7, 20_000);
     await resume();
-    await handler;
-    expect([await own.seen, await ofTable, kit.earlyCommits(), countSlowHolds() - slowBefore]).toEqual([
-      ['a'],
-      true,
-      0,
-      1,
-    ]);
+    await Promise.all([handler, readers]);
+    expect([found, kit.earlyCommits()]).toEqual([[...Array(7).fill(false), true], 0]);
   });
 
-  it('frees the table and a shared connection from a commit that goes on hanging', async () => {
-    const [own, shared] = [await connectPeer(items), await connectPeer(items)];
-    setLimits({ ticks: 25, tableMs: 100, sharedMs: 100 });
-    const other = inOtherRequest(
-      () => (shared.socket.write('other'), Promise.all([find('a'), once(shared.socket, 'error')])),
-    );
-    await stall();
-    let onOther;
-    const ofOther = new Promise((resolve) => (onOther = resolve));
+  it.each([
+    'SELECT FROM public."items" i',
+    'SELECT FROM (SELECT 1) AS one, /* hint */ ITEMS',
+    'SELECT FROM (SELECT 1) AS one JOIN (SELECT id FROM items) AS two ON true',
+    'UPDATE ONLY items SET amount = 2',
+  ])('lets a request that is woken in memory find the row by %s', async (statement) => {
+    const read = inOtherRequest(() => kit.db.query(`${statement} WHERE id = 'a'`));
 
-    const handler = scope(async () => {
+    const [, reading] = await scope(async () => [await insert('a'), read(), await sleep(50), await add('a')]);
+
+    expect((await reading).rowCount).toBe(1);
+  });
+
+  it('frees the table from a commit that goes on hanging', async () => {
+    setLimits({ tableMs: 100, briefMs: 10 });
+    const read = inOtherRequest(() => find('a').finally(resume));
+    await stall();
+
+    const [, reading] = await scope(async () => [await insert('a'), read(), await add('a')]);
+
+    expect(await reading).toBe(false);
+  });
+
+  it.each([
+    ['output', (tell) => tell()],
+    ['a call of afterCommit', (tell) => kit.runtime.afterCommit(tell, 'unawaited')],
+  ])('commits before a further read once %s is overdue', async (_, run) => {
+    const peer = await connectPeer(items);
+    const pause = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30);
+    setLimits({ overdueMs: 25 });
+
+    await scope(async () => {
       await insert('a');
-      for (const { socket } of [own, shared]) socket.write('saved');
-      onOther(other());
+      run(() => peer.socket.write('saved'));
+      pause();
+      await find('a');
       await add('a');
     });
 
-    expect(await ofOther).toMatchObject([false, [{ code: 'ECONNRESET' }]]);
-    expect(errors.mock.calls.join()).toContain('Their shared connection was closed');
-    await resume();
-    await handler;
-    expect([await own.seen, await shared.seen]).toEqual([['a'], 'closed']);
-  });
-
-  it('makes others wait again when the handler goes on after a slow read, but its own output for no second one', async () => {
-    const other = await connectPeer(items);
-    const tell = inOtherRequest(() => other.socket.write('other'));
-    const prepareRead = async () => {
-      setLimits({ ticks: 1 });
-      await stall();
-      return async () => {
-        const slowBefore = countSlowHolds();
-        void vi
-          .waitUntil(() => countSlowHolds() > slowBefore, 30_000)
-          .then(() => [setLimits({ ticks: 30_000 }), resume()]);
-        await readSlowly();
-      };
-    };
-
-    let read = await prepareRead();
-    await scope(async () => [await insert('a'), await read(), await tell(), await add('a')]);
-    expect([await other.seen, kit.earlyCommits()]).toEqual([['a'], 0]);
-
-    read = await prepareRead();
-    await scope(async () => [
-      await insert('b'),
-      other.socket.write('own'),
-      await read(),
-      await find('b'),
-      await add('b'),
-    ]);
-    expect(kit.earlyCommits('output')).toBe(1);
+    expect([await peer.seen, kit.earlyCommits('output')]).toEqual([['a'], 1]);
   });
 
   it('serves another request that the handler waits for on a pool of one connection', async () => {

@@ -8,7 +8,7 @@ import { amqpBus } from '../../packages/runtime/src/brokers/amqp/amqplib-bus.js'
 import { sqsV2Bus } from '../../packages/runtime/src/brokers/aws/sdk-v2-bus.js';
 import { bullmqBus } from '../../packages/runtime/src/brokers/bull/bullmq-bus.js';
 import { nestBus } from '../../packages/runtime/src/brokers/nest/bus.js';
-import { withoutWaiting } from '../../packages/runtime/src/output/waits.js';
+import { asOtherProcess } from '../drivers/other-process.js';
 import { compareCalls } from '../../src/prove/compare.js';
 import { readTrace } from '../../src/prove/read-trace.js';
 import { crashFile } from '../../src/prove/record.js';
@@ -71,7 +71,7 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
   const whileLocked = async (table, work) => {
     const other = new (kit.runtime.load('pg').Client)({ connectionString: kit.database.url });
     // It stands for another process.
-    await withoutWaiting(() => other.connect().then(() => other.query(`BEGIN; LOCK ${table}`)));
+    await asOtherProcess(() => other.connect().then(() => other.query(`BEGIN; LOCK ${table}`)));
     await work().finally(() => other.end());
   };
   beforeEach(() => {

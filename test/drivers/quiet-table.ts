@@ -84,7 +84,7 @@ export function describeQuiet(
     beforeEach(async () => {
       metrics = runtime.scopeMetrics();
       Object.assign(runtime.limits, limits, { patienceMs: 30_000 });
-      Object.assign(runtime.holdLimits, { ticks: 30_000, tableMs: 30_000 });
+      Object.assign(runtime.holdLimits, { outputMs: 30_000, overdueMs: 30_000, tableMs: 30_000 });
       vi.spyOn(console, 'warn').mockImplementation(ignore);
       await reset();
     });
@@ -287,7 +287,7 @@ export function describeQuiet(
       const second = await stack.connect(runtime, database);
       onTestFinished(() => Promise.resolve(second.close()).then(ignore));
       // Each waits until both hold a write, so the second cannot wait for the first one's commit.
-      Object.assign(runtime.holdLimits, { ticks: 1, tableMs: 0 });
+      Object.assign(runtime.holdLimits, { tableMs: 0 });
       let arrived = 0;
       const write = ({ insert }, own, other) =>
         scope(async () => {

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { mongo as Mongo } from 'mongoose';
 import mysql from 'mysql2/promise';
 import pg from 'pg';
-import { withoutWaiting } from '../../packages/runtime/src/output/waits.js';
+import { asOtherProcess } from './other-process.js';
 import { createStatements } from '../../src/sql/create.js';
 import { deliveryColumn, tableSpecs } from '../../src/sql/tables.js';
 import { repository } from './runtime.js';
@@ -107,7 +107,7 @@ export async function connect(engine: Engine, url: string): Promise<Connection> 
     await client.connect();
     let last: Promise<unknown> = Promise.resolve();
     const query = async (statement: string): Promise<Row[]> => {
-      const running = last.then(() => withoutWaiting(() => client.query<Row>(statement)));
+      const running = last.then(() => asOtherProcess(() => client.query<Row>(statement)));
       last = running.catch(() => undefined);
       return (await running).rows;
     };
@@ -115,7 +115,7 @@ export async function connect(engine: Engine, url: string): Promise<Connection> 
   }
   const connection = await mysql.createConnection({ uri: url, multipleStatements: true });
   return {
-    query: async (statement) => (await withoutWaiting(() => connection.query(statement)))[0] as Row[],
+    query: async (statement) => (await asOtherProcess(() => connection.query(statement)))[0] as Row[],
     end: () => connection.end(),
   };
 }
@@ -134,7 +134,7 @@ async function createMongodb(url: string, name: string): Promise<TestDatabase> {
     engine: 'mongodb',
     url,
     collection,
-    rows: async (table) => (await withoutWaiting(() => collection(table).find().sort('_id').toArray())).map(toRow),
+    rows: async (table) => (await asOtherProcess(() => collection(table).find().sort('_id').toArray())).map(toRow),
     async reset(id = 'seed') {
       await Promise.all(tables.map((table) => collection(table).deleteMany({})));
       await collection('items').insertOne({ _id: id, amount: 1 });
@@ -144,7 +144,7 @@ async function createMongodb(url: string, name: string): Promise<TestDatabase> {
         { $currentOp: { idleSessions: true } },
         { $match: { transaction: { $exists: true }, appName: name } },
       ];
-      return (await withoutWaiting(() => client.db('admin').aggregate(pipeline).toArray())).length;
+      return (await asOtherProcess(() => client.db('admin').aggregate(pipeline).toArray())).length;
     },
     async drop() {
       await client.db().dropDatabase();

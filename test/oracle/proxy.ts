@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
-import { withoutWaiting } from '../../packages/runtime/src/output/waits.js';
 import type { TestDatabase } from '../drivers/server.js';
 
 /** Where a connection breaks: the server never gets the `request`, or the client never gets the `answer`. */
@@ -46,9 +45,6 @@ export function listBreaks(statements: readonly string[]): Break[] {
   });
 }
 
-/** The proxy stands for the network, so what it passes on waits for no hold of this process. */
-const forward = (socket: Socket, bytes: Buffer): void => void withoutWaiting(async () => socket.write(bytes));
-
 export async function createProxy({ engine, url }: TestDatabase): Promise<Proxy> {
   const target = new URL(url);
   const sockets = new Set<Socket>();
@@ -70,22 +66,22 @@ export async function createProxy({ engine, url }: TestDatabase): Promise<Proxy>
       sockets.add(socket);
       socket.on('error', () => socket.destroy()).on('close', () => sockets.delete(socket));
     }
-    client.on('close', () => void withoutWaiting(async () => server.end()));
-    server.on('close', () => void withoutWaiting(async () => client.end()));
+    client.on('close', () => void server.end());
+    server.on('close', () => void client.end());
     client.on('data', (request) => {
       const keywords = isAnswered ? readKeywords(engine, request) : null;
-      if (keywords === null) return forward(server, request);
+      if (keywords === null) return server.write(request);
       isAnswered = false;
-      if (record(keywords) !== planned?.statement) return forward(server, request);
+      if (record(keywords) !== planned?.statement) return server.write(request);
       closing = closed;
       losesAnswer = planned.loses === 'answer';
-      if (losesAnswer) forward(server, request);
+      if (losesAnswer) server.write(request);
       else client.destroy();
     });
     server.on('data', (answer) => {
       isAnswered = true;
       if (losesAnswer) client.destroy();
-      else forward(client, answer);
+      else client.write(answer);
     });
   };
 

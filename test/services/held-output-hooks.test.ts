@@ -29,7 +29,7 @@ const nodes = [
 async function bundleHooks() {
   const output = path.resolve('packages/runtime/src/output');
   const cwd = temporaryProject({
-    'entry.js': `export * from '${output}/hold.ts';\nexport * from '${output}/install.ts';`,
+    'entry.js': ['hold', 'install', 'state'].map((name) => `export * from '${output}/${name}.ts';`).join('\n'),
   });
   const file = path.join(cwd, 'bundle.cjs');
   await build({
@@ -56,7 +56,7 @@ async function writeTracer() {
 const run = (node, args) => promisify(execFile)(node, args, { timeout: 200_000 });
 
 it.for(nodes)(
-  'each transport waits for a hold, and keeps its bytes, on $name',
+  'each transport delays only the output of the handler, for a limited time, and keeps its bytes, on $name',
   async ({ available, url, isTraced }, { skip }) => {
     if (!available) skip();
 
@@ -67,13 +67,19 @@ it.for(nodes)(
     ]);
 
     if (isTraced) for (const name of ['net', 'http', 'undici']) expect(stderr).toContain(`instrumentation-${name}`);
-    const { committed, lost, upload, ...rest } = JSON.parse(stdout);
-    expect(rest).toEqual({ isHooked: true, randomFaults: [], survivesClosingPeer: true });
-    expect(Object.keys(committed).length).toBeGreaterThan(12);
-    for (const name of Object.keys(committed)) {
-      expect.soft(committed[name], name).toEqual({ before: [], after: ['saved'] });
-      expect.soft(lost[name], name).toEqual({ before: [], after: [] });
-    }
+    const { heard, upload, ...rest } = JSON.parse(stdout);
+    const answers = ['poll 200, end, own 200', 'poll 200, lose, own cut'];
+    expect(rest).toEqual({
+      isHooked: true,
+      answers: [...answers, ...answers],
+      randomFaults: [],
+      contextOfCallback: 'other',
+      reconnected: ['first', 'second'],
+      ofClosingSession: 204,
+      survivesClosingPeer: true,
+    });
+    expect(Object.keys(heard).length).toBeGreaterThan(40);
+    for (const name of Object.keys(heard)) expect.soft(heard[name], name).toEqual({ before: [], after: ['saved'] });
     expect(upload).toEqual({ isIntact: true, mostBuffered: 2 ** 17 });
   },
 );
@@ -102,14 +108,15 @@ it.skipIf(!jest.available)(
     const { Socket } = require('net');
     const { Hold, installHooks } = require(${JSON.stringify(await bundleHooks())});
     const { connect } = require(${JSON.stringify(path.resolve('test/services/held-output/transports.cjs'))});
-    test('others wait only until the hold is slow', async () => {
+    test('output waits only until its limit', async () => {
       installHooks();
       expect(Socket.prototype.write).toBe((Socket.firstHook ??= Socket.prototype.write));
       let onData;
       const socket = await connect((peer) => peer.on('data', () => onData()));
-      const hold = new Hold({ findWriter: () => 'other', onSlow() {} }, []);
-      await new Promise((resolve) => [(onData = resolve), socket.write('other')]);
-      expect(hold.isSlow).toBe(true);
+      const onEscape = jest.fn();
+      const hold = new Hold({ isOwn: () => true, onOutput() {}, onEscape }, []);
+      await new Promise((resolve) => [(onData = resolve), socket.write('own')]);
+      expect(onEscape).toHaveBeenCalledTimes(1);
       hold.end();
     }, 100000);`;
     const root = temporaryProject({

@@ -72,7 +72,7 @@ it.skipIf(services.some(({ available }) => !available)).each(stacks.map((each, a
         ...{ SERVICE: cwd, DATABASE_URL: database.url, QUEUE: randomUUID() },
         ...{ REDIS_URL: redis.url, AMQP_URL: rabbitmq.url, KAFKA_BROKER: kafka.url },
         // A campaign has the real limit. No machine may be too busy for the seeds of CI.
-        TICKS: seeds === undefined ? '30000' : '',
+        LIMIT_MS: seeds === undefined ? '30000' : '',
       };
       const args = ['test/oracle/later-edits/host.cjs', path.join(cwd, folder)];
       return JSON.parse((await promisify(execFile)(process.execPath, args, { env, timeout: 150_000 })).stdout);

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { withoutWaiting } from '../../packages/runtime/src/output/waits.js';
+import { asOtherProcess } from '../drivers/other-process.js';
 import { failure, ignore, times, useJoinedPool } from '../drivers/joined-kit.js';
 import { describeQuiet } from '../drivers/quiet-table.js';
 import { drizzle } from '../drivers/stacks/drizzle.js';
@@ -197,7 +197,7 @@ describe.skipIf(!mongo.available)('a quiet scope on MongoDB', () => {
   it('commits before a cursor only if that could miss the write', async () => {
     await kit.scope(async () => {
       await items().insertOne({ _id: 'a' });
-      await withoutWaiting(() => kit.database.collection('parts').insertOne({ _id: 'new' }));
+      await asOtherProcess(() => kit.database.collection('parts').insertOne({ _id: 'new' }));
       expect(await kit.db.db().collection('parts').find().toArray()).toEqual([{ _id: 'new' }]);
       expect((await kit.state()).items).toEqual([]);
       const ids = [];
@@ -264,7 +264,7 @@ describe.skipIf(!mariadb.available)('a quiet scope on MariaDB', () => {
     const events = [{ type: 'item.copied', transport: 'test', destinations: ['items'] }];
     const work = async () => {
       await kit.db.query('INSERT INTO parts (id) SELECT id FROM items');
-      await expect(withoutWaiting(() => db.query('SELECT id FROM items FOR UPDATE NOWAIT'))).rejects.toMatchObject({
+      await expect(asOtherProcess(() => db.query('SELECT id FROM items FOR UPDATE NOWAIT'))).rejects.toMatchObject({
         errno: 1205,
       });
     };

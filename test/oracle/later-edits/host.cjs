@@ -40,7 +40,8 @@ async function main() {
       .handle(id)
       .catch(() => 0);
   globalThis.clients = await connectClients({ ports, count, countInScope, report });
-  if (isRewritten && process.env.TICKS) load('outbox/runtime/output/hold').holdLimits.ticks = Number(process.env.TICKS);
+  const limits = isRewritten && process.env.LIMIT_MS ? load('outbox/runtime/output/hold').holdLimits : {};
+  for (const name of Object.keys(limits)) limits[name] = Number(process.env.LIMIT_MS);
   await Promise.all([1, 2, 3, 4, 5].map(() => count('none')));
   await request(edits[0], 'first');
   const alone = [];

@@ -2,18 +2,19 @@
 const { AsyncLocalStorage } = require('async_hooks');
 const { createHash } = require('crypto');
 const { once } = require('events');
+const http = require('http');
 const tls = require('tls');
-const { connect, listen, tlsClient, tlsServer, transports } = require('./transports.cjs');
+const { connect, connectHttp2, listen, tlsClient, tlsServer, transports } = require('./transports.cjs');
 
-const { Hold, installHooks } = require(process.argv[2]);
+const { Hold, holdLimits, installHooks, output } = require(process.argv[2]);
 
 const ignore = () => undefined;
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const handlers = new AsyncLocalStorage();
 
 function beginHold() {
-  const findWriter = () => (handlers.getStore() === hold ? 'own' : 'other');
-  const hold = new Hold({ findWriter, onOutput: ignore, onSlow: ignore, onExit: ignore }, []);
+  const holder = { isOwn: () => handlers.getStore() === hold, onOutput: ignore, onEscape: ignore, onExit: ignore };
+  const hold = new Hold(holder, [], output.response.getStore());
   return hold;
 }
 
@@ -24,13 +25,14 @@ async function tryTransport(open, ending) {
   const hearing = new Promise((resolve) => (onHeard = resolve));
   const send = await open((text) => onHeard(heard.push(text)));
   const hold = beginHold();
-  handlers.run(hold, send);
-  await pause(60);
+  holdLimits.outputMs = ending === 'hang' ? 1 : 60000;
+  handlers.run(ending === 'ofOther' ? null : hold, send);
+  if (ending in hold) await pause(40);
   const before = heard.slice();
-  hold[ending]();
-  await (ending === 'end' ? Promise.race([hearing, pause(20000)]) : pause(60));
+  if (ending in hold) hold[ending]();
+  await Promise.race([hearing, pause(10000)]);
   hold.end();
-  return { before, after: heard };
+  return { before, after: heard.slice() };
 }
 
 /** Draws writes, corks, holds and an ending. The peer must get the same bytes, and none while its handler's hold is open. */
@@ -62,9 +64,12 @@ async function tryRandomWrites(seed) {
     steps[draw(steps.length)]();
     if (draw(3) === 0) await new Promise((resolve) => setImmediate(resolve));
   }
-  socket[draw(2) === 0 ? 'end' : 'destroy']();
+  const holds = Array.from(open.keys());
+  // A `destroy` is not put off, so its bytes leave at once.
+  if (draw(2) === 0) socket.end();
+  else [open.clear(), socket.destroy()].forEach(ignore);
   await pause(2);
-  for (const hold of Array.from(open.keys())) [open.delete(hold), hold.end()].forEach(ignore);
+  for (const hold of holds) [open.delete(hold), hold.end()].forEach(ignore);
   await ended;
   return received === sent && !isEarly ? [] : [{ seed, isEarly, sent, received }];
 }
@@ -85,7 +90,7 @@ async function tryUpload() {
   for (let count = 0; count < 256; count += 1) {
     const chunk = Buffer.alloc(2 ** 17, String(count));
     sent.update(chunk);
-    const hasRoom = socket.write(chunk);
+    const hasRoom = handlers.run(holds[count % 2], () => socket.write(chunk));
     mostBuffered = Math.max(mostBuffered, socket.writableLength);
     if (!hasRoom) await once(socket, 'drain');
   }
@@ -125,12 +130,81 @@ async function destroyBesideSendingPeer() {
   hold.end();
 }
 
+/** Returns the async context in which the callback of a write behind a handler's runs. */
+async function findContextOfCallback() {
+  const [socket, hold] = [await connect(ignore), beginHold()];
+  handlers.run(hold, () => socket.write('saved'));
+  setImmediate(() => hold.end());
+  return new Promise((resolve) => handlers.run('other', () => socket.write('x', () => resolve(handlers.getStore()))));
+}
+
+async function reconnectDuringHold() {
+  const heard = [];
+  const socket = await connect((peer) => peer.on('data', (bytes) => heard.push(String(bytes))));
+  const [{ remotePort }, hold] = [socket, beginHold()];
+  handlers.run(hold, () => [socket.write('first'), socket.destroy()]);
+  await once(socket, 'close');
+  socket.connect(remotePort, '127.0.0.1').write('second');
+  while (heard.length < 2) await pause(1);
+  hold.end();
+  return heard.sort();
+}
+
+const statusOf = (request) =>
+  new Promise((resolve) => {
+    request.on('response', (answer) => resolve(answer.statusCode || answer[':status']));
+    for (const event of ['error', 'close']) request.on(event, () => resolve('cut'));
+  });
+
+async function closeSessionDuringHold() {
+  const session = await connectHttp2((stream) => stream.respond({ ':status': 204 }));
+  const hold = beginHold();
+  const request = handlers.run(hold, () => session.request());
+  setImmediate(() => [session.close(), hold.end()]);
+  return statusOf(request);
+}
+
+/** A handler answers its own request and another's long poll, and its commit is slow. Returns what happened, in order. */
+async function answerDuringHold(protocol, ending) {
+  const [answers, events] = [[], []];
+  let hold;
+  const serve = (request, answer) =>
+    request.resume().on('end', () => {
+      if (answers.push(answer) === 2) handlers.run((hold = beginHold()), () => answers.forEach((each) => each()));
+    });
+  const port = await listen(http.createServer((request, response) => serve(request, () => response.end())));
+  const session = await connectHttp2((stream) => serve(stream, () => stream.end('saved')));
+  const post = async (name) => {
+    const request =
+      protocol === 'http'
+        ? http.request(`http://127.0.0.1:${port}`, { method: 'POST' })
+        : session.request({ ':method': 'POST' }).resume();
+    request.write('a');
+    setTimeout(() => request.end('b'), 10);
+    events.push(`${name} ${await statusOf(request)}`);
+  };
+  holdLimits.outputMs = 1;
+  const poll = post('poll');
+  while (answers.length === 0) await pause(1);
+  const own = post('own');
+  await poll.then(() => pause(40));
+  events.push(ending);
+  hold[ending]();
+  await own;
+  hold.end();
+  return events.join(', ');
+}
+
 async function main() {
-  const report = { isHooked: installHooks(), committed: {}, lost: {}, randomFaults: [] };
-  for (const [name, open] of Object.entries(transports)) {
-    report.committed[name] = await tryTransport(open, 'end');
-    report.lost[name] = await tryTransport(open, 'lose');
-  }
+  const report = { isHooked: installHooks(), heard: {}, answers: [], randomFaults: [] };
+  for (const protocol of ['http', 'http2'])
+    for (const ending of ['end', 'lose']) report.answers.push(await answerDuringHold(protocol, ending));
+  for (const [name, open] of Object.entries(transports))
+    for (const ending of ['hang', 'ofOther', 'end', 'lose'])
+      report.heard[`${name}: ${ending}`] = await tryTransport(open, ending);
+  report.contextOfCallback = await findContextOfCallback();
+  report.reconnected = await reconnectDuringHold();
+  report.ofClosingSession = await closeSessionDuringHold();
   await destroyBesideSendingPeer();
   for (let seed = 0; seed < 200; seed += 1) report.randomFaults.push(...(await tryRandomWrites(seed)));
   return { ...report, upload: await tryUpload(), survivesClosingPeer: await tryClosingPeer() };

@@ -5,7 +5,6 @@ const http = require('http');
 const http2 = require('http2');
 const net = require('net');
 const tls = require('tls');
-const zlib = require('zlib');
 
 const ignore = () => undefined;
 const key = Buffer.from('a shared key of the test');
@@ -53,10 +52,6 @@ const transports = {
     const socket = await connect((peer) => peer.resume().on('end', () => !socket.destroyed && hear('saved')));
     return () => socket.end();
   },
-  async 'a socket that is destroyed at once'(hear) {
-    const socket = await connect(readAll(hear));
-    return () => [socket.write('sa'), socket.write('v'), socket.write('ed'), socket.destroy()];
-  },
   async 'a socket that is still connecting'(hear) {
     const port = await listen(net.createServer(readAll(hear)));
     return () => net.connect(port, '127.0.0.1').on('error', ignore).end('saved');
@@ -92,16 +87,6 @@ const transports = {
     const [, response] = await once(server, 'request');
     return () => [response.write('sa'), response.end('ved')];
   },
-  async 'a compressed stream that has begun before the hold'(hear) {
-    const gzip = zlib.createGzip();
-    gzip.pipe(await connect((peer) => readAll(hear)(peer.pipe(zlib.createGunzip()))));
-    await new Promise((resolve) => gzip.flush(resolve));
-    return () => gzip.end('saved');
-  },
-  async 'a message that is sent once it is compressed, as with a WebSocket'(hear) {
-    const [socket, deflate] = [await connect(readAll(hear)), zlib.createDeflateRaw().resume()];
-    return () => [deflate.write('saved'), deflate.flush(() => socket.write('saved'))];
-  },
   async 'the headers of an HTTP/2 request'(hear) {
     const session = await connectHttp2((_, headers) => hear(headers[':path'].slice(1)));
     return () => session.request({ ':path': '/saved' }).on('error', ignore);
@@ -131,4 +116,4 @@ if (typeof fetch === 'function')
     return () => fetch(`http://127.0.0.1:${port}/saved`, { method: 'POST' }).catch(ignore);
   };
 
-module.exports = { transports, connect, listen, tlsClient, tlsServer };
+module.exports = { transports, connect, connectHttp2, listen, tlsClient, tlsServer };

@@ -12,6 +12,13 @@ export const setTimeout = findReal('setTimeout');
 export const clearTimeout = findReal('clearTimeout');
 export const setImmediate = findReal('setImmediate');
 
+const uptime = process.uptime.bind(process);
+
+/** Returns the milliseconds since the start of the process, which no library for tests fakes. */
+export function now(): number {
+  return uptime() * 1_000;
+}
+
 /** Resolves in the next turn of the event loop. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => void setImmediate(resolve));

@@ -1,14 +1,16 @@
-// Hooks each copy of amqplib, KafkaJS and the NATS client that the process loads. A client in a bundle gets none.
+// Hooks each copy of amqplib, KafkaJS and the NATS client that the service has. A client in a bundle gets none.
 // The hooks note which queue or group a message came from, and make a shutdown wait for what the inbox delays.
 
 import { AsyncLocalStorage } from 'async_hooks';
-import * as nodeModule from 'module';
 import { settlesWithin, systemClock } from '../common/clock.js';
 import { processWide } from '../common/process-wide.js';
 import { randomUUID } from '../common/random-uuid.js';
 import { hasMethod, propertyOf } from '../common/reflection.js';
 import { hasOpenDeliveries, waitForRecords } from '../scope/state/deliveries.js';
+import type { OpenDelivery } from '../scope/state/deliveries.js';
+import { log } from '../telemetry/logger.js';
 import { batches } from './batches.js';
+import { visitClientModules } from './client-modules.js';
 import { callMethod, has, read } from './fields.js';
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
@@ -18,6 +20,8 @@ export interface Subscription {
   readonly name: string;
   /** Its deliveries that the inbox has not yet handed to their work. */
   readonly waiting?: Set<Promise<void>>;
+  /** For amqplib. */
+  readonly channel?: object;
   heartbeat?(): unknown;
 }
 
@@ -29,7 +33,7 @@ const state = processWide('clientHooks', {
   processId: randomUUID(),
   // By channel, or by subscription of NATS.
   waiting: new WeakMap<object, Set<Promise<void>>>(),
-  // The connections of amqplib that have a consumer.
+  // The channels and connections of amqplib that have a consumer which acknowledges.
   consuming: new WeakSet<object>(),
   // NATS forgets a subscription as soon as it is drained.
   draining: new Set<object>(),
@@ -41,6 +45,10 @@ const state = processWide('clientHooks', {
 export function findSubscription(message: object): Subscription | undefined {
   if (has(message, 'sid', 'publisher')) return toNatsSubscription(read(message, 'publisher'), read(message, 'sid'));
   return state.byMessage.get(message) ?? ('offset' in message ? state.ofBatch.getStore() : undefined);
+}
+
+export function findChannel(envelopes: readonly object[]): object | undefined {
+  return envelopes.map((each) => state.byMessage.get(each)?.channel).find(Boolean);
 }
 
 /** A subscription without a queue group gets every message, and so belongs to its process. */
@@ -67,20 +75,15 @@ async function waitForStarts(owner: object): Promise<void> {
 export function hookClients(): void {
   if (state.isInstalled) return;
   state.isInstalled = true;
-  const loaded = Object(propertyOf(nodeModule, '_cache')) as object;
-  for (const file of Object.keys(loaded)) hookModule(file, propertyOf(loaded, file));
-  wrapMethod(propertyOf(nodeModule, 'Module'), 'load', (module, load, args) => {
-    const result = load(...args);
-    hookModule(String(args[0]), module);
-    return result;
-  });
+  visitClientModules(hookModule);
 }
 
 function hookModule(file: string, module: unknown): void {
   const exported = (name: string): unknown => propertyOf(propertyOf(module, 'exports'), name);
   if (/[\\/]amqplib[\\/]lib[\\/](?:channel|callback)_model\.js$/.test(file)) {
     hookAmqpChannel(exported('Channel'));
-    for (const name of ['Channel', 'ChannelModel', 'CallbackModel']) hookAmqpClose(exported(name));
+    for (const name of ['Channel', 'ChannelModel', 'CallbackModel'])
+      hookAmqpClose(exported(name), file.endsWith('callback_model.js'));
   }
   if (/[\\/]kafkajs[\\/]src[\\/]consumer[\\/]runner\.js$/.test(file)) hookKafkaRunner(propertyOf(module, 'exports'));
   if (/[\\/](?:nats-base-client|nats-core[\\/]lib)[\\/](?:protocol|subscription)\.js$/.test(file))
@@ -91,11 +94,12 @@ function hookAmqpChannel(channelClass: unknown): void {
   wrapMethod(channelClass, 'consume', (channel, consume, [queue, subscriber, ...rest]) => {
     if (typeof subscriber !== 'function') return consume(queue, subscriber, ...rest);
     const waiting = getWaiting(channel);
-    state.consuming.add(Object(read(channel, 'connection')) as object);
+    if (read(rest[0], 'noAck') !== true)
+      state.consuming.add(channel).add(Object(read(channel, 'connection')) as object);
     const deliver = (message: object | null): unknown => {
       // An empty name stands for the queue that the channel has declared last.
       const name = queue === '' ? read(read(message, 'fields'), 'consumerTag') : queue;
-      if (message !== null) state.byMessage.set(message, { name: String(name), waiting });
+      if (message !== null) state.byMessage.set(message, { name: String(name), waiting, channel });
       return (subscriber as Method)(message);
     };
     return consume(queue, deliver, ...rest);
@@ -113,10 +117,20 @@ function hookAmqpChannel(channelClass: unknown): void {
 }
 
 /** The subscriber acknowledges only after the inbox has recorded its work. */
-function hookAmqpClose(closable: unknown): void {
+function hookAmqpClose(closable: unknown, takesCallback: boolean): void {
   wrapMethod(closable, 'close', (owner, close, args) => {
-    const mayAcknowledge = hasOpenDeliveries() && state.consuming.has(read(owner, 'connection') as object);
-    return mayAcknowledge ? waitForRecords().then(() => close(...args)) : close(...args);
+    const closing = hasMethod(owner, 'consume') ? owner : (read(owner, 'connection') as object);
+    const isOwn = ({ channel }: OpenDelivery): boolean =>
+      channel === undefined || channel === closing || read(channel, 'connection') === closing;
+    // amqplib shadows this method of what is closed. Closing that again has to fail at once.
+    const isClosed = Object.keys(Object(closing) as object).includes('sendMessage');
+    if (isClosed || !state.consuming.has(closing) || !hasOpenDeliveries(isOwn)) return close(...args);
+    const closed = waitForRecords(isOwn).then(() => close(...args));
+    if (!takesCallback) return closed;
+    const [callback] = args;
+    return void closed.catch((error: unknown) =>
+      typeof callback === 'function' ? process.nextTick(callback, error) : log.warn('amqplib could not close.', error),
+    );
   });
 }
 

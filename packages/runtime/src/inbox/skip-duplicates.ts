@@ -8,6 +8,7 @@ import { findQuiet } from '../scope/state/scope.js';
 import { log } from '../telemetry/logger.js';
 import { batches, joinBatch } from './batches.js';
 import { isUnitTest } from './claim-database.js';
+import { findChannel } from './client-hooks.js';
 import { delayStart } from './delayed-start.js';
 import { read } from './fields.js';
 import type { HeldClaim } from './held-claims.js';
@@ -59,7 +60,7 @@ export async function skipDuplicates(consumer: string, message: unknown, ...rest
     return undefined;
   }
   const showIds = hideIds(ids);
-  const delivery = openDelivery();
+  const delivery = openDelivery(findChannel(ids.envelopes));
   const end: End = async (isDone) => {
     delivery.isWorkOver = true;
     // After a success, a timer of the work may still dispatch the message again.

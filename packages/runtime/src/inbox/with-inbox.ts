@@ -14,6 +14,7 @@ import { findSharedFunction } from '../scope/state/shared-functions.js';
 import * as rows from '../store/rows.js';
 import { isCopyAtOnce, repeat } from '../store/shared/database-errors.js';
 import type { Transaction } from '../store/shared/database.js';
+import { findChannel } from './client-hooks.js';
 import { delayStart } from './delayed-start.js';
 import { read } from './fields.js';
 import { countFailures, explainRepeat, isOfOtherMessage, noteRun, readJobRun } from './job-runs.js';
@@ -62,7 +63,7 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
   if (ids === null) return openScope(toScope(options), work);
   const noteStart = delayStart(ids);
   let hasStarted = false;
-  const open = openDelivery();
+  const open = openDelivery(findChannel(ids.envelopes));
   const start = async (): Promise<T> => {
     hasStarted = true;
     noteStart();

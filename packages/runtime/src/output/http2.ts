@@ -3,75 +3,49 @@
 import { connect } from 'http2';
 import type { ClientHttp2Session, Http2Stream } from 'http2';
 import { Duplex } from 'stream';
-import { hookMethod, runDelayed } from './methods.js';
-import type { Hook, Method } from './methods.js';
-import type { Stream, Wait } from './state.js';
-import { findWait, isHolding } from './waits.js';
-
-/** Runs the calls of one stream in order, each after the holds that were open before it. */
-class CallQueue implements Stream {
-  /** Null until the request has made its stream. */
-  stream: Http2Stream | null;
-  /** True during a delayed call. What that calls in turn has waited already. */
-  private isRunning = false;
-  private readonly waits = new Set<Wait>();
-  private last: Wait | null = null;
-
-  constructor(stream: Http2Stream | null) {
-    this.stream = stream;
-  }
-
-  get isEmpty(): boolean {
-    return this.isRunning || (this.waits.size === 0 && this.last === null);
-  }
-
-  /** Records what the caller's output has to wait for. */
-  mark(): void {
-    const wait = this.isRunning ? null : findWait(this);
-    if (wait !== null) this.waits.add(wait);
-  }
-
-  add(call: () => unknown): void {
-    const last: Wait = Promise.all([this.last, ...Array.from(this.waits)]).then(() => {
-      if (this.last === last) this.last = null;
-      this.isRunning = true;
-      runDelayed(call);
-      this.isRunning = false;
-    });
-    this.waits.clear();
-    this.last = last;
-  }
-
-  abort(error: Error): void {
-    // Without a listener, the error would end the process.
-    this.stream?.on('error', ignore).destroy(error);
-  }
-}
+import { setImmediate } from '../common/real-timers.js';
+import { hookMethod } from './methods.js';
+import type { Method } from './methods.js';
+import { hookArrivals, hookBodies } from './responses.js';
+import { findOwnHold } from './state.js';
+import { addCall, addWait, delay, flush, hookStreams, noteOutput, resuming } from './streams.js';
 
 /** Node's private symbols: of a stream's native handle, of that handle's stream, and of a session's unsent requests. */
 const symbols = { handle: /\(k?handle\)/i, owner: /\(owner(?:_symbol)?\)/, requests: /\(kPendingRequestCalls\)/ };
 
-const queues = new WeakMap<Http2Stream, CallQueue>();
+/** The requests that wait, with their sessions. */
+const unsent = new Map<Http2Stream, object>();
 
 export function hookHttp2(): void {
-  const prototypes = findPrototypes();
-  for (const name of ['_write', '_writev', '_final', 'close']) hookMethod(prototypes.stream, name, delay);
-  hookMethod(prototypes.session, 'request', delayRequest);
-  hookMethod(prototypes.handle, 'respond', delayResponse);
-  for (const name of ['write', 'end']) hookMethod(prototypes.stream, name, mark);
+  const { session, stream, handle, owner } = findPrototypes();
+  hookMethod(stream, 'close', delay);
+  hookStreams(stream);
+  hookBodies(stream);
+  hookArrivals(Object.getPrototypeOf(session) as object, 'stream');
+  hookMethod<object>(session, 'close', (closing, args, original) => {
+    const requests = Array.from(unsent.keys()).filter((request) => unsent.get(request) === closing);
+    if (requests.length === 0) return original.apply(closing, args);
+    // A session that closes finishes only the requests that it has written, which takes it a turn.
+    requests.forEach(flush);
+    return void setImmediate(() => original.apply(closing, args));
+  });
+  hookMethod(session, 'request', delayRequest);
+  hookMethod<object>(handle, 'respond', (native, args, original) =>
+    delayResponse(Reflect.get(native, owner) as Http2Stream, () => original.apply(native, args)),
+  );
 }
 
 /** Node does not export these classes. A session on a stream that leads nowhere shows them, and sends nothing. */
-function findPrototypes(): Record<'session' | 'stream' | 'handle', object> {
+function findPrototypes(): Record<'session' | 'stream' | 'handle', object> & { readonly owner: symbol } {
   const nowhere = new Duplex({ read: ignore, write: (_, __, done): void => done() });
   const session = connect('http://outbox.invalid', { createConnection: () => nowhere } as object).on('error', ignore);
   try {
     const stream = session.request().on('error', ignore);
     const handle = Reflect.get(stream, findSymbol(stream, symbols.handle)) as object;
     findSymbol(session, symbols.requests);
-    findSymbol(handle, symbols.owner);
+    const owner = findSymbol(handle, symbols.owner);
     const above = (each: unknown): object => Object.getPrototypeOf(each) as object;
-    return { session: above(session), stream: above(above(stream)), handle: above(handle) };
+    return { session: above(session), stream: above(above(stream)), handle: above(handle), owner };
   } finally {
     session.destroy();
   }
@@ -83,61 +57,41 @@ function findSymbol(owner: object, name: RegExp): symbol {
   return found;
 }
 
-function markStream(stream: Http2Stream): CallQueue | undefined {
-  if (!isHolding()) return queues.get(stream);
-  const queue = queues.get(stream) ?? new CallQueue(stream);
-  queues.set(stream, queue);
-  queue.mark();
-  return queue;
-}
-
-const mark: Hook<Http2Stream> = (stream, args, original) => {
-  markStream(stream);
-  return original.apply(stream, args);
-};
-
-/** If the stream is destroyed meanwhile, the call only gets its callback, as a write does that is under way. */
-const delay: Hook<Http2Stream> = (stream, args, original) => {
-  const queue = queues.get(stream);
-  if (queue === undefined || queue.isEmpty) return original.apply(stream, args);
-  const callback = args.find((each): each is Method => typeof each === 'function');
-  return queue.add(() => (stream.destroyed ? callback?.() : original.apply(stream, args)));
-};
-
 /** The native call follows the checks of `respond`, so the application still gets their errors at once. */
-function delayResponse(handle: object, args: unknown[], original: Method): unknown {
-  const stream = Reflect.get(handle, findSymbol(handle, symbols.owner)) as Http2Stream;
-  const queue = markStream(stream);
-  if (queue === undefined || queue.isEmpty) return original.apply(handle, args);
-  queue.add(() => {
+function delayResponse(stream: Http2Stream, respond: () => unknown): unknown {
+  // A first write sends the headers by itself, and has waited already.
+  if (resuming.has(stream)) return respond();
+  noteOutput(stream);
+  const isDelayed = addCall(stream, () => {
     // The native call would abort the process on a stream that has ended.
-    if (stream.destroyed || stream.closed) return;
-    if (Number(original.apply(handle, args)) < 0) stream.destroy(new Error('The response could not be sent.'));
+    if (!stream.destroyed && !stream.closed && Number(respond()) < 0) stream.destroy();
   });
-  return 0;
+  return isDelayed ? 0 : respond();
 }
 
 /** A session that is still connecting keeps its requests for later. This makes it do so, and starts the request itself. */
 function delayRequest(session: ClientHttp2Session, args: unknown[], original: Method): unknown {
-  if (!isHolding()) return original.apply(session, args);
-  const queue = new CallQueue(null);
-  queue.mark();
-  if (queue.isEmpty) return original.apply(session, args);
+  const wait = findOwnHold()?.delayOutput(null) ?? null;
+  if (wait === null) return original.apply(session, args);
   const key = findSymbol(session, symbols.requests);
   const earlier: unknown = Reflect.get(session, key);
   const calls: (() => void)[] = [];
   Reflect.set(session, key, calls);
   Object.defineProperty(session, 'connecting', { value: true, configurable: true });
+  let stream: Http2Stream;
   try {
-    queue.stream = original.apply(session, args) as Http2Stream;
+    stream = original.apply(session, args) as Http2Stream;
   } finally {
     Reflect.deleteProperty(session, 'connecting');
     Reflect.set(session, key, earlier);
   }
-  const { stream } = queue;
   const start = (): void => calls.forEach((call) => stream.destroyed || call());
-  queues.set(stream, queue);
-  queue.add(() => (session.connecting ? session.once('connect', start) : start()));
+  unsent.set(stream, session);
+  addWait(stream, wait);
+  addCall(stream, () => {
+    unsent.delete(stream);
+    return session.connecting ? session.once('connect', start) : start();
+  });
   return stream;
 }
 

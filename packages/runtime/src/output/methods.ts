@@ -5,21 +5,12 @@ export type Hook<Receiver> = (receiver: Receiver, args: unknown[], original: Met
 
 /** Replaces a method of a prototype. Throws if it is missing or cannot be replaced. */
 export function hookMethod<Receiver>(prototype: object, name: string, hook: Hook<Receiver>): void {
-  const original: unknown = Reflect.get(prototype, name);
-  if (typeof original !== 'function') throw new TypeError(`'${name}' is missing.`);
+  if (typeof Reflect.get(prototype, name) !== 'function') throw new TypeError(`'${name}' is missing.`);
+  const own = Reflect.getOwnPropertyDescriptor(prototype, name)?.value as Method | undefined;
+  const parent = Object.getPrototypeOf(prototype) as Record<string, unknown>;
   const value = function (this: Receiver, ...args: unknown[]): unknown {
-    return hook(this, args, original as Method);
+    // Other code may replace an inherited method later, as the module `domain` does.
+    return hook(this, args, own ?? (parent[name] as Method));
   };
   Object.defineProperty(prototype, name, { value, writable: true, configurable: true });
-}
-
-/** Runs delayed output. An error of the application's callback stays an uncaught exception, and stops no other output. */
-export function runDelayed(call: () => unknown): void {
-  try {
-    call();
-  } catch (error) {
-    process.nextTick(() => {
-      throw error;
-    });
-  }
 }

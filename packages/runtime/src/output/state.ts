@@ -3,56 +3,54 @@
 import { AsyncLocalStorage } from 'async_hooks';
 import { Socket } from 'net';
 
-/** Resolves when output may leave. It never rejects. */
-export type Wait = Promise<unknown>;
-
 /** A socket or an HTTP/2 stream. */
 export interface Stream {
-  /** Drops what waits, and destroys the stream. */
-  abort(error: Error): void;
+  readonly destroyed: boolean;
+  destroy(): unknown;
 }
 
-/** Whose output the caller's is, as one hold sees it. */
-export type Writer = 'own' | 'harmless' | 'other';
+/** The response to an HTTP request. That of HTTP/2 is its own stream. */
+export interface Response {
+  readonly headersSent: boolean;
+  readonly writableEnded: boolean;
+  readonly socket?: unknown;
+}
 
-/** A hold, as the hooks see it. Each `waitFor…` returns null if there is nothing to wait for. */
+/** A hold, as the hooks and the joins see it. None of its promises rejects. */
 export interface OpenHold {
   /** True while a statement of its scope waits for another hold. */
   isWaiting: boolean;
-  findWriter(): Writer;
-  waitForOwn(stream: Stream): Wait;
-  waitForOther(stream: Stream | null): Wait | null;
-  /** Returns null unless the statement names a table that the hold has written. */
-  waitForStatement(subject: string): Wait | null;
+  readonly tables: readonly string[];
+  /** Whether the caller's output is that of the hold's handler. */
+  isOwn(): boolean;
+  /** Whether a stream has output that must not leave unless the write commits. */
+  guards(stream: Stream): boolean;
+  /** Returns what the handler's output to a stream has to wait for. */
+  delayOutput(stream: Stream | null): Promise<void> | null;
+  /** Returns what a query on one of its tables has to wait for. */
+  delayQuery(isBrief: boolean): Promise<void> | null;
   onExit(): void;
-}
-
-/** A statement on a joined pool. It travels with the async context to the driver's socket. */
-export interface RunningStatement {
-  /** Its text, or the name of its model or collection. Null if its bytes wait for nothing. */
-  readonly subject: string | null;
-  hasEnded: boolean;
-  /** The socket that carries it. */
-  stream?: Stream;
 }
 
 const initial = {
   holds: new Set<OpenHold>(),
-  statement: new AsyncLocalStorage<RunningStatement | undefined>(),
-  /** Set where a handler's output goes on outside its own async context. */
-  writer: new AsyncLocalStorage<OpenHold>(),
-  /** The sockets of joined pools, with the latest statement that each has carried. */
-  databases: new WeakMap<Stream, RunningStatement>(),
+  /** The response to the request that the caller serves. */
+  response: new AsyncLocalStorage<Response>(),
   /** Null before the first attempt. */
   isHooked: null as boolean | null,
+  /** True during `withoutWaiting`. */
+  hasWaited: false,
 };
 
-const key = Symbol.for('outboxify.output.v1');
+const key = Symbol.for('outboxify.output.v2');
 if (!Reflect.has(Socket, key)) Reflect.defineProperty(Socket, key, { value: initial });
 
 export const output = (Reflect.get(Socket, key) ?? initial) as typeof initial;
 
-/** Runs a call as no part of the caller's statement. */
-export function leaveStatement<T>(call: () => T): T {
-  return output.statement.getStore() === undefined ? call() : output.statement.run(undefined, call);
+export function isHolding(): boolean {
+  return output.holds.size > 0;
+}
+
+export function findOwnHold(): OpenHold | null {
+  return isHolding() ? (Array.from(output.holds).find((hold) => hold.isOwn()) ?? null) : null;
 }

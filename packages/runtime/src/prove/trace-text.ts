@@ -12,34 +12,6 @@ export function findOrigin(below: (...args: never[]) => unknown): Origin {
   return readStack(captureStack(below)).find(isInApplication) ?? { site: '', caller: '' };
 }
 
-const origins = new Map<string, Origin>();
-const formatFirstSite = (_: unknown, sites: readonly unknown[]): string => String(sites[0]);
-
-/** Like `findOrigin`, but formats a stack only once for each place of a call, because source maps make that slow. */
-export function findCachedOrigin(below: (...args: never[]) => unknown): Origin {
-  // Some agents install a setter that wraps each formatter, so an assignment could not restore theirs.
-  const plain = { configurable: true, writable: true };
-  const format = Reflect.getOwnPropertyDescriptor(Error, 'prepareStackTrace') ?? {
-    ...plain,
-    value: undefined as unknown,
-  };
-  const limit = Error.stackTraceLimit;
-  const holder: { stack?: unknown } = {};
-  let place: string;
-  try {
-    Reflect.defineProperty(Error, 'prepareStackTrace', { ...plain, value: formatFirstSite });
-    Reflect.set(Error, 'stackTraceLimit', 1);
-    Error.captureStackTrace(holder, below);
-    place = String(holder.stack);
-  } finally {
-    Reflect.set(Error, 'stackTraceLimit', limit);
-    Reflect.defineProperty(Error, 'prepareStackTrace', format);
-  }
-  const origin = origins.get(place) ?? findOrigin(below);
-  if (origins.size < 10_000) origins.set(place, origin);
-  return origin;
-}
-
 /** Returns the application's places in a stack, innermost first, without the callers of its scope. */
 export function listSitesInScope(stack: Error): string[] {
   const all = readStack(stack);

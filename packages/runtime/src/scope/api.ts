@@ -1,6 +1,7 @@
 // The functions by which a handler opens and controls a scope.
 import { AsyncResource } from 'async_hooks';
-import { findCachedOrigin, findOrigin } from '../prove/trace-text.js';
+import { findOrigin } from '../prove/trace-text.js';
+import type { Origin } from '../prove/trace-text.js';
 import { inTrace, isTraceOn } from '../prove/trace.js';
 import { commitScope } from './one-transaction/run.js';
 import { openScope } from './open.js';
@@ -36,7 +37,7 @@ export function withOutbox<T, Given extends ScopeOptions = ScopeOptions>(
   work: Work<T>,
 ): Promise<T>;
 export function withOutbox<T>(options: ScopeOptions, work: Work<T>): Promise<T> {
-  return openScope(withOrigin(options, withOutbox), work);
+  return openScope(withOrigin(options, withOutbox, work), work);
 }
 
 type Work<T> = () => PromiseLike<T>;
@@ -70,13 +71,20 @@ function runHandler<T>(
   const work = third ?? second;
   if (typeof work !== 'function') throw new TypeError(`The last argument of ${called.name} must be a function.`);
   const options = toScopeOptions(stage, routes, typeof second === 'function' ? {} : second);
-  return openScope(withOrigin(options, called), work);
+  return openScope(withOrigin(options, called, work), work);
 }
 
+/** By a scope's first event and the source text of its work. These tell its place without a stack trace at each call. */
+const origins = new Map<string, Origin>();
+
 /** Adds the place from which the application has called a function of this file. */
-function withOrigin(options: LevelOptions, called: (...args: never[]) => unknown): LevelOptions {
+function withOrigin(options: LevelOptions, called: (...args: never[]) => unknown, work: Work<unknown>): LevelOptions {
   if (options.origin !== undefined) return options;
-  return { ...options, origin: isTraceOn() ? findOrigin(called) : findCachedOrigin(called) };
+  if (isTraceOn()) return { ...options, origin: findOrigin(called) };
+  const key = `${options.events[0]?.type ?? ''} ${String(work)}`;
+  const origin = origins.get(key) ?? findOrigin(called);
+  if (origins.size < 10_000) origins.set(key, origin);
+  return { ...options, origin };
 }
 
 /**
@@ -113,12 +121,17 @@ export function waitFor<T>(work: T): T {
   return work;
 }
 
-/** Runs a call after the commit, in order with the messages, and not at all after a rollback. Outside a scope it runs at once. */
+/**
+ * Runs a call after the commit, in order with the messages, and not at all if that fails or after a rollback. Outside a
+ * scope it runs at once. So does an `unawaited` call if a default scope has nothing to commit. Once such a call has
+ * waited 25 ms, the scope commits before its next statement. Its error is then only logged.
+ */
 export function afterCommit<T>(call: () => T, mode: SendMode = 'awaited'): T | undefined {
   const frame = openFrame();
   const run = (): T => inTrace(undefined, call);
   if (frame === null) return run();
   const quiet = quietOf(frame.scope);
+  if (mode === 'unawaited' && quiet?.isSettled === true && !quiet.isInTransaction(frame)) return outside(call);
   if (quiet !== null) {
     const inContext = new AsyncResource('OutboxCall');
     const runLater = (): T => inContext.runInAsyncScope(() => outside(call));

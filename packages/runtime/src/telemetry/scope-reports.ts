@@ -13,11 +13,10 @@ const earlyReasons = {
   connection: 'it also uses a connection or transaction that is not its own',
   inbox: 'a handler that the subscriber calls commits before its own work has ended',
   idle: "it sent no statement for too long; raise 'idleMs' if it waits for a slow call",
-  output:
-    'it waited for an outside call, whose output must follow the commit; publish before that call, or do not await it',
+  output: 'an outside call, which must follow the commit, was awaited or had waited too long; publish before that call',
   timeout: 'a read after its write has a timeout in the client',
   clock: 'a statement reads the time, which stands still in a transaction',
-  length: 'its transaction had too many reads',
+  length: 'its reads were too many, or too slow to take turns',
 } as const;
 
 /** The commits that a quiet scope makes by design. They are early only for a message that still follows. */
@@ -25,7 +24,8 @@ const plannedReasons = {
   'earlier-message': "an earlier message committed it; list that one in 'defer'",
   'outside-call': "it called 'commitSoFar', or a Sequelize transaction had an 'afterCommit' hook",
   'scope-end': 'the scope had ended; await the work that publishes',
-  'not-held': "an option such as 'holds' let the write commit by itself, or the process cannot hold output",
+  'not-held':
+    "an option such as 'holds' let the write commit by itself, the process holds no output, or the service needs 'outboxify update'",
   transaction: 'it then began a transaction that wrote nothing',
 } as const;
 
@@ -103,9 +103,20 @@ function countConditionalCommit(scope: string, reason: EarlyReason): void {
   addToCounter('outbox_conditional_commits_total', help, { scope, reason }, 1);
 }
 
-export function countSlowHold(scope: string): void {
-  const help = 'Writes that stayed uncommitted for so long that the output of other requests stopped waiting for them.';
+export function reportEscapedOutput(scope: string): void {
+  const help = "Holds whose handler's output left without a commit, because that was slow or had failed.";
   addToCounter('outbox_slow_holds_total', help, { scope }, 1);
+  if (!isDue(`escaped ${scope}`, logPauseMs)) return;
+  log.warn(
+    `the commit of '${scope}' was slow or has failed, so its handler's output has left without it, and may tell of a row that others cannot read. Run 'outboxify check' to look for the call, and put 'await commitSoFar()' before it.`,
+  );
+}
+
+export function reportMissingUpdate(): void {
+  if (!isDue('missing-update', Infinity)) return;
+  log.warn(
+    "this service was set up for release 0.9, whose patches are not safe to hold a write on this runtime. Events are still stored and recovered, but a crash between a write and its publish loses one. Run 'outboxify update --write'.",
+  );
 }
 
 function isDue(key: string, pauseMs: number): boolean {

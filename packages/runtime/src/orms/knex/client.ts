@@ -45,6 +45,7 @@ export function joinKnex(knex: unknown): void {
         isBroken ? Object.assign(raw, { [disposed]: 'a statement of an outbox scope has failed' }) : raw,
       ).catch(ignore),
     findExtra: () => fromFactory<Raw>(target.pool, 'creator', 'destroyer'),
+    size: propertyOf(target.pool, 'max'),
     hasHiddenHooks: checkEarlierWrapper(target, 'acquireConnection'),
     hidesFailedCommits: true,
     emit(event, standIn) {

@@ -78,6 +78,9 @@ const { tests, pools, sessions, outers } = processWide('mongodb', {
   outers: new WeakMap<object, OuterTransaction>(),
 });
 
+/** The sessions in which quiet scopes have run commands. Those have waited for holds already. */
+const scopeSessions = new WeakSet<object>();
+
 /** Registers a client of version 3, so that it can be found by the topology of its collections. */
 export function joinTopology(getClient: () => unknown): void {
   olderClients.push(getClient);
@@ -175,12 +178,21 @@ function joinMethod(owner: object, name: string, findClient: (receiver: object) 
 
 /** A cursor sends its commands when it is read. */
 function callDriver(
-  { name, collection }: Pick<Call, 'name' | 'collection'>,
+  call: Pick<Call, 'name' | 'collection'>,
   args: unknown[],
   send: (args: unknown[]) => unknown,
 ): unknown {
-  if (name !== 'find' && name !== 'aggregate') return sendCommand(collection, args, send);
-  return wrapReads(send(args), (read, given) => sendCommand(collection, given, (each) => read(...each)));
+  const { name } = call;
+  const isOfScope = scopeSessions.has(propertyOf(args[optionsIndexOf(name)], 'session') as object);
+  const subject = isOfScope ? '' : findReadCollection(call);
+  if (name !== 'find' && name !== 'aggregate') return sendCommand(subject, args, send);
+  // Only the first read of a cursor waits, or each document would wait for another hold.
+  const subjects = [subject];
+  return wrapReads(send(args), (read, given) => sendCommand(subjects.pop() ?? '', given, (each) => read(...each)));
+}
+
+function findReadCollection({ name, collection }: Pick<Call, 'name' | 'collection'>): string {
+  return name.startsWith('insert') ? '' : collection;
 }
 
 /** The driver calls back in the async context of its socket, which may be the scope of another request. */
@@ -370,13 +382,15 @@ function route(call: Call, send: (args: unknown[]) => unknown): unknown {
 
 /** `send` gets the session if that has a transaction. */
 async function runInScope(
-  { scope, pool, collection }: Call,
+  call: Call,
   statement: Statement,
   send: (session: Transaction | null) => unknown,
 ): Promise<unknown> {
+  const { scope, pool } = call;
   const lease = scope.borrow(pool)?.lease;
   if (lease === undefined) return scope.meet(statement, pool, null).then(() => send(null));
-  const running = lease.run({ ...statement, subject: collection }, async ({ handle }) => {
+  const running = lease.run({ ...statement, subject: findReadCollection(call) }, async ({ handle }) => {
+    if (scope.isQuiet) scopeSessions.add(handle);
     sessions.set(scope, handle);
     return await send(handle.inTransaction() ? handle : null);
   });

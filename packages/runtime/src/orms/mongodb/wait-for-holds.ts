@@ -1,26 +1,18 @@
-// Makes a command wait for holds before the driver gets it. A transaction has no connection of its own, so commands
-// that waited on their sockets could take all those that its commit needs.
+// Makes a command wait for the holds on its collection before the driver gets it.
 import { hasMethod } from '../../common/reflection.js';
-import { findStatementWait, sendAfter } from '../../output/waits.js';
+import { findTableWait, withoutWaiting } from '../../scope/connection/table-waits.js';
+import { outside } from '../../scope/state/frames.js';
 
 type Method = (...args: unknown[]) => unknown;
 
-/** Returns what `send` returns, or nothing if the last argument is a callback. */
-export function sendCommand(collection: string, args: unknown[], send: (args: unknown[]) => unknown): unknown {
-  const findWait = (): ReturnType<typeof findStatementWait> => findStatementWait(collection);
+/** Returns what `send` returns, or nothing if the last argument is a callback. `subject` is the collection that it reads. */
+export function sendCommand(subject: string, args: unknown[], send: (args: unknown[]) => unknown): unknown {
+  // The pool opens connections in its caller's async context. Their handshakes must not count as a handler's output.
+  const sendNow = (): unknown => outside(() => withoutWaiting(() => send(args)));
+  const wait = findTableWait({ subject }, null);
+  if (wait === null) return sendNow();
   const callback = args[args.length - 1];
-  if (typeof callback !== 'function') return sendAfter(findWait, () => send(args) as Promise<unknown>);
-  const sendWithCallback = (): Promise<void> => {
-    let end: (() => void) | undefined;
-    const ended = new Promise<void>((resolve) => (end = resolve));
-    const onResult: Method = (...results) => {
-      end?.();
-      return (callback as Method)(...results);
-    };
-    send([...args.slice(0, -1), onResult]);
-    return ended;
-  };
-  return void sendAfter(findWait, sendWithCallback).catch(callback as Method);
+  return typeof callback === 'function' ? void wait.then(sendNow).catch(callback as Method) : wait.then(sendNow);
 }
 
 export const cursorReads = ['toArray', 'next', 'tryNext', 'hasNext'];

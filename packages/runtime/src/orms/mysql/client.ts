@@ -2,7 +2,6 @@
 
 import { EventEmitter } from 'events';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { sendStatement } from '../../output/waits.js';
 import { inTrace } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';
 import { ignore, isAnswer, isJoinable, joined, requireMember } from '../../scope/connection/pool.js';
@@ -54,8 +53,8 @@ export const client: Client<Raw> = {
     const route = watch.routeTo(plain);
     for (const name of methods)
       raw[name] = (...args) =>
-        watch.passes(textOf(args[0]))
-          ? sendStatement(textOf(args[0]), () => plain[name]?.(...bindCallback(bindCommand(args))))
+        watch.passes(textOf(args[0]), !isStreamed(raw, args))
+          ? plain[name]?.(...bindCallback(bindCommand(args)))
           : send(route, raw, name, args);
     const prepare = raw.prepare?.bind(raw);
     if (prepare !== undefined && !takesPromises(raw))
@@ -98,6 +97,12 @@ export const client: Client<Raw> = {
   },
 };
 
+/** True for a query whose rows the code reads from the driver's own command, which cannot be delayed unnoticed. */
+function isStreamed(raw: Raw, args: readonly unknown[]): boolean {
+  const callbacks = [...args, propertyOf(args[0], 'onResult'), propertyOf(args[0], '_callback')];
+  return !takesPromises(raw) && !callbacks.some((each) => typeof each === 'function');
+}
+
 const plainRows = { rowsAsArray: false, nestTables: false, typeCast: (_: unknown, next: () => unknown) => next() };
 
 /** Sends a statement of the runtime without the pool's own formats for values and rows. */
@@ -134,9 +139,7 @@ function routePrepared(
   return bindToScope((error, given) => {
     const prepared = given as Required<Pick<Raw, 'execute'>> | undefined;
     const execute = (...args: unknown[]): unknown =>
-      passes()
-        ? sendStatement(textOf(query), () => prepared?.execute(...bindCallback(args)))
-        : connection.execute?.(query, ...args);
+      passes() ? prepared?.execute(...bindCallback(args)) : connection.execute?.(query, ...args);
     callback?.(error, prepared && overlay(prepared, { execute }));
   });
 }
@@ -296,6 +299,7 @@ function joinOne(given: object, database: object): object {
       acquire,
       release,
       findExtra: () => beyondLimit(propertyOf(target, 'config'), 'connectionLimit', { acquire, release }),
+      size: propertyOf(propertyOf(target, 'config'), 'connectionLimit'),
       hasHiddenHooks: checkEarlierWrapper(target, 'getConnection'),
       emit: (event, standIn) => target.emit?.(event, standIn),
     },

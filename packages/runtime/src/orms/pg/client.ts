@@ -1,7 +1,6 @@
 // Patches a pg pool for `joinPool`, so that a query inside a scope runs on the scope's connection.
 
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { sendStatement } from '../../output/waits.js';
 import { inTrace } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';
 import { ignore, isAnswer, isJoinable, joined } from '../../scope/connection/pool.js';
@@ -49,10 +48,10 @@ export const client: Client<Raw> = {
     keepResetErrors(raw);
     const query = raw.query.bind(raw);
     const route = watch.routeTo({ query });
-    raw.query = (...args) => {
-      const text = textOf(args[0]);
-      return watch.passes(text) ? sendStatement(text, () => query(...bindCallback(args))) : send(route, raw, args);
-    };
+    raw.query = (...args) =>
+      watch.passes(textOf(args[0]), !hasMethod(args[0], 'submit'))
+        ? query(...bindCallback(args))
+        : send(route, raw, args);
     return { query };
   },
   standIn: (raw, route, lease) =>
@@ -145,6 +144,7 @@ export function joinDriverPool(given: unknown): void {
     acquire,
     release,
     findExtra: () => beyondLimit(propertyOf(target, 'options'), 'max', { acquire, release }),
+    size: propertyOf(propertyOf(target, 'options'), 'max'),
     hasHiddenHooks: checkEarlierWrapper(target, 'connect'),
     emit: (event, standIn) => target.emit?.(event, ...(event === 'release' ? [undefined, standIn] : [standIn])),
   });

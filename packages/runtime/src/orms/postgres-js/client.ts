@@ -3,13 +3,15 @@
 import { readFile } from 'fs';
 import { processWide } from '../../common/process-wide.js';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { isHolding, sendStatement } from '../../output/waits.js';
+import { isHolding } from '../../output/state.js';
 import { currentTrace, noteStatement } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';
 import { ignore, isAnswer, requireMember } from '../../scope/connection/pool.js';
 import type { Statement } from '../../scope/connection/pool.js';
+import { findTableWait } from '../../scope/connection/table-waits.js';
 import { settleBefore } from '../../scope/join/closing.js';
 import { currentScope } from '../../scope/join/current-scope.js';
+import { outside } from '../../scope/state/frames.js';
 import { SqlPool } from '../shared/sql-pool.js';
 import type { Client, Route, Watch } from '../shared/sql-pool.js';
 
@@ -122,7 +124,7 @@ export function joinPostgresJs(sql: Sql): Sql {
     'reserve() or the handler of a query',
   );
   const [direct, reserve, begin] = [directHandlerOf(sql), sql.reserve.bind(sql), sql.begin.bind(sql)];
-  const pool = new SqlPool(client, { acquire: reserve, release });
+  const pool = new SqlPool(client, { acquire: reserve, release, size: propertyOf(propertyOf(sql, 'options'), 'max') });
   settleBefore(sql, 'end', pool);
   const handler: Handler = (query) => {
     const scope = currentScope();
@@ -177,10 +179,13 @@ function handlerOf(sql: Sql): Handler {
   return sql.unsafe('').handler;
 }
 
-/** Like `handlerOf`, but tells held output which statement it sends. */
+/** Like `handlerOf`, for the pool itself. A query waits for holds before it gets a connection. */
 function directHandlerOf(sql: Sql): Handler {
   const handler = handlerOf(sql);
-  return (query) => (isHolding() ? sendStatement(textOf(query), () => handler(query)) : handler(query));
+  return (query) => {
+    const wait = isHolding() ? findTableWait({ subject: textOf(query) }, null) : null;
+    outside(() => (wait === null ? handler(query) : void wait.then(() => handler(query))));
+  };
 }
 
 /** Since version 4, the wait for a connection can be cancelled. The wait for a scope's connection cannot. */
@@ -248,7 +253,7 @@ function dispatch(route: Route<Sql>, query: Query, through = (raw: Sql): Sql => 
   const send = (raw: Sql): Promise<unknown> =>
     new Promise((done, fail) => {
       assertConnected(raw);
-      directHandlerOf(through(raw))(Object.assign(query, { resolve: done, reject: fail }));
+      handlerOf(through(raw))(Object.assign(query, { resolve: done, reject: fail }));
     });
   route(statementOf(query), send).then(
     (result) => resolve(isAnswer(result) ? Object.assign([], { command: result.command, count: null }) : result),
@@ -261,7 +266,7 @@ function watched(sql: Sql, members: Partial<Sql> = {}, watch = watches.get(sql))
   const route = watch.routeTo(sql);
   return intercept(
     sql,
-    (query) => (watch.passes(textOf(query)) ? directHandlerOf(sql)(query) : dispatch(route, query)),
+    (query) => (watch.passes(textOf(query)) ? handlerOf(sql)(query) : dispatch(route, query)),
     members,
   );
 }

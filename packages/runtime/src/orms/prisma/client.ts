@@ -66,8 +66,8 @@ export function throwForModel(error: unknown): never {
 export function statementOf({ action, modelName, args }: Request, dialect: 'postgresql' | 'mysql'): Statement {
   if (/^(?:find|count$|aggregate$|groupBy$)/.test(action)) return { kind: 'read', subject: modelName ?? '' };
   if (modelName !== undefined) {
-    const write: Statement = { kind: 'write', subject: modelName, tables: [modelName] };
-    return action.startsWith('create') ? write : { ...write, locks: modelName.toLowerCase() };
+    const write: Statement = { kind: 'write', tables: [modelName] };
+    return action.startsWith('create') ? write : { ...write, subject: modelName, locks: modelName.toLowerCase() };
   }
   const text = String(propertyOf(args, 'query'));
   const values = propertyOf(propertyOf(args, 'parameters'), 'values');

@@ -1,18 +1,19 @@
 // `joinPool` for Prisma. It intercepts the client's requests, and runs those inside a scope in the scope's transaction.
 
 import { processWide } from '../../common/process-wide.js';
-import type { Wait } from '../../output/state.js';
-import { findStatementWait, isHolding, sendAfter } from '../../output/waits.js';
+import { isHolding } from '../../output/state.js';
 import { currentTrace, traceStatement } from '../../prove/trace.js';
 import { OuterTransaction } from '../../scope/connection/outer-transaction.js';
 import type { Loan, PoolScope } from '../../scope/connection/pool-scope.js';
 import { ignore, joined } from '../../scope/connection/pool.js';
 import type { Connection, Pool, Statement } from '../../scope/connection/pool.js';
 import { notePool } from '../../scope/connection/separate-connection.js';
+import { findTableWait } from '../../scope/connection/table-waits.js';
 import { activate } from '../../scope/join/activate.js';
 import { settleBefore } from '../../scope/join/closing.js';
 import { currentScope } from '../../scope/join/current-scope.js';
 import { tryBeforeFirstScope } from '../../scope/join/join-check.js';
+import { outside } from '../../scope/state/frames.js';
 import type { Runner } from '../../store/run.js';
 import { internalsOf, statementOf, throwForModel } from './client.js';
 import type { Descriptor, Internals, Request, StartOptions } from './client.js';
@@ -69,7 +70,7 @@ class PrismaPool implements Pool<PrismaConnection> {
   private readonly outers = new Map<unknown, OuterTransaction>();
   private readonly depths = new Map<unknown, number>();
   private readonly batches = new Map<unknown, Queued[]>();
-  private readonly batchWaits = new Map<unknown, Wait | null>();
+  private readonly batchWaits = new Map<unknown, Promise<void> | null>();
   private count = 0;
 
   private readonly client: Internals;
@@ -80,20 +81,20 @@ class PrismaPool implements Pool<PrismaConnection> {
     this.database = database;
     this.dialect = client._activeProvider === 'mysql' ? 'mysql' : 'postgresql';
     const send = client._requestHandler.request.bind(client._requestHandler);
-    // Prisma's native engine has sockets of its own, so its requests wait here.
-    this.send = (request) =>
-      sendAfter(
-        () => this.findWait(request),
-        () => send(request),
-      );
+    this.send = (request) => {
+      const wait = this.findWait(request);
+      return outside(() => (wait === null ? send(request) : wait.then(() => send(request))));
+    };
     this.control = client._engine.transaction.bind(client._engine);
   }
 
   /** The requests of a batch share one transaction only if they start in one tick, so all wait like the first. */
-  private findWait(request: Request): Wait | null {
+  private findWait(request: Request): Promise<void> | null {
     const { transaction } = request;
-    const find = (): Wait | null =>
-      isHolding() ? findStatementWait(statementOf(request, this.dialect).subject ?? '') : null;
+    // An interactive transaction has a connection and a time limit.
+    const mayTimeOut = transaction?.kind === 'itx';
+    const find = (): Promise<void> | null =>
+      isHolding() ? findTableWait({ ...statementOf(request, this.dialect), mayTimeOut }, null) : null;
     if (transaction?.kind !== 'batch') return find();
     if (!this.batchWaits.has(transaction.id)) {
       this.batchWaits.set(transaction.id, find());

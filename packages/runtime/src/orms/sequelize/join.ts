@@ -98,6 +98,7 @@ function joinManager(manager: Manager, hooks: Hooks, hasReplicas: boolean, adopt
       const pools = propertyOf(manager, 'pool');
       return fromFactory<Raw>(propertyOf(propertyOf(pools, 'write') ?? pools, '_factory'), 'create', 'destroy');
     },
+    size: propertyOf(propertyOf(propertyOf(manager, 'config'), 'pool'), 'max'),
     hasHiddenHooks: checkEarlierWrapper(manager, 'getConnection'),
     release: (raw, isBroken): void => void Promise.resolve((isBroken ? destroy : release)(raw)).catch(ignore),
   });

@@ -18,7 +18,8 @@ export function belowOverrides<Target extends object>(target: Target, names: rea
   const access = {};
   for (const name of names) {
     const owners = ownersOf(target, name);
-    const base = owners.length > 1 && owners[0] !== target ? owners.pop() : undefined;
+    const lowest = owners.find((owner) => !mayCallParent(owner, name)) ?? owners[owners.length - 1];
+    const base = owners[0] === target || owners[0] === lowest ? undefined : lowest;
     const { original, pools } =
       base === undefined ? { original: propertyOf(target, name), pools: null } : split(base, name);
     Object.defineProperty(access, name, {
@@ -30,6 +31,18 @@ export function belowOverrides<Target extends object>(target: Target, names: rea
     });
   }
   return access as Target;
+}
+
+/**
+ * False for a class that never asks its parent for the method. A tracer such as dd-trace gives it a wrapper that keeps the
+ * inherited function, and so would bypass a replacement further down.
+ */
+function mayCallParent(prototype: object, name: string): boolean {
+  const source = String(prototype.constructor) + String(propertyOf(prototype, name));
+  return (
+    !/^class\b/.test(source) ||
+    new RegExp(`super\\s*\\[|(?:super|prototype)\\s*\\.${name}\\b|getPrototypeOf|__superGet`).test(source)
+  );
 }
 
 function ownersOf(target: object | null, name: string): object[] {

@@ -1,16 +1,16 @@
 // The part of `joinPool` that the SQL drivers share. Inside a scope, `SqlPool` hands out proxies of the scope's
 // connection. `Watch` tracks the transactions on all other connections, because a scope may write in one of them.
 
-import { sendStatement } from '../../output/waits.js';
 import { currentTrace, inTrace, traceStatement } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';
 import { OuterTransaction } from '../../scope/connection/outer-transaction.js';
 import type { Loan } from '../../scope/connection/pool-scope.js';
 import type { Answer, Batched, Connection, Pool, Send, Statement } from '../../scope/connection/pool.js';
 import { notePool } from '../../scope/connection/separate-connection.js';
+import { findTableWait, readsHeldTable, withoutWaiting } from '../../scope/connection/table-waits.js';
 import { activate } from '../../scope/join/activate.js';
 import { currentScope } from '../../scope/join/current-scope.js';
-import { bindToScope, openFrame } from '../../scope/state/frames.js';
+import { bindToScope, openFrame, outside } from '../../scope/state/frames.js';
 import type { Runner } from '../../store/run.js';
 
 /** A driver's connection, with the statements of a scope. */
@@ -45,6 +45,8 @@ export interface Source<Raw> {
   release(raw: Raw, isBroken: boolean): void;
   /** Returns the source of connections beyond the pool's size, if the pool can make them. */
   findExtra?(): Source<Raw> | null;
+  /** The pool's setting for the most connections. */
+  readonly size?: unknown;
   readonly hasHiddenHooks?: boolean;
   readonly hidesFailedCommits?: boolean;
   /** Runs the application's pool listeners for a proxy connection, as the pool does for a real one. */
@@ -62,19 +64,22 @@ export function releaseStandIn(connection: object, isBroken: boolean): boolean {
 
 const timed = new WeakSet<object>();
 
-/** Records that a library above the driver may time out the statements of a proxy connection. */
-export function noteTimeout(standIn: object): void {
-  timed.add(standIn);
+/** Records that a library above the driver may time out the statements of a connection, until its next checkout. */
+export function noteTimeout(connection: object): void {
+  timed.add(connection);
 }
 
 export function isStandIn(connection: unknown): boolean {
   return leases.has(connection as object);
 }
 
+const usualSize = 10;
+
 /** A pool of connections that take SQL. */
 export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
   readonly dialect: 'postgresql' | 'mysql';
   readonly database: object;
+  readonly size: number;
   readonly hasHiddenHooks: boolean;
   readonly hidesFailedCommits: boolean;
   private readonly watches = new WeakMap<Raw, { readonly watch: Watch<Raw>; readonly plain: Raw }>();
@@ -87,6 +92,7 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
     this.source = source;
     this.dialect = client.dialect;
     this.database = database ?? this;
+    this.size = Number(source.size) || usualSize;
     this.hasHiddenHooks = source.hasHiddenHooks === true;
     this.hidesFailedCommits = source.hidesFailedCommits === true;
     notePool(this, 'joined');
@@ -127,9 +133,10 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
   watch(raw: Raw): Raw {
     notePool(this, 'used');
     const known = this.watches.get(raw);
+    timed.delete(raw);
     known?.watch.reset();
     if (known !== undefined) return raw;
-    const watch = new Watch<Raw>(this, () => this.runnerOf(plain));
+    const watch = new Watch<Raw>(this, raw, () => this.runnerOf(plain));
     const plain: Raw = this.client.watch(raw, watch);
     this.watches.set(raw, { watch, plain });
     return raw;
@@ -231,9 +238,15 @@ export class Watch<Raw> {
   private running = 0;
 
   private readonly pool: Pool & { readonly dialect: 'postgresql' | 'mysql' };
+  private readonly connection: object;
   private readonly createRunner: () => Runner;
 
-  constructor(pool: Pool & { readonly dialect: 'postgresql' | 'mysql' }, createRunner: () => Runner) {
+  constructor(
+    pool: Pool & { readonly dialect: 'postgresql' | 'mysql' },
+    connection: object,
+    createRunner: () => Runner,
+  ) {
+    this.connection = connection;
     this.pool = pool;
     this.createRunner = createRunner;
   }
@@ -256,8 +269,9 @@ export class Watch<Raw> {
   }
 
   /** Returns true if no scope is concerned, so that the statement goes straight to the driver. */
-  passes(text: string): boolean {
+  passes(text: string, mayWait = true): boolean {
     if (this.outer !== null || this.running > 0 || openFrame() !== null || currentTrace() !== undefined) return false;
+    if (mayWait && readsHeldTable(text)) return false;
     if (mayBeControl.test(text)) this.note(classify(text, undefined, this.pool.dialect));
     return true;
   }
@@ -265,9 +279,14 @@ export class Watch<Raw> {
   /** Returns the route for the other statements. `raw` must not lead back to this watch. */
   routeTo(raw: Raw): Route<Raw> {
     return (statement, send) => {
-      const result = traceStatement(statement, () =>
-        this.last.then(() => this.run(statement, () => sendStatement(statement.subject ?? '', () => send(raw)))),
+      const wait = findTableWait(
+        timed.has(this.connection) ? { ...statement, mayTimeOut: true } : statement,
+        this.pool,
       );
+      const ready = wait === null ? this.last : Promise.all([this.last, wait]);
+      // Outside the scope, the statement's bytes are not taken for output of the handler.
+      const sendNow = (): ReturnType<typeof send> => outside(() => withoutWaiting(() => send(raw)));
+      const result = traceStatement(statement, () => ready.then(() => this.run(statement, sendNow)));
       const done = (): number => (this.running -= 1);
       this.running += 1;
       this.last = result.then(done, done);

@@ -5,8 +5,9 @@ import { clearTimeout, setTimeout } from 'timers';
 import { checkRows, dropsSend } from '../../prove/crash-pass.js';
 import { findTracedRow, isTracing } from '../../prove/trace.js';
 import type { Handle } from '../../store/run.js';
+import { log } from '../../telemetry/logger.js';
 import { outside } from '../state/frames.js';
-import type { Deferred } from '../state/scope.js';
+import type { Deferred, Scope } from '../state/scope.js';
 import { limits } from './pool.js';
 import type { Pool, Statement } from './pool.js';
 import { SavepointLog } from './savepoint-log.js';
@@ -19,6 +20,15 @@ export interface Follower {
   afterRollBack?(): void;
   /** Called if the application seems to have left the transaction open. It may still commit or roll back. */
   whenLeftOpen?(): void;
+  /** Whether the code that would end the transaction has finished. */
+  isOwnerDone?(): boolean;
+}
+
+/** Returns a follower's `isOwnerDone`. The owner is the HTTP request, or else the scope if that has begun the transaction. */
+export function watchOwner(scope: Scope, isBegunInScope: boolean): () => boolean {
+  const response = scope.quiet?.response;
+  // Background work keeps the async context of a request that is over.
+  return response?.writableEnded === false ? () => response.writableEnded : () => isBegunInScope && !scope.isOpen;
 }
 
 /** A real transaction of the application in which a scope has written, such as that of the handler's caller. */
@@ -51,10 +61,21 @@ export class OuterTransaction {
     if (this.isOpen) for (const follower of this.log.entries.slice()) follower.whenLeftOpen?.();
   }
 
-  private watchForPause(): void {
+  private watchForPause(pausedMs = 0): void {
     this.stopTimer();
     const isAwaited = this.log.entries.some((follower) => follower.whenLeftOpen !== undefined);
-    if (isAwaited && this.running === 0) this.timer = outside(() => setTimeout(() => this.leaveOpen(), limits.idleMs));
+    if (isAwaited && this.running === 0)
+      this.timer = outside(() => setTimeout(() => this.onPause(pausedMs + limits.idleMs), limits.idleMs));
+  }
+
+  private onPause(pausedMs: number): void {
+    const isOwnerDone = this.log.entries.some((follower) => follower.isOwnerDone?.() === true);
+    if (!isOwnerDone && pausedMs < limits.leftOpenMs) return this.watchForPause(pausedMs);
+    if (!isOwnerDone)
+      log.warn(
+        `a transaction has had no statement for ${pausedMs / 1_000} s, so its messages are sent before its commit. If the code waits for their effect, give its scope 'inTransaction: false'.`,
+      );
+    this.leaveOpen();
   }
 
   private stopTimer(): void {

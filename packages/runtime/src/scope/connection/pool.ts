@@ -18,6 +18,8 @@ export interface Pool<Real extends Connection = Connection> {
   readonly hasHiddenHooks?: boolean;
   /** True if the library may resolve a commit that has failed, as Knex's `commit()` does. */
   readonly hidesFailedCommits?: boolean;
+  /** The most connections that it opens. Missing if a borrower has none between its statements. */
+  readonly size?: number;
   acquire(): Promise<Real>;
   /** Opens a connection beyond the pool's size, which its release closes. Returns null if the client cannot. */
   acquireExtra?(): Promise<Real> | null;
@@ -61,7 +63,7 @@ export interface Statement {
     'read' | 'write' | 'begin' | 'level' | 'commit' | 'rollBack' | 'savepoint' | 'rollBackTo' | 'apart' | 'cancel';
   /** Only in a trace: the statement without its values. */
   readonly text?: string;
-  /** Its text, or the name of its model or collection. It waits longer for another scope's write to a table that this names. */
+  /** Its text, or the name of the model or collection that it reads. It waits for another scope's write to such a table. */
   readonly subject?: string;
   /** The tables that it writes, as far as they are known. */
   readonly tables?: readonly string[];
@@ -133,12 +135,16 @@ export const limits = {
   outputTurns: 3,
   /** The most reads after the write that a quiet scope holds. */
   reads: 100,
+  /** A read that has waited this long for a quiet scope's connection goes on with one of its own. */
+  queuedMs: 500,
   /** How long a quiet scope trusts what it has read about a PostgreSQL database. */
   traitsMs: 10_000,
   /** After this many transactions without a read, a quiet scope on MySQL begins at the session's own level. */
   readlessScopes: 500,
-  /** Without a statement for this long, a scope commits early, unless it has `idleMs`, and a transaction counts as left open. */
+  /** Without a statement for this long, a scope commits early, unless it has `idleMs`, and the transaction of a finished request counts as left open. */
   idleMs: 5_000,
+  /** After this long, any transaction counts as left open, since its code may be waiting for the message's effect. */
+  leftOpenMs: 120_000,
   /** A statement waits for another transaction of its scope until that has paused for this long. */
   pauseMs: 10,
   /** The same if the two began in parallel or lock one table. */

@@ -5,6 +5,7 @@ import { processWide } from '../../common/process-wide.js';
 import { isTestRun } from '../../common/mocks.js';
 import type { Handle } from '../../store/run.js';
 import { hasCode } from '../../store/shared/database-errors.js';
+import { mayBeFrozen } from '../sends/frozen.js';
 import { noteSent } from '../sends/mark-sent.js';
 import { allowsReadCommitted, noteRefusedLevel } from './mysql-traits.js';
 import { ignore, limits } from './pool.js';
@@ -39,12 +40,18 @@ export function findProcessPool(): Pool | null {
   return known.used ?? (isTestRun ? null : known.joined);
 }
 
+const urgentWaitMs = 100;
+
 export function notesIn(pool: Pool, isQuiet = false): (ids: readonly string[]) => void {
   // A delayed update may run after the pool has closed. Prisma and MongoDB would reconnect, and Jest fails on a late
   // warning.
   const mayGather = isQuiet && !isTestRun && pool.dialect !== 'mongodb' && pool.isInterchangeable !== true;
   const alone = (work: Work, isOneStatement?: boolean): Promise<void> => runAlone(pool, work, isOneStatement);
-  return Object.assign((ids: readonly string[]) => noteSent(pool, ids, alone, mayGather), { runAlone: alone });
+  // The handler waits for this update, and its caller may have the pool's only connection.
+  const urgently: typeof alone = (work, isOneStatement) => runUrgently(pool, work, urgentWaitMs, isOneStatement);
+  const note = (ids: readonly string[]): void =>
+    mayBeFrozen() ? noteSent(pool, ids, urgently) : noteSent(pool, ids, alone, mayGather);
+  return Object.assign(note, { runAlone: alone });
 }
 
 /** Only on MySQL does work that locks rows take several statements, and so a transaction. */

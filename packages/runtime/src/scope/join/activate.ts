@@ -6,10 +6,12 @@ import { setImmediate, setTimeout } from 'timers';
 import { installHooks } from '../../output/install.js';
 import { isCopyAtOnce, repeat } from '../../store/shared/database-errors.js';
 import type { Transaction } from '../../store/shared/database.js';
+import { reportMissingUpdate } from '../../telemetry/scope-reports.js';
 import { limits } from '../connection/pool.js';
 import { findOpenPools } from '../connection/separate-connection.js';
 import { areAllSwitchedOff } from '../off-switch.js';
 import { driver } from '../orm-transaction/driver.js';
+import { needsUpdate } from '../quiet/may-hold.js';
 import { QuietScope } from '../quiet/quiet-scope.js';
 import { openFrame } from '../state/frames.js';
 import { registerJoin } from '../state/join-link.js';
@@ -27,6 +29,7 @@ type Transact = (owner: object, write: Write, scope: Scope) => Promise<boolean>;
 /** Tells scopes and inboxes that a pool is joined. */
 export function activate(transact: Transact = throughOrm): void {
   if (!areAllSwitchedOff()) installHooks();
+  if (needsUpdate) reportMissingUpdate();
   registerJoin({
     createQuiet: (scope) => new QuietScope(scope, currentScope),
     afterError: waitForBranches,

@@ -2,9 +2,12 @@
 import { isTracing } from '../../prove/trace.js';
 import { log } from '../../telemetry/logger.js';
 import { reportUnstored } from '../../telemetry/scope-reports.js';
+import { mayBeFrozen, waitForMarks } from '../sends/frozen.js';
 import { yieldToNotes } from '../sends/mark-sent.js';
 import { findRecoveredSends, findWaiting, withdrawRows } from '../sends/recovered-send.js';
 import { holdRows, isBeingKilled, waitForKill } from '../sends/recovery-link.js';
+import { DelayedSend, withdraw } from '../sends/withdrawal.js';
+import type { Recipient } from '../sends/withdrawal.js';
 import { isNoted, traceCommit, watchOutcome } from '../state/deferred.js';
 import type { NoteSent } from '../state/deferred.js';
 import { announceStore } from '../state/join-link.js';
@@ -62,19 +65,26 @@ async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null):
       continue;
     }
     const note = noteSent === null ? undefined : watchOutcome(each, onSent);
+    const onError = (recipient: Recipient): Promise<void> =>
+      withdraw([each], recipient, (rows) => withdrawRows(rows, runAlone));
+    const delayed = new DelayedSend(each, onError);
     const beforeError = async (error: unknown): Promise<boolean> => {
       if ((await send?.takesOver(error)) === true) return each.isBlock !== true;
-      if (each.frame.options.recover === true) await withdrawRows(each.rows, runAlone);
+      await delayed.noteFailure();
       return false;
     };
     const watch = note && Object.assign(send?.watch(note) ?? note, { beforeError });
-    const running = (async () => await each.run(watch))().catch(async (error: unknown) => {
+    const run = async (): Promise<void> => {
+      await each.run(watch);
+      return delayed.noteReturn();
+    };
+    const running = run().catch(async (error: unknown) => {
       watch?.fail?.(error);
       if (send?.isQueued === true) return;
       if (each.mode !== 'awaited' || errors.length > 0)
         return log.error(`${each.rows[0]?.type ?? 'a call'} failed after the commit.`, error);
       errors.push(error);
-      if (each.frame.options.recover === true) await withdrawRows(each.rows, runAlone);
+      await onError('handler');
     });
     if (each.mode !== 'unawaited') await running;
     if (send?.isQueued !== true) continue;
@@ -86,5 +96,6 @@ async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null):
     noteSent?.(sent.splice(0));
     await yieldToNotes();
   }
+  if (mayBeFrozen()) await waitForMarks(held.flatMap(({ rows }) => rows));
   if (errors.length > 0) throw errors[0];
 }

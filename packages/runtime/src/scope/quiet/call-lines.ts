@@ -1,6 +1,6 @@
 // Finds the line at which a handler was waiting when its scope committed early. Most clients write to their socket
 // later, from a stack without that line. But each `await` makes a promise, so this keeps the stack of each new promise
-// and timer. That is slow, so only a few holds of each scope are watched.
+// and timer. That is slow, so only some holds are watched, and only after an early commit of their scope.
 import { createHook } from 'async_hooks';
 import type { AsyncHook } from 'async_hooks';
 import { captureStack, listSitesInScope } from '../../prove/trace-text.js';
@@ -10,9 +10,7 @@ import { nameOf } from '../state/scope.js';
 import type { Scope } from '../state/scope.js';
 
 const limits = {
-  /** How many holds of a scope are watched after the start. */
-  first: 5,
-  /** How many are watched after its first early commit, if that one was not. */
+  /** How many holds of a scope are watched after its first early commit, until one shows the line. */
   further: 200,
   /** Once a line is known, one in this many is watched, since another line may be the more frequent one. */
   sample: 101,
@@ -33,7 +31,7 @@ const watches = new Map<string, Watch>();
 
 function getWatch(scope: Scope): Watch {
   const key = `${nameOf(scope)} ${scope.options.origin?.site ?? ''}`;
-  const watch = watches.get(key) ?? { holds: 0, left: limits.first, causes: new Map<string, string>(), hasLine: false };
+  const watch = watches.get(key) ?? { holds: 0, left: 0, causes: new Map<string, string>(), hasLine: false };
   watches.set(key, watch);
   return watch;
 }
@@ -51,6 +49,7 @@ export class CallLines {
 
   start(): void {
     this.clear();
+    if (watches.size === 0 && !isTracing()) return;
     const watch = getWatch(this.scope);
     watch.holds += 1;
     const isSampled = watch.hasLine && watch.holds % limits.sample === 0;
@@ -81,7 +80,7 @@ export function findCause(scope: Scope, reason: string, stacks: readonly Error[]
   const watch = getWatch(scope);
   const known = watch.causes.get(reason);
   const site = findInnermostWait(stacks);
-  if (site !== '') Object.assign(watch, { left: Math.min(watch.left, limits.first - watch.holds), hasLine: true });
+  if (site !== '') Object.assign(watch, { left: 0, hasLine: true });
   else if (known === undefined) watch.left = limits.further;
   watch.causes.set(reason, site || (known ?? ''));
   return stacks.length > 0 ? site : (known ?? '');

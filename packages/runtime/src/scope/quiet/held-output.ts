@@ -1,12 +1,10 @@
 // Connects a quiet scope with `output/`: it opens a hold for each write that the scope keeps uncommitted.
-import { Hold } from '../../output/hold.js';
+import { now } from '../../common/real-timers.js';
+import { Hold, holdLimits } from '../../output/hold.js';
 import type { Holder } from '../../output/hold.js';
-import type { Wait, Writer } from '../../output/state.js';
-import { findStatementWait } from '../../output/waits.js';
 import { log } from '../../telemetry/logger.js';
-import { countSlowHold } from '../../telemetry/scope-reports.js';
-import type { Statement } from '../connection/pool.js';
-import { frames } from '../state/frames.js';
+import { reportEscapedOutput } from '../../telemetry/scope-reports.js';
+import { frames, outside } from '../state/frames.js';
 import { nameOf } from '../state/scope.js';
 import type { Scope } from '../state/scope.js';
 import { CallLines } from './call-lines.js';
@@ -17,24 +15,31 @@ export class HeldOutput implements Holder {
   readonly lines: CallLines;
   /** A hold whose write is lost, until the code gets that error. */
   private lost: Hold | null = null;
+  /** Since when output or a call of the handler has waited for the current hold. */
+  private waitsSince = Infinity;
 
   private readonly scope: Scope;
-  readonly onOutput: () => void;
+  private readonly onWaiting: () => void;
 
-  /** `onOutput` is called when output of the handler begins to wait. */
-  constructor(scope: Scope, onOutput: () => void) {
+  /** `onWaiting` is called when output of the handler begins to wait. */
+  constructor(scope: Scope, onWaiting: () => void) {
     this.scope = scope;
-    this.onOutput = onOutput;
+    this.onWaiting = onWaiting;
     this.lines = new CallLines(scope);
   }
 
-  /** True if the handler's own output has waited so long that it must not wait for another read. */
+  /** True if something has waited so long for the commit that it must not wait for another read. */
   get isOverdue(): boolean {
-    return this.hold?.isSlow === true && this.hold.hasOwnOutput;
+    return now() - this.waitsSince >= holdLimits.overdueMs;
+  }
+
+  noteWaiting(): void {
+    this.waitsSince = Math.min(this.waitsSince, now());
   }
 
   begin(tables: readonly string[]): void {
-    this.hold = new Hold(this, tables);
+    this.waitsSince = Infinity;
+    this.hold = new Hold(this, tables, this.scope.quiet?.response);
     this.lines.start();
   }
 
@@ -58,39 +63,24 @@ export class HeldOutput implements Holder {
     this.lost = null;
   }
 
-  /** Returns what a statement of this scope has to wait for: the holds of others. */
-  findWait({ subject = '' }: Statement): Wait | null {
-    return findStatementWait(subject, this.hold);
+  /** The handler runs again now, and may tell others of its write in memory. */
+  afterRead(): void {
+    this.lines.clear();
+    if (this.hold !== null) this.hold.activeAt = now();
   }
 
-  /** Runs a read during the hold. */
-  async read<T>(statement: Statement, send: () => Promise<T>): Promise<T> {
-    const { hold } = this;
-    hold?.beforeRead();
-    const wait = this.findWait(statement);
-    if (wait !== null) await wait;
-    try {
-      return await send();
-    } finally {
-      this.lines.clear();
-      hold?.afterRead();
-    }
-  }
-
-  findWriter(): Writer {
+  isOwn(): boolean {
     const frame = frames.getStore();
-    if (frame?.scope !== this.scope) return 'other';
-    return frame.harmlessCall?.isRunning === true ? 'harmless' : 'own';
+    return frame?.scope === this.scope && frame.harmlessCall?.isRunning !== true;
   }
 
-  onSlow(): void {
-    countSlowHold(nameOf(this.scope));
+  onOutput(): void {
+    this.noteWaiting();
+    this.onWaiting();
   }
 
-  onHung(): void {
-    log.error(
-      `the scope of '${nameOf(this.scope)}' has not committed in time, and the output of other requests was waiting behind its own. Their shared connection was closed, so that output is lost unless its client sends it again.`,
-    );
+  onEscape(): void {
+    outside(() => reportEscapedOutput(nameOf(this.scope)));
   }
 
   onExit(): void {

@@ -7,6 +7,7 @@ import { Answer, ignore } from '../connection/pool.js';
 import type { Connection, Send, Statement } from '../connection/pool.js';
 import { BorrowerSettings } from '../connection/session.js';
 import type { SharedConnection } from '../connection/shared-connection.js';
+import { withoutWaiting } from '../connection/table-waits.js';
 import { outside } from '../state/frames.js';
 import { findRunningJoinCheck, isJoinBroken } from '../state/join-link.js';
 import { OwnTransaction } from './own-transaction.js';
@@ -131,8 +132,9 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
     }
     if (kind === 'commit' || kind === 'rollBack') return new Answer(kind.toUpperCase());
     if (kind === 'begin') return this.begin(statement, send);
+    const sendNow: Send<Real, T> = (connection) => withoutWaiting(() => send(connection));
     if (kind !== 'level')
-      return this.quietTransaction.run(statement, this.untilGivenUp(statement, this.inSession(statement, send)));
+      return this.quietTransaction.run(statement, this.untilGivenUp(statement, this.inSession(statement, sendNow)));
     this.held.push({ modes, send });
     return new Answer('SET');
   }

@@ -1,5 +1,5 @@
 import { hasCode, isConflict } from '../../store/shared/database-errors.js';
-import { OuterTransaction } from '../connection/outer-transaction.js';
+import { OuterTransaction, watchOwner } from '../connection/outer-transaction.js';
 import { ignore } from '../connection/pool.js';
 import type { Connection, Send, Statement } from '../connection/pool.js';
 import type { SharedConnection } from '../connection/shared-connection.js';
@@ -80,6 +80,7 @@ export class OwnTransaction<Real extends Connection> {
     this.outer.follow({
       afterRollBack: announcesWrite ? drop : ignore,
       whenLeftOpen: () => send(this.messages.splice(0)),
+      isOwnerDone: watchOwner(this.shared.scope, true),
     });
   }
 

@@ -2,9 +2,9 @@
 // message can be stored in the same transaction. Joined pools pass it the statements, and `capture` passes it the
 // messages.
 
-import { nextTurn } from '../../common/real-timers.js';
+import { nextTurn, now } from '../../common/real-timers.js';
+import { holdLimits } from '../../output/hold.js';
 import { installHooks } from '../../output/install.js';
-import { withoutWaiting } from '../../output/waits.js';
 import { captureStack, findOrigin, listSitesInScope } from '../../prove/trace-text.js';
 import { isTracing, traceEarlyCommit } from '../../prove/trace.js';
 import { isConnectionLost } from '../../store/shared/database-errors.js';
@@ -12,6 +12,7 @@ import { deleteRows } from '../../store/update-rows.js';
 import { log } from '../../telemetry/logger.js';
 import { isPlanned, reportStoreFailure } from '../../telemetry/scope-reports.js';
 import type { EarlyReason } from '../../telemetry/scope-reports.js';
+import { watchOwner } from '../connection/outer-transaction.js';
 import type { OuterTransaction } from '../connection/outer-transaction.js';
 import type { Borrowed, PoolScope } from '../connection/pool-scope.js';
 import { ignore, limits } from '../connection/pool.js';
@@ -20,6 +21,7 @@ import { endsInTime, findProcessPool, notesIn, runAlone, runAloneInTime } from '
 import type { Work } from '../connection/separate-connection.js';
 import { SharedConnection } from '../connection/shared-connection.js';
 import { Turns } from '../connection/turns.js';
+import { mayBeFrozen, waitForMarks } from '../sends/frozen.js';
 import { yieldToNotes } from '../sends/mark-sent.js';
 import { holdDuring } from '../sends/recovery-link.js';
 import { frames, openFrame, outside } from '../state/frames.js';
@@ -32,6 +34,7 @@ import { Backstop } from './idle-timer.js';
 import { LastWrite } from './last-write.js';
 import { QuietLease } from './lease.js';
 import type { QuietLender } from './lease.js';
+import { isUnmarked, mayHoldWrite } from './may-hold.js';
 import { endsTransaction, QuietOuter } from './outer-messages.js';
 import type { OwnTransaction } from './own-transaction.js';
 import { ProtectionCheck } from './protection-check.js';
@@ -101,16 +104,18 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     return this.hasBegun && this.messageCount === 0;
   }
 
-  get holdsOutput(): boolean {
-    return this.output.hold?.findWriter() === 'own';
+  get isSettled(): boolean {
+    const isSending = this.waiting.requestedCommit !== null || this.sends.made !== null || this.sends.hasFailure;
+    return !this.isUncommitted && !isSending && this.lastWrite.loss === null;
   }
 
-  /** False where the caller's statements run as they would without a scope: by an option, or as output cannot be held. */
+  get holdsOutput(): boolean {
+    return this.output.hold?.isOwn() === true && installHooks();
+  }
+
+  /** False where the caller's statements run as they would without a scope. */
   private get holdsWrites(): boolean {
-    if (isUnmarked() || !installHooks()) return false;
-    if (openFrame()?.options.sendFirst === true) return false;
-    const holds = openFrame()?.options.holds;
-    return holds === undefined || (holds === 'until-send' && this.messageCount === 0);
+    return mayHoldWrite(openFrame(), this.messageCount);
   }
 
   isBegunOn(pool: Pool): boolean {
@@ -124,7 +129,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   inTurn<T>(work: () => Promise<T>): Promise<T> {
     this.backstop.stop();
-    const result = this.turns.take(() => withoutWaiting(work));
+    const result = this.turns.take(work);
     // Only a statement of the code rejects, and so tells it of a loss.
     result.catch(() => this.output.forgetLoss());
     return result;
@@ -213,7 +218,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const { kind } = statement;
     if (kind === 'cancel') return;
     // The handler is waiting for a marked query, so this is background work, which counts as another request.
-    if (isUnmarked() && (this.scope.quiet?.marks ?? 0) > 0) return;
+    if (isUnmarked(openFrame()) && (this.scope.quiet?.marks ?? 0) > 0) return;
     this.usesDatabase = true;
     const isEnd = kind === 'commit' || kind === 'rollBack' || kind === 'rollBackTo';
     // The scope's own statement may be waiting for a lock of this connection, so this one cannot wait forever.
@@ -270,7 +275,10 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       if (current !== null) return this.follow(current, message);
     }
     this.waiting.add(message);
-    if (!message.isDeferred) this.requestCommit(message.caller === undefined);
+    const isUnawaitedCall = message.isCall === true && message.mode === 'unawaited';
+    if (isUnawaitedCall) this.output.noteWaiting();
+    if (isUnawaitedCall && !this.hasBegun) this.requestCommit();
+    else if (!message.isDeferred) this.requestCommit(message.caller === undefined);
     else if (this.turns.isFree) this.onFree();
   }
 
@@ -292,9 +300,10 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const afterCommit = async (): Promise<void> => {
       send(message, this.storedIn(outer.pool));
       await this.sends.made;
+      if (mayBeFrozen()) await waitForMarks(rows);
     };
     const whenLeftOpen = (): void => send({ ...message, isAlwaysSent: true }, this.storedIn(outer.pool, outer));
-    outer.follow({ afterCommit, whenLeftOpen });
+    outer.follow({ afterCommit, whenLeftOpen, isOwnerDone: watchOwner(this.scope, this.outer.isCurrentOwn) });
   }
 
   /** The publishes of one tick share a commit. After a synchronous one, the code goes on for longer than that. */
@@ -471,8 +480,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   async linger(): Promise<void> {
     const { hold } = this.output;
-    const isWorthWaiting = (): boolean =>
-      this.messageCount === 0 && this.output.hold === hold && hold?.isSlow === false;
+    const until = now() + holdLimits.outputMs;
+    const isWorthWaiting = (): boolean => this.messageCount === 0 && this.output.hold === hold && now() < until;
     // An emitter may start its listeners in the next turn of the event loop.
     for (let turnsLeft = 1; turnsLeft > 0; turnsLeft -= 1) {
       await nextTurn();
@@ -491,14 +500,9 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     else if (!this.isOpen && !this.turns.isFree) void this.commitInTurn('scope-end');
     await this.finishSends();
     if (!this.isOpen) this.protection.checkWriteSeen();
+    if (mayBeFrozen()) await waitForMarks(this.sends.rows.splice(0));
     if (this.sends.hasNoted) await yieldToNotes();
   }
-}
-
-/** True outside `holdWrites`, in a scope that has `holdsOnly`. */
-function isUnmarked(): boolean {
-  const frame = openFrame();
-  return frame?.options.holdsOnly !== undefined && frame.isMarked !== true;
 }
 
 /** For Prisma and MongoDB, a connection stands for one transaction. */

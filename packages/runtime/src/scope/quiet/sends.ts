@@ -4,10 +4,14 @@
 import type { OnSent } from '../../brokers/shared/send-outcome.js';
 import type { RunAlone } from '../../prove/crash-pass.js';
 import { isTracing } from '../../prove/trace.js';
+import type { OutboxRow } from '../../store/shared/types.js';
 import { log } from '../../telemetry/logger.js';
+import { mayBeFrozen } from '../sends/frozen.js';
 import { findRecoveredSends, findWaiting } from '../sends/recovered-send.js';
 import type { RecoveredSend, RunApart } from '../sends/recovered-send.js';
 import { holdRows, isBeingKilled, releaseRows, waitForKill } from '../sends/recovery-link.js';
+import { DelayedSend, withdraw } from '../sends/withdrawal.js';
+import type { Recipient } from '../sends/withdrawal.js';
 import { isNoted, traceCommit, watchOutcome } from '../state/deferred.js';
 import { outside } from '../state/frames.js';
 import { announceStore } from '../state/join-link.js';
@@ -35,6 +39,8 @@ interface Failure {
 export class QuietSends {
   /** Resolves when the sends so far are made, and the deferred ones are answered. Null if there are none. */
   made: Promise<void> | null = null;
+  /** In a process that may be frozen: the rows whose sends have begun. */
+  readonly rows: OutboxRow[] = [];
   /** Whether a successful send has been recorded. */
   hasNoted = false;
   /** The error of a send whose caller got a placeholder. It is kept until it is thrown to the handler. */
@@ -51,13 +57,15 @@ export class QuietSends {
   /** Records that the code has published a message. */
   number(message: QuietMessage): void {
     this.positions.set(message, this.count);
-    this.count += 1;
+    if (message.isCall !== true || message.mode !== 'unawaited') this.count += 1;
   }
 
   /** `stored` is null if the messages have no rows in the database: then they are sent at either stage. */
   add(messages: readonly QuietMessage[], stored: Stored | null): void {
     if (messages.length === 0) return;
     if (stored !== null) for (const message of messages) if (isNoted(message)) holdRows(message.rows);
+    if (stored?.run !== undefined && mayBeFrozen())
+      for (const { rows } of messages) for (const row of rows) this.rows.push(row);
     const recovered = findRecoveredSends(messages, stored?.run);
     recovered.forEach((send, message) => this.follow(message, send));
     const waiting = findWaiting(recovered.values());
@@ -161,7 +169,7 @@ export class QuietSends {
   ): Promise<void> | undefined {
     const beforeError = async (error: unknown): Promise<boolean> => {
       if (await this.takesOver(message, error)) return message.frame.publisherCall?.stopsError !== true;
-      await withdraw([message], stored);
+      await withdrawFrom(stored, [message], 'handler');
       return false;
     };
     try {
@@ -178,8 +186,7 @@ export class QuietSends {
     error: unknown,
   ): Promise<void> {
     if (await this.takesOver(message, error)) return;
-    // The code gets this error from the scope, so no event may follow.
-    if (message.mode === 'awaited' || message.frame.options.withdraw === true) await withdraw([message], stored, true);
+    await withdrawFrom(stored, [message], message.mode === 'awaited' ? 'handler-before-send' : 'log');
     await this.fail(message, null, onSent, error);
   }
 
@@ -188,8 +195,12 @@ export class QuietSends {
   }
 
   private async send(message: QuietMessage, stored: Stored | null): Promise<void> {
-    const onSent = this.onSentOf(message, stored);
-    const run = async (): Promise<unknown> => await message.run(onSent);
+    const delayed = new DelayedSend(message, (recipient) => withdrawFrom(stored, [message], recipient));
+    const onSent = this.onSentOf(message, stored, () => delayed.noteFailure());
+    const run = async (): Promise<void> => {
+      await message.run(onSent);
+      return delayed.noteReturn();
+    };
     const running = run().catch((error: unknown) => this.fail(message, stored, onSent, error));
     if (message.mode !== 'unawaited') await running;
   }
@@ -204,7 +215,7 @@ export class QuietSends {
     onSent?.fail?.(error);
     if (await this.takesOver(message, error)) return;
     if (mode !== 'awaited') return log.error(`${rows[0]?.type ?? 'a call'} failed after the commit.`, error);
-    await withdraw([message], stored);
+    await withdrawFrom(stored, [message], 'handler');
     // `Promise.all` rejects with the first error.
     if (message.frame.group !== undefined && this.failure !== null) return;
     this.failure = { error, withdraws: isCall, position: this.positions.get(message) ?? 0 };
@@ -212,7 +223,7 @@ export class QuietSends {
 
   /** The original code would not have reached these messages. The first that the code awaits throws the error. */
   private async skip(messages: readonly QuietMessage[], stored: Stored | null, failure: Failure): Promise<void> {
-    await withdraw(messages, stored, failure.withdraws);
+    await withdrawFrom(stored, messages, failure.withdraws ? 'handler-before-send' : 'handler');
     for (const { caller, mode, rows } of messages) {
       releaseRows(rows);
       const getsError = caller !== undefined && caller.mayDropError !== true && mode === 'awaited';
@@ -222,7 +233,11 @@ export class QuietSends {
     }
   }
 
-  private onSentOf(message: QuietMessage, stored: Stored | null): OnSent | undefined {
+  private onSentOf(
+    message: QuietMessage,
+    stored: Stored | null,
+    onFailure = (): Promise<void> | undefined => withdrawFrom(stored, [message], 'handler'),
+  ): OnSent | undefined {
     if (stored === null || message.rows.length === 0) return undefined;
     const note = watchOutcome(message, () => {
       this.hasNoted = true;
@@ -234,7 +249,7 @@ export class QuietSends {
       // The publisher's own code has to get the error, as it may reconnect.
       if (await this.takesOver(message, error))
         return message.isBlock !== true && message.frame.publisherCall === undefined;
-      await withdraw([message], stored);
+      await onFailure();
       return false;
     };
     // Code that has got a placeholder never sees the answer, so its row stays.
@@ -243,16 +258,13 @@ export class QuietSends {
     if (message.isBlock !== true || message.frame.options.withdraw !== true) return Object.assign(note, hooks);
     // The publisher's own `catch` or guard may replace the send, and pass no error on.
     const fail: OnSent['fail'] = (error, wasCalled = true) => {
-      if (error !== undefined || !wasCalled) void withdraw([message], stored);
+      if (error !== undefined || !wasCalled) void onFailure();
       note.fail?.();
     };
     return Object.assign((): void => note(), note, { fail });
   }
 }
 
-async function withdraw(messages: readonly QuietMessage[], stored: Stored | null, isForced = false): Promise<void> {
-  const withdraws = ({ frame: { options } }: QuietMessage): boolean =>
-    isForced || options.withdraw === true || options.recover === true;
-  const rows = messages.filter(withdraws).flatMap((each) => each.rows);
-  if (rows.length > 0) await stored?.remove(rows.map(({ id }) => id));
+function withdrawFrom(stored: Stored | null, messages: readonly QuietMessage[], recipient: Recipient): Promise<void> {
+  return withdraw(messages, recipient, (rows) => stored?.remove(rows.map(({ id }) => id)));
 }

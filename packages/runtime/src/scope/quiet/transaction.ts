@@ -10,6 +10,7 @@ import { findTraits, readTraits } from '../connection/postgres-traits.js';
 import type { Traits } from '../connection/postgres-traits.js';
 import type { Work } from '../connection/separate-connection.js';
 import type { SharedConnection } from '../connection/shared-connection.js';
+import { findTableWait } from '../connection/table-waits.js';
 import { nameOf } from '../state/scope.js';
 import type { HeldOutput } from './held-output.js';
 import { lockTimeout, withLockTimeout } from './lock-timeout.js';
@@ -69,11 +70,9 @@ export class QuietTransaction<Real extends Connection> {
     if (reason !== 'none') await this.scope.commit(reason === 'write' ? null : reason);
     const connection = await this.shared.connect();
     const { output } = this.scope;
-    const { isUnaffected = false } = statement;
-    if (this.isOpen)
-      return output.read(statement, () => (isUnaffected ? send(connection) : this.read(statement, connection, send)));
-    const wait = output.findWait(statement);
+    const wait = findTableWait(statement, this.shared.pool, output.hold);
     if (wait !== null) await wait;
+    if (this.isOpen) return this.read(statement, connection, send);
     if (isWrite(statement)) return this.write(statement, connection, send);
     return statement.mayTimeOut === true ? this.sendAlone(statement, connection, send) : send(connection);
   }
@@ -104,6 +103,7 @@ export class QuietTransaction<Real extends Connection> {
   }
 
   private async read<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
+    if (statement.isUnaffected === true) return send(connection).finally(() => this.scope.output.afterRead());
     const { dialect } = this.shared.pool;
     this.reads += 1;
     this.hasSnapshot ||= !this.isReadCommitted;
@@ -117,6 +117,8 @@ export class QuietTransaction<Real extends Connection> {
     } catch (error) {
       await this.recover(error);
       throw error;
+    } finally {
+      this.scope.output.afterRead();
     }
   }
 
@@ -257,7 +259,6 @@ export class QuietTransaction<Real extends Connection> {
    * write is lost.
    */
   async commit(last: Work | null): Promise<{ readonly error: unknown } | null> {
-    this.scope.output.hold?.renew();
     const failure = last === null ? null : await this.tryLast(last);
     try {
       if (this.shared.hasBegun) await this.shared.commit();

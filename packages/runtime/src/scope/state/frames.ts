@@ -3,7 +3,6 @@
 import { AsyncLocalStorage } from 'async_hooks';
 import { findRunningCall } from '../../brokers/call/running-call.js';
 import { processWide } from '../../common/process-wide.js';
-import { leaveStatement } from '../../output/state.js';
 import { currentTrace, inTrace } from '../../prove/trace.js';
 import type { EventIds, Frame, Scope } from './scope.js';
 import { runWithSharedFunctions, shareFunctions } from './shared-functions.js';
@@ -47,7 +46,7 @@ export function runIn<T>(frame: Frame, work: () => T): T {
 
 /** Runs a call in no scope. A socket or timer keeps the context that it was made in. */
 export function outside<T>(call: () => T): T {
-  return frames.run(undefined as unknown as Frame, () => inTrace(undefined, () => leaveStatement(call)));
+  return frames.run(undefined as unknown as Frame, () => inTrace(undefined, call));
 }
 
 /** Returns a callback that runs in the caller's scope, or in none, whoever calls it. */
@@ -55,7 +54,7 @@ export function bindToScope<Args extends unknown[]>(callback: (...args: Args) =>
   const frame = frames.getStore();
   const trace = currentTrace();
   return function (this: unknown, ...args) {
-    const call = (): void => inTrace(trace, () => leaveStatement(() => callback.apply(this, args)));
+    const call = (): void => inTrace(trace, () => callback.apply(this, args));
     return frame === undefined ? outside(call) : runIn(frame, call);
   };
 }

@@ -1,6 +1,8 @@
 // The state of a running scope.
 import type { LateCall } from '../../brokers/shared/bus.js';
 import type { OnSent } from '../../brokers/shared/send-outcome.js';
+import { output } from '../../output/state.js';
+import type { Response } from '../../output/state.js';
 import type { OutboxRow } from '../../store/shared/types.js';
 import type { ScopeTransaction } from '../orm-transaction/transaction.js';
 import type { PublisherCall } from '../sends/recovered-send.js';
@@ -134,8 +136,9 @@ export function createScope(options: LevelOptions, transaction: ScopeTransaction
 
 /** A quiet scope works at the pool, so it never begins a transaction through the ORM. */
 export function createQuietScope(options: LevelOptions): ScopeWithLevels {
-  const quiet: QuietLevels = { running: [], hasReturned: false, transaction: null };
-  return { ...createState(options, { hasBegun: false, writes: 0 }), quiet };
+  const response = output.response.getStore();
+  const quiet: QuietLevels = { running: [], hasReturned: false, transaction: null, response };
+  return Object.assign(createState(options, { hasBegun: false, writes: 0 }), { quiet });
 }
 
 function createState(options: LevelOptions, transaction: OrmProgress): Scope {
@@ -231,6 +234,8 @@ export interface Quiet {
   /** Whether a write waits for the commit, and no message has been published. */
   readonly hasWriteWithoutMessage: boolean;
   readonly messageCount: number;
+  /** Whether no write, message or send is waiting, and none is lost. Scopes of older releases lack it. */
+  readonly isSettled?: boolean;
   /** Whether what the caller sends now waits for the commit. Scopes of older releases lack it. */
   readonly holdsOutput?: boolean;
   /** Whether a message has to wait for the commit of a transaction that the code ends itself. */
@@ -254,6 +259,8 @@ export interface QuietLevels {
   readonly running: (number | undefined)[];
   /** Whether the outermost level has returned. */
   hasReturned: boolean;
+  /** The response to the HTTP request in whose async context the scope has begun. */
+  readonly response?: Response | undefined;
   /** How many calls of `holdWrites` are running. */
   marks?: number;
   /** How many calls of `harmless` are running. */
