@@ -66,10 +66,11 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
       };
     case 'call-in-hold': {
       const commit = isPhp(handler.file) ? '$this->outbox->commitSoFar()' : 'await commitSoFar()';
+      const late = isPhp(handler.file) ? '' : " If nothing awaits it, afterCommit(() => …, 'unawaited') keeps the protection.";
       return {
         rule: callInHold,
-        message: `${call} runs while ${name} holds its write uncommitted, and the runtime cannot delay it. Whoever learns of the write from it may not find the row.`,
-        fix: `Move the call after the scope, or put '${commit}' before it.${harmless}`,
+        message: `${call} runs while ${name} holds its write uncommitted. Whoever learns of the write from it may not find the row.`,
+        fix: `Move the call after the scope, or put '${commit}' before it.${late}${harmless}`,
       };
     }
     case 'unknown-wait':

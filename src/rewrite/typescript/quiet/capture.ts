@@ -34,6 +34,7 @@ import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import { isPrivate } from './commit-places.js';
 import type { Draft } from './draft.js';
 import { planFailedSends, type FailedSend } from './failed-sends.js';
+import { writeLateCalls } from './late-calls.js';
 import { writeMarkers } from './markers.js';
 import { mayNotHold } from './obstacles.js';
 import { mayPrecede } from './order.js';
@@ -65,8 +66,9 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
       `${describe(notice.node)} runs after the message is stored and before it is sent. If it fails, the stored message is deleted.`,
     );
   }
-  for (const place of commits.places) edits.commitBefore(place.node, !isPrivate(state, place));
+  for (const { level: place } of commits.points) edits.commitBefore(place.node, !isPrivate(state, place));
   for (const { flushAfter } of sends) if (flushAfter !== null) edits.commitAfter(flushAfter.node);
+  writeLateCalls(state, draft.lateCalls);
 
   const sendsInTransaction = sends.some((send) => send.isInTransaction);
   if (!sendsFirst || sendsInTransaction)
@@ -103,7 +105,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
 
   const fields: string[] = [];
   if (part.protection !== 'all-writes') fields.push(`protection: ${renderProtection(state, part, events)}`);
-  if (mayNotHold(draft, sendsFirst)) fields.push(`holds: ${quoted(style, 'none')}`);
+  if (mayNotHold(part, sendsFirst)) fields.push(`holds: ${quoted(style, 'none')}`);
   if (sendsFirst) fields.push('sendFirst: true');
   if (deferredTypes.length > 0) {
     state.verdict.notes.add("With 'defer', a send waits until the later events of the same write are stored.");

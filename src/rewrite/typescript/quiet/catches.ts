@@ -51,7 +51,7 @@ function rejectionCallbackOf(call: ts.CallExpression): ts.Node | undefined {
   return unwrap(callback);
 }
 
-function statementsOf({ body }: Catch): readonly ts.Node[] {
+export function statementsOf({ body }: Catch): readonly ts.Node[] {
   const inner = isFunctionNode(body) ? (body.body ?? body) : body;
   return ts.isBlock(inner) ? inner.statements : [inner];
 }
@@ -79,7 +79,7 @@ export function passesOn(code: Code, handler: Catch): boolean {
   );
 }
 
-function findErrorName({ body }: Catch): string | undefined {
+export function findErrorName({ body }: Catch): string | undefined {
   if (ts.isCatchClause(body.parent)) return body.parent.variableDeclaration?.name.getText();
   if (isFunctionNode(body)) return body.parameters[0]?.name.getText();
   return undefined;

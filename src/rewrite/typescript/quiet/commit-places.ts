@@ -29,6 +29,7 @@ import {
   isUnder,
   isWrite,
   levelsOf,
+  nodeIn,
   type Level,
   type TraceStep,
 } from '../shared/code/steps.js';
@@ -79,6 +80,45 @@ export function findPlace(state: PlanState, barrier: TraceStep, open: readonly T
   return undefined;
 }
 
+/** Like `findPlace`, but only runs that go on to `call` pass the commit. That is the barrier, or a call in its helper. */
+export function findExactPlace(
+  state: PlanState,
+  barrier: TraceStep,
+  open: readonly TraceStep[],
+  call: Level,
+): Level | undefined {
+  const usual = findPlace(state, barrier, open);
+  const isExact = (place: Level): boolean => runsWith(call, place) && !skipsCall(place, call);
+  if (usual !== undefined && isExact(usual)) return usual;
+  const places = levelsOf(call).flatMap(({ frame, node }) => {
+    const statement = ts.findAncestor(node, ts.isStatement);
+    if (statement === undefined) return [];
+    if (ts.isIfStatement(statement.parent)) return { frame, node: statement };
+    if (statementOf(statement)?.statement !== statement) return [];
+    return [statement, ...(opensTry(statement) ? [statement.parent.parent] : [])].map((each) => ({ frame, node: each }));
+  });
+  return places.findLast(
+    (place) =>
+      isExact(place) &&
+      (canCommitAt(state, place) || canCommitInHelper(state, place)) &&
+      open.every((step) => hasEnded(step, place)) &&
+      !splitsSharedState(place.node, place.node),
+  );
+}
+
+/** True if a `continue` or a `break` stands between a place and a call. */
+function skipsCall(place: Level, call: Level): boolean {
+  const end = nodeIn(call, place.frame)?.pos ?? 0;
+  const isJump = (node: ts.Node): boolean =>
+    ts.isBreakOrContinueStatement(node) && place.node.pos <= node.pos && node.end <= end;
+  return findIn(place.node.parent, isJump) !== undefined;
+}
+
+function opensTry(statement: ts.Node): boolean {
+  const host = statement.parent.parent;
+  return ts.isTryStatement(host) && host.tryBlock.statements[0] === statement && statementOf(host)?.statement === host;
+}
+
 /** Returns the publishes that announce an open write, on a path without the barrier. They must not pass its commit. */
 function listBypassingPublishes(
   { steps }: PlanState,
@@ -111,8 +151,7 @@ function hoist(statement: ts.Node, canPass: (statement: ts.Node) => boolean): re
   const earlier = synchronousRunBefore(statement);
   const first = earlier[earlier.findLastIndex((each) => !canPass(each)) + 1] ?? statement;
   const host = first.parent.parent;
-  const opensTry = ts.isTryStatement(host) && host.tryBlock.statements[0] === first;
-  if (opensTry && statementOf(host)?.statement === host && canPass(host)) return hoist(host, canPass);
+  if (opensTry(first) && canPass(host)) return hoist(host, canPass);
   return [first, statement];
 }
 

@@ -1,6 +1,6 @@
 /**
- * Finds the barriers of a quiet scope: the steps at which a held write commits, or may. The runtime does that by itself,
- * so the patch needs a `commitSoFar()` only before output that it cannot hold, and where a call would overtake a send:
+ * Finds the barriers of a quiet scope: the steps at which a held write commits, or may. It plans a `commitSoFar()`
+ * before output such as a file, and where a call would overtake a send. commits-first.ts adds those for other calls.
  *
  *   channel.publish('orders', 'placed', body);  // is made after the commit
  *   await commitSoFar();                        // planned here
@@ -43,13 +43,15 @@ export interface Commits {
   /** The steps at which the earlier writes may commit, each with the code in it that is certain to commit them. */
   readonly barriers: ReadonlyMap<TraceStep, readonly Level[]>;
   /** The statements that get `await commitSoFar()` before them. */
-  readonly places: readonly Level[];
+  readonly points: readonly CommitPoint[];
   /** The steps before which no commit fits. */
   readonly stuck: readonly TraceStep[];
+  /** The calls that may run while a write is held, and so depend on held output. */
+  readonly exposed: readonly ExternalStep[];
 }
 
 /** A commit. `level` is its place in the code, and `step` gives its position in the trace. */
-interface CommitPoint {
+export interface CommitPoint {
   readonly level: Level;
   readonly step: TraceStep;
 }
@@ -62,8 +64,7 @@ export function planCommits(
   stopsIfStuck = false,
 ): Commits {
   const { code, steps } = state;
-  // No code can count on a write that nothing waits for.
-  const writes = holdsWrites ? indexOf(steps).writes.all.filter((write) => isAwaited(steps, write, sends)) : [];
+  const writes = holdsWrites ? listAwaitedWrites(steps, sends) : [];
   const barriers = new Map<TraceStep, readonly Level[]>();
   const places: CommitPoint[] = [];
   const stuck: TraceStep[] = [];
@@ -102,7 +103,7 @@ export function planCommits(
     const level = findPlace(state, step, open);
     barriers.set(step, [level ?? step]);
     if (level !== undefined) places.push({ level, step });
-    else if (stopsIfStuck) return { writes, barriers, stuck: [step], places: [] };
+    else if (stopsIfStuck) return { writes, barriers, stuck: [step], points: [], exposed: [] };
     else stuck.push(step);
   }
 
@@ -119,7 +120,12 @@ export function planCommits(
     if (isCommittedBySend || openers.includes(write)) continue;
     if (writes.some((each) => mayPrecede(steps, each, write))) barriers.set(write, [level]);
   }
-  return { writes, barriers, stuck, places: places.map(({ level }) => level) };
+  return { writes, barriers, stuck, points: places, exposed: [] };
+}
+
+/** No code can count on a write that nothing waits for. */
+export function listAwaitedWrites(steps: readonly TraceStep[], sends: readonly Send[]): readonly QueryStep[] {
+  return indexOf(steps).writes.all.filter((write) => isAwaited(steps, write, sends));
 }
 
 /** Returns the calls of a step that are certain to end a hold, or null if none of its calls can. */
@@ -132,7 +138,7 @@ function listCertainWaits(state: PlanState, step: TraceStep): readonly Level[] |
 }
 
 /** True for `await card.addOwner(user)` on an object of unknown origin. If it is a row, the joined pool holds that write too. */
-function mayWriteUnseen(code: Code, step: TraceStep): boolean {
+export function mayWriteUnseen(code: Code, step: TraceStep): boolean {
   if (step.kind !== 'external' || step.role !== 'other') return false;
   return (step.parts ?? [step.node]).some((call) => isAwaitedUnresolved(code, call));
 }
@@ -193,7 +199,7 @@ export function isAwaited(steps: readonly TraceStep[], write: QueryStep, sends: 
 }
 
 /** True if the send gets a commit directly after its statement, and `step` is outside that statement. */
-function isFlushedBefore({ flushAfter }: Send, step: TraceStep): boolean {
+export function isFlushedBefore({ flushAfter }: Send, step: TraceStep): boolean {
   return flushAfter !== null && !isUnder(step, flushAfter);
 }
 

@@ -32,9 +32,11 @@ import { findExpressionRegion, toSyncRegion, type ExpressionRegion } from '../sh
 import { withoutHarmlessCalls } from '../shared/rules/harmless-calls.js';
 import { traceRegion } from '../shared/trace/trace-region.js';
 import { Tracer } from '../shared/trace/tracer.js';
-import { planCommits, type Commits } from './commits.js';
+import { withCommitsFirst } from './commits-first.js';
+import { listAwaitedWrites, planCommits, type Commits } from './commits.js';
 import { planSends } from './deferral.js';
-import { cannotBeMarked } from './marker-places.js';
+import { planLateCalls, type LateCall } from './late-calls.js';
+import { cannotBeMarked, holdsOutput } from './marker-places.js';
 import { findMovableNotice } from './moves.js';
 import { withNamedQueriesInPlace } from './named-queries.js';
 import { findObstacles } from './obstacles.js';
@@ -55,6 +57,8 @@ export interface Draft {
   /** The calls whose effect on the transaction the tracer could not tell. */
   readonly unclear: readonly Level[];
   readonly sends: readonly Send[];
+  /** The calls that move behind the commit. Their steps are not in `state`. */
+  readonly lateCalls: readonly LateCall[];
   readonly commits: Commits;
   readonly coverage: Coverage;
   /** A transaction that the region does not open may be open at its publishes. */
@@ -77,7 +81,7 @@ interface TracedRegion extends Pick<
   readonly plans: Map<boolean, Plan | Refusal>;
 }
 
-type Plan = Pick<Draft, 'sends' | 'commits' | 'coverage'>;
+type Plan = Pick<Draft, 'sends' | 'lateCalls' | 'commits' | 'coverage'> & Pick<ScopeState, 'steps'>;
 
 export const getBudget = oncePerPair((_code: Code, _fn: FunctionNode) => new Budget());
 const getReadings = oncePerPair((_code: Code, _fn: FunctionNode): TracedRegion[] => []);
@@ -184,19 +188,26 @@ function chooseSends({ state, isInOuterTransaction }: TracedRegion, hasWrites: b
   return isOvertaken ? planSends(state, isInOuterTransaction, false) : together;
 }
 
+function planSteps(given: ScopeState, sends: readonly Send[], hasWrites: boolean): Plan {
+  // With an older runtime, `planCommits` commits before every outside call.
+  const isHeld = hasWrites && holdsOutput(given.code);
+  const writes = isHeld ? listAwaitedWrites(given.steps, sends) : [];
+  const { state, lateCalls } =
+    writes.length > 0 ? planLateCalls({ state: given, sends, writes, points: [] }) : { state: given, lateCalls: [] };
+  const needed = planCommits(state, sends, hasWrites);
+  const commits = isHeld ? withCommitsFirst({ state, sends }, needed) : needed;
+  return { steps: state.steps, sends, lateCalls, commits, coverage: findCoverage(state, sends, commits) };
+}
+
 function toDraft(reading: TracedRegion, findings: HandlerFindings): Draft {
   const { region, traced, harmlessIds, allSteps, isInOuterTransaction, plans } = reading;
   const fullState = { ...reading.state, findings };
   const hasWrites = holdsWrites(findings);
   const moveVerdict = new Verdict(fullState.code.context.answers);
   if ('list' in region) checkMovable(region, moveVerdict, isThenCallback(region.fn));
-  const planFor = (scope: ScopeState, sends: readonly Send[]): Plan => {
-    const commits = planCommits(scope, sends, hasWrites);
-    return { sends, commits, coverage: findCoverage(scope, sends, commits) };
-  };
   const plan = getOrMake(plans, hasWrites, () => {
     try {
-      return planFor(fullState, chooseSends(reading, hasWrites));
+      return planSteps(fullState, chooseSends(reading, hasWrites), hasWrites);
     } catch (error) {
       if (error instanceof Refusal) return error;
       throw error;
@@ -206,12 +217,11 @@ function toDraft(reading: TracedRegion, findings: HandlerFindings): Draft {
   const { sends } = plan;
   const notice = findMovableNotice(fullState, sends, plan.coverage.gaps);
   // A notice that moves behind the commit is no barrier any more, so the commits are planned again without it.
-  const state =
-    notice === null ? fullState : { ...fullState, steps: fullState.steps.filter((step) => step !== notice) };
-  const { commits, coverage } = notice === null ? plan : planFor(state, sends);
-  const planned = { state, traced, commits, coverage, unclear: reading.tracers.flatMap((tracer) => tracer.unclear) };
+  const { steps, lateCalls, commits, coverage } = notice === null ? plan : planSteps({ ...fullState, steps: fullState.steps.filter((step) => step !== notice) }, sends, hasWrites);
+  const state = { ...fullState, steps };
+  const planned = { state, sends, traced, commits, coverage, unclear: reading.tracers.flatMap((tracer) => tracer.unclear) };
   const obstacles = hasWrites ? findObstacles(planned, moveVerdict) : { obstacle: null, doubt: null };
-  return { ...planned, ...obstacles, region, harmlessIds, allSteps, sends, isInOuterTransaction, notice };
+  return { ...planned, ...obstacles, region, harmlessIds, allSteps, lateCalls, isInOuterTransaction, notice };
 }
 
 /**

@@ -16,11 +16,12 @@ import { listDeclarableCalls } from '../shared/rules/harmless-calls.js';
 import { indexOf } from '../shared/trace/step-index.js';
 import { classifyCursor } from './cursors.js';
 import type { Draft } from './draft.js';
+import { classifyCall } from './holds.js';
 import { describeObservableReadHook } from './hook-effects.js';
 import { holdsOutput } from './marker-places.js';
 import { mayTimeOut } from './outside.js';
 import { findUnseenOutput, hasUnseenOutput } from './unseen-output.js';
-import { classifyWait, listCalls } from './waits.js';
+import { listCalls } from './waits.js';
 
 export interface Gap {
   readonly node: ts.Node;
@@ -70,14 +71,14 @@ function explainCause(draft: Draft, gap: Level): string | null {
     return `The write has to commit before ${describe(gap.node)}, which begins a transaction of its own.`;
   if (isInvocation(gap.node) && findChain(code, gap.node) !== null && mayTimeOut(code, gap))
     return `The write has to commit before ${describe(gap.node)}, because the client may time that read out, by its own option or the pool's.`;
-  if (call !== undefined && draft.commits.places.some((place) => isUnder(call, place))) {
+  if (call !== undefined && draft.commits.points.some(({ level }) => isUnder(call, level))) {
     const output = hasUnseenOutput(code, call) ? findUnseenOutput(code, call.node) : null;
     if (output !== null && output !== call.node)
       return `The write has to commit before ${describe(gap.node)}, because the runtime cannot delay ${describe(output)}.`;
     if (
       output === null &&
       holdsOutput(code) &&
-      listCalls(call).every((each) => classifyWait(state, each) !== 'certain')
+      listCalls(call).every((each) => classifyCall(state, each) === 'unknown')
     )
       return `The write has to commit before ${describe(gap.node)}, which could otherwise overtake an earlier send.`;
   }

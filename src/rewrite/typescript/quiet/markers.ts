@@ -13,7 +13,7 @@ import type { PlanState } from '../shared/rules/plan-state.js';
 import { commitsBetween } from './commits.js';
 import type { Draft } from './draft.js';
 import { findMarkerPlace, holdsOutput, lacksMarker } from './marker-places.js';
-import { mayPrecede } from './order.js';
+import { mayPrecede, runsWith } from './order.js';
 import { isObservable, readsCache } from './outside.js';
 import { isAwaitedBy, type Send } from './sends.js';
 
@@ -41,16 +41,17 @@ export function findCallsToMark(state: PlanState, { writes, publishes, listCommi
 }
 
 /** Wraps the calls of one scope. A runtime that holds no output needs no marker. */
-export function writeMarkers(state: ScopeState, { allSteps, commits, sends, notice }: Draft): void {
+export function writeMarkers(state: ScopeState, { allSteps, commits, sends, notice, lateCalls }: Draft): void {
   const { code, edits } = state;
   if (commits.writes.length === 0 || !holdsOutput(code)) return;
   const listCommits = (call: ExternalStep): readonly TraceStep[] => [
-    ...[...commits.barriers].flatMap(([step, certain]) => (certain.includes(step) ? step : [])),
+    ...[...commits.barriers].flatMap(([step, certain]) => (certain.some((level) => runsWith(level, step)) ? step : [])),
     ...sends.filter((send) => isAwaitedBy(send, call)).map(({ step }) => step),
   ];
   const hold = { writes: commits.writes, publishes: sends.map(({ step }) => step), listCommits };
   for (const call of findCallsToMark({ ...state, steps: allSteps }, hold)) {
     if (call === notice || sends.some((send) => runsWithSend(call, send))) continue;
+    if (lateCalls.some((late) => isUnder(call, late))) continue;
     const place = findMarkerPlace(code, allSteps, call);
     if (place !== undefined) edits.wrap(place.node, 'harmless', '() => ');
   }

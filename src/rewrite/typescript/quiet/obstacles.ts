@@ -24,13 +24,18 @@ import { flowOf } from '../shared/trace/flow.js';
 import { isInOtherStore } from '../shared/trace/separate-work.js';
 import { framesOf, indexOf } from '../shared/trace/step-index.js';
 import { calleeFunctions } from '../shared/values/origins.js';
+import { withCommitsFirst } from './commits-first.js';
 import type { Draft } from './draft.js';
+import { findHandledWrite } from './failed-commits.js';
+import type { Hold } from './holds.js';
 import { describeObservableHook, describeUnseenHook } from './hook-effects.js';
+import { listDroppedWork } from './late-calls.js';
 import { holdsOutput } from './marker-places.js';
 import { mayPrecede, runsWith } from './order.js';
+import type { Part } from './regions.js';
 import { hasUnseenOutput } from './unseen-output.js';
 
-type Plan = Pick<Draft, 'state' | 'commits' | 'coverage' | 'unclear' | 'traced'>;
+type Plan = Pick<Draft, 'state' | 'sends' | 'commits' | 'coverage' | 'unclear' | 'traced'>;
 
 /** Returns the first obstacle and the first doubt, as sentences. `moved` has what cannot move into a callback. */
 export function findObstacles(plan: Plan, moved: Verdict): Pick<Draft, 'obstacle' | 'doubt'> {
@@ -66,7 +71,7 @@ function findRefusal(state: PlanState): string | null {
   return verdict.reasons.length > 0 ? (verdict.firstCause() ?? null) : null;
 }
 
-function findObstacle({ state, commits: { stuck, writes }, coverage, traced, unclear }: Plan): string | null {
+function findObstacle({ state, sends, commits: { stuck, writes }, coverage, traced, unclear }: Plan): string | null {
   const { steps } = state;
   // The code's own transaction is as open as it was.
   if (state.region.isInTransaction === true) return null;
@@ -96,21 +101,44 @@ function findObstacle({ state, commits: { stuck, writes }, coverage, traced, unc
     return `${describe(serializable.node)} is serializable, so its commit may fail.`;
   const hook = describeUnseenHook(withPoolLibrary(state), writes);
   if (hook !== null) return `A query may run ${hook}.`;
-  return stuck[0] === undefined ? null : `No commit fits before ${describe(stuck[0].node)}, which others can observe.`;
+  if (stuck[0] !== undefined) return `No commit fits before ${describe(stuck[0].node)}, which others can observe.`;
+  return describeHarm({ state, sends, writes, points: [] });
+}
+
+/** Says what would go wrong in a hold, where neither a late call nor a commit helps. Null if nothing would. */
+export function describeHarm(hold: Hold): string | null {
+  if (hold.writes.length === 0) return null;
+  const handled = findHandledWrite(hold);
+  if (handled !== undefined)
+    return `The code that handles an error of ${describe(handled.node)} would not get that of a later commit.`;
+  const [shared] = listSharedPromises(hold.state.steps);
+  if (shared !== undefined) return `${describe(shared.keeper)} would let other requests go on before the commit.`;
+  const [dropped] = listDroppedWork(hold);
+  if (dropped === undefined) return null;
+  return `Nothing awaits ${describe(dropped.work.node)}, which cannot move behind the commit. Its queries would delay the handler.`;
 }
 
 /**
- * True for a scope around a publish alone, if the publisher also writes, and holding that write would not be safe. With
+ * True for a scope that protects no write, if holding one would not be safe or would depend on held output. With
  * `sendFirst`, the runtime holds nothing anyway.
  */
-export function mayNotHold({ state, sends }: Draft, sendsFirst: boolean): boolean {
+export function mayNotHold({ draft, protections }: Part, sendsFirst: boolean): boolean {
+  const { state, sends, commits } = draft;
   const { code, steps, findings } = state;
-  if (findings.some(({ writes }) => writes.length > 0)) return false;
+  if (findings.some(({ writes }) => writes.length > 0)) {
+    const needsHooks = draft.doubt !== null || commits.exposed.length > 0;
+    return needsHooks && !sendsFirst && [...protections.values()].every((each) => each === 'gap');
+  }
   const { externals, queries, writes } = indexOf(steps);
   const calls = externals.all.filter((step) => !sends.some(({ parts }) => parts.has(step)));
   if (!holdsOutput(code)) return calls.length + queries.all.length > 0;
   if (sendsFirst) return false;
   if (findRace(state) !== undefined || describeUnseenHook(withPoolLibrary(state), writes.all) !== null) return true;
+  const hold = { state, sends, writes: writes.all, points: commits.points };
+  const { points, stuck, exposed } = withCommitsFirst(hold, { ...commits, writes: writes.all, stuck: [] });
+  if (points.length > commits.points.length || stuck.length + exposed.length > 0) return true;
+  if (describeHarm(hold) !== null || listDroppedWork(hold).length > 0) return true;
+  if (describeObservableHook(withPoolLibrary(state), writes.all) !== null) return true;
   return writes.all.length + calls.length > 1 && calls.some((call) => hasUnseenOutput(code, call));
 }
 
@@ -128,9 +156,11 @@ function findDoubt({ state, commits, coverage, unclear }: Plan): string | null {
   if (write === undefined && !coverage.hasLastWrites) return 'The source does not show when the write runs.';
   if (write !== undefined && listAnnounced(steps, commits.writes).length === 0)
     return `The source does not show whether ${describe(write.node)} is awaited.`;
-  const lastWrites = new Set(coverage.messages.flatMap((each) => each.lastWrites));
-  const hook = describeObservableHook(withPoolLibrary(state), [...lastWrites]);
-  return hook === null ? null : `The write may run ${hook}.`;
+  const hook = describeObservableHook(withPoolLibrary(state), commits.writes);
+  if (hook !== null) return `The write may run ${hook}.`;
+  const [exposed] = commits.exposed;
+  if (exposed === undefined || coverage.messages.some(({ protection }) => protection === 'conditional')) return null;
+  return `Only the runtime's hooks keep ${describe(exposed.node)} from telling of an uncommitted write.`;
 }
 
 function listAnnounced(steps: readonly TraceStep[], writes: readonly TraceStep[]): readonly TraceStep[] {

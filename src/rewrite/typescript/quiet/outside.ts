@@ -39,6 +39,7 @@ import { usesOtherPool } from '../shared/trace/separate-work.js';
 import { framesOf, indexOf } from '../shared/trace/step-index.js';
 import { keyOf } from '../shared/values/origins.js';
 import { classifyCursor } from './cursors.js';
+import { withAcknowledgements } from './deliveries.js';
 import { isFirstUse } from './first-use.js';
 import { describeObservableReadHook } from './hook-effects.js';
 import { cannotBeMarked } from './marker-places.js';
@@ -66,7 +67,8 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
   // A getter that keeps its clients in a map fills no cache that depends on a write.
   const cacheChanges = findCacheChanges(state).flatMap(place);
   const added = [
-    ...[...releases, ...marks].flatMap(place).map((level) => toOutsideCall(level, 'none')),
+    ...releases.flatMap(place).map((level) => ({ ...toOutsideCall(level, 'none'), isRelease: true })),
+    ...marks.flatMap(place).map((level) => toOutsideCall(level, 'none')),
     ...cacheChanges.map((level) => toOutsideCall(level, 'none')).filter((step) => !getsClient(steps, step)),
     ...frames
       .filter(isNonQuietScope)
@@ -85,7 +87,8 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
     const wait = isQuery(step) ? classifyRead(step) : 'none';
     if (isQuery(step) && wait !== 'none') return { ...toOutsideCall(step, wait), read: step };
     const isSetUp = step.kind === 'external' && (getsClient(steps, step) || isFirstUse(code, steps, step));
-    return isSetUp ? { ...step, role: 'broker' } : step;
+    if (isSetUp) return { ...step, role: 'broker' };
+    return step.kind === 'external' ? withAcknowledgements(code, step) : step;
   });
   for (const step of added) if (!isFirstUse(code, steps, step)) all.splice(findPosition(all, step), 0, step);
   return all;

@@ -1,9 +1,8 @@
 /**
  * Checks the quiet scopes of a rewritten handler against what its code does now.
  *
- * The runtime delays output on sockets until the commit, so a call that nothing awaits
- * costs nothing. One that the code awaits commits early, which is right but may leave a gap. Only
- * output that the runtime cannot see, such as a file, can still tell of an uncommitted write.
+ * A call that the code awaits commits early, which may leave a gap. One that nothing awaits can tell of an uncommitted
+ * write, since held output is only a safety net.
  */
 import { unansweredPackages, unseenOutputPackages } from '../../../adapters/outside-effects.js';
 import type { Write } from '../../../core/finding.js';
@@ -29,21 +28,21 @@ import {
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { isUndoneWith } from '../shared/rules/own-transactions.js';
 import { indexOf } from '../shared/trace/step-index.js';
-import { commitsBetween, followsSend, isAwaited, isBarrier } from './commits.js';
+import { followsUsualSend } from './commits-first.js';
+import { followsSend, isAwaited, isBarrier } from './commits.js';
+import { findCommitBetween } from './deferral.js';
+import { classifyCall, listHeldWrites, listOutsideCalls, type Hold } from './holds.js';
+import { listDroppedWork } from './late-calls.js';
 import { mayPrecede, precedes } from './order.js';
 import { findGaps, followsOneWrite, listLastWrites, listRegularSends } from './protection.js';
-import { isAwaitedBy, readSend, type Send } from './sends.js';
+import { readSend, type Send } from './sends.js';
 import { hasUnseenOutput } from './unseen-output.js';
 import { classifyWait } from './waits.js';
 import { findWrittenScopes, isInCallOf, readOption, traceWrittenScope, type WrittenScope } from './written-scopes.js';
 
 /** A scope with what it runs today. */
-interface Traced {
+export interface Traced extends Hold {
   readonly scope: WrittenScope;
-  readonly state: ScopeState;
-  readonly sends: readonly Send[];
-  /** The writes that it holds. */
-  readonly writes: readonly QueryStep[];
   /** Its outside calls, without those that belong to a send. */
   readonly calls: readonly ExternalStep[];
 }
@@ -58,16 +57,17 @@ export function recheckNodeHandler(findings: HandlerFindings, context: CodemodCo
   });
 }
 
-function toTraced(code: Code, scope: WrittenScope): Traced {
+export function toTraced(code: Code, scope: WrittenScope): Traced {
   const state = traceWrittenScope(code, scope);
   const { publishes, writes: all, externals } = indexOf(state.steps);
   const sends = publishes.all.map((step) => readSend(state, step, false, false));
-  const holds = readOption(scope, 'holds');
+  const holds = readOption(scope, 'sendFirst') === 'true' ? 'none' : readOption(scope, 'holds');
   const isHeld = (write: QueryStep): boolean =>
     holds !== 'none' && isMarked(scope, write) && !(holds === 'until-send' && followsSend(state, sends, write));
   const writes = all.all.filter((write) => isHeld(write) && isAwaited(state.steps, write, sends));
   const calls = externals.all.filter((call) => call.role !== 'broker' && isBarrier(state, sends, call));
-  return { scope, state, sends, writes, calls };
+  const points = externals.all.filter((step) => isCommit(code, step)).map((step) => ({ level: step, step }));
+  return { scope, state, sends, writes, calls, points };
 }
 
 /** False for a query that the option `holdsOnly` leaves out of the scope's transaction. */
@@ -83,25 +83,29 @@ function isMarked(scope: WrittenScope, query: QueryStep): boolean {
   );
 }
 
-/** Finds the calls that the runtime cannot see, and that a run can reach with a write still uncommitted. */
-function findCallsInHold({ scope, state, sends, writes, calls }: Traced): readonly ScopeFault[] {
-  const { code, steps } = state;
-  const isInHold = (call: ExternalStep): boolean => {
-    const commits = [
-      ...calls.filter((each) => isCommit(code, each)),
-      ...sends.filter((send) => isAwaitedBy(send, call)).map(({ step }) => step),
-    ];
-    return writes.some(
-      (write) =>
-        mayPrecede(steps, write, call) &&
-        !isUndoneWith(state, write, call) &&
-        !commits.some((step) => commitsBetween(state, { level: step, step }, write, call)),
-    );
-  };
-  return calls
-    .filter((call) => !isCommit(code, call) && hasUnseenOutput(code, call))
-    .filter(isInHold)
-    .map((call) => toFault(scope, { cause: 'call-in-hold' }, toCulprit(call)));
+/** Finds the calls that tell of a write which may still be uncommitted, and the work that would share its connection. */
+function findCallsInHold(given: Traced): readonly ScopeFault[] {
+  const { scope, state } = given;
+  const traced = withDeferredSends(given);
+  const calls = listOutsideCalls(traced)
+    .filter((call) => classifyCall(state, call) === 'telling')
+    .filter((call) => {
+      const open = listHeldWrites(traced, call);
+      return open.length > 0 && !followsUsualSend(traced, call, open);
+    });
+  const work = listDroppedWork(traced).filter(({ step }) => listHeldWrites(traced, step).length > 0);
+  return [...calls, ...work.map((each) => each.work)].map((call) =>
+    toFault(scope, { cause: 'call-in-hold' }, toCulprit(call)),
+  );
+}
+
+/** With the option `defer`, a send that a protected message of the same write follows commits nothing. */
+export function withDeferredSends(traced: Traced): Traced {
+  const { scope, state, sends } = traced;
+  if (readOption(scope, 'defer') === null) return traced;
+  const isDeferred = (send: Send): boolean =>
+    sends.some((later) => /write/.test(findStated(scope, later)) && findCommitBetween(state, sends, send, later) !== null);
+  return { ...traced, sends: sends.map((send) => (isDeferred(send) ? { ...send, isAnswered: false } : send)) };
 }
 
 /** Finds what commits the last write before its message is stored, where the scope states no gap. */
@@ -178,7 +182,7 @@ function findSeparateWrites({ scope, state, sends, writes }: Traced): readonly S
 }
 
 /** Returns what a scope states for one message. It may state another protection for each type. */
-function findStated({ findings }: WrittenScope, { step }: Send): Protection {
+export function findStated({ findings }: WrittenScope, { step }: Send): Protection {
   const calls = levelsOf(step).map(({ node }) => rangeOf(node));
   const own = findings.filter(({ publish }) =>
     [publish, ...publish.path].every(({ span }) => calls.some((call) => isWithin(span, call))),

@@ -80,7 +80,7 @@ export function toPart(findings: HandlerFindings, draft: Draft, held: Held, obst
   const protectionOf = ({ protection, hasLastWrite }: MessageCoverage): Protection => {
     if (held === 'none' || (held === 'later-ones' && !hasLastWrite)) return 'gap';
     const isWhole =
-      held === 'all' && draft.unclear.length === 0 && !findings.some(({ writes }) => writes.some(isInOtherStore));
+      held === 'all' && !draft.lateCalls.some(({ writes }) => writes) && draft.unclear.length === 0 && !findings.some(({ writes }) => writes.some(isInOtherStore));
     const limit = draft.doubt === null ? (isWhole ? protection : 'last-write') : 'conditional';
     const weakest = weakestOf([protection, limit]) ?? limit;
     // An older runtime does not know that word.
@@ -108,7 +108,7 @@ export function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings
   // The offset -1 precedes every write.
   const { draft } = tryFrom(code, fn, findings, -1);
   const isQuiet =
-    draft?.obstacle === null && draft.coverage.protection === 'all-writes' && draft.commits.places.length === 0;
+    draft?.obstacle === null && draft.coverage.protection === 'all-writes' && draft.commits.points.length === 0;
   if (!isQuiet || draft.doubt !== null || !isOnOneDatabase(draft)) return null;
   return toPart(findings, draft, 'all', null);
 }

@@ -1,7 +1,4 @@
-/**
- * Tells whether an outside call ends a hold. The runtime delays the call's output, and commits only if the handler waits
- * for it. So a wrong answer here misstates a protection, and changes nothing that the handler does.
- */
+/** Tells whether the handler waits for an outside call, which ends a hold. */
 import {
   isOutsideClient,
   networkPackages,
@@ -37,12 +34,21 @@ export function classifyWait(state: PlanState, call: ExternalStep): Wait {
   const mayReturnAtOnce = /cache|keyv/.test(module) || unansweredPackages.test(module);
   const isClient = isOutsideClient(module) || networkPackages.test(module) || isOtherStore(module);
   const isRemote = isClient && !mayReturnAtOnce && !unseenOutputPackages.test(module);
+  const drops = listDrops(state, call);
+  if (drops.length > 0) return drops.every(mayBeAwaited) ? 'possible' : 'none';
+  return isRemote || call.role === 'timer' ? 'certain' : 'possible';
+}
+
+export function isNeverAwaited(state: PlanState, call: ExternalStep): boolean {
+  return !listDrops(state, call).every(mayBeAwaited);
+}
+
+/** Returns where a call's promise is dropped. Work that goes on to publish counts as the handler. */
+function listDrops({ steps }: PlanState, call: ExternalStep): readonly Level[] {
   // In `await new Promise((resolve) => http.get(url, resolve))`, the code waits for the promise around the call.
   const promise = call.frame.kind === 'executor' ? callerOf(call) : null;
   const { detached, lost } = flowOf(promise ?? call, true);
-  const drops = [...detached, lost ?? []].flat().filter((work) => !stepsUnder(state.steps, work).some(isPublish));
-  if (drops.length > 0) return drops.every(mayBeAwaited) ? 'possible' : 'none';
-  return isRemote || call.role === 'timer' ? 'certain' : 'possible';
+  return [...detached, lost ?? []].flat().filter((work) => !stepsUnder(steps, work).some(isPublish));
 }
 
 /** True for a call that writes or publishes where the trace does not show it, as in a listener. */
@@ -53,7 +59,7 @@ export function runsHiddenQueries({ code }: PlanState, { role, node, wait }: Ext
 }
 
 /** True for a promise that cannot be followed, as in `await withRetries(request())`, or that a callback may settle. */
-function mayBeAwaited({ frame, node }: Level): boolean {
+export function mayBeAwaited({ frame, node }: Level): boolean {
   if (frame.kind === 'executor') return true;
   const passesOn = (each: ts.Node): boolean | 'quit' =>
     ts.isAwaitExpression(each) || ts.isReturnStatement(each) || (isFunctionNode(each) && 'quit');

@@ -73,7 +73,7 @@ export function traceWrittenScope(code: Code, scope: WrittenScope): ScopeState {
     findings,
     host: work,
     kind: 'handler',
-    region: { fn: work, statements, isReturned: false },
+    region: { fn: work, statements, isReturned: false, isInTransaction },
     steps: withNamedQueriesInPlace(tracer.trace(root, { isBounded: false })),
     verdict,
     edits: new ScopeEdits(code, verdict, true),

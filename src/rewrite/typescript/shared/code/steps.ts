@@ -123,6 +123,8 @@ export interface ExternalStep extends Level {
   readonly read?: QueryStep;
   /** For a step that a quiet scope adds to the trace: whether a held write commits there. */
   readonly wait?: 'certain' | 'possible' | 'none';
+  /** For such a step: it releases a lock. */
+  readonly isRelease?: boolean;
 }
 
 /** A `throw` or an `await`, recorded for its position among the other steps. */

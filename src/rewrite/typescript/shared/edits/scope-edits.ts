@@ -185,16 +185,26 @@ export class ScopeEdits implements RegionEdits {
   commitBefore(statement: ts.Node, isShared = false): void {
     if (!this.isNew(statement, 'commitSoFar')) return;
     this.allowAwait(enclosingFunction(statement));
+    this.insertBefore(statement, [`await commitSoFar(${isShared ? '{ ifQuiet: true }' : ''})`]);
+    this.needFunction(statement, 'commitSoFar');
+  }
+
+  /** Inserts statements, and gives braces to a branch or a loop's body that lacks them. `edit` edits the statement itself. */
+  insertBefore(statement: ts.Node, lines: readonly string[], edit?: () => void): void {
     const { file, start } = rangeOf(statement);
     const { text, style } = this.set.open(file);
     const at = ts.getLeadingCommentRanges(text, statement.pos)?.[0]?.pos ?? start;
-    const needsBraces = ts.isIfStatement(statement.parent);
-    const isAlone = !needsBraces && /\n[ \t]*$/.test(text.slice(0, at));
-    const end = isAlone ? `${style.semicolon}${style.eol}${indentAt(text, at)}` : '; ';
-    const options = isShared ? '{ ifQuiet: true }' : '';
-    this.set.insert(file, at, `${needsBraces ? '{ ' : ''}await commitSoFar(${options})${end}`);
-    if (needsBraces) this.set.insert(file, statement.end, ' }');
-    this.needFunction(statement, 'commitSoFar');
+    const needsBraces = statementOf(statement)?.statement !== statement;
+    const outer = `${style.eol}${indentAt(text, needsBraces ? statement.pos : at)}`;
+    const inner = needsBraces ? `${outer}${style.indent}` : outer;
+    const end = needsBraces || /\n[ \t]*$/.test(text.slice(0, at)) ? `${style.semicolon}${inner}` : '; ';
+    const space = /\s*$/.exec(text.slice(statement.pos, at))?.[0] ?? '';
+    const opens = needsBraces && this.isNew(statement, 'braces');
+    if (opens && at - space.length === statement.pos) this.set.replace(file, { start: statement.pos, end: at }, ` {${inner}`);
+    else if (opens) this.set.insert(file, statement.pos, ' {');
+    this.set.insert(file, at, lines.map((line) => `${line}${end}`).join(''));
+    edit?.();
+    if (opens) this.set.insert(file, statement.end, `${outer}}`);
   }
 
   commitAfter(statement: ts.Node): void {

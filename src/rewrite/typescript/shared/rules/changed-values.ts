@@ -77,7 +77,7 @@ export function changedBy(node: ts.Node): ts.Node | null {
 }
 
 /** Returns the argument that a called project function mutates, or null. */
-function changedByHelper(code: Code, node: ts.Node): ts.Node | null {
+export function changedByHelper(code: Code, node: ts.Node): ts.Node | null {
   if (!ts.isCallExpression(node)) return null;
   const changes = (fn: ts.Node, at: number): boolean => {
     const name = isFunctionNode(fn) ? fn.parameters[at]?.name.getText() : undefined;

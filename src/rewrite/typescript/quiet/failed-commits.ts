@@ -1,0 +1,108 @@
+/**
+ * Finds code that handles the error of a write, and would not get that of its commit:
+ *
+ *   try { await orders.insert(order); } catch { return channel.nack(message); }
+ *   await queue.add('placed', { id });  // the commit fails here, and nobody gives the message back
+ *
+ * A scope throws the error of a failed commit at its end, so only a `catch` around the whole scope handles it.
+ */
+import { ts } from '../../../core/typescript.js';
+import { findIn, isFunctionNode } from '../../../editing/ast.js';
+import { findScopeDecorator } from '../shared/code/scope-syntax.js';
+import { isInFailurePath, isQuery, isUnder, levelsOf, type Level, type QueryStep } from '../shared/code/steps.js';
+import { alwaysFails, hasExit } from '../shared/code/uses.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { assignedBy } from '../shared/rules/changed-values.js';
+import { flowOf } from '../shared/trace/flow.js';
+import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
+import { calleeFunctions } from '../shared/values/origins.js';
+import { catchesAround, findErrorName, statementsOf, type Catch } from './catches.js';
+import { classifyCall, type Hold } from './holds.js';
+import { listCalls } from './waits.js';
+
+/** Returns a held write whose failed commit would miss the handling that its own error gets. */
+export function findHandledWrite({ state, writes }: Pick<Hold, 'state' | 'writes'>): QueryStep | undefined {
+  const commits = indexOf(state.steps).controls.all.filter(({ action }) => action === 'commit');
+  // In a transaction of the code's own, a failed commit is the error of the call that ends it.
+  const listEnds = (write: QueryStep): readonly Level[] => {
+    const levels = levelsOf(write);
+    const at = levels.findLastIndex(({ frame }) => frame.kind === 'transaction');
+    if (at >= 0) return levels.slice(at + 1, at + 2);
+    return /^(?:handle|session)$/.test(write.enlistment) && commits.length > 0 ? commits : [write];
+  };
+  return writes.find(
+    (write) => !isInFailurePath(write) && !isInInnerScope(write) && listEnds(write).some((end) => isHandled(state, end)),
+  );
+}
+
+function isInInnerScope(write: Level): boolean {
+  return levelsOf(write).some(
+    ({ frame }) => frame.kind === 'scope' || (frame.parent !== null && findScopeDecorator(frame.fn) !== null),
+  );
+}
+
+function isHandled(state: ScopeState, write: Level): boolean {
+  const isInScope = ({ frame, node }: Level): boolean => frame.chain === undefined || node.end <= frame.chain.end;
+  const catches = catchesAround(write).filter(isInScope);
+  const others = flowOf(write, true).swallowers.filter(({ node }) => !catches.some((each) => each.node === node));
+  return others.some(isInScope) || catches.some((handler) => !onlyFails(state, handler));
+}
+
+/** True if a `catch` answers an error that it does not expect with nothing but a log, a rollback and a `throw`. */
+function onlyFails(state: ScopeState, handler: Catch): boolean {
+  const name = findErrorName(handler) ?? '';
+  const pending = [...statementsOf(handler)];
+  for (let node = pending.shift(); node !== undefined; node = pending.shift()) {
+    const outcome = ts.isIfStatement(node) ? testUnexpectedError(node.expression, name) : null;
+    if (ts.isBlock(node)) pending.unshift(...node.statements);
+    else if (ts.isIfStatement(node) && outcome !== null)
+      pending.unshift(...[(outcome ? node.thenStatement : node.elseStatement) ?? []].flat());
+    else if (hasEffect(state, { frame: handler.frame, node }, handler)) return false;
+    else if (throws(state, node)) return true;
+    else if (hasExit(node)) return false;
+  }
+  return false;
+}
+
+/** What the errors of a statement are told by. The commit has none of these, since the scope checks constraints at the write. */
+const STATEMENT_ERROR = /unique|dup|conflict|constraint|foreign|validat|not_?found|\b(?:2[23]\d{3}|P20[012]\d|E?11000|1062)\b/i;
+
+/** Returns what a condition such as `error.code === '23505'` gives for a failed commit, or null if that is unknown. */
+function testUnexpectedError(condition: ts.Expression, name: string): boolean | null {
+  if (ts.isParenthesizedExpression(condition)) return testUnexpectedError(condition.expression, name);
+  if (ts.isPrefixUnaryExpression(condition)) {
+    const inner = testUnexpectedError(condition.operand, name);
+    return inner === null ? null : !inner;
+  }
+  const operator = ts.isBinaryExpression(condition) ? condition.operatorToken.getText() : '';
+  if (ts.isBinaryExpression(condition) && (operator === '&&' || operator === '||')) {
+    const sides = [condition.left, condition.right].map((side) => testUnexpectedError(side, name));
+    const deciding = operator === '||';
+    if (sides.includes(deciding)) return deciding;
+    return sides.includes(null) ? null : !deciding;
+  }
+  const text = condition.getText();
+  return name !== '' && text.includes(name) && STATEMENT_ERROR.test(text) ? operator.startsWith('!') : null;
+}
+
+function hasEffect(state: ScopeState, { node }: Level, handler: Catch): boolean {
+  const isHere = (step: Level): boolean => levelsOf(step).some(({ frame }) => frame.fn.getSourceFile() === node.getSourceFile() && isUnder(step, { frame, node }));
+  const changesField = (each: ts.Node): boolean => assignedBy(each)?.getText().startsWith('this.') === true;
+  return (
+    findIn(node, changesField) !== undefined ||
+    stepsUnder(state.steps, handler)
+      .filter(isHere)
+      .some((step) => {
+        if (step.kind === 'external') return listCalls(step).some((call) => classifyCall(state, call) !== null);
+        return step.kind === 'publish' || (isQuery(step) && step.action === 'write');
+      })
+  );
+}
+
+/** True for a `throw`, and for a call of a function that always throws. */
+function throws({ code }: ScopeState, node: ts.Node): boolean {
+  if (ts.isStatement(node) ? alwaysFails(node) : node.getText().startsWith('Promise.reject(')) return true;
+  const call = ts.isExpressionStatement(node) || ts.isReturnStatement(node) ? node.expression : node;
+  const callees = call === undefined ? [] : calleeFunctions(code, call);
+  return callees.length > 0 && callees.every((fn) => isFunctionNode(fn) && fn.body !== undefined && ts.isBlock(fn.body) && alwaysFails(fn.body));
+}
