@@ -257,7 +257,7 @@ async function announce() { await fetch('/', { method: 'POST' }); await init(); 
     keptPromise: [around('await start();'), 'all-writes'],
     keptInPlace: [around('if (starting === undefined) starting = build();\nawait starting;'), 'conditional'],
     missingKey: [around(`if (!queues.has('loans')) ${open}`), 'conditional'],
-    always: [around('await init();'), 'conditional'],
+    always: [around('await init();'), 'gap'],
     neverSet: [around('if (!isReady) await build();'), 'conditional'],
     ofRequest: [around('if (!given.isReady) { await build(); given.isReady = true; }'), 'conditional'],
     lock: [around('if (!isBusy) { isBusy = true; await build(); isBusy = false; }'), 'conditional'],

@@ -205,7 +205,7 @@ describe("the answer 'harmless'", () => {
   it('hides no write', async () => {
     const { run, rewrite, answers } = await open({
       lend: ['await audit(id);', add],
-      renew: ["events.emit('audited', id);", add],
+      renew: ["events.emit('audited', flag);", 'flag.isAudited = true;', add],
     });
 
     await rewrite('lend', '--answer', 'gap=harmless');

@@ -324,7 +324,7 @@ async function send(id) {
   };
   const { closes, tells } = await protectionsOf(script(publisher, handlers), ['amqplib']);
   expect(closes).toBe('all-writes');
-  expect(tells).toBe('all-writes');
+  expect(tells).toBe('conditional');
 });
 
 it('names the hook that writes last, or that calls outside', async () => {
@@ -389,7 +389,7 @@ it("follows a helper's event into a listener that only publishes, and a wrapper'
 await together(undefined, async (trx) => { await loan.$relatedQuery('book'${trx}).patch({}); });`;
   const handlers = {
     enqueuing: ['await remove(id);', 'all-writes'],
-    calling: ['await archive(id);', 'conditional'],
+    calling: ['await archive(id);', 'last-write'],
     givenTransaction: [related(', trx'), 'all-writes'],
     bypassing: [related(''), 'conditional'],
   };

@@ -21,6 +21,7 @@ import { findDeploySteps, withDeploySteps } from './deploy-steps.js';
 import { withJoin } from './join.js';
 import { findWaitingHandlers } from '../../generate/update/held-output.js';
 import { generatedLibraries } from '../../generate/update/libraries.js';
+import { mendPatches } from '../../generate/update/mend-patches.js';
 import { findMove, offerMove, planMove } from './move.js';
 import { planUpdate } from '../../generate/update/plan.js';
 import { followCreatedFiles } from '../../generate/update/undo-records.js';
@@ -49,7 +50,8 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
     });
   const moved = movedRecords(context);
   const plans = [];
-  let planned: readonly Change[] = [];
+  const mended = await mendPatches(context, services.map(({ service }) => service));
+  let planned: readonly Change[] = [...mended.changes, ...(options.write === true ? mended.undoRecords : [])];
   let { config } = context;
   for (const { service: given, generated } of services) {
     // Services may share a runtime or the pool of a library, so each sees what the earlier ones did.
@@ -107,6 +109,7 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       ...findDeploySteps(workspace, plan.service, plan.changes),
       ...(upgraded.includes(plan) ? [] : findPackageUpgrade(plan.changes)),
     ]),
+    ...mended.reasons,
     ...(await findWaitingHandlers(
       context,
       services.map(({ service }) => service),

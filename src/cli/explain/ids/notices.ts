@@ -122,6 +122,8 @@ export const notices: Readonly<Record<string, string>> = {
   'schema-not-supported':
     "Drizzle's tables have a schema only on PostgreSQL. Remove 'tables.schema' from outboxify.json.",
   'schema-pattern': "Drizzle's configuration would not read a new schema file. Widen its 'schema' setting.",
+  'scope-mended':
+    "A scope of release 0.9.0 relied on its runtime to delay all output, so 'update' has edited it. Review the edit, and the protection if that is now lower.",
   'serializer-missing':
     'A Messenger transport cannot decode what the connector writes. Set its serializer, and deploy its workers before the connector starts.',
   'several-databases':

@@ -15,7 +15,7 @@ import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import type { Code } from '../shared/code/code.js';
 import { Budget, checkHeldSteps, resetComparisons } from '../shared/code/limits.js';
-import { rangeOf, type ExternalStep, type Level, type TraceStep } from '../shared/code/steps.js';
+import { isUnder, rangeOf, type ExternalStep, type Level, type TraceStep } from '../shared/code/steps.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
 import { checkMovable, isThenCallback } from '../shared/edits/wrap.js';
 import { findWaitingPromise } from '../shared/queries/query-callbacks.js';
@@ -30,6 +30,7 @@ import {
 } from '../shared/region/region.js';
 import { findExpressionRegion, toSyncRegion, type ExpressionRegion } from '../shared/region/sync-region.js';
 import { withoutHarmlessCalls } from '../shared/rules/harmless-calls.js';
+import { leadsTo } from '../shared/trace/background.js';
 import { traceRegion } from '../shared/trace/trace-region.js';
 import { Tracer } from '../shared/trace/tracer.js';
 import { withCommitsFirst } from './commits-first.js';
@@ -218,8 +219,11 @@ function toDraft(reading: TracedRegion, findings: HandlerFindings): Draft {
   const notice = findMovableNotice(fullState, sends, plan.coverage.gaps);
   // A notice that moves behind the commit is no barrier any more, so the commits are planned again without it.
   const { steps, lateCalls, commits, coverage } = notice === null ? plan : planSteps({ ...fullState, steps: fullState.steps.filter((step) => step !== notice) }, sends, hasWrites);
-  const state = { ...fullState, steps };
-  const planned = { state, sends, traced, commits, coverage, unclear: reading.tracers.flatMap((tracer) => tracer.unclear) };
+  const staysInScope = (write: Write): boolean => !lateCalls.some(({ node }) => leadsTo(node, write));
+  const inScope = findings.map((each) => ({ ...each, writes: each.writes.filter(staysInScope) }));
+  const state = { ...fullState, steps, findings: lateCalls.length === 0 ? findings : inScope };
+  const unclear = reading.tracers.flatMap((tracer) => tracer.unclear).filter((call) => !lateCalls.some((late) => isUnder(call, late)));
+  const planned = { state, sends, traced, commits, coverage, unclear };
   const obstacles = hasWrites ? findObstacles(planned, moveVerdict) : { obstacle: null, doubt: null };
   return { ...planned, ...obstacles, region, harmlessIds, allSteps, lateCalls, isInOuterTransaction, notice };
 }

@@ -9,6 +9,7 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isAssignment, isInside } from '../../../editing/ast.js';
 import { bindingNames } from '../../../editing/scope.js';
+import { mayGuess } from '../../engine/guesses.js';
 import { effectsOf, isCallOnLocalValue } from '../shared/calls/outside-effects.js';
 import { findChain, isInvocation } from '../shared/code/chains.js';
 import type { Code } from '../shared/code/code.js';
@@ -66,10 +67,12 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
     change.calls.some((call) => stored.has(call)) ? [] : locate(change, frames);
   // A getter that keeps its clients in a map fills no cache that depends on a write.
   const cacheChanges = findCacheChanges(state).flatMap(place);
+  // Without that guess, any change to shared state may release a lock.
+  const mayRelease = cacheChanges.length > 0 && !mayGuess(code.context, 'unshared-state');
   const added = [
     ...releases.flatMap(place).map((level) => ({ ...toOutsideCall(level, 'none'), isRelease: true })),
     ...marks.flatMap(place).map((level) => toOutsideCall(level, 'none')),
-    ...cacheChanges.map((level) => toOutsideCall(level, 'none')).filter((step) => !getsClient(steps, step)),
+    ...cacheChanges.map((level) => ({ ...toOutsideCall(level, 'none'), isRelease: mayRelease })).filter((step) => !getsClient(steps, step)),
     ...frames
       .filter(isNonQuietScope)
       .map((frame) => toOutsideCall({ frame, node: frame.fn.body ?? frame.fn }, 'certain')),

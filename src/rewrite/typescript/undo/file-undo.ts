@@ -77,7 +77,7 @@ export function toFileUndo(versions: Versions): FileUndo {
   return { ...versions, parts, body };
 }
 
-function bodyOf(file: string, original: string): Body {
+export function bodyOf(file: string, original: string): Body {
   // With a line for each brace, the first route is a line like any later one.
   const eol = original.includes('\r\n') ? '\r\n' : '\n';
   const text = original.replace(/(\bconst routes = \{)\}/, `$1${eol}}`);

@@ -73,6 +73,17 @@ export function explainOptions(workspace: Workspace, change: Change): Change {
   return { ...change, after: text };
 }
 
+/** Returns the lines of the comment that explains an option, or null if it has none. */
+export function findOptionComment(call: ts.CallExpression, option: ts.Node): { readonly start: number; readonly end: number } | null {
+  const meaning = listOptions(call).find((each) => each.option === option)?.meaning;
+  if (meaning === undefined) return null;
+  const { text } = call.getSourceFile();
+  const above = text.slice(0, text.lastIndexOf('\n', option.getStart()) + 1);
+  const words = meaning.replaceAll(' ', String.raw`\s+(?:// )?`);
+  const match = new RegExp(String.raw`[ \t]*// ${words}\r?\n(?=(?:[ \t]*//.*\r?\n)*$)`).exec(above);
+  return match && { start: match.index, end: match.index + match[0].length };
+}
+
 /** Returns the text of the line comments directly above a line. */
 function readCommentAbove(text: string, lineStart: number): string {
   const lines = text.slice(0, lineStart).trimEnd().split('\n');
