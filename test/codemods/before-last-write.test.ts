@@ -68,8 +68,16 @@ const layouts: Record<string, (code: string) => readonly [string, string]> = {
 it.each(Object.entries(layouts))('awkward code before the last write, %s', async (layout, layOut) => {
   const outcomes = await listUnprotected(Object.keys(awkward), layOut);
 
-  // A query that loses a race would keep the scope's connection busy.
-  expect(outcomes).toEqual(layout.includes('makes the last write') ? ['race: gap', 'truncate: conditional'] : []);
+  // The scope holds the helper's earlier write too. A query that loses a race would keep its connection busy.
+  const inHelper = [
+    'outsideCallInExpression: conditional',
+    'release: gap',
+    'promiseChain: gap',
+    'race: gap',
+    'stream: conditional',
+    'truncate: conditional',
+  ];
+  expect(outcomes).toEqual(layout.includes('makes the last write') ? inHelper : []);
 });
 
 it.each([

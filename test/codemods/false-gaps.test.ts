@@ -286,7 +286,7 @@ async function tellThenCall(id: number, given: any) {
   await rm('/after');
 }`;
   const { rewrite, read } = await expectProtections(head, {
-    rethrown: [`await saveOrCleanUp(id);\n${add}`, 'all-writes'],
+    rethrown: [`await saveOrCleanUp(id);\n${add}`, 'gap'],
     thrown: [`${save}\nawait check(id);\n${add}`, 'all-writes'],
     routed: [`${save}\nawait route(id, given);`, 'all-writes'],
     calledAfter: [`${save}\nawait tellThenCall(id, given);`, 'all-writes'],

@@ -70,7 +70,6 @@ describe('what stands between a write and its publish', () => {
     const { run } = shared;
     const answer = protection === 'gap' ? ['--answer', 'gap=as-is'] : [];
     const result = await run('rewrite', name, '--to', 'dual-publish', ...answer);
-    console.log(result.patch?.split(/^--- /m).find((x) => x.startsWith('a/src/loans.js'))?.split('\n').filter(l=>/^\+/.test(l)&&!/require|recoverW|capture/.test(l)).join('\n') ?? result); //DBG
 
     expect(/Protection: ([\w-]+)/.exec(JSON.stringify(result))?.[1]).toBe(protection);
     expect(/^\+.*\b(afterCommit|commitSoFar)\(/m.exec(result.patch)?.[1]).toBe(added);
@@ -80,7 +79,8 @@ describe('what stands between a write and its publish', () => {
     const { run, read, write, rewrite } = shared;
     const original = read(file);
     const names = ['computed', 'helperWithState', 'writes', 'branch', 'exit'];
-    const listFaults = async () => JSON.stringify(await run('check')).match(/(?<="rule":")(?:call-in-hold|protection-[a-z-]+)/g);
+    const listFaults = async () =>
+      JSON.stringify(await run('check')).match(/(?<="rule":")(?:call-in-hold|protection-[a-z-]+)/g);
     for (const name of names) expect(await rewrite(name)).toMatchObject({ outcome: 'written' });
     expect(await listFaults()).toBeNull();
 

@@ -66,7 +66,9 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
       };
     case 'call-in-hold': {
       const commit = isPhp(handler.file) ? '$this->outbox->commitSoFar()' : 'await commitSoFar()';
-      const late = isPhp(handler.file) ? '' : " If nothing awaits it, afterCommit(() => …, 'unawaited') keeps the protection.";
+      const late = isPhp(handler.file)
+        ? ''
+        : " If nothing awaits it, afterCommit(() => …, 'unawaited') keeps the protection.";
       return {
         rule: callInHold,
         message: `${call} runs while ${name} holds its write uncommitted. Whoever learns of the write from it may not find the row.`,

@@ -50,7 +50,10 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
     });
   const moved = movedRecords(context);
   const plans = [];
-  const mended = await mendPatches(context, services.map(({ service }) => service));
+  const mended = await mendPatches(
+    context,
+    services.map(({ service }) => service),
+  );
   let planned: readonly Change[] = [...mended.changes, ...(options.write === true ? mended.undoRecords : [])];
   let { config } = context;
   for (const { service: given, generated } of services) {

@@ -56,7 +56,11 @@ export async function withExistingCode(
 }
 
 /** The services that share the runtime get the new one too, so their scopes are mended as well. */
-async function planMendedUpdate({ workspace, config }: Project, service: ServiceConfig, generated: GeneratedCode): Promise<UpdatePlan> {
+async function planMendedUpdate(
+  { workspace, config }: Project,
+  service: ServiceConfig,
+  generated: GeneratedCode,
+): Promise<UpdatePlan> {
   const sharers = sharersOf(workspace, config.services, service);
   const mended = await mendPatches({ workspace, config }, [service, ...sharers]);
   const first = [...mended.changes, ...mended.undoRecords];

@@ -67,7 +67,9 @@ function planScope(code: Code, scope: ts.Node): HandlerMend | null {
   const around = [...open, ...safe.flatMap(({ finding }) => finding ?? [])].filter(
     ({ handler: { span } }) => span.file === fileOf(scope) && span.start < scope.end && scope.end <= span.end,
   );
-  const findings = around.filter(({ handler }) => around.every((other) => other.handler.span.start <= handler.span.start));
+  const findings = around.filter(({ handler }) =>
+    around.every((other) => other.handler.span.start <= handler.span.start),
+  );
   try {
     const mend = planWrittenScope(code, scope, call, findings);
     if (mend === null) return null;
@@ -81,7 +83,12 @@ function planScope(code: Code, scope: ts.Node): HandlerMend | null {
   }
 }
 
-function planWrittenScope(code: Code, scope: ts.Node, call: ts.CallExpression, [first, ...rest]: readonly Finding[]): Mend | null {
+function planWrittenScope(
+  code: Code,
+  scope: ts.Node,
+  call: ts.CallExpression,
+  [first, ...rest]: readonly Finding[],
+): Mend | null {
   const fn = first && code.functionAt(first.handler.span);
   const written = fn && findWrittenScopes(fn, [first, ...rest]).find((each) => each.call.end === call.end);
   if (written) return planMend(code, written);
@@ -102,7 +109,8 @@ async function render(code: Code, mends: readonly Mend[]): Promise<readonly Chan
 
 function toReason({ call, findings, lateCalls, commits, options, cause }: HandlerMend): Reason {
   const name = findings[0]?.handler.name ?? namesAround(call).join('.');
-  const list = (places: readonly { readonly node: ts.Node }[]): string => places.map(({ node }) => describe(node)).join(', ');
+  const list = (places: readonly { readonly node: ts.Node }[]): string =>
+    places.map(({ node }) => describe(node)).join(', ');
   const edits = [
     ...(lateCalls.length > 0 ? [`runs ${list(lateCalls)} right after its commit`] : []),
     ...(commits.length > 0 ? [`commits before ${list(commits)}`] : []),

@@ -50,7 +50,9 @@ export function isChangingState(code: Code, path: ts.Expression, isKept = false)
   const root = /^(?:this\.)?[\w$#]+/.exec(text)?.[0] ?? '';
   const variable = findVariable(path, root);
   if (root === 'this' || (variable !== null && enclosingFunction(variable) !== null)) return false;
-  const isImported = variable === null || /^require\(/.test(ts.findAncestor(variable, ts.isVariableDeclaration)?.initializer?.getText() ?? '');
+  const isImported =
+    variable === null ||
+    /^require\(/.test(ts.findAncestor(variable, ts.isVariableDeclaration)?.initializer?.getText() ?? '');
   const isOfOtherFile = isImported && !root.startsWith('this.');
   const changes = isOfOtherFile ? listChangesInSources(code, root) : listChanges(code, path.getSourceFile());
   const read = isCallee(path) ? text.replace(/\.[^.]+$/, '') : text;
@@ -70,7 +72,9 @@ export function isChangingState(code: Code, path: ts.Expression, isKept = false)
 /** True if a file calls the methods of a variable for their effect. */
 function isClient(path: ts.Node, name: string): boolean {
   const isCommand = (node: ts.Node): boolean =>
-    ts.isCallExpression(node) && toPathText(node).startsWith(`${name}.`) && /^(?:discarded|awaited)$/.test(useOf(node).kind);
+    ts.isCallExpression(node) &&
+    toPathText(node).startsWith(`${name}.`) &&
+    /^(?:discarded|awaited)$/.test(useOf(node).kind);
   const isUsedAsSuch = isCallee(path) || toPathText(path) === name;
   return isUsedAsSuch && findIn(path.getSourceFile(), isCommand) !== undefined;
 }
@@ -84,7 +88,9 @@ function isCollection(path: ts.Node, root: string): boolean {
 function isSetter(node: ts.Node): boolean {
   if (!ts.isCallExpression(node) || node.arguments.length !== 1) return false;
   const method = methodOf(node);
-  return /^(?:locale|changeLanguage)$/.test(method) || (/^set[A-Z]/.test(method) && ts.isExpressionStatement(node.parent));
+  return (
+    /^(?:locale|changeLanguage)$/.test(method) || (/^set[A-Z]/.test(method) && ts.isExpressionStatement(node.parent))
+  );
 }
 
 function findTarget(node: ts.Node): ts.Node | null {

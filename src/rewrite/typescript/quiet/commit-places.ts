@@ -95,7 +95,10 @@ export function findExactPlace(
     if (statement === undefined) return [];
     if (ts.isIfStatement(statement.parent)) return { frame, node: statement };
     if (statementOf(statement)?.statement !== statement) return [];
-    return [statement, ...(opensTry(statement) ? [statement.parent.parent] : [])].map((each) => ({ frame, node: each }));
+    return [statement, ...(opensTry(statement) ? [statement.parent.parent] : [])].map((each) => ({
+      frame,
+      node: each,
+    }));
   });
   return places.findLast(
     (place) =>

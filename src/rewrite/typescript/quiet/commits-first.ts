@@ -76,7 +76,12 @@ function listOpenWrites(hold: Hold, step: ExternalStep, writes: readonly TraceSt
   return listHeldWrites({ ...hold, points }, step, writes);
 }
 
-function findSafePlace({ state }: Hold, step: ExternalStep, open: readonly TraceStep[], call: Level): Level | undefined {
+function findSafePlace(
+  { state }: Hold,
+  step: ExternalStep,
+  open: readonly TraceStep[],
+  call: Level,
+): Level | undefined {
   return findCleanUp(step, open) === undefined ? findExactPlace(state, step, open, call) : undefined;
 }
 

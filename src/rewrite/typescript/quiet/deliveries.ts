@@ -36,14 +36,17 @@ const mayAcknowledge = oncePerView((code, call: ts.Node): boolean => {
 
 function isDelivery(code: Code, given: ts.Expression, depth: number): boolean {
   const value = unwrap(given);
-  const follows = (inner: ts.Expression | undefined): boolean => inner !== undefined && isDelivery(code, inner, depth + 1);
+  const follows = (inner: ts.Expression | undefined): boolean =>
+    inner !== undefined && isDelivery(code, inner, depth + 1);
   if (depth > MAX_DEPTH) return false;
   if (ts.isCallExpression(value)) return ts.isPropertyAccessExpression(value.expression) && follows(value.expression);
   if (ts.isPropertyAccessExpression(value)) return HANDLES.test(value.name.text) && follows(value.expression);
   if (ts.isArrayLiteralExpression(value)) return value.elements.some(follows);
   if (ts.isObjectLiteralExpression(value))
     return value.properties.some((each) =>
-      ts.isPropertyAssignment(each) ? follows(each.initializer) : ts.isShorthandPropertyAssignment(each) && follows(each.name),
+      ts.isPropertyAssignment(each)
+        ? follows(each.initializer)
+        : ts.isShorthandPropertyAssignment(each) && follows(each.name),
     );
   const variable = ts.isIdentifier(value) ? findVariable(value, value.text) : null;
   if (variable === null) return false;
@@ -52,7 +55,9 @@ function isDelivery(code: Code, given: ts.Expression, depth: number): boolean {
   const fn = declaration.parent;
   if (!ts.isParameter(declaration) || !isFunctionNode(fn)) return follows(declaration.initializer);
   const at = fn.parameters.indexOf(declaration);
-  const isSubscriber = code.context.analysis.result.subscribers.some(({ span }) => span.file === fileOf(fn) && code.functionAt(span) === fn);
+  const isSubscriber = code.context.analysis.result.subscribers.some(
+    ({ span }) => span.file === fileOf(fn) && code.functionAt(span) === fn,
+  );
   if (!isSubscriber) return code.callersOf(fn).some((call) => follows(call.arguments[at]));
   // A decorated method gets the parsed payload first.
   const decorators = decoratorNames(declaration);
@@ -60,4 +65,5 @@ function isDelivery(code: Code, given: ts.Expression, depth: number): boolean {
 }
 
 /** The members of a delivery or a context by which it can be acknowledged. */
-const HANDLES = /^(?:get(?:Message|ChannelRef|Consumer|Args)|message|fields|deliveryTag|offset|ackId|[rR]eceiptHandle)$/;
+const HANDLES =
+  /^(?:get(?:Message|ChannelRef|Consumer|Args)|message|fields|deliveryTag|offset|ackId|[rR]eceiptHandle)$/;

@@ -218,11 +218,16 @@ function toDraft(reading: TracedRegion, findings: HandlerFindings): Draft {
   const { sends } = plan;
   const notice = findMovableNotice(fullState, sends, plan.coverage.gaps);
   // A notice that moves behind the commit is no barrier any more, so the commits are planned again without it.
-  const { steps, lateCalls, commits, coverage } = notice === null ? plan : planSteps({ ...fullState, steps: fullState.steps.filter((step) => step !== notice) }, sends, hasWrites);
+  const { steps, lateCalls, commits, coverage } =
+    notice === null
+      ? plan
+      : planSteps({ ...fullState, steps: fullState.steps.filter((step) => step !== notice) }, sends, hasWrites);
   const staysInScope = (write: Write): boolean => !lateCalls.some(({ node }) => leadsTo(node, write));
   const inScope = findings.map((each) => ({ ...each, writes: each.writes.filter(staysInScope) }));
   const state = { ...fullState, steps, findings: lateCalls.length === 0 ? findings : inScope };
-  const unclear = reading.tracers.flatMap((tracer) => tracer.unclear).filter((call) => !lateCalls.some((late) => isUnder(call, late)));
+  const unclear = reading.tracers
+    .flatMap((tracer) => tracer.unclear)
+    .filter((call) => !lateCalls.some((late) => isUnder(call, late)));
   const planned = { state, sends, traced, commits, coverage, unclear };
   const obstacles = hasWrites ? findObstacles(planned, moveVerdict) : { obstacle: null, doubt: null };
   return { ...planned, ...obstacles, region, harmlessIds, allSteps, lateCalls, isInOuterTransaction, notice };

@@ -31,7 +31,8 @@ export function findHandledWrite({ state, writes }: Pick<Hold, 'state' | 'writes
     return /^(?:handle|session)$/.test(write.enlistment) && commits.length > 0 ? commits : [write];
   };
   return writes.find(
-    (write) => !isInFailurePath(write) && !isInInnerScope(write) && listEnds(write).some((end) => isHandled(state, end)),
+    (write) =>
+      !isInFailurePath(write) && !isInInnerScope(write) && listEnds(write).some((end) => isHandled(state, end)),
   );
 }
 
@@ -65,7 +66,8 @@ function onlyFails(state: ScopeState, handler: Catch): boolean {
 }
 
 /** What the errors of a statement are told by. The commit has none of these, since the scope checks constraints at the write. */
-const STATEMENT_ERROR = /unique|dup|conflict|constraint|foreign|validat|not_?found|\b(?:2[23]\d{3}|P20[012]\d|E?11000|1062)\b/i;
+const STATEMENT_ERROR =
+  /unique|dup|conflict|constraint|foreign|validat|not_?found|\b(?:2[23]\d{3}|P20[012]\d|E?11000|1062)\b/i;
 
 /** Returns what a condition such as `error.code === '23505'` gives for a failed commit, or null if that is unknown. */
 function testUnexpectedError(condition: ts.Expression, name: string): boolean | null {
@@ -86,7 +88,10 @@ function testUnexpectedError(condition: ts.Expression, name: string): boolean | 
 }
 
 function hasEffect(state: ScopeState, { node }: Level, handler: Catch): boolean {
-  const isHere = (step: Level): boolean => levelsOf(step).some(({ frame }) => frame.fn.getSourceFile() === node.getSourceFile() && isUnder(step, { frame, node }));
+  const isHere = (step: Level): boolean =>
+    levelsOf(step).some(
+      ({ frame }) => frame.fn.getSourceFile() === node.getSourceFile() && isUnder(step, { frame, node }),
+    );
   const changesField = (each: ts.Node): boolean => assignedBy(each)?.getText().startsWith('this.') === true;
   return (
     findIn(node, changesField) !== undefined ||
@@ -104,5 +109,8 @@ function throws({ code }: ScopeState, node: ts.Node): boolean {
   if (ts.isStatement(node) ? alwaysFails(node) : node.getText().startsWith('Promise.reject(')) return true;
   const call = ts.isExpressionStatement(node) || ts.isReturnStatement(node) ? node.expression : node;
   const callees = call === undefined ? [] : calleeFunctions(code, call);
-  return callees.length > 0 && callees.every((fn) => isFunctionNode(fn) && fn.body !== undefined && ts.isBlock(fn.body) && alwaysFails(fn.body));
+  return (
+    callees.length > 0 &&
+    callees.every((fn) => isFunctionNode(fn) && fn.body !== undefined && ts.isBlock(fn.body) && alwaysFails(fn.body))
+  );
 }

@@ -28,11 +28,13 @@ import {
 } from '../shared/code/steps.js';
 import { useOf } from '../shared/code/uses.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { losesNarrowing } from '../shared/region/narrowing.js';
 import { hidesWork } from '../shared/rules/harmless-calls.js';
 import { isUndoneWith } from '../shared/rules/own-transactions.js';
 import { isIndependentOfEvents } from '../shared/trace/background.js';
 import { flowOf } from '../shared/trace/flow.js';
 import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
+import { isPrivate } from './commit-places.js';
 import { classifyCall, findCleanUp, listHeldWrites, listOutsideCalls, type Hold } from './holds.js';
 import { findEarlyValues, writeLateCall } from './late-arguments.js';
 import { canRunLate } from './late-guards.js';
@@ -62,8 +64,7 @@ export function planLateCalls(hold: Hold): { readonly lateCalls: readonly LateCa
       return;
     }
   };
-  for (const { step, work } of listDroppedWork(hold))
-    move(step, step, levelsOf(work).toReversed());
+  for (const { step, work } of listDroppedWork(hold)) move(step, step, levelsOf(work).toReversed());
   for (const step of listOutsideCalls(hold)) {
     if (step.isRelease === true || !sends.some((send) => leadsTo(steps, step, send.step))) continue;
     // Later code may read the file.
@@ -124,9 +125,13 @@ function toLateCall(hold: Hold, step: TraceStep, place: Level): LateCall | null 
   if (node === null || !canImportOutbox(code.context.workspace, code.context.service, fileOf(node))) return null;
   const late = { frame: place.frame, node };
   const inner = stepsUnder(steps, late);
-  const isNeeded = (each: TraceStep): boolean => isPublish(each) || (each.kind === 'external' && each.isRelease === true) || hold.writes.some((write) => write === each);
+  const isNeeded = (each: TraceStep): boolean =>
+    isPublish(each) ||
+    (each.kind === 'external' && each.isRelease === true) ||
+    hold.writes.some((write) => write === each);
   const announcing = findings.filter(({ writes }) => writes.length > 0);
   if (inner.some(isNeeded) || !isIndependentOfEvents(node, announcing) || usesCallersConnection(inner)) return null;
+  if (losesNarrowing(code, node)) return null;
   const earlyValues = findEarlyValues(code, late);
   if (earlyValues === null) return null;
   const calls = [...new Set([step, ...inner])].flatMap((each): readonly Level[] =>
@@ -134,9 +139,10 @@ function toLateCall(hold: Hold, step: TraceStep, place: Level): LateCall | null 
   );
   if (earlyValues.some((value) => calls.some((call) => isUnder(call, { ...late, node: value })))) return null;
   const writes =
-    inner.some(isWrite) || calls.some((call) => !inner.some((each) => each === call && isQuery(each)) && hidesWork(code, call.node));
+    inner.some(isWrite) ||
+    calls.some((call) => !inner.some((each) => each === call && isQuery(each)) && hidesWork(code, call.node));
   const call = { ...late, earlyValues, writes };
-  const runsAtOnce = !hold.writes.some((write) => mayPrecede(steps, write, step));
+  const runsAtOnce = isPrivate(hold.state, late) && !hold.writes.some((write) => mayPrecede(steps, write, step));
   return runsAtOnce || canRunLate(hold, step, call) ? call : null;
 }
 
@@ -149,7 +155,9 @@ function findDroppedExpression({ code }: ScopeState, step: TraceStep, { frame, n
   const module = findPackage(code, node) ?? '';
   const isAck = step.kind === 'external' && step.role === 'answer' && module === 'amqplib';
   const isSynchronous = isAck || (unansweredPackages.test(module) && /\.(?:emit|send)\(/.test(node.getText()));
-  return isSynchronous && ts.isAwaitExpression(node.parent) && ts.isExpressionStatement(node.parent.parent) ? node : null;
+  return isSynchronous && ts.isAwaitExpression(node.parent) && ts.isExpressionStatement(node.parent.parent)
+    ? node
+    : null;
 }
 
 /** The caller may have released its connection by the commit. */

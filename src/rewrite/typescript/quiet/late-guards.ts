@@ -24,8 +24,7 @@ import { findChain } from '../shared/code/chains.js';
 import type { Code } from '../shared/code/code.js';
 import { methodOf } from '../shared/code/method-name.js';
 import { ancestorsOf, isUnder, levelsOf, type Level, type TraceStep } from '../shared/code/steps.js';
-import { isContinuation, useOf } from '../shared/code/uses.js';
-import { losesNarrowing } from '../shared/region/narrowing.js';
+import { isContinuation } from '../shared/code/uses.js';
 import { changedBy, changedByHelper, changesArgument, findLater } from '../shared/rules/changed-values.js';
 import { stepsUnder } from '../shared/trace/step-index.js';
 import { parameterOf } from '../shared/values/function-values.js';
@@ -44,16 +43,19 @@ const MAX_FUNCTIONS = 60;
 export function canRunLate(hold: Hold, step: TraceStep, late: LateCall): boolean {
   const { code } = hold.state;
   const start = readStart(code, late);
-  if (start === null || start.mayThrow || losesNarrowing(code, late.node) || isErrorHandled(code, late)) return false;
+  if (start === null || start.mayThrow || isErrorHandled(code, late)) return false;
   const isCacheChange = step.kind === 'external' && step.wait === 'none';
   const changed = start.nodes.flatMap((node) => findSharedTarget(code, node) ?? []);
-  const isOwnChange = (path: ts.Node): boolean => isCacheChange && changed.some((each) => overlaps(each, toPathText(path)));
+  const isOwnChange = (path: ts.Node): boolean =>
+    isCacheChange && changed.some((each) => overlaps(each, toPathText(path)));
   const reads = start.paths.filter((path) => !isOwnChange(path) && !isInLog(code, path));
   const kept = late.earlyValues.flatMap(listKeptPaths);
   if (reads.some((path) => isChangingState(code, path)) || kept.some((path) => isChangingState(code, path, true)))
     return false;
   if (changesCallersValues(code, late, start)) return false;
-  const callers = isPrivate(hold.state, late) ? [] : code.callersOf(late.frame.fn).filter((call) => enclosingFunction(call) !== null);
+  const callers = isPrivate(hold.state, late)
+    ? []
+    : code.callersOf(late.frame.fn).filter((call) => enclosingFunction(call) !== null);
   const outer = [...levelsOf(late).slice(1), ...callers.map(levelAt)];
   const own = listPaths(late.node).filter((path) => !late.earlyValues.some((value) => isInside(path, value)));
   if (isChangedLater(code, late, own, kept)) return false;
@@ -114,7 +116,10 @@ function findFirstPause(fn: ts.Node): ts.Node | undefined {
 }
 
 function runsLater({ parent }: ts.Node): boolean {
-  return ts.isCallExpression(parent) && (isContinuation(methodOf(parent)) || /^set(?:Timeout|Immediate)$/.test(methodOf(parent)));
+  return (
+    ts.isCallExpression(parent) &&
+    (isContinuation(methodOf(parent)) || /^set(?:Timeout|Immediate)$/.test(methodOf(parent)))
+  );
 }
 
 function listCallees(code: Code, call: ts.Node): readonly ts.Node[] {
@@ -155,7 +160,12 @@ function changesCallersValues(code: Code, late: Level, { nodes }: Start): boolea
     if (isFunctionNode(node)) return changesArgument(code, node);
     const target = node === late.node ? null : changedBy(node);
     const variable = target && findLocal(target);
-    return variable !== null && enclosingFunction(variable) === late.frame.fn && !isInside(variable, late.node) && !isInside(node, findCallChain(late.node));
+    return (
+      variable !== null &&
+      enclosingFunction(variable) === late.frame.fn &&
+      !isInside(variable, late.node) &&
+      !isInside(node, findCallChain(late.node))
+    );
   });
 }
 
@@ -174,16 +184,21 @@ function listKeptPaths(value: ts.Expression): readonly ts.Expression[] {
 function isChangedLater(code: Code, level: Level, read: readonly ts.Node[], kept: readonly ts.Node[]): boolean {
   const loop = ancestorsOf(level).find((each) => ts.isIterationStatement(each, false));
   const isOuter = (path: ts.Node): boolean => !isInside(findLocal(path) ?? level.frame.fn, level.node);
-  const objects = [...read, ...kept].filter((path) => !isCallee(path) && isOuter(path)).flatMap((path) => listAliases(path));
+  const objects = [...read, ...kept]
+    .filter((path) => !isCallee(path) && isOuter(path))
+    .flatMap((path) => listAliases(path));
   const changes = (node: ts.Node): boolean => {
     const target = changedBy(node) ?? changedByHelper(code, node) ?? findCommandReceiver(code, node);
-    if (target === null || (node.pos < level.node.end && isInside(findLocal(target) ?? level.frame.fn, loop))) return false;
+    if (target === null || (node.pos < level.node.end && isInside(findLocal(target) ?? level.frame.fn, loop)))
+      return false;
     const replaces = !ts.isCallExpression(node) && !ts.isElementAccessExpression(target);
     const text = toPathText(target);
     if (replaces && read.some((path) => overlaps(toPathText(path), text))) return true;
     if (replaces && ts.isIdentifier(target)) return false;
     return listAliases(target).some((changed) =>
-      objects.some((each) => (replaces ? changed.startsWith(`${each}.`) : overlaps(each, changed) && !/\._?id$/.test(each))),
+      objects.some((each) =>
+        replaces ? changed.startsWith(`${each}.`) : overlaps(each, changed) && !/\._?id$/.test(each),
+      ),
     );
   };
   return findLater(level, changes) !== undefined;
@@ -201,7 +216,8 @@ function findCommandReceiver(code: Code, node: ts.Node): ts.Node | null {
 function listAliases(path: ts.Node, depth = 0): readonly string[] {
   const text = toPathText(path);
   const variable = findLocal(path);
-  const declaration = variable && ts.findAncestor(variable, (each) => (ts.isParameter(each) ? 'quit' : ts.isVariableDeclaration(each)));
+  const declaration =
+    variable && ts.findAncestor(variable, (each) => (ts.isParameter(each) ? 'quit' : ts.isVariableDeclaration(each)));
   if (!declaration || !ts.isVariableDeclaration(declaration) || depth > 3) return [text];
   const loop = declaration.parent.parent;
   const value = ts.isForOfStatement(loop) ? loop.expression : declaration.initializer;
@@ -232,7 +248,7 @@ function usesLater(hold: Hold, late: Level, objects: readonly string[]): boolean
   if (objects.length === 0) return false;
   const known = listOutsideCalls(hold)
     .flatMap(listCalls)
-    .filter((call) => /^(?:telling|awaited)$/.test(classifyCall(state, call) ?? ''));
+    .filter((call) => classifyCall(state, call) === 'telling');
   const sending = sends.flatMap(({ step, parts }) => [{ ...step, node: step.call }, ...parts]);
   const ends = new Set([...known, ...sending].map(({ node }) => node));
   const ordered = new Set([...known, ...sending].flatMap(levelsOf).map(({ node }) => node));
@@ -255,7 +271,8 @@ function usesLater(hold: Hold, late: Level, objects: readonly string[]): boolean
   return levelsOf(late).some((level) => {
     const uses = new Set<ts.Node>(listPaths(level.frame.fn).filter(isUse));
     // In a loop over sockets, the code before the call is about the next one.
-    const isLaterUse = (node: ts.Node): boolean => uses.has(node) && (node.pos >= level.node.end || !isOnLocalVariable(node));
+    const isLaterUse = (node: ts.Node): boolean =>
+      uses.has(node) && (node.pos >= level.node.end || !isOnLocalVariable(node));
     return findLater(level, (node) => isLaterUse(node) || reachesUse(node)) !== undefined;
   });
 }

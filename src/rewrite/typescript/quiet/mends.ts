@@ -47,7 +47,8 @@ export function planMend(code: Code, scope: WrittenScope): Mend | null {
   if (harm !== null) return withoutHold(call, harm);
 
   const [exposed] = planned.exposed;
-  const hooked = exposed === undefined ? describeObservableHook(withPoolLibrary(state), writes) : describe(exposed.node);
+  const hooked =
+    exposed === undefined ? describeObservableHook(withPoolLibrary(state), writes) : describe(exposed.node);
   const needsHooks = `Only the runtime's hooks keep ${hooked ?? ''} from telling of an uncommitted write.`;
   const messages = listRegularSends(sends).map((send) => {
     const { gaps, certainGaps } = findGaps(state, [], send, planned);
@@ -65,7 +66,8 @@ export function planMend(code: Code, scope: WrittenScope): Mend | null {
     .map(({ level }) => ({ node: level.node, isShared: !isPrivate(state, level) }));
   if (lowered === undefined && lateCalls.length + commits.length === 0) return null;
   const gap = lowered?.gap;
-  const cause = gap === undefined || gap === exposed ? needsHooks : `The write has to commit before ${describe(gap.node)}.`;
+  const cause =
+    gap === undefined || gap === exposed ? needsHooks : `The write has to commit before ${describe(gap.node)}.`;
   return { call, lateCalls, commits, options: lowered === undefined ? {} : { protection }, cause };
 }
 

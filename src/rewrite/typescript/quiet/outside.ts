@@ -72,7 +72,9 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
   const added = [
     ...releases.flatMap(place).map((level) => ({ ...toOutsideCall(level, 'none'), isRelease: true })),
     ...marks.flatMap(place).map((level) => toOutsideCall(level, 'none')),
-    ...cacheChanges.map((level) => ({ ...toOutsideCall(level, 'none'), isRelease: mayRelease })).filter((step) => !getsClient(steps, step)),
+    ...cacheChanges
+      .map((level) => ({ ...toOutsideCall(level, 'none'), isRelease: mayRelease }))
+      .filter((step) => !getsClient(steps, step)),
     ...frames
       .filter(isNonQuietScope)
       .map((frame) => toOutsideCall({ frame, node: frame.fn.body ?? frame.fn }, 'certain')),

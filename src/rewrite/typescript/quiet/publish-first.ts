@@ -147,9 +147,15 @@ function findOtherWork(move: Move): string | null {
   return isAlone ? null : CANNOT_MOVE.notAlone(describe(publish));
 }
 
+/** A moved publish also passes the late calls. */
+function listSteps({ state, allSteps, lateCalls }: Draft): readonly TraceStep[] {
+  return lateCalls.length === 0 ? state.steps : allSteps;
+}
+
 function findObjection(move: Move, moves: readonly Move[]): string | null {
   const { draft, frame, publish } = move;
-  const { code, steps } = draft.state;
+  const { code } = draft.state;
+  const steps = listSteps(draft);
   const writes = findIn(publish, (node) => code.resolved(node)?.effects.write === true) !== undefined;
   for (const statement of listPassed(move, moves)) {
     const passed = stepsUnder(steps, { frame, node: statement });
@@ -187,8 +193,9 @@ function onlyPublishes(code: Code, node: ts.Node | undefined, publishes: (node: 
 }
 
 /** True if a statement clears or fills a cache, by its client or by its name. */
-function changesCache({ state: { code, steps } }: Draft, level: Level): boolean {
-  const calls = stepsUnder(steps, level).filter((step) => step.kind === 'external');
+function changesCache(draft: Draft, level: Level): boolean {
+  const { code } = draft.state;
+  const calls = stepsUnder(listSteps(draft), level).filter((step) => step.kind === 'external');
   return calls.some(
     (step) =>
       effectsOf(code, step).some((effect) => effect === 'cache-clear' || effect === 'cache-write') ||

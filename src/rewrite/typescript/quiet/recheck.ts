@@ -104,7 +104,9 @@ export function withDeferredSends(traced: Traced): Traced {
   const { scope, state, sends } = traced;
   if (readOption(scope, 'defer') === null) return traced;
   const isDeferred = (send: Send): boolean =>
-    sends.some((later) => /write/.test(findStated(scope, later)) && findCommitBetween(state, sends, send, later) !== null);
+    sends.some(
+      (later) => /write/.test(findStated(scope, later)) && findCommitBetween(state, sends, send, later) !== null,
+    );
   return { ...traced, sends: sends.map((send) => (isDeferred(send) ? { ...send, isAnswered: false } : send)) };
 }
 

@@ -80,7 +80,10 @@ export function toPart(findings: HandlerFindings, draft: Draft, held: Held, obst
   const protectionOf = ({ protection, hasLastWrite }: MessageCoverage): Protection => {
     if (held === 'none' || (held === 'later-ones' && !hasLastWrite)) return 'gap';
     const isWhole =
-      held === 'all' && !draft.lateCalls.some(({ writes }) => writes) && draft.unclear.length === 0 && !findings.some(({ writes }) => writes.some(isInOtherStore));
+      held === 'all' &&
+      !draft.lateCalls.some(({ writes }) => writes) &&
+      draft.unclear.length === 0 &&
+      !findings.some(({ writes }) => writes.some(isInOtherStore));
     const limit = draft.doubt === null ? (isWhole ? protection : 'last-write') : 'conditional';
     const weakest = weakestOf([protection, limit]) ?? limit;
     // An older runtime does not know that word.

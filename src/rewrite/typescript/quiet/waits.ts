@@ -8,8 +8,9 @@ import {
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode } from '../../../editing/ast.js';
 import { findPackage } from '../shared/calls/outside-effects.js';
-import { callerOf, isPublish, type ExternalStep, type Level } from '../shared/code/steps.js';
+import { callerOf, isPublish, type ExternalStep, type Level, type TraceFrame } from '../shared/code/steps.js';
 import { useOf } from '../shared/code/uses.js';
+import { changedBy, findLater } from '../shared/rules/changed-values.js';
 import { hidesWork } from '../shared/rules/harmless-calls.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
 import { flowOf } from '../shared/trace/flow.js';
@@ -61,7 +62,19 @@ export function runsHiddenQueries({ code }: PlanState, { role, node, wait }: Ext
 /** True for a promise that cannot be followed, as in `await withRetries(request())`, or that a callback may settle. */
 export function mayBeAwaited({ frame, node }: Level): boolean {
   if (frame.kind === 'executor') return true;
-  const passesOn = (each: ts.Node): boolean | 'quit' =>
-    ts.isAwaitExpression(each) || ts.isReturnStatement(each) || (isFunctionNode(each) && 'quit');
-  return useOf(node).kind !== 'discarded' && ts.findAncestor(node, passesOn) !== undefined;
+  return useOf(node).kind !== 'discarded' && reachesAwait(node, frame, new Set());
+}
+
+/** Follows a promise through variables, fields and lists, to an `await` or a `return` of its frame. */
+function reachesAwait(promise: ts.Node, frame: TraceFrame, seen: Set<string>): boolean {
+  for (let node = promise.parent; !isFunctionNode(node) && !ts.isSourceFile(node); node = node.parent) {
+    if (ts.isAwaitExpression(node) || ts.isReturnStatement(node)) return true;
+    const keeper = (ts.isVariableDeclaration(node) ? node.name : changedBy(node))?.getText();
+    if (keeper === undefined || seen.has(keeper)) continue;
+    seen.add(keeper);
+    const isAwaitedUse = (use: ts.Node): boolean =>
+      ts.isExpression(use) && use.getText() === keeper && reachesAwait(use, frame, seen);
+    if (findLater({ frame, node }, isAwaitedUse) !== undefined) return true;
+  }
+  return false;
 }

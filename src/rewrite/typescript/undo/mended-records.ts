@@ -6,13 +6,26 @@ import { isEntry } from '../../../workspace/entry.js';
 import type { Change } from '../../../workspace/sink.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import { applyHunks, findHunks, locator } from '../../engine/hunks.js';
-import { keepsScope, recordText, textAfter, toUndoFile, undoRecords, type UndoFile } from '../../engine/undo-records.js';
+import {
+  keepsScope,
+  recordText,
+  textAfter,
+  toUndoFile,
+  undoRecords,
+  type UndoFile,
+} from '../../engine/undo-records.js';
 import { bodyOf } from './file-undo.js';
 
-export function recordMend(workspace: Workspace, findings: readonly Finding[], mend: readonly Change[]): readonly Change[] {
+export function recordMend(
+  workspace: Workspace,
+  findings: readonly Finding[],
+  mend: readonly Change[],
+): readonly Change[] {
   const changes = mend.filter(({ file, before }) => !isEntry(file, before ?? ''));
   const records = undoRecords(workspace).filter((record) =>
-    findings.some(({ id, handler }) => handler.file === record.file && handler.name === record.name && (record.id ?? id) === id),
+    findings.some(
+      ({ id, handler }) => handler.file === record.file && handler.name === record.name && (record.id ?? id) === id,
+    ),
   );
   return records.flatMap((record) => {
     if (record.stage !== 'dual-publish' && !keepsScope(record)) return [];
@@ -48,7 +61,8 @@ function applyMend({ file, before, after }: Change, text: string): string {
 }
 
 /** A name in the list that a file imports from the outbox. */
-const RUNTIME_IMPORT = /\b(?:[dD]ualPublish|[sS]toreOnly|[wW]ithOutbox|capture|captureCall)\b(?=[\w\s,]*\} (?:from|= require))/;
+const RUNTIME_IMPORT =
+  /\b(?:[dD]ualPublish|[sS]toreOnly|[wW]ithOutbox|capture|captureCall)\b(?=[\w\s,]*\} (?:from|= require))/;
 
 function toFirstStage(text: string): string {
   return text

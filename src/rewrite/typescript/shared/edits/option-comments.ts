@@ -74,7 +74,10 @@ export function explainOptions(workspace: Workspace, change: Change): Change {
 }
 
 /** Returns the lines of the comment that explains an option, or null if it has none. */
-export function findOptionComment(call: ts.CallExpression, option: ts.Node): { readonly start: number; readonly end: number } | null {
+export function findOptionComment(
+  call: ts.CallExpression,
+  option: ts.Node,
+): { readonly start: number; readonly end: number } | null {
   const meaning = listOptions(call).find((each) => each.option === option)?.meaning;
   if (meaning === undefined) return null;
   const { text } = call.getSourceFile();

@@ -200,7 +200,8 @@ export class ScopeEdits implements RegionEdits {
     const end = needsBraces || /\n[ \t]*$/.test(text.slice(0, at)) ? `${style.semicolon}${inner}` : '; ';
     const space = /\s*$/.exec(text.slice(statement.pos, at))?.[0] ?? '';
     const opens = needsBraces && this.isNew(statement, 'braces');
-    if (opens && at - space.length === statement.pos) this.set.replace(file, { start: statement.pos, end: at }, ` {${inner}`);
+    if (opens && at - space.length === statement.pos)
+      this.set.replace(file, { start: statement.pos, end: at }, ` {${inner}`);
     else if (opens) this.set.insert(file, statement.pos, ' {');
     this.set.insert(file, at, lines.map((line) => `${line}${end}`).join(''));
     edit?.();
