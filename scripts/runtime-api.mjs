@@ -9,7 +9,7 @@ const marker = '<!-- The rest is written by scripts/runtime-api.mjs. -->';
 
 /** The heading of each group, and what the names of its modules match. The first match counts. */
 const groups = {
-  Handlers: /^(?:scope|decorator|capture|store-ahead|harmless|hold-writes|join|enlist|delivery)$/,
+  Handlers: /^(?:scope|decorator|capture|store-ahead|harmless|outside-scope|hold-writes|join|enlist|delivery)$/,
   Subscribers: /^(?:skip-duplicates|with-inbox|inbox|message-id)$/,
   'The explicit form': /^(?:store|integration-event|legacy-send|database|route-types)$/,
   Brokers: /^buses\/|\/resend\/|-publisher$/,
@@ -29,7 +29,9 @@ function listFiles(module) {
 const options = { lib: ['lib.es5.d.ts'], types: [], strict: true };
 const host = ts.createCompilerHost(options);
 host.resolveModuleNameLiterals = (literals, file) =>
-  literals.map(({ text }) => (text.startsWith('.') ? ts.resolveModuleName(text, file, options, ts.sys) : { resolvedModule: undefined }));
+  literals.map(({ text }) =>
+    text.startsWith('.') ? ts.resolveModuleName(text, file, options, ts.sys) : { resolvedModule: undefined },
+  );
 const program = ts.createProgram(Object.keys(entryPoints).flatMap(listFiles), options, host);
 const checker = program.getTypeChecker();
 
@@ -39,7 +41,8 @@ const problems = new Set();
 /** @type {(symbol: ts.Symbol) => string} */
 function readComment(symbol) {
   const text = ts.displayPartsToString(symbol.getDocumentationComment(checker));
-  if (text === '') problems.add(`${symbol.declarations[0].getSourceFile().fileName}: add a doc comment to '${symbol.name}'.`);
+  if (text === '')
+    problems.add(`${symbol.declarations[0].getSourceFile().fileName}: add a doc comment to '${symbol.name}'.`);
   return text.replace(/\s+/g, ' ').replaceAll('|', '\\|');
 }
 
@@ -47,18 +50,25 @@ function readComment(symbol) {
 function listMembers(symbol) {
   if ((symbol.flags & ts.SymbolFlags.Interface) === 0) return [];
   const members = checker.getDeclaredTypeOfSymbol(symbol).getProperties();
-  return members.filter((member) => member.declarations !== undefined && checker.getTypeOfSymbol(member).flags !== ts.TypeFlags.Undefined);
+  return members.filter(
+    (member) => member.declarations !== undefined && checker.getTypeOfSymbol(member).flags !== ts.TypeFlags.Undefined,
+  );
 }
 
 /** @type {(module: string, name: string) => { row: string, optionTable: string[] }} */
 function describe(module, name) {
   const symbols = listFiles(module)
-    .flatMap((file) => checker.tryGetMemberInModuleExports(name, checker.getSymbolAtLocation(program.getSourceFile(file))) ?? [])
+    .flatMap(
+      (file) =>
+        checker.tryGetMemberInModuleExports(name, checker.getSymbolAtLocation(program.getSourceFile(file))) ?? [],
+    )
     .map((symbol) => (symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol));
   if (symbols.length === 0) throw new Error(`The entry point '${module}' does not export '${name}'.`);
   // Every variant needs its comments. The page shows those of the first.
   const [comment] = symbols.map(readComment);
-  const [members] = symbols.map((symbol) => listMembers(symbol).map((member) => `| \`${member.name}\` | ${readComment(member)} |`));
+  const [members] = symbols.map((symbol) =>
+    listMembers(symbol).map((member) => `| \`${member.name}\` | ${readComment(member)} |`),
+  );
   // The relay's options are environment variables, which its own page lists. The other two would repeat tables.
   const hasTable = name.endsWith('Options') && !/^(?:Relay|Scope|Decorator)Options$/.test(name) && members.length > 0;
   return {

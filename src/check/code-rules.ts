@@ -48,6 +48,15 @@ export const callInHold: CodeRule = {
     'Move the call out of the scope, or call `commitSoFar()` before it. Or accept it with `outboxify check --update-baseline`.',
 };
 
+export const unsafeScope: CodeRule = {
+  id: 'unsafe-scope',
+  title: 'A scope can do harm that the original code could not',
+  severity: 'error',
+  problem:
+    'On Node, the scope stores a message before its write, enters a limiter that other requests share, or delays a message for which its transaction waits.',
+  solution: 'Undo the rewrite and run it again. Or accept it with `outboxify check --update-baseline`.',
+};
+
 export const protectionNotSure: CodeRule = {
   id: 'protection-not-sure',
   title: "A scope's protection could not be confirmed",
@@ -219,6 +228,7 @@ export const codeRules: readonly CodeRule[] = [
   stageRegression,
   protectionUntrue,
   callInHold,
+  unsafeScope,
   protectionNotSure,
   staleBaseline,
   missingRoute,

@@ -71,6 +71,8 @@ export type CodemodResult =
       readonly answers?: Readonly<Record<string, string>>;
       /** An inbox in a transaction needs options, or a detour to its database. It is then not chosen unasked. */
       readonly isIntricate?: boolean;
+      /** The ids of the findings that the edits leave at their stage. */
+      readonly untouched?: readonly string[];
       /** The edits only move a publish, and the rewrite has to be planned on their result. */
       readonly isMoveOnly?: true;
       /** Set by a rewrite to dual-publish: the weakest of its messages. */

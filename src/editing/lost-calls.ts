@@ -23,7 +23,9 @@ export function lostCalls({ file, before, after }: Change): readonly string[] {
 /** Returns the last name of what is called. `enlist(db)('orders')` is still a call of `db`. */
 function nameOf(callee: ts.Expression): ts.Node {
   if (ts.isPropertyAccessExpression(callee)) return callee.name;
+  const bound = ts.isCallExpression(callee) ? callee.expression : callee;
+  if (ts.isPropertyAccessExpression(bound) && bound.name.text === 'bind') return nameOf(bound.expression);
   if (!ts.isCallExpression(callee) || !ts.isIdentifier(callee.expression)) return callee;
-  const wrapped = /^(?:enlist|capture)/.test(callee.expression.text) ? callee.arguments.at(-1) : undefined;
+  const wrapped = /^(?:enlist|capture|outsideScope)/.test(callee.expression.text) ? callee.arguments.at(-1) : undefined;
   return wrapped === undefined ? callee : nameOf(wrapped);
 }

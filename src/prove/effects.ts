@@ -50,7 +50,7 @@ const pureMethod =
   /^(?:to(?:String|ISOString|JSON|Fixed|(?:Lower|Upper)Case)|getTime|trim\w*|pad(?:Start|End)|(?:starts|ends)With|substring|slice|split|join|concat|includes|indexOf|map|flatMap|flat|filter|forEach|reduce|some|every|then|catch|finally)$/;
 const purePackage = /^(?:node:)?(?:crypto|path|uuid|nanoid|ulid|moment|dayjs|luxon|date-fns|rxjs|@nestjs\/config)$/;
 const logCall = /(?:^|\.)(?:console|_?log(?:ger)?)\??\.(?:log|trace|debug|verbose|info|warn|error)$/i;
-const runtimeHelper = /^(?:sendAs|waitFor|callBus|storedCall|storeAhead|harmless)$/;
+const runtimeHelper = /^(?:sendAs|waitFor|callBus|storedCall|storeAhead|harmless|outsideScope)$/;
 /** These only wait for a connection that the client opens by itself. */
 const readiness = /^(?:waitUntilReady|isReady)$/;
 

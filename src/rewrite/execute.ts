@@ -102,11 +102,12 @@ async function prepareHandler(
 ): Promise<Prepared> {
   const [{ handler }] = findings;
   const planned = planRewrite(findings, to, context);
+  const untouched = planned.result.kind === 'edits' ? planned.result.untouched : [];
   const first = await prepare(input, {
     planned,
     subject: handler,
     service: context.service,
-    promised: { kind: 'handler', findings, stage: to },
+    promised: { kind: 'handler', findings, stage: to, untouched },
     replan: (analysis, workspace) =>
       replanHandler(analysis, findings, to, contextFor({ ...input, analysis, workspace }, handler.file, wishes)),
   });

@@ -96,7 +96,10 @@ function verifyBatch({ requests, merged }: Batch): JointResult | null {
   const { input } = first;
   if (input.promised.kind !== 'handler') return null;
   const changes = merged.toChanges().map(withoutRepeatedImports);
-  const promised = { ...input.promised, findings: requests.flatMap(({ findings }) => findings) };
+  const untouched = requests.flatMap(({ input: { promised: each } }) =>
+    each.kind === 'handler' ? (each.untouched ?? []) : [],
+  );
+  const promised = { ...input.promised, untouched, findings: requests.flatMap(({ findings }) => findings) };
   const verification = (isInPhp(first) ? verifyPhp : verifyTypescript)({ ...input, changes, promised });
   if (verification.problems.length > 0) return null;
   return { ...verification, workspace: changed(input.workspace, changes) };

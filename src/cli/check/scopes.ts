@@ -1,4 +1,4 @@
-import { callInHold, protectionNotSure, protectionUntrue, type CodeRule } from '../../check/code-rules.js';
+import { callInHold, protectionNotSure, protectionUntrue, unsafeScope, type CodeRule } from '../../check/code-rules.js';
 import type { KeyedProblem } from '../../plan/ratchet.js';
 import type { RewriteInput } from '../../rewrite/engine/context.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
@@ -75,6 +75,24 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
         fix: `Move the call after the scope, or put '${commit}' before it.${late}${harmless}`,
       };
     }
+    case 'stored-ahead':
+      return {
+        rule: unsafeScope,
+        message: `${name} stores the message of ${call} before its write. After a crash, recovery would send it although that write never happened.`,
+        fix: 'Undo the rewrite and run it again, or move the publish behind the write.',
+      };
+    case 'shared-limiter':
+      return {
+        rule: unsafeScope,
+        message: `${name} enters the limiter ${call} inside its scope, where that may then run the work of other requests.`,
+        fix: 'Undo the rewrite and run it again, which wraps the limiter in outsideScope.',
+      };
+    case 'awaited-job':
+      return {
+        rule: unsafeScope,
+        message: `${call} may wait for a message of ${name} inside a transaction, but that message is sent only after the commit.`,
+        fix: 'Move the wait behind the transaction, or undo the rewrite.',
+      };
     case 'unknown-wait':
       return {
         rule: protectionNotSure,

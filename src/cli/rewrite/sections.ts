@@ -245,7 +245,7 @@ function describeSharedEdits({ findings }: HandlerChange, prepared: Prepared, qu
   return [`It also wraps calls in ${listSubjects(files)}. Outside a rewritten handler, they run as before.`];
 }
 
-const WRAPPED_CALL = /\b(?:capture|captureCall|commitSoFar|afterCommit|waitFor|sendAs|harmless)\(/g;
+const WRAPPED_CALL = /\b(?:capture|captureCall|commitSoFar|afterCommit|waitFor|sendAs|harmless|outsideScope)\(/g;
 
 /** Whether the patch sets an option of a scope to `true`. Comments do not count. */
 function addsOption({ changes }: Prepared, name: 'quiet' | 'withdraw' | 'sendFirst'): boolean {

@@ -11,6 +11,7 @@ import { groupBy } from '../../core/group.js';
 import { isWithin } from '../../core/place.js';
 import type { Promised } from './verification.js';
 import { rankAmongNamesakes } from './consumer.js';
+import { staysAheadOfWrite } from './stage-guard.js';
 import { keepsScope, type UndoRecord } from './undo-records.js';
 
 /**
@@ -33,10 +34,10 @@ interface Named {
 /** Returns what a scan after a rewrite shows that was not promised, or null. */
 export function compareRewrite(scans: Scans, promised: Promised, others: Others): string | null {
   if (promised.kind === 'subscriber') return compareInbox(scans, promised.subscriber, others);
-  const { findings, stage } = promised;
+  const { findings } = promised;
   const byHandler = [...groupBy(findings, ({ handler }) => `${handler.file} ${handler.name}`).values()];
   const handlers = byHandler.flatMap(([first]) => first?.handler ?? []);
-  const [ownDifference] = byHandler.flatMap((own) => compareSubject(scans.after, own, stage, others) ?? []);
+  const [ownDifference] = byHandler.flatMap((own) => compareSubject(scans.after, own, promised, others) ?? []);
   if (ownDifference !== undefined) return ownDifference;
   const difference = others === 'stay' ? compareHandlers(scans, handlers) : findWorseHandler(scans, handlers);
   return difference ?? compareSubscribers(scans, () => false);
@@ -48,11 +49,21 @@ export function adviseOnDifference(difference: string): string {
 }
 
 /** Checks that one handler is at `stage`, and has lost no publish. `findings` are its findings before the rewrite. */
-function compareSubject(after: Analysis, findings: readonly Finding[], stage: Stage, others: Others): string | null {
+function compareSubject(
+  after: Analysis,
+  findings: readonly Finding[],
+  { stage, untouched = [] }: Promised & { readonly kind: 'handler' },
+  others: Others,
+): string | null {
   const handler = findings[0]?.handler;
   if (handler === undefined) return null;
   const current = findingsOf(after, handler).filter(isStorable);
-  const wrongStage = findWrongStage(current, stage);
+  const untouchedCount = findings.filter(({ id }) => untouched.includes(id)).length;
+  const left = current.filter(staysAheadOfWrite).slice(0, untouchedCount);
+  const wrongStage = findWrongStage(
+    current.filter((each) => !left.includes(each)),
+    stage,
+  );
   if (wrongStage !== null || stage !== 'dual-publish') return wrongStage;
   // A message for the same database is safe once it is in the transaction.
   const isStored = findings.some(({ publish }) => publish.transport !== 'same-database');

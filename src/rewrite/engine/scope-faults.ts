@@ -27,6 +27,12 @@ export type FaultCause =
   | 'unmarked-query'
   /** A call that the runtime cannot delay runs while a write is held. */
   | 'call-in-hold'
+  /** A message is stored before its write. */
+  | 'stored-ahead'
+  /** The scope enters a limiter that other requests share. */
+  | 'shared-limiter'
+  /** Code waits for a message's effect inside the transaction that the message follows. */
+  | 'awaited-job'
   /** The planning has failed. The culprit is the handler, and its description the reason. */
   | 'not-planned';
 

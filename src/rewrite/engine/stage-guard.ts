@@ -1,11 +1,23 @@
 /** Refuses a rewrite that does not go to the next stage, in the order legacy, dual-publish, outbox-only. */
+import type { Finding } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
 import type { HandlerFindings, RewriteStage } from './codemod.js';
 import { refuse } from './refusal.js';
 
+/** True for a publish that a rewrite may have left as it is, because it precedes its write. */
+export function staysAheadOfWrite({ stage, writes }: Finding): boolean {
+  return stage === 'legacy' && writes.some(({ order }) => order === 'after');
+}
+
 export function guardStage(findings: HandlerFindings, to: RewriteStage): void {
   const [{ handler }] = findings;
   const stages = new Set(findings.map(({ stage }) => stage));
+  const [early, ...others] = findings.filter(({ stage }) => stage === 'legacy');
+  if (stages.size > 1 && early !== undefined && [early, ...others].every(staysAheadOfWrite))
+    refuse(
+      to === 'dual-publish' ? 'already-there' : 'several-publishes',
+      `'${handler.name}' stores its events, except the one at ${early.publish.file}:${early.publish.line}, which comes before its write. To store it too, undo the rewrite, move that publish behind the write, and run the rewrite again.`,
+    );
   if (stages.size > 1)
     refuse(
       'several-publishes',

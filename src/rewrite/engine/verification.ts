@@ -48,7 +48,13 @@ export function changed(workspace: Workspace, changes: readonly Change[]): Works
  * be those of several handlers.
  */
 export type Promised =
-  | { readonly kind: 'handler'; readonly findings: readonly Finding[]; readonly stage: Stage }
+  | {
+      readonly kind: 'handler';
+      /** The ids of the findings that stay at the stage legacy. */
+      readonly untouched?: readonly string[] | undefined;
+      readonly findings: readonly Finding[];
+      readonly stage: Stage;
+    }
   | { readonly kind: 'subscriber'; readonly subscriber: Subscriber };
 
 export interface Verification {

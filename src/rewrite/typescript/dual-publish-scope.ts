@@ -6,13 +6,11 @@
  *   runtime is too old, if the message precedes every write, or if the user has asked for it with an answer such as
  *   `gap=close`.
  */
-import type { CodemodResult } from '../../core/outcome.js';
-import type { Place } from '../../core/place.js';
+import type { CodemodResult, Question } from '../../core/outcome.js';
 import type { FunctionNode } from '../../editing/ast.js';
 import { supports } from '../../scaffold/api-level.js';
 import type { HandlerCodemod, CodemodContext, HandlerFindings } from '../engine/codemod.js';
 import { kindOf } from '../engine/questions/kinds.js';
-import { publishFirstQuestion } from '../engine/questions/sends.js';
 import { guarded } from '../engine/refusal.js';
 import { countProtected, isRefused } from '../engine/results.js';
 import { questionId } from '../engine/verdict.js';
@@ -21,8 +19,9 @@ import { guardAbsentWrites } from './quiet/absent-writes.js';
 import { withCallbacksAhead } from './quiet/after-commit.js';
 import { findCatchWithEffects } from './quiet/compensation.js';
 import { getBudget } from './quiet/draft.js';
+import { askForOrder, isEarlyPublish, leaveEarlyPublishes, toEarlyPublish } from './quiet/early-publishes.js';
 import { planQuietly } from './quiet/quiet-scope.js';
-import { isEarlier } from './quiet/regions.js';
+import { toList } from './quiet/regions.js';
 import { planWithStoredCalls } from './quiet/stored-calls.js';
 import { Code } from './shared/code/code.js';
 import { checkPublishCount } from './shared/code/limits.js';
@@ -45,15 +44,23 @@ function chooseScope(findings: HandlerFindings, context: CodemodContext): Codemo
   guardAbsentWrites(code, fn, findings);
   const inOneTransaction = (): CodemodResult =>
     planOneTransaction(findings, context, isCompensated(code, fn, findings));
-  if (publishesFirst(code, fn, findings)) return askForOrder(inOneTransaction(), findings, context);
+  const early = findings.filter((finding) => isEarlyPublish(code, fn, finding));
+  const [later] = toList(findings.filter((finding) => !early.includes(finding)));
+  const order = askForOrder(findings, toEarlyPublish(early[0] ?? findings[0]));
+  const mayWait = early.length > 0 && context.answers[order.id] === 'commit-first';
+  if (later === undefined || mayWait) return withOrder(inOneTransaction(), order, context);
   const gapId = findGapId(findings, context);
   if (context.answers[gapId] === 'close') return withAnswer(inOneTransaction(), gapId, 'close');
   const closed = context.answers[gapId] === undefined ? planIfAnswersNeedIt(findings, context) : null;
   if (closed !== null) return closed;
-  return planWithStoredCalls(code, findings, gapId, (trial) => {
+  const quiet = planWithStoredCalls(code, later, gapId, (trial) => {
     getBudget(trial, fn).isSpent = getBudget(code, fn).isSpent;
-    return planWithCallbacks(trial, fn, findings, gapId);
+    return planWithCallbacks(trial, fn, later, gapId);
   });
+  const asked = quiet.kind === 'blocked' ? quiet.questions.find(({ id }) => id === order.id) : undefined;
+  return asked === undefined
+    ? leaveEarlyPublishes(quiet, early, order.id)
+    : withOrder(inOneTransaction(), asked, context);
 }
 
 /** Stores the messages of callbacks that run after a commit ahead, if that protects more of them. */
@@ -70,10 +77,6 @@ function planWithCallbacks(code: Code, fn: FunctionNode, findings: HandlerFindin
 
 function hasQuietScopes({ isJoined, context }: Code): boolean {
   return isJoined && supports(context.workspace, context.service, 'quietScope');
-}
-
-function publishesFirst(code: Code, fn: FunctionNode, findings: HandlerFindings): boolean {
-  return !findings.some((finding) => finding.writes.some((write) => isEarlier(code, fn, write, finding)));
 }
 
 /**
@@ -128,14 +131,11 @@ function isCompensated(code: Code, fn: FunctionNode, findings: HandlerFindings):
  * A message that precedes every write can commit with one only if its send waits. That changes behaviour, so this
  * blocks the plan with a question until the user has agreed.
  */
-function askForOrder(result: CodemodResult, findings: HandlerFindings, { answers }: CodemodContext): CodemodResult {
-  const [{ handler, publish, writes }] = findings;
-  const id = questionId('order', handler.file, handler.name);
+function withOrder(result: CodemodResult, question: Question, { answers }: CodemodContext): CodemodResult {
+  const { id } = question;
   if (answers[id] === 'commit-first') return withAnswer(result, id, 'commit-first');
   if (result.kind !== 'edits' && result.kind !== 'blocked') return result;
   if (result.kind === 'blocked' && result.questions.some((each) => each.id === id)) return result;
-  const at = ({ file, line }: Place): string => `${file}:${line}`;
-  const question = { id, ...publishFirstQuestion(at(publish), at(writes[0] ?? handler)) };
   if (result.kind === 'blocked') return { ...result, questions: [...result.questions, question] };
   return { kind: 'blocked', reasons: [], questions: [question], snippet: null, protection: 'all-writes' };
 }

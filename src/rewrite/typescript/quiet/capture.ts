@@ -27,6 +27,7 @@ import { askAboutCompensation } from '../shared/rules/compensating-catches.js';
 import { defer, isDeferrable } from '../shared/rules/deferral.js';
 import { checkExpectations } from '../shared/rules/expected-messages.js';
 import { handlerQuestionId } from '../shared/rules/plan-state.js';
+import { writeLimiters } from '../shared/rules/shared-limiters.js';
 import { flowOf } from '../shared/trace/flow.js';
 import { indexOf } from '../shared/trace/step-index.js';
 import { replacesCallback, writeStoreAhead } from './after-commit.js';
@@ -38,6 +39,7 @@ import { writeLateCalls } from './late-calls.js';
 import { writeMarkers } from './markers.js';
 import { mayNotHold } from './obstacles.js';
 import { mayPrecede } from './order.js';
+import { writeProbe } from './outer-transactions.js';
 import { writeParallelCall } from './parallel-sends.js';
 import type { Part } from './regions.js';
 import type { Send } from './sends.js';
@@ -60,6 +62,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   const { commits, isInOuterTransaction, notice } = draft;
   const sendsFirst = mustSendFirst(state.code, draft);
   const sends = sendsFirst ? draft.sends.map(sentAtOnce) : draft.sends;
+  if (isInOuterTransaction && sends.some((send) => send.isInTransaction)) writeProbe(state);
   if (notice !== null) {
     edits.defer(notice.node, 'awaited');
     verdict.notes.add(
@@ -94,6 +97,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   const failedSend = keepsPhantoms || mayRollBack ? IN_TRANSACTION : planFailedSends(state, sends);
   // A marker is the innermost wrap, and has to be there before a capture copies the text around it.
   writeMarkers(state, draft);
+  writeLimiters(state);
   writeCaptures(state, blocks);
   for (const send of sends) if (isStoredCall(send.step)) writeStoredCall(state, send);
   checkFound(state);

@@ -32,6 +32,7 @@ import { alwaysFails } from '../shared/code/uses.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { findExpectation } from '../shared/rules/expected-messages.js';
 import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
+import { findWaitForJob } from './awaited-jobs.js';
 import { catchesAround, isLogOnly, type Catch } from './catches.js';
 import { isInLoop, isRepeatedWith, leavesLoop, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { isSeenByLaterCode } from './publishers.js';
@@ -192,12 +193,13 @@ function withSameRoutes(state: ScopeState, sends: readonly Send[], chosen: reado
   return widened.length === chosen.length ? widened : withSameRoutes(state, sends, widened);
 }
 
-/** True if code inside its own transaction goes on with the broker's answer, or after its error. Such a send cannot follow the commit. */
+/** True if code inside its own transaction goes on with the broker's answer, after its error, or once the job has run. Such a send cannot follow the commit. */
 function needsAnswer({ code, steps }: ScopeState, { step, flow, block, isSynchronous }: Send): boolean {
   const continuesTransaction = (handler: Catch): boolean =>
     !isLogOnly(code, handler) &&
     !(ts.isBlock(handler.body) && alwaysFails(handler.body)) &&
     !indexOf(steps).controls.all.some((control) => isUnder(control, handler));
+  if (findWaitForJob(code, step) !== undefined) return true;
   if (flow.isUnawaited || isSynchronous) return false;
   if (catchesAround(step).some(continuesTransaction)) return true;
   if (flow.reader === null) return false;

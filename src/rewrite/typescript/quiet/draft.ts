@@ -41,6 +41,7 @@ import { cannotBeMarked, holdsOutput } from './marker-places.js';
 import { findMovableNotice } from './moves.js';
 import { withNamedQueriesInPlace } from './named-queries.js';
 import { findObstacles } from './obstacles.js';
+import { findProbe, needsProbe } from './outer-transactions.js';
 import { withSharedState } from './outside.js';
 import { findCoverage, type Coverage } from './protection.js';
 import { findUnreadPublisher, type Send } from './sends.js';
@@ -84,6 +85,8 @@ interface TracedRegion extends Pick<
 
 type Plan = Pick<Draft, 'sends' | 'lateCalls' | 'commits' | 'coverage'> & Pick<ScopeState, 'steps'>;
 
+const MISSED_TRANSACTION = 'A run without a query in your transaction sends before its commit, as today.';
+
 export const getBudget = oncePerPair((_code: Code, _fn: FunctionNode) => new Budget());
 const getReadings = oncePerPair((_code: Code, _fn: FunctionNode): TracedRegion[] => []);
 
@@ -96,7 +99,15 @@ export function draftScope(code: Code, fn: FunctionNode, findings: HandlerFindin
   if (region === null) return null;
   const reading = traceOnce(code, fn, region, findings);
   if (holdsWrites(findings)) checkHeldSteps(reading.state.steps);
-  return toDraft(reading, findings);
+  const draft = toDraft(reading, findings);
+  if (!draft.isInOuterTransaction || !needsProbe(draft.state) || findProbe(draft.state) !== undefined) return draft;
+  const wider = regionAroundTransactions(code, fn, findings);
+  const around =
+    wider === null || hasOuterTransaction(wider, findings)
+      ? null
+      : toDraft(traceOnce(code, fn, wider, findings), findings);
+  if (around?.obstacle === null && around.sends.every(({ isInTransaction }) => isInTransaction)) return around;
+  return { ...draft, doubt: draft.doubt ?? MISSED_TRANSACTION };
 }
 
 function holdsWrites(findings: HandlerFindings): boolean {
@@ -255,6 +266,14 @@ function chooseRegion(
     ),
   );
   if (inner !== null && !opensInside) return inner;
+  return regionAroundTransactions(code, fn, findings);
+}
+
+function regionAroundTransactions(
+  code: Code,
+  fn: FunctionNode,
+  findings: readonly Finding[],
+): StatementRegion | ExpressionRegion | null {
   const anchors = [...anchorsOf(fn, findings), ...openersOf(code, fn, findings), ...findTasks(code, fn, findings)];
   return regionAround(code, fn, [...anchors, ...anchors.map((anchor) => findPassingOf(fn, anchor, anchors))]);
 }

@@ -15,6 +15,7 @@ import { describe, isQuery, isUnder, levelsOf, type Level, type TraceStep } from
 import { listDeclarableCalls } from '../shared/rules/harmless-calls.js';
 import { indexOf } from '../shared/trace/step-index.js';
 import { classifyCursor } from './cursors.js';
+import { findWaitForJob } from './awaited-jobs.js';
 import type { Draft } from './draft.js';
 import { classifyCall } from './holds.js';
 import { describeObservableReadHook } from './hook-effects.js';
@@ -85,6 +86,9 @@ function explainCause(draft: Draft, gap: Level): string | null {
   const send = sends.find(({ step }) => levelsOf(step).some(({ node }) => node === gap.node));
   if (send === undefined || send.lostWork !== null) return null;
   if (send.isPhantom || send.isInTransaction) {
+    const wait = findWaitForJob(state.code, send.step);
+    if (wait !== undefined)
+      return `${describe(gap.node)} has to be sent inside your transaction, as today: ${describe(wait)} may wait for its subscriber.`;
     const why = send.isPhantom
       ? "the code goes on with the broker's answer or error"
       : 'it precedes every query of the scope';

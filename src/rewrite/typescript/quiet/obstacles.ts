@@ -17,6 +17,7 @@ import { checkCommit, checkSharedConnection } from '../shared/rules/own-transact
 import type { PlanState } from '../shared/rules/plan-state.js';
 import { checkForeignScopes } from '../shared/rules/pool-rules.js';
 import { checkDatabase, withPoolLibrary } from '../shared/rules/service-rules.js';
+import { findLimiterObstacle } from '../shared/rules/shared-limiters.js';
 import { listSharedPromises } from '../shared/rules/shared-promises.js';
 import { backgroundCalls } from '../shared/trace/background.js';
 import { commonFrameOf } from '../shared/trace/branches.js';
@@ -93,6 +94,8 @@ function findObstacle({ state, sends, commits: { stuck, writes }, coverage, trac
       !precedesLastWrites(coverage, call),
   );
   if (unheld !== undefined) return `A scope cannot keep ${describe(unheld.node)} in its transaction.`;
+  const limiter = findLimiterObstacle(state);
+  if (limiter !== null) return limiter;
   const race = findRace(state);
   if (race !== undefined) return `A query that ${describe(race)} stops waiting for would still delay the message.`;
   const serializable = indexOf(steps).controls.all.findLast(({ node }) => isSerializable(node));

@@ -29,6 +29,7 @@ import { findCommitBetween } from './deferral.js';
 import { isRetryLoop } from './failed-sends.js';
 import { isAfterHook, listHookWrites, type HookEffect } from './hook-effects.js';
 import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
+import { findProbe } from './outer-transactions.js';
 import { listLogWrites } from './publishers.js';
 import { mayOvertake } from './races.js';
 import { isAwaitedBy, type Send } from './sends.js';
@@ -144,7 +145,8 @@ export function findGaps(
   const { steps } = state;
   const { step } = send;
   // The runtime finds a caller's transaction only by a query in it.
-  const isUnnoticed = send.isInTransaction && indexOf(steps).queries.before(step).length === 0;
+  const isUnnoticed =
+    send.isInTransaction && indexOf(steps).queries.before(step).length === 0 && findProbe(state) === undefined;
   if (send.isPhantom || isUnnoticed) return { gaps: [step], certainGaps: [step] };
   if (send.isInTransaction || !writes.some((write) => mayPrecede(steps, write, step)))
     return { gaps: [], certainGaps: [] };

@@ -36,6 +36,7 @@ import { hasIdInBody } from '../shared/rules/id-place.js';
 import { checkReplicaSet } from '../shared/rules/mongodb-rules.js';
 import { checkDatabase } from '../shared/rules/service-rules.js';
 import { writeScope } from './capture.js';
+import { askForOrder, findStoredAhead } from './early-publishes.js';
 import { findCatchNotes, describeLastWrites, describeUnchangedProtection } from './last-writes.js';
 import { chooseParts } from './parts.js';
 import { planPublishFirst } from './publish-first.js';
@@ -58,6 +59,9 @@ export function planQuietly(
   const edits = new ScopeEdits(code, verdict, true);
   const parts = chooseParts(code, fn, findings) ?? [];
   if (parts.length === 0) refuseRegion(findings, verdict);
+  const [early] = parts.flatMap(({ draft }) => findStoredAhead(draft.state, findings, draft.sends) ?? []);
+  if (early !== undefined)
+    return { kind: 'blocked', reasons: [], questions: [askForOrder(findings, early)], snippet: null };
   const protection = weakestOf(parts.map((part) => part.protection)) ?? 'gap';
   const weakestParts = parts.filter((part) => part.protection === protection);
   const gaps = weakestParts.flatMap((part) => part.gaps);

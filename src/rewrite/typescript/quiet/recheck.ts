@@ -36,6 +36,7 @@ import { listDroppedWork } from './late-calls.js';
 import { mayPrecede, precedes } from './order.js';
 import { findGaps, followsOneWrite, listLastWrites, listRegularSends } from './protection.js';
 import { readSend, type Send } from './sends.js';
+import { findUnsafeCode } from './unsafe-scopes.js';
 import { hasUnseenOutput } from './unseen-output.js';
 import { classifyWait } from './waits.js';
 import { findWrittenScopes, isInCallOf, readOption, traceWrittenScope, type WrittenScope } from './written-scopes.js';
@@ -53,7 +54,12 @@ export function recheckNodeHandler(findings: HandlerFindings, context: CodemodCo
   if (fn === null) return [];
   return findWrittenScopes(fn, findings).flatMap((scope) => {
     const traced = toTraced(code, scope);
-    return [...findCallsInHold(traced), ...findEarlyCommits(traced), ...findSeparateWrites(traced)];
+    return [
+      ...findCallsInHold(traced),
+      ...findEarlyCommits(traced),
+      ...findSeparateWrites(traced),
+      ...findUnsafeCode(fn, traced),
+    ];
   });
 }
 

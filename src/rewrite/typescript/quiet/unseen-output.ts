@@ -6,10 +6,13 @@ import { onlyObserves } from '../shared/calls/observing-calls.js';
 import { effectOfCall, findPackage } from '../shared/calls/outside-effects.js';
 import { oncePerView, type Code } from '../shared/code/code.js';
 import type { ExternalStep } from '../shared/code/steps.js';
+import { startsWorker } from '../shared/rules/shared-limiters.js';
 import { parameterOf } from '../shared/values/function-values.js';
 import { calleeFunctions } from '../shared/values/origins.js';
 
-export function hasUnseenOutput(code: Code, { node, parts = [node], wait }: ExternalStep): boolean {
+export function hasUnseenOutput(code: Code, step: ExternalStep): boolean {
+  const { node, parts = [node], merged = [], wait } = step;
+  if ([step, ...merged].some((call) => startsWorker(code, call))) return true;
   return wait === undefined && parts.some((part) => findUnseenOutput(code, part) !== null);
 }
 

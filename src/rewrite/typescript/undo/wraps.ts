@@ -12,8 +12,9 @@ import type { Hunk } from '../../engine/hunks.js';
  * Matches `enlist(this.orders)` or `capture(kafkaBus, producer)`. Group 1 is the wrapped expression, and group 2 is the
  * member or the bracket that follows the wrap.
  */
-const WRAP = /\b(?:enlist\(|capture\(\s*[\w$]+(?:\([^()]*\))?,\s*)((?:[^()]|\([^()]*\))+)\)(?=\s*(\??\.[\w$]+|[(<`]))/g;
-const ANY_WRAP = /\b(?:enlist|capture|captureCall|afterCommit|waitFor|harmless)\(/g;
+const WRAP =
+  /\b(?:enlist\(|outsideScope\(|capture\(\s*[\w$]+(?:\([^()]*\))?,\s*)((?:[^()]|\([^()]*\))+)\)(?=\s*(\??\.[\w$]+|[(<`]))/g;
+const ANY_WRAP = /\b(?:enlist|capture|captureCall|afterCommit|waitFor|harmless|outsideScope)\(/g;
 
 /**
  * Returns a hunk that takes the scope away and leaves the wraps, or null if they cannot all be placed in the old lines.

@@ -16,6 +16,8 @@ export interface SharedFunctions {
   /** From `scope/api`. */
   readonly waitFor?: AnyFunction;
   readonly afterCommit?: AnyFunction;
+  /** From `scope/outside-scope`. */
+  readonly outsideScope?: AnyFunction;
   /** From `scope/state/frames`. */
   readonly eventIds?: AnyFunction;
   readonly sending?: AnyFunction;

@@ -47,7 +47,7 @@ export const inboxClaim = {
 } as const satisfies SubscriberCodemod;
 
 const GUARANTEE =
-  'The inbox is a claim: it commits before the work, and is marked as done afterwards. A copy waits for that, and is then skipped. The work runs in no transaction of the inbox, so after an error or a crash it runs again, as it does today.';
+  'The inbox is a claim: it commits before the work, and is marked as done afterwards. A copy waits for that, and is then skipped. The work runs in no transaction of the inbox, so after an error or a crash it runs again, as it does today. A claim expires if its process blocks the event loop for 20 seconds, and a copy can then run beside it.';
 
 const NEW_ID = "A message that the work passes on gets an id of its own, through 'capture', so that no inbox skips it.";
 

@@ -30,6 +30,7 @@ const API_MODULES = [
   'store-ahead',
   'hold-writes',
   'harmless',
+  'outside-scope',
   'inbox',
   'with-inbox',
   'skip-duplicates',

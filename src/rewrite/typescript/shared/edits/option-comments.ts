@@ -26,6 +26,7 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['holds=until-send', 'Writes after the first send commit by themselves.'],
   ['holdsOnly', 'The last write and each query after it need holdWrites.'],
   ['holdWrites', "Runs in the transaction that stores the caller's event."],
+  ['outsideScope', 'Other requests share this limiter, so it runs outside the scope.'],
   ['harmless', 'This call may run before the write has committed.'],
   ['send', 'No caller gets the error of this send, so it is logged.'],
   ['defer', 'These sends wait, so that all events commit with the write.'],
@@ -102,7 +103,7 @@ interface Option {
 
 function findOptions(file: string, text: string): readonly Option[] {
   const mention =
-    /[dD]ualPublish\(|[wW]ithOutbox\(|captureCall\(|sendAs\(|storedCall\(|storeAhead\(|holdWrites\(|harmless\(/;
+    /[dD]ualPublish\(|[wW]ithOutbox\(|captureCall\(|sendAs\(|storedCall\(|storeAhead\(|holdWrites\(|harmless\(|outsideScope\(/;
   if (!mention.test(text)) return [];
   const found = callsIn(parse(file, text)).flatMap(listOptions);
   return found.toSorted((one, other) => one.option.getStart() - other.option.getStart());
@@ -116,7 +117,7 @@ function listOptions(call: ts.CallExpression): readonly Option[] {
     if (meaning === undefined) return [];
     return [{ option, call, meaning }];
   };
-  if (/^(?:sendAs|storedCall|storeAhead|holdWrites|harmless)$/.test(call.expression.text))
+  if (/^(?:sendAs|storedCall|storeAhead|holdWrites|harmless|outsideScope)$/.test(call.expression.text))
     return explain(call, call.expression.text, call.arguments[0]);
   if (!/^(?:[dD]ualPublish|[wW]ithOutbox|captureCall)$/.test(call.expression.text)) return [];
   const [first] = call.arguments;

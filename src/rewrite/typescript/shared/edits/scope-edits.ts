@@ -70,6 +70,7 @@ const EXPORTED_BY = {
   storeAhead: 'store-ahead',
   holdWrites: 'hold-writes',
   harmless: 'harmless',
+  outsideScope: 'outside-scope',
   noteSend: 'legacy-send',
   recoverWith: 'recover-with',
 } as const;
@@ -406,13 +407,13 @@ export class ScopeEdits implements RegionEdits {
   }
 
   /** Makes the file of a node load a generated file of the service. */
-  load(at: ts.Node, stem: string): void {
+  load(at: ts.Node, stem: string, name = stem): void {
     const { service } = this.code.context;
     // The file has a scope, so it imports the entry, and that loads all that it exports.
     if (layoutOf(service).hasEntry) {
       if (stem === 'join-shared') return;
       getOrMake(this.used, service.outbox, () => ({ owner: service, stems: new Set<string>() })).stems.add(stem);
-      this.exported.push({ stem, names: [stem] });
+      this.exported.push({ stem, names: [name] });
       return;
     }
     getOrMake(this.loads, fileOf(at), () => new Set()).add(this.specifier(at, this.code.context.service, stem));

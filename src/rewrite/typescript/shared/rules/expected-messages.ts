@@ -10,7 +10,7 @@ import { ts } from '../../../../core/typescript.js';
 import { callsIn, enclosingFunction, isInside } from '../../../../editing/ast.js';
 import { oncePerView, type Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
-import { describe, type TraceFrame, levelsOf } from '../code/steps.js';
+import { describe, fileOf, type TraceFrame, levelsOf } from '../code/steps.js';
 import { covers } from '../region/region.js';
 import { cannotFollow } from '../trace/branches.js';
 import { indexOf } from '../trace/step-index.js';
@@ -38,7 +38,10 @@ export function checkExpectations({ code, region, steps, verdict }: PlanState): 
   for (const step of indexOf(steps).publishes.all) {
     const levels = levelsOf({ frame: step.frame, node: step.call });
     const isInScope = (call: ts.Node): boolean =>
-      covers(region, call) || levels.some(({ frame }) => frame.parent !== null && isInside(call, frame.fn));
+      levels.some(
+        ({ frame: { parent, fn } }) =>
+          fileOf(fn) === fileOf(call) && (parent === null ? covers(region, call) : isInside(call, fn)),
+      );
     const reason = findExpectation(
       code,
       levels.map(({ node }) => node),

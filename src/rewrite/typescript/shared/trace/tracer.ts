@@ -20,6 +20,7 @@ import { callbackQuestion } from '../../../engine/questions/calls.js';
 import { questionId, Verdict } from '../../../engine/verdict.js';
 import { findClientPublish } from '../calls/client-publish.js';
 import { resolvesCallerPromise, isSetUp } from '../calls/external-calls.js';
+import { listOwnLimiterWork } from '../calls/limiters.js';
 import { asyncOptionOf, listenerKind } from '../calls/listeners.js';
 import { isLoaderCall } from '../calls/loaders.js';
 import { findPackagePublish } from '../calls/package-publish.js';
@@ -482,6 +483,10 @@ export class Tracer {
   /** Traces a call of the project's own code. `refs` are the functions that the analysis says it may run. */
   private visitFunctions(refs: readonly FunctionRef[], node: ts.CallExpression, frame: TraceFrame): void {
     const before = this.steps.length;
+    // A limiter's own code runs outside the scope, and leads to the callbacks of all its callers.
+    const limited = this.code.isJoined && !this.isSubscriber ? listOwnLimiterWork(this.code, { node, frame }) : [];
+    for (const work of limited) this.enter(work, node, frame, 'then');
+    if (limited.length > 0) return this.askAboutCallback(node);
     const functions = refs.map(({ span }) => this.code.functionAt(span)).filter((fn) => fn !== null);
     const callees = calleesOf(this.code, node, frame, functions);
     const callsParameter = parameterOf(node.expression) !== null;

@@ -32,6 +32,7 @@ import type { ScopeState } from '../edits/scope-edits.js';
 import { modeOf } from '../rules/deferral.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import { type SendMode, followsWrite } from '../rules/plan-state.js';
+import { writeLimiters } from '../rules/shared-limiters.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { flowOf, type Flow } from '../trace/flow.js';
 import { indexOf } from '../trace/step-index.js';
@@ -88,6 +89,7 @@ export function capturePublishes(state: ScopeState): Captured {
   }
   // Of two wraps that start at one offset, the outer one must come first.
   const scopeModes = separateModes(state, modes, (step) => blocks.get(step) !== null || isPlainFunction(step));
+  if (state.code.isJoined && state.kind === 'handler') writeLimiters(state);
   writeCaptures(state, blocks);
   if (modes.size > 0) edits.canNoteSend();
   if (stored[0] !== undefined && modes.size > 0)
