@@ -8,6 +8,7 @@
 // The tool plans every seed a second time with everything renamed. See test/oracle/renaming.
 // `--plain` leaves out the shapes of test/oracle/shapes.ts, and gives each question its first choice.
 // `--defaults` generates the shapes of test/oracle/defaults.ts instead. 60 seeds run each of them in each of its rounds.
+// A quarter of the seeds get a shape of test/oracle/holds.ts. With OUTBOX_NODE_HOOKS=off, the runtime holds no output.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -34,6 +35,7 @@ async function work() {
   const { withDefaults } = await load('defaults.ts');
   const { withSurroundings } = await load('surroundings.ts');
   const { withHazards } = await load('hazards.ts');
+  const { withHoldShapes } = await load('holds.ts');
   const { hasHooks, withHooks } = await load('hooks.ts');
   const { triggerNames } = await load('triggers.ts');
   process.on('message', async ({ plain, defaults, surroundings, closesGaps, first, count, subscribers, concurrent, ...batch }) => {
@@ -48,6 +50,7 @@ async function work() {
     const triggers = triggerNames.filter((name) => name !== 'deferred-constraint' || batch.hasDeferredConstraint);
     const addHazards = (program, at) => {
       if (concurrent) return withContendedHazard(program, batch.orm);
+      if (!defaults && !surroundings && program.seed % 4 === 3) return withHoldShapes(programs[at]);
       if (hasHooks(orms[batch.orm]) && !defaults && !surroundings && program.seed % 4 === 1) return withHooks(programs[at]);
       if (!mixesConcurrent || program.seed % 10 !== 0) return withHazards(program, triggers);
       return withContendedHazard(withShapes(contendedFrom(program.seed, 1, batch.orm, true)[0]), batch.orm);

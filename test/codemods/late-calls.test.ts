@@ -54,6 +54,7 @@ const cases: Record<string, readonly [between: string, protection: string, added
   branch: ["if (flag) await fetch('/pay', { method: 'POST' });", 'conditional', 'commitSoFar'],
   exit: ['if (flag) return kit.refuse(id);', 'all-writes', 'commitSoFar'],
   caught: ['await saveOrLog(id);', 'gap'],
+  caughtAndWithdrawn: ["await saveOrLog(id);\n  id = (await queue.add('checked', { id })).id;", 'gap'],
   caughtDuplicate: ['await saveOnce(id);', 'last-write'],
   locked: ['await saveLocked(id);', 'gap'],
 };

@@ -33,6 +33,8 @@ export interface Batch {
   /** Gives the pool hooks that set and reset a tenant, on PostgreSQL. */
   readonly tenancy?: Tenancy;
   readonly poolTimeout?: PoolTimeout;
+  /** The runtime's `OUTBOX_NODE_HOOKS`. The default is that of this process. */
+  readonly nodeHooks?: string;
   readonly programs: readonly Program[];
   /** Who rewrites: the tool, or the renderer, which puts the whole handler in a scope. */
   readonly by: 'tool' | 'hand';
@@ -122,7 +124,8 @@ export async function runBatch(batch: Batch): Promise<Report> {
   const rewriter = batch.by === 'tool' ? byTool : byHand;
   const allowances = { hasSavepoints: engine !== 'mongodb', keepsSendErrors: batch.by === 'tool' };
   const database = await createDatabase(engine, batch.serverUrl);
-  const host = await createHost(setting, base, { database, prisma, programs });
+  const { nodeHooks = process.env['OUTBOX_NODE_HOOKS'] } = batch;
+  const host = await createHost(setting, base, { database, prisma, programs, nodeHooks });
 
   const check = async (program: Program, rewrite: Rewrite): Promise<Failure | null> => {
     if ('refusal' in rewrite) return null;

@@ -38,13 +38,25 @@ const precedents = {
   },
 };
 
-export type BrokenRule = keyof typeof rules | keyof typeof precedents;
+/** A failed commit has to end like a failed write of the old handler: with the same calls, and an error only if that has one. */
+function isHandledAlike(old: Outcome, rewritten: Outcome): boolean {
+  const view = ({ error, items, external }: Outcome): unknown => [error === null, items, external.toSorted()];
+  return isDeepStrictEqual(view(old), view(rewritten));
+}
 
-/** Breaks the connection of the rewritten handler at each of its statements. Returns the first difference. */
-export async function compareBroken(handlers: {
-  readonly old: Run;
-  readonly rewritten: Run;
-}): Promise<Difference | null> {
+export type BrokenRule = 'other-handling' | keyof typeof rules | keyof typeof precedents;
+
+/**
+ * Breaks the connection of the rewritten handler at each of its statements. Returns the first difference. With
+ * `needsHooks`, the patch is `conditional`: a call that the planner could not follow may run although the commit fails.
+ */
+export async function compareBroken(
+  handlers: {
+    readonly old: Run;
+    readonly rewritten: Run;
+  },
+  needsHooks: boolean,
+): Promise<Difference | null> {
   const old = await handlers.old(null);
   const oldRuns = [old];
   // MongoDB's driver repeats a write after a break, so the old handler needs another reason for a write's error.
@@ -59,6 +71,8 @@ export async function compareBroken(handlers: {
     for (const [rule, isBroken] of Object.entries(rules)) if (isBroken(rewritten)) return differ(rule);
     for (const [rule, allows] of Object.entries(precedents))
       if (!(await hasPrecedent((run) => allows(run, rewritten, old)))) return differ(rule);
+    const failsCommit = fault.kind === 'broken' && /commit/i.test(fault.statement) && !needsHooks;
+    if (failsCommit && !(await hasPrecedent((run) => isHandledAlike(run, rewritten)))) return differ('other-handling');
   }
   return null;
 }

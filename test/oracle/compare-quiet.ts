@@ -159,6 +159,18 @@ export const quietRules = {
   'other-transactions': differs(groupByCommit),
   'other-effects': differs(effectsOf),
   'other-visible-rows': (runs: Runs) => expectedOf(runs).every((old) => seesOtherRows(runs, old)),
+  'call-before-commit': (runs: Runs) =>
+    expectedOf(runs).every(({ premature }) => runs.rewritten.premature.some((id) => !premature.includes(id))),
+  /** After a kill, recovery would send a message about a write that never happened. */
+  'stored-ahead-of-write': (runs: Runs) => {
+    const { commits, items, stored } = runs.rewritten;
+    if (commits === null || runs.fault !== null || items.length === 0) return false;
+    const first = runs.old.observed.filter(({ kind, begun }) => kind === 'send' && begun.length === 0);
+    const ids = idsOf(all(runs.program.body).filter(({ kind }) => kind === 'publish' || kind.includes('write')));
+    return first
+      .filter(({ step }) => idOf(step) === ids[0] && stepsOf(stored).includes(step))
+      .some(({ step }) => items.every((id) => commits[id] !== commits[step]));
+  },
   'stale-cache': ({ old, rewritten }: Runs) => rewritten.staleEntries > old.staleEntries,
   'phantom-lost': (runs: Runs) => {
     const { old, rewritten } = runs;

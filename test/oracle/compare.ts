@@ -218,5 +218,7 @@ export async function compare(
     const rule = applied.find(([, isBroken]) => isBroken({ ...known, rewritten }))?.[0] as Difference['rule'];
     if (rule !== undefined) return { rule, fault, old, rewritten };
   }
-  return isQuiet && program.breaksConnections === true ? compareBroken(handlers) : null;
+  return isQuiet && program.breaksConnections === true
+    ? compareBroken(handlers, allowances.protection === 'conditional')
+    : null;
 }

@@ -1,5 +1,6 @@
 /** The shapes between a write and its publish that the tool settles without a question. */
 import { createRandom, type Block, type Program, type Statement } from './grammar.js';
+import { renderUnawaited, type UnawaitedShape } from './holds.js';
 import type { OrmSyntax } from './orms.js';
 import type { Shaped } from './render-shapes.js';
 
@@ -21,7 +22,7 @@ export const defaultShapes = [
   'client-guard',
 ] as const;
 
-export type DefaultShape = (typeof defaultShapes)[number];
+export type DefaultShape = (typeof defaultShapes)[number] | UnawaitedShape;
 
 /**
  * Gives a program the body of a default. Seeds go through the shapes in four rounds: alone, alone with the default
@@ -128,6 +129,8 @@ export function renderDefault(shape: DefaultShape, names: Names, syntax: OrmSynt
         text: `const ${step} = await ${update[0]};\nif (${step}${update[1]} === 0) throw new Error('refused');`,
       };
     }
+    default:
+      return renderUnawaited(shape, names, syntax);
   }
 }
 

@@ -124,7 +124,12 @@ const logsError = '.catch((error) => console.error(error))';
 export async function createHost(
   setting: Setting,
   base: Files,
-  { database, prisma, programs }: { database: TestDatabase; prisma: string; programs: readonly Program[] },
+  {
+    database,
+    prisma,
+    programs,
+    nodeHooks = 'on',
+  }: { database: TestDatabase; prisma: string; programs: readonly Program[]; nodeHooks?: string },
 ): Promise<Host> {
   const folder = createFolder(setting.syntax.tool);
   // The runtime takes a file below `node_modules`, where `folder` is, for a package's.
@@ -155,8 +160,9 @@ export async function createHost(
     },
     console: { error: () => undefined, warn: () => undefined },
     process: {
-      env: { DATABASE_URL: proxy.url },
+      env: { DATABASE_URL: proxy.url, OUTBOX_NODE_HOOKS: nodeHooks },
       nextTick: process.nextTick,
+      uptime: process.uptime,
       versions: process.versions,
       on: process.on.bind(process),
     },
@@ -173,12 +179,21 @@ export async function createHost(
     void recorder.track(ended.then(() => Promise.all(scopes.map((scope) => settle(scope?.quiet?.transaction)))));
     return () => void setImmediate(end);
   };
+  /** Stands for a response or a lock. Its calls return at once. */
+  const toPeer = (id: string): object => {
+    const tell = (body?: string): void => {
+      peer.headersSent = true;
+      recorder.fetch(id, { body }).catch(() => undefined);
+    };
+    const peer = { headersSent: false, status: () => peer, json: tell, release: tell };
+    return peer;
+  };
   /** An object that writes an item, calls outside or runs a callback. The analysis never sees its source. */
   const findPlugin = (): unknown => {
     const addItem = `addItem: async (id) => void (await ${setting.syntax.insert((root) => root, 'id')})`;
     const others = "tell: (id) => fetch('https://partner.invalid/' + id), andThen: async (work) => work()";
     const text = `import { db, Item } from './db';\nexport const plugin = { ${addItem}, ${others} };`;
-    return loadModule({ ...base, 'src/plugin.ts': text }, 'src/plugin', shared)['plugin'];
+    return { ...(loadModule({ ...base, 'src/plugin.ts': text }, 'src/plugin', shared)['plugin'] as object), toPeer };
   };
   const timeoutOf = (step: string): number => statementTimeoutsMs[step === slowStep ? 'slow' : 'other'];
   const loadPackage = (name: string): unknown => {

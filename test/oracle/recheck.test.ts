@@ -7,6 +7,7 @@ import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { runtimeRecord } from '../runtime-record.js';
 import { generate } from './grammar.js';
 import { withHazards } from './hazards.js';
+import { withHoldShapes } from './holds.js';
 import { orms } from './orms.js';
 import { generate as generatePhp } from './php/grammar.js';
 import * as php from './php/project.js';
@@ -42,6 +43,7 @@ describe('a generated handler that has just been rewritten', () => {
     const programs = seeds.map(
       (seed) => [generate(seed), withShapes(generate(seed)), withHazards(generate(seed))][seed % 3],
     );
+    if (orm === 'pg') programs.push(...seeds.map((seed) => withHoldShapes(generate(100_000 + seed))));
     const rewrite = byTool(setting, base, programs);
     const rewrites = programs.map((program) => rewrite(program)).filter((each) => 'changes' in each);
     const files = [runtimeRecord, base, ...programs.map((each) => filesOf(each, setting))];

@@ -51,7 +51,9 @@ describe.skipIf(!postgres.available)('the oracle of quiet scopes', () => {
   ] as const)('fails for code that %s', async (_, body, guard, replacement, rule) => {
     const sabotage = (text: string): string =>
       text.includes('function place1')
-        ? spellOut(text).replace(guard, replacement)
+        ? spellOut(text)
+            .replace(guard, replacement)
+            .replace('await commitSoFar();', rule === 'other-visible-rows' ? '' : '$&')
         : text.replace('output.holds.add(this);', rule === 'other-visible-rows' ? '' : '$&');
     const { failures } = await runBatch({ ...batch, programs: [programOf(...body)], sabotage });
     expect(failures.map(ruleOf)).toEqual([rule]);

@@ -163,3 +163,9 @@ export async function query<Row extends object>(url: string, statement: string):
     await client.end();
   }
 }
+
+/** Takes the runtime's package from a registry, so that `update` does not spend seconds on packing a tarball. */
+export function withoutTarball(project: string): string {
+  editFile(project, 'package.json', (text) => text.replace(/file:outboxify-runtime-([\d.]+)\.tgz/, '$1'));
+  return project;
+}

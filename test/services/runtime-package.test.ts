@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -25,6 +25,7 @@ import {
   restoreDatabase,
   seventhPackageRelease,
   sixthPackageRelease,
+  withoutTarball,
 } from '../release/fixture.js';
 import { isLong, repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { compile } from '../templates/problems.js';
@@ -433,9 +434,10 @@ orders.queue.waitUntilReady().then(() => orders.repeatOrder(4)).then(() => order
   },
 );
 
-it('opens the undo records of 0.9.0', async () => {
+it.each([false, true])('opens the undo records of 0.9.0 (mended: %s)', async (isMended) => {
   skipRerun();
   const root = copyProject({ release: ninthPackageRelease });
+  if (isMended) await runOk(withoutTarball(root), ['update', '--write']);
   await runOk(root, ['inbox', 'bill', '--undo', '--write']);
   for (const handler of ['takePayment', 'importOrder', 'placeOrder'])
     await runOk(root, ['rewrite', handler, '--undo', '--write']);
@@ -467,13 +469,7 @@ it.skipIf(!released.available || !rabbitmq.available)(
     const script = "const orders = require('./src/orders'); orders.start().then(() => orders.importOrder(5));";
     const env = { DATABASE_URL: released.url, AMQP_URL: rabbitmq.url };
     const child = spawn(process.execPath, ['-e', script], { cwd: root, env, stdio: 'ignore' });
-    onTestFinished(async () => {
-      child.kill('SIGKILL');
-      const connection = await amqp.connect(rabbitmq.url);
-      const channel = await connection.createChannel();
-      for (const queue of ['orders.placed', 'orders.paid', 'payments']) await channel.deleteQueue(queue);
-      await connection.close();
-    });
+    onTestFinished(() => stopNinthService(child));
 
     const read = (statement: string) => expect.poll(() => query(released.url, statement), { timeout: 60_000 });
     await read('SELECT duplicates FROM inbox ORDER BY 1').toEqual(
@@ -483,6 +479,61 @@ it.skipIf(!released.available || !rabbitmq.available)(
     expect(await query(released.url, 'SELECT orders.id FROM orders JOIN outbox USING (tx)')).toEqual([{ id: 5 }]);
   },
 );
+
+it.skipIf(!released.available || !rabbitmq.available).each([
+  { way: 'update', protectedOrders: [{ order_id: 7 }] },
+  { way: 'the package alone', protectedOrders: [] },
+])(
+  'loses no message that a patch of 0.9.0 acknowledges before a failed commit, with $way',
+  async ({ way, protectedOrders }) => {
+    skipRerun();
+    const root = copyProject({ release: ninthPackageRelease });
+    await restoreDatabase(released.url, ninthPackageRelease);
+    if (way === 'update') await runOk(withoutTarball(root), ['update', '--write']);
+    unpack(root);
+    for (const name of ['amqplib', 'pg'])
+      symlinkSync(path.resolve('node_modules', name), path.join(root, 'node_modules', name), 'junction');
+    // The first transaction that stores an event outlasts held output, and then loses its connection.
+    await query(
+      released.url,
+      `TRUNCATE payments, outbox;
+     ALTER TABLE payments ADD tx bigint DEFAULT txid_current();
+     ALTER TABLE outbox ADD tx bigint DEFAULT txid_current();
+     CREATE SEQUENCE attempts;
+     CREATE FUNCTION fail_once() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+       IF nextval('attempts') = 1 THEN PERFORM pg_sleep(0.2), pg_terminate_backend(pg_backend_pid()); END IF;
+       RETURN NEW;
+     END $$;
+     CREATE TRIGGER fail_once BEFORE INSERT ON outbox FOR EACH ROW EXECUTE FUNCTION fail_once()`,
+    );
+    const script = `const orders = require('./src/orders');
+orders.pool.on('error', console.error);
+orders.start().then(async (channel) => {
+  await channel.consume('orders.paid', ({ content }) => console.error('paid ' + content), { noAck: true });
+  channel.sendToQueue('payments', Buffer.from('{"id":7}'));
+});`;
+    const env = { DATABASE_URL: released.url, AMQP_URL: rabbitmq.url };
+    const child = spawn(process.execPath, ['-e', script], { cwd: root, env });
+    onTestFinished(() => stopNinthService(child));
+    let log = '';
+    child.stderr.on('data', (text) => (log += text));
+
+    await expect.poll(() => log, { timeout: 60_000 }).toContain('paid {"id":7}');
+
+    expect(await query(released.url, 'SELECT is_called FROM attempts')).toEqual([{ is_called: true }]);
+    expect(await query(released.url, 'SELECT order_id FROM payments')).toEqual([{ order_id: 7 }]);
+    expect(await query(released.url, 'SELECT order_id FROM payments JOIN outbox USING (tx)')).toEqual(protectedOrders);
+    expect(log.includes('outboxify update')).toBe(way !== 'update');
+  },
+);
+
+async function stopNinthService(child: ChildProcess): Promise<void> {
+  child.kill('SIGKILL');
+  const connection = await amqp.connect(rabbitmq.url);
+  const channel = await connection.createChannel();
+  for (const queue of ['orders.placed', 'orders.paid', 'payments']) await channel.deleteQueue(queue);
+  await connection.close();
+}
 
 for (const stack of stacks) {
   const { database: dialect, type, packages } = stack;

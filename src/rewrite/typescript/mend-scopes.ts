@@ -53,11 +53,22 @@ export async function mendScopes(
     return error === undefined ? mend : { ...mend, ...withoutHold(mend.call, `Its edit would not compile: ${error}`) };
   });
   let undoRecords: readonly Change[] = [];
-  for (const own of groupBy(mends, ({ findings }) => findings[0]).values()) {
+  for (const own of groupBy(withoutSharedEdits(mends), ({ findings }) => findings[0]).values()) {
     const recorded = recordMend(withChanges(workspace, undoRecords), own[0]?.findings ?? [], await render(code, own));
     undoRecords = chain(undoRecords, recorded);
   }
   return { changes: await render(code, mends), undoRecords, reasons: mends.map(toReason) };
+}
+
+/** An edit of a helper belongs to the first handler that needs it, whose undo leaves it for the others. */
+function withoutSharedEdits(mends: readonly HandlerMend[]): readonly HandlerMend[] {
+  const seen = new Set<ts.Node>();
+  return mends.map((mend) => {
+    const lateCalls = mend.lateCalls.filter(({ node }) => !seen.has(node));
+    const commits = mend.commits.filter(({ node }) => !seen.has(node));
+    for (const { node } of [...lateCalls, ...commits]) seen.add(node);
+    return { ...mend, lateCalls, commits };
+  });
 }
 
 function planScope(code: Code, scope: ts.Node): HandlerMend | null {

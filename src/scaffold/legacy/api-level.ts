@@ -32,6 +32,7 @@ const NODE: readonly Sign[] = [
   [8, ['capture'], /findUnscoped/],
   [8, ['rows'], /readDeliveryNote/],
   [9, ['pool/activate'], /installHooks/],
+  [10, ['output/install'], /OUTBOX_NODE_HOOKS/],
 ];
 
 const FLAT_NODE: readonly Sign[] = [

@@ -60,7 +60,7 @@ export function withCommitsFirst({ state, sends }: Pick<Hold, 'state' | 'sends'>
     else points.push({ level, step });
     if (!barriers.has(step)) barriers.set(step, []);
   }
-  return { ...commits, barriers, stuck, exposed, points };
+  return { ...commits, barriers, stuck, exposed, points, withoutPrecautions: commits };
 }
 
 /** Returns the steps at which a commit would part a last write from its message. */

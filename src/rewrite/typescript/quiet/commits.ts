@@ -48,6 +48,8 @@ export interface Commits {
   readonly stuck: readonly TraceStep[];
   /** The calls that may run while a write is held, and so depend on held output. */
   readonly exposed: readonly ExternalStep[];
+  /** The same plan without the commits of commits-first.ts, which are precautions against a slow or failed commit. */
+  readonly withoutPrecautions?: Commits;
 }
 
 /** A commit. `level` is its place in the code, and `step` gives its position in the trace. */

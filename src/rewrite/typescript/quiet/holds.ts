@@ -2,7 +2,7 @@
 import { isOutsideClient, networkPackages, unansweredPackages } from '../../../adapters/outside-effects.js';
 import { ts } from '../../../core/typescript.js';
 import { isAsync, isInside } from '../../../editing/ast.js';
-import { effectOfCall, findPackage, isReadEffect } from '../shared/calls/outside-effects.js';
+import { effectOfCall, effectsOf, findPackage, isReadEffect } from '../shared/calls/outside-effects.js';
 import {
   isInFailurePath,
   isUnder,
@@ -84,28 +84,42 @@ export function listHeldWrites(
 ): readonly TraceStep[] {
   const { state, sends, points } = hold;
   const sent = sends
-    .filter((send) => (isAwaitedBy(send, step) || isFlushedBefore(send, step)) && !missesError(step, send))
+    .filter((send) => isAwaitedBy(send, step) || isFlushedBefore(send, step))
     .map((send) => ({ level: send.step, step: send.step }));
+  const isCommitted = (write: TraceStep): boolean =>
+    [...points.filter((point) => point.step !== write), ...sent].some(
+      (point) =>
+        commitsBetween(state, point, write, step) && !survivesError(state, step, { write, commit: point.level }),
+    );
   return writes.filter(
     (write) =>
       write !== step &&
       mayPrecede(state.steps, write, step) &&
       !isUndoneWith(state, write, step) &&
       !followsFailureOf(state, write, step) &&
-      ![...points.filter((point) => point.step !== write), ...sent].some((point) =>
-        commitsBetween(state, point, write, step),
-      ),
+      !isCommitted(write),
   );
 }
 
-/** True for an answer that still runs if the commit fails at a send, because a `catch` takes that for the send's error. */
-function missesError(step: TraceStep, send: Send): boolean {
-  if (step.kind !== 'external' || step.role !== 'answer') return false;
-  return catchesAround(send.step).some(
-    (handler) =>
-      isUnder(step, { frame: handler.frame, node: handler.body }) ||
-      (!isUnder(step, handler) && !(ts.isBlock(handler.body) && alwaysFails(handler.body))),
-  );
+/**
+ * True for a call that would still run if a commit failed, in or behind a `try` that a failed write never reaches. A
+ * `finally` and a publisher's own `catch` may have to clean up, so only their answers count.
+ */
+function survivesError(
+  { code }: ScopeState,
+  step: TraceStep,
+  { write, commit }: Readonly<Record<'write' | 'commit', Level>>,
+): boolean {
+  if (step.kind !== 'external' || step.isRelease === true) return false;
+  const isAnswer = step.role === 'answer';
+  if (!isAnswer && effectsOf(code, step).every((effect) => effect === 'unknown')) return false;
+  if (findCleanUp(step, [commit]) !== undefined) return isAnswer && findCleanUp(step, [write]) === undefined;
+  return catchesAround(commit).some((handler) => {
+    const { frame, body } = handler;
+    if (isUnder(write, handler)) return false;
+    if (isUnder(step, { frame, node: body })) return isAnswer || (frame.parent === null && ts.isBlock(body));
+    return !isUnder(step, handler) && !(ts.isBlock(body) && alwaysFails(body));
+  });
 }
 
 /** True in a `catch` that only the write itself, or the code before it, can lead to. */
@@ -119,7 +133,7 @@ function followsFailureOf({ steps }: ScopeState, write: TraceStep, step: TraceSt
 }
 
 /** Returns the `finally` in which a step runs whatever becomes of a write. A failed commit must not skip that step. */
-export function findCleanUp(step: Level, writes: readonly TraceStep[]): Level | undefined {
+export function findCleanUp(step: Level, writes: readonly Level[]): Level | undefined {
   return levelsOf(step).flatMap(({ frame, node }) => {
     const isCleanUp = (each: ts.Node): boolean | 'quit' => {
       if (each === frame.fn) return 'quit';

@@ -42,8 +42,7 @@ export function planMend(code: Code, scope: WrittenScope): Mend | null {
   const { state, lateCalls } = planLateCalls(traced);
   const hold = { ...traced, state };
   const planned = withCommitsFirst(hold, { writes, points, barriers: new Map(), stuck: [], exposed: [] });
-  const [stuck] = planned.stuck;
-  const harm = stuck === undefined ? describeHarm(hold) : `No commit fits before ${describe(stuck.node)}.`;
+  const harm = describeHarm(hold, planned.stuck);
   if (harm !== null) return withoutHold(call, harm);
 
   const [exposed] = planned.exposed;

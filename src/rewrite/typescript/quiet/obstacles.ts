@@ -33,6 +33,7 @@ import { describeObservableHook, describeUnseenHook } from './hook-effects.js';
 import { listDroppedWork } from './late-calls.js';
 import { holdsOutput } from './marker-places.js';
 import { mayPrecede, runsWith } from './order.js';
+import { findCoverage } from './protection.js';
 import type { Part } from './regions.js';
 import { hasUnseenOutput } from './unseen-output.js';
 
@@ -104,12 +105,23 @@ function findObstacle({ state, sends, commits: { stuck, writes }, coverage, trac
     return `${describe(serializable.node)} is serializable, so its commit may fail.`;
   const hook = describeUnseenHook(withPoolLibrary(state), writes);
   if (hook !== null) return `A query may run ${hook}.`;
-  if (stuck[0] !== undefined) return `No commit fits before ${describe(stuck[0].node)}, which others can observe.`;
-  return describeHarm({ state, sends, writes, points: [] });
+  return describeHarm({ state, sends, writes, points: [] }, stuck);
+}
+
+/** True if a draft would protect a message, were it not for what a slow or failed commit could do. */
+export function isGapByPrecaution({ state, sends, commits, coverage, obstacle }: Draft): boolean {
+  const { withoutPrecautions: plain = commits, writes, stuck } = commits;
+  const isAffected =
+    obstacle === null
+      ? coverage.protection === 'gap'
+      : obstacle === describeHarm({ state, sends, writes, points: [] }, stuck);
+  if (!isAffected || writes.length === 0 || plain.stuck.length > 0) return false;
+  return findCoverage(state, sends, plain).messages.some(({ protection }) => protection !== 'gap');
 }
 
 /** Says what would go wrong in a hold, where neither a late call nor a commit helps. Null if nothing would. */
-export function describeHarm(hold: Hold): string | null {
+export function describeHarm(hold: Hold, [stuck]: readonly TraceStep[]): string | null {
+  if (stuck !== undefined) return `No commit fits before ${describe(stuck.node)}, which others can observe.`;
   if (hold.writes.length === 0) return null;
   const handled = findHandledWrite(hold);
   if (handled !== undefined)
@@ -139,8 +151,8 @@ export function mayNotHold({ draft, protections }: Part, sendsFirst: boolean): b
   if (findRace(state) !== undefined || describeUnseenHook(withPoolLibrary(state), writes.all) !== null) return true;
   const hold = { state, sends, writes: writes.all, points: commits.points };
   const { points, stuck, exposed } = withCommitsFirst(hold, { ...commits, writes: writes.all, stuck: [] });
-  if (points.length > commits.points.length || stuck.length + exposed.length > 0) return true;
-  if (describeHarm(hold) !== null || listDroppedWork(hold).length > 0) return true;
+  if (points.length > commits.points.length || exposed.length > 0) return true;
+  if (describeHarm(hold, stuck) !== null || listDroppedWork(hold).length > 0) return true;
   if (describeObservableHook(withPoolLibrary(state), writes.all) !== null) return true;
   return writes.all.length + calls.length > 1 && calls.some((call) => hasUnseenOutput(code, call));
 }

@@ -41,6 +41,8 @@ export interface Part {
   readonly obstacle: string | null;
   /** The calls before which no commit fits, if they keep the last write outside. */
   readonly stuck?: readonly Gap[] | undefined;
+  /** The draft that would have held the write, if this scope begins later. */
+  readonly rejected?: Draft;
 }
 
 /** How many starts are tried one by one, last write first. Beyond those, only the handler's first write is tried. */
@@ -61,7 +63,7 @@ export function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindin
   // The calls that would remain without the obstacle tell the owner more than it does.
   if (blocked === null) return alone;
   const stuck = explainGaps(blocked, blocked.commits.stuck);
-  return { ...alone, gaps: explainGaps(blocked, blocked.coverage.gaps), stuck };
+  return { ...alone, gaps: explainGaps(blocked, blocked.coverage.gaps), stuck, rejected: blocked };
 }
 
 /** Like `choosePart`, but returns null in place of a scope with a gap. */
@@ -161,7 +163,8 @@ function holdLastWrites(code: Code, fn: FunctionNode, findings: HandlerFindings)
   const hasTransaction = best !== null && (best.isInOuterTransaction || best.state.steps.some(opensTransaction));
   const whole = hasTransaction && !isSpent ? tryWhole(code, fn, findings) : null;
   if (whole !== null) return { part: whole, blocked: null, obstacle: null };
-  return { part: best && toPart(findings, best, 'later-ones', obstacle), blocked, obstacle };
+  const part = best && { ...toPart(findings, best, 'later-ones', obstacle), rejected: blocked ?? best };
+  return { part, blocked, obstacle };
 }
 
 function opensTransaction(step: TraceStep): boolean {

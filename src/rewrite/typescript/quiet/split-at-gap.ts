@@ -45,7 +45,12 @@ export function splitAtGap(code: Code, fn: FunctionNode, part: Part): readonly P
   for (const findings of publishes.filter(([first]) => head?.findings.includes(first) !== true)) {
     const draft = draftScope(code, fn, withoutWrites(findings));
     if (draft === null || !canStandAlone(draft)) return null;
-    const alone = { ...toPart(findings, draft, 'none', part.obstacle), gaps: part.gaps, stuck: part.stuck };
+    const alone = {
+      ...toPart(findings, draft, 'none', part.obstacle),
+      gaps: part.gaps,
+      stuck: part.stuck,
+      rejected: part.rejected ?? part.draft,
+    };
     if (parts.some((each) => overlap(each, alone))) return null;
     parts.push(alone);
   }

@@ -4,9 +4,13 @@ import { describeUseless } from '../../engine/questions/protection.js';
 import type { Verdict } from '../../engine/verdict.js';
 import { describe, isUnder, isWrite, levelsOf, type PublishStep } from '../shared/code/steps.js';
 import type { QuietScope } from './capture.js';
+import { isGapByPrecaution } from './obstacles.js';
 import type { Part } from './regions.js';
 
-/** Refuses scopes that would save no event: with a gap a crash loses it, and with `withdraw` an outage does. */
+/**
+ * Refuses scopes that would save no event: with a gap a crash loses it, and with `withdraw` an outage does. A gap that is
+ * only a precaution is left to the owner's answer.
+ */
 export function refuseUseless(
   parts: readonly Part[],
   scopes: readonly QuietScope[],
@@ -19,7 +23,7 @@ export function refuseUseless(
   const [send] = parts.flatMap(({ draft }) => draft.sends);
   if (withdrawal === undefined || send === undefined) return;
   const recoversAny = withdrawals.length < scopes.length;
-  if (recoversAny || protectsAny) return;
+  if (recoversAny || protectsAny || parts.some(({ draft, rejected = draft }) => isGapByPrecaution(rejected))) return;
   const call = parts.flatMap(({ gaps }) => gaps).find((gap) => gap.cause === null && gap.isCertain);
   const publish = describe(findMovableCall(parts, send.step));
   let gap = cause ?? '';
