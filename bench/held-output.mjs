@@ -1,103 +1,93 @@
-// What held output costs a service, as ratios to the same runtime without its socket hooks in one run. See "Held output" in docs/measurements.md.
-//   npm run build && node bench/held-output.mjs [--rounds 40] [--seconds 0.4]
-// It starts its own PostgreSQL. Exits with 1 if a figure misses its limit.
+// What a rewritten handler costs its service with the database 1 ms away, as ratios in one run. See docs/measurements.md.
+//   npm run build && npm run test-tools && node bench/held-output.mjs [--rounds 15] [--node <path>] [--cli <another build>]
+// It starts its own PostgreSQL and Redis. Exits with 1 if a figure misses its limit.
 import { execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { Agent, get } from 'node:http';
 import { register } from 'node:module';
+import { connect, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { atRate } from './held-output/at-rate.cjs';
 import { refuse, startKeeper } from './oracle-kit.mjs';
 
 register('./test-hooks.mjs', import.meta.url);
 const { createDatabase } = await import('../test/drivers/server.ts');
 
-const limits = { throughput: 0.9, addedMs: 1, withoutHolds: 0.95, protectedShare: 0.99 };
-const clients = 32;
+const limits = { unrelatedPage: 1.25, cpu: 2 };
+const orders = { name: 'placeOrders', rate: 100, seconds: 1 };
 const root = path.dirname(import.meta.dirname);
-const { values } = parseArgs({ options: { rounds: { type: 'string', default: '40' }, seconds: { type: 'string', default: '0.4' } } });
-const [rounds, seconds] = [Number(values.rounds), Number(values.seconds)];
-if (!(rounds >= 1 && seconds > 0)) refuse('--rounds and --seconds take positive numbers.');
+const example = path.join(root, 'bench/held-output');
+const withDefault = (value) => ({ type: 'string', default: value });
+const { values } = parseArgs({ options: { rounds: withDefault('15'), node: withDefault(process.execPath), cli: { type: 'string' } } });
+if (!(Number(values.rounds) >= 1)) refuse('--rounds takes a positive number.');
 
 const median = (numbers) => numbers.toSorted((one, other) => one - other)[Math.floor(numbers.length / 2)];
-const scratch = mkdtempSync(path.join(root, 'node_modules/.cache/outboxify-bench-'));
-const serverUrl = await (await startKeeper())('postgres');
+const scratch = mkdtempSync(path.join(tmpdir(), 'outboxify-bench-'));
+const ask = await startKeeper();
+const [postgres, redis] = [new URL(await ask('postgres')), await ask('redis')];
 
-/** Starts the service on a runtime's tarball, with a database of its own. */
-async function startService(name, tarball) {
-  const folder = path.join(scratch, name);
-  mkdirSync(folder);
-  execFileSync('tar', ['xzf', tarball, '-C', folder]);
-  const database = await createDatabase('postgresql', serverUrl);
+const network = createServer({ noDelay: true }, (near) => {
+  const far = connect({ host: postgres.hostname, port: postgres.port, noDelay: true });
+  near.pipe(far).on('data', (bytes) => setTimeout(() => near.write(bytes), 1));
+  for (const socket of [near, far]) socket.on('error', () => [near.destroy(), far.destroy()]);
+});
+await once(network.listen(0, '127.0.0.1'), 'listening');
+
+function rewriteWith(cli) {
+  const cwd = mkdtempSync(path.join(scratch, 'service-'));
+  for (const name of ['src', 'package.json']) cpSync(path.join(example, name), path.join(cwd, name), { recursive: true });
+  for (const command of ['init', 'migration outbox --tool sql --database postgresql --write', 'rewrite placeOrder --to dual-publish --write'])
+    execFileSync(process.execPath, [path.resolve(cli), ...command.split(' ')], { cwd, stdio: 'pipe' });
+  symlinkSync(path.join(root, 'node_modules'), path.join(cwd, 'node_modules'), 'junction');
+  return cwd;
+}
+
+async function startService(name, folder) {
+  const database = await createDatabase('postgresql', postgres.href);
   await database.reset();
-  for (const table of ['items', 'outbox']) await database.query(`ALTER TABLE ${table} ADD transaction_id bigint DEFAULT txid_current()`);
-  const child = fork(path.join(root, 'bench/held-output/service.cjs'), [path.join(folder, 'package/dist'), database.url, name], { execArgv: [] });
+  const url = Object.assign(new URL(database.url), { port: network.address().port });
+  const env = { DATABASE_URL: url.href, REDIS_URL: redis };
+  const child = fork(path.join(example, 'host.cjs'), [path.join(folder, 'src'), name], { env, execArgv: [], execPath: values.node });
   const [port] = await once(child, 'message');
   const agent = new Agent({ keepAlive: true });
-  const request = (route) =>
-    new Promise((resolve, reject) => get({ host: '127.0.0.1', port, path: route, agent }, (response) => response.resume().on('end', resolve)).on('error', reject));
-  return { request, database, stop: () => [child.kill(), database.drop()][1] };
-}
-
-/** Returns the requests a second. Every `scopeEvery`th runs in a scope. */
-async function runFullLoad({ request }, scopeEvery) {
-  const start = performance.now();
-  let count = 0;
-  const runClient = async () => {
-    while (performance.now() - start < seconds * 1000) await request((count += 1) % scopeEvery === 0 ? '/write' : '/read');
+  return {
+    name,
+    rounds: [],
+    run: async (command) => child.send(command) && (await once(child, 'message'))[0],
+    open: (page) => new Promise((resolve) => get({ host: '127.0.0.1', port, path: page, agent }, (response) => response.resume().on('end', resolve))),
+    stop: () => child.kill() && database.drop(),
   };
-  await Promise.all(Array.from({ length: clients }, runClient));
-  return (count * 1000) / (performance.now() - start);
 }
 
-/** Sends requests at a fixed rate, whatever the answers take. Returns the median time of those outside a scope. */
-async function runAtRate({ request }, rate) {
-  const [start, times, running] = [performance.now(), [], []];
-  while (running.length < rate * seconds) {
-    const sentAt = performance.now();
-    if (running.length > ((sentAt - start) * rate) / 1000) await sleep(1);
-    else if (running.length % 5 === 0) running.push(request('/write'));
-    else running.push(request('/read').then(() => times.push(performance.now() - sentAt)));
-  }
-  await Promise.all(running);
-  return median(times);
+/** The CPU time is that of orders alone. The pages are then timed beside them. */
+async function measure({ run, open }) {
+  const { cpuMs, times } = await run(orders);
+  const pages = ['/unrelated', '/written'].map((page) => atRate(15, orders.seconds, () => open(page)).then(median));
+  const [unrelatedMs, writtenMs] = await Promise.all([...pages, run(orders)]);
+  return { cpuMs, orderMs: median(times), unrelatedMs, writtenMs };
 }
 
-/** Lets the two services take turns, so that both meet the same noise. Returns the pairs of results. */
-async function inTurns(measure) {
-  const pairs = [];
-  for (let round = 0; round < rounds; round += 1) {
-    const pair = [];
-    for (const at of round % 2 === 0 ? [0, 1] : [1, 0]) pair[at] = await measure(services[at]);
-    pairs.push(pair);
-  }
-  return pairs;
+const folders = { original: example, 'by-hand': example, rewritten: rewriteWith(path.join(root, 'bin/outboxify.js')) };
+if (values.cli !== undefined) folders['other build'] = rewriteWith(values.cli);
+const services = [];
+for (const [name, folder] of Object.entries(folders)) services.push(await startService(name, folder));
+const [original, byHand, rewritten] = services;
+// V8 optimizes a function only after thousands of calls.
+for (const { run } of services) for (let left = 40; left > 0; left -= 1) await run({ ...orders, rate: 1000, seconds: 0.25 });
+// The services take turns, so that all meet the same noise.
+for (let round = 0; round < Number(values.rounds); round += 1)
+  for (const service of round % 2 === 0 ? services : services.toReversed()) service.rounds.push(await measure(service));
+
+const divide = (service, base, figure) => median(service.rounds.map((round, at) => round[figure] / base.rounds[at][figure]));
+for (const service of services) {
+  const describe = (figure, base) => `${median(service.rounds.map((round) => round[figure])).toFixed(2)} ms (${divide(service, base, figure).toFixed(2)} of ${base.name})`;
+  console.log(`${service.name}
+  an order: CPU ${describe('cpuMs', byHand)}, time ${describe('orderMs', byHand)}, ${await service.run({ name: 'countResources' })} async resources
+  an unrelated page: ${describe('unrelatedMs', original)}; a page of the written table: ${describe('writtenMs', original)}`);
 }
-
-const packed = execFileSync('npm', ['pack', '--silent', path.join(root, 'packages/runtime')], { cwd: scratch, encoding: 'utf8' });
-const tarball = path.join(scratch, packed.trim().split('\n').pop());
-const services = [await startService('unhooked', tarball), await startService('hooked', tarball)];
-for (let round = 0; round < 8; round += 1) for (const service of services) await runFullLoad(service, 5);
-
-const full = await inTurns((service) => runFullLoad(service, 5));
-const [{ share }] = await services[1].database.query(
-  'SELECT count(items.id)::float / count(*) AS share FROM outbox LEFT JOIN items USING (transaction_id)',
-);
-const rate = median(full.map(([unhooked]) => unhooked)) / 2;
-const half = await inTurns((service) => runAtRate(service, rate));
-const plain = await inTurns((service) => runFullLoad(service, Infinity));
 await Promise.all(services.map(({ stop }) => stop()));
 rmSync(scratch, { recursive: true });
-
-const [ratios, plainRatios] = [full, plain].map((pairs) => pairs.map(([unhooked, hooked]) => hooked / unhooked));
-const describe = (numbers) => `${median(numbers).toFixed(2)} (${Math.min(...numbers).toFixed(2)} to ${Math.max(...numbers).toFixed(2)})`;
-const added = half.map(([unhooked, hooked]) => hooked - unhooked);
-console.log(`throughput with a fifth of the requests in a scope: ${describe(ratios)} of ${Math.round(rate * 2)} a second`);
-console.log(`median of the other requests at half that load: ${describe(added)} ms more than ${median(half.map(([unhooked]) => unhooked)).toFixed(2)} ms`);
-console.log(`throughput without a scope: ${describe(plainRatios)}`);
-console.log(`messages that committed with their write under full load: ${share.toFixed(4)}`);
-const isWithinLimits =
-  median(ratios) >= limits.throughput && median(added) <= limits.addedMs && median(plainRatios) >= limits.withoutHolds && share >= limits.protectedShare;
-process.exit(isWithinLimits ? 0 : 1);
+process.exit(divide(rewritten, original, 'unrelatedMs') <= limits.unrelatedPage && divide(rewritten, byHand, 'cpuMs') <= limits.cpu ? 0 : 1);
