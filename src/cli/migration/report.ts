@@ -10,6 +10,7 @@ import { usesPackage } from '../../workspace/runtime-package.js';
 import type { CommandContext } from '../context.js';
 import type { MigrationOptions } from '../options.js';
 import { layoutOf } from '../../scaffold/legacy/layouts.js';
+import { hooksNotice } from '../../scaffold/node/runtime-notes.js';
 import { adviseNext } from '../embedding.js';
 
 interface Result {
@@ -96,7 +97,7 @@ export function describeEdits(
   const tests = joinedIn.filter(isTestFile);
   const ofTests = `Tests make their own connection in ${tests.map(quote).join(', ')}. Run the migration on the database of these and any other tests too.`;
   return [
-    `This edits your code: ${joinedIn.map(quote).join(', ')} ${joinedIn.length === 1 ? 'passes' : 'pass'} the database connection to joinPool, so that the queries of a rewritten handler can share the outbox's transaction.`,
+    `This edits your code: ${joinedIn.map(quote).join(', ')} ${joinedIn.length === 1 ? 'passes' : 'pass'} the database connection to joinPool, so that the queries of a rewritten handler can share the outbox's transaction. ${hooksNotice}`,
     ...(tests.length === 0 ? [] : [ofTests]),
     ...recovery,
   ];

@@ -2,6 +2,7 @@ import { diffLines } from 'diff';
 import type { ServiceConfig } from '../../core/config.js';
 import { count } from '../../report/figures.js';
 import { baselineFile } from '../../workspace/baseline.js';
+import { hooksNotice } from '../../scaffold/node/runtime-notes.js';
 import { isRuntimeFile, ownRuntime } from '../../workspace/layout.js';
 import { isLockFile } from '../../workspace/lock-files.js';
 import { isInFolder } from '../../workspace/paths.js';
@@ -82,7 +83,7 @@ function describeJoins({ services, changes }: SetUp, quote: Quote): readonly str
   if (files.length === 0) return [];
   const named = files.length > 2 ? `${files.length} files` : files.join(' and ');
   return [
-    `${named} now ${files.length === 1 ? 'passes' : 'pass'} the database client to ${quote('joinPool')}, so that a rewritten handler's queries can share its transaction. That may hook private members of the ORM or driver: test again when you upgrade it.`,
+    `${named} now ${files.length === 1 ? 'passes' : 'pass'} the database client to ${quote('joinPool')}, so that a rewritten handler's queries can share its transaction. That may hook private members of the ORM or driver: test again when you upgrade it. ${hooksNotice}`,
   ];
 }
 

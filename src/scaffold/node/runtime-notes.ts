@@ -4,6 +4,10 @@ import { joinPath } from '../../workspace/paths.js';
 import { readTemplate } from '../common/files.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
 
+/** Follows the sentence on `joinPool` at set-up. */
+export const hooksNotice =
+  "It also hooks Node's sockets, to delay that handler's own output: see outboxify's docs/hooks.md.";
+
 /** Returns the runtime's README, and the attributes that collapse its files in a review. */
 export function renderRuntimeNotes({ runtime, orm }: ServiceConfig): NewFile[] {
   if (runtime === undefined || orm === null || usesPackage({ runtime })) return [];
