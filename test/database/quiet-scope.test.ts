@@ -510,13 +510,13 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
     it.each([
       ['in the scope', (begin, work) => scope(() => begin().then(work))],
       ['around it', (begin, work) => begin().then((own) => scope(() => work(own), { inTransaction: true }))],
-    ])('by sending once from a transaction %s that the code leaves open', async (_, run) => {
+    ])('by sending once from a transaction %s that the code leaves open', async (place, run) => {
       let own;
       const begin = async () => {
         own = await kit.db.connect();
         return own.query('BEGIN').then(() => own);
       };
-      kit.runtime.limits.idleMs = 20;
+      Object.assign(kit.runtime.limits, { idleMs: 20 }, place === 'around it' && { leftOpenMs: 60 });
       await run(begin, (client) => insert('a', client).then(() => add('a')));
       await vi.waitUntil(() => kit.sent.length > 0, 30_000);
       await own.query('COMMIT').finally(() => own.release());
@@ -538,6 +538,42 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
         expect(await kit.state()).toEqual({ ...nothing, sent });
       },
     );
+  });
+
+  it.each([
+    ['a pool', (Traced) => Traced],
+    [
+      'its subclass',
+      (Traced) =>
+        class extends Traced {
+          connect(...args) {
+            return super.connect(...args);
+          }
+        },
+    ],
+  ])('holds the write of %s whose class a tracer has wrapped', async (_, extend) => {
+    class Traced extends kit.runtime.load('pg').Pool {}
+    const { connect } = Traced.prototype;
+    Traced.prototype.connect = function (...args) {
+      return connect.apply(this, args);
+    };
+    const db = kit.runtime.join(new (extend(Traced))({ connectionString: kit.database.url }));
+    onTestFinished(() => db.end());
+
+    const [, during] = await scope(async () => [await insert('a', db), await kit.state(), await add('a')]);
+
+    expect([during, await kit.state()]).toEqual([nothing, all('a')]);
+  });
+
+  it('lets slow reads run side by side once they have waited for their turn', async () => {
+    kit.runtime.limits.queuedMs = 20;
+    const read = async () => (await kit.db.query('SELECT pid, id FROM slow, items')).rows;
+    await kit.database.query('CREATE VIEW slow AS SELECT pg_backend_pid() AS pid, pg_sleep(0.05)::text');
+
+    const reads = await scope(() => insert('a').then(() => Promise.all([read(), read(), read()])));
+
+    expect(reads.flat().filter(({ id }) => id === 'a')).toHaveLength(3);
+    expect(new Set(reads.flat().map(({ pid }) => pid)).size).toBe(2);
   });
 
   it('makes no further write after one that the backstop has lost', async () => {

@@ -5,7 +5,9 @@ import { rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import amqp from 'amqplib';
+import amqpWithCallbacks from 'amqplib/callback_api.js';
 import Bull from 'bull';
 import { DelayedError, Queue, Worker } from 'bullmq';
 import { Kafka } from 'kafkajs';
@@ -226,6 +228,32 @@ describe.skipIf(![postgres, redis, rabbitmq].every((each) => each.available))('w
       await Promise.all(deliveries);
     },
   );
+
+  it('while a record hangs, another channel closes, and a closed one throws at once', async () => {
+    const connection = await promisify(amqpWithCallbacks.connect)(rabbitmq.url, {});
+    const call = (owner, method, ...args) => promisify(owner[method]).call(owner, ...args);
+    const [own, other] = [await call(connection, 'createChannel'), await call(connection, 'createChannel')];
+    const declare = async (channel) => (await call(channel, 'assertQueue', '', { exclusive: true })).queue;
+    await call(other, 'consume', await declare(other), () => undefined, {});
+    const queue = await declare(own);
+    own.sendToQueue(queue, Buffer.from('{}'), { headers: { eventId: newId() } });
+    const message = await new Promise((resolve) => own.consume(queue, resolve));
+    let delivery;
+    await new Promise((resolve) => {
+      delivery = kinds.claim(message, () => database.query('BEGIN; LOCK TABLE inbox').then(resolve));
+    });
+    onTestFinished(() =>
+      database
+        .query('COMMIT')
+        .then(() => delivery)
+        .then(() => call(connection, 'close')),
+    );
+
+    const closing = call(other, 'close');
+
+    expect(() => other.close(() => undefined)).toThrow('Channel closing');
+    await closing;
+  });
 
   it.skipIf(!kafka.available)('each group of Kafka runs a message, and a waiting copy sends heartbeats', async () => {
     const client = new Kafka({ brokers: [kafka.url.replace(/^.*\/\//, '')], logLevel: 0 });

@@ -53,6 +53,7 @@ function copyFields(source: Fields, target: object, copies: Map<object, unknown>
 }
 
 export function setField(target: object, name: string, value: unknown): void {
+  if (!(name in target)) return void ((target as Record<string, unknown>)[name] = value);
   Object.defineProperty(target, name, { value, enumerable: true, configurable: true, writable: true });
 }
 

@@ -84,7 +84,7 @@ function withOrigin(options: LevelOptions, called: (...args: never[]) => unknown
   const key = `${options.events[0]?.type ?? ''} ${String(work)}`;
   const origin = origins.get(key) ?? findOrigin(called);
   if (origins.size < 10_000) origins.set(key, origin);
-  return { ...options, origin };
+  return Object.assign({}, options, { origin });
 }
 
 /**

@@ -62,17 +62,17 @@ export function readJob(queue: QueueSettings, job: Job, id: string): ReadJob {
     prefix: queue.prefix,
     server: queue.server,
     name: job.name,
-    options: {
-      ...options,
-      ...(dueAt === undefined ? { delay } : {}),
-      ...traceOption(queue, options),
-      ...ids,
+    options: Object.assign(options, dueAt === undefined ? { delay } : {}, traceOption(queue, options), ids, {
       jobId: storedId ?? (isAnswered ? options['jobId'] : undefined),
-    },
+    }) as Fields,
     dueAt,
   };
-  const sent = { name: job.name, data, opts: { ...given, ...ids, ...(jobId === undefined ? {} : { jobId }) } };
-  return { message: toMessage(id, storeValue(data), envelope), sent, result: { ...snapshot(sent), id: storedId } };
+  const sent = { name: job.name, data, opts: Object.assign({}, given, ids, jobId === undefined ? {} : { jobId }) };
+  return {
+    message: toMessage(id, storeValue(data), envelope),
+    sent,
+    result: Object.assign(snapshot(sent), { id: storedId }),
+  };
 }
 
 /** The relay's queue has no `telemetry` that would add this. */

@@ -14,7 +14,7 @@ export function redisOfQueue(queue: unknown): unknown {
 /** Returns the server of a client of ioredis or node-redis. Undefined for a cluster, and for anything that is no such client. */
 export function serverOf(client: unknown): Envelope['server'] {
   const { options, condition, isCluster, isOpen } = fieldsOf(client);
-  const { socket, sentinels, db, database, rootNodes, sentinelRootNodes, ...rest } = fieldsOf(options);
+  const { socket, sentinels, db, database, rootNodes, sentinelRootNodes } = fieldsOf(options);
   if (isCluster === true || rootNodes !== undefined || sentinelRootNodes !== undefined) return undefined;
   // A cluster, pool or Sentinel client of node-redis does not show its options.
   if (options === undefined && !('options' in fieldsOf(client))) return undefined;
@@ -22,8 +22,8 @@ export function serverOf(client: unknown): Envelope['server'] {
   // `select` changes the database of an open connection.
   const selected = Number(fieldsOf(condition)['select'] ?? db ?? database ?? 0);
   if (sentinels) return { database: selected };
-  if (!isNodeRedis && rest['port'] === undefined) return undefined;
-  const { host, port, path } = isNodeRedis ? fieldsOf(socket) : rest;
+  if (!isNodeRedis && fieldsOf(options)['port'] === undefined) return undefined;
+  const { host, port, path } = fieldsOf(isNodeRedis ? socket : options);
   return {
     address: path ? String(path) : `${String(host || 'localhost')}:${String(port || 6379)}`,
     database: selected,

@@ -64,8 +64,12 @@ export function joinKnex(knex: unknown): void {
     if (borrowed === null) return outside<Promise<Raw>>(acquire).then((raw) => pool.watch(raw));
     return bluebird?.resolve(borrowed) ?? borrowed;
   };
-  methods.releaseConnection = (connection) =>
-    releaseStandIn(connection, Boolean(propertyOf(connection, disposed))) ? Promise.resolve() : release(connection);
+  methods.releaseConnection = (connection) => {
+    const isBroken = Boolean(propertyOf(connection, disposed));
+    if (releaseStandIn(connection, isBroken)) return Promise.resolve();
+    pool.noteRelease(connection, isBroken);
+    return release(connection);
+  };
   watchTimeouts(target);
   tryBeforeFirstScope(() => (knex as { raw(sql: string): PromiseLike<unknown> }).raw('SELECT 1'));
 }

@@ -95,15 +95,26 @@ function send(route: Route<Raw>, like: Raw, [config, ...rest]: readonly unknown[
   const statement = classify(textOf(config), values ?? propertyOf(config, 'values'), 'postgresql');
   const timed = hasTimeout(config) || hasTimeout(propertyOf(like, 'connectionParameters'));
   const described = timed ? { ...statement, mayTimeOut: true } : statement;
-  const result = route(described, async (raw) => await raw.query(given, values)).then((answer) =>
-    isAnswer(answer) ? { command: answer.command, rowCount: null, rows: [], fields: [] } : answer,
-  );
-  if (typeof callback !== 'function') return result;
+  const result = route(described, (raw) => attempt(() => raw.query(given, values)));
+  if (typeof callback !== 'function') return result.then(toResult);
   result.then(
-    (answer) => process.nextTick(callback, null, answer),
+    (answer) => process.nextTick(callback, null, toResult(answer)),
     (error: unknown) => process.nextTick(callback, error),
   );
   return undefined;
+}
+
+/** Like an async function, without its promises. */
+function attempt(query: () => unknown): Promise<unknown> {
+  try {
+    return Promise.resolve(query());
+  } catch (error) {
+    return Promise.reject(error as Error);
+  }
+}
+
+function toResult(answer: unknown): unknown {
+  return isAnswer(answer) ? { command: answer.command, rowCount: null, rows: [], fields: [] } : answer;
 }
 
 function hasTimeout(settings: unknown): boolean {

@@ -140,12 +140,16 @@ export function joinPostgresJs(sql: Sql): Sql {
   };
   Object.assign(sql, queryMethods(sql, handler));
   sql.notify = async (channel, payload) => await sql.unsafe('select pg_notify($1, $2)', [channel, String(payload)]);
+  const giveBack = (reserved: Sql): void => {
+    pool.noteRelease(reserved, false);
+    reserved.release();
+  };
   sql.reserve = () => {
     const borrowed = pool.borrow();
     if (borrowed !== null) return cancellable(borrowed);
     const reserving: Promise<Sql> = reserve();
     return cancellable(
-      reserving.then((reserved) => watched(pool.watch(reserved))),
+      reserving.then((reserved) => watched(pool.watch(reserved), { release: () => giveBack(reserved) })),
       reserving,
     );
   };

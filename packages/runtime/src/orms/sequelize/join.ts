@@ -111,10 +111,13 @@ function joinManager(manager: Manager, hooks: Hooks, hasReplicas: boolean, adopt
     if (trace !== undefined) tracedCheckouts.set(options, trace);
     return outside(() => get(options)).then((raw: Raw) => pool.watch(raw));
   };
-  manager.releaseConnection = (connection) =>
-    releaseStandIn(connection, false) ? adopt(Promise.resolve()) : release(connection);
-  manager.destroyConnection = (connection) =>
-    releaseStandIn(connection, true) ? adopt(Promise.resolve()) : destroy(connection);
+  const giveBack = (connection: Raw, isBroken: boolean): unknown => {
+    if (releaseStandIn(connection, isBroken)) return adopt(Promise.resolve());
+    pool.noteRelease(connection, isBroken);
+    return (isBroken ? destroy : release)(connection);
+  };
+  manager.releaseConnection = (connection) => giveBack(connection, false);
+  manager.destroyConnection = (connection) => giveBack(connection, true);
 }
 
 /** A transaction in a scope ends before the real commit, which its hooks have to wait for. */

@@ -134,6 +134,8 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
     notePool(this, 'used');
     const known = this.watches.get(raw);
     timed.delete(raw);
+    // An old pool of pg does not report a release.
+    known?.watch.noteRelease(false);
     known?.watch.reset();
     if (known !== undefined) return raw;
     const watch = new Watch<Raw>(this, raw, () => this.runnerOf(plain));
@@ -163,7 +165,7 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
     const send = (statement: string, isPatient?: boolean): ReturnType<Client<Raw>['query']> =>
       this.client.query(plain, statement, [], isPatient);
     const sendEach = async (statements: readonly string[]): Promise<boolean> => {
-      for (const statement of isMysql ? statements : [statements.join('; ')]) await send(statement);
+      for (const statement of statements) await send(statement);
       return true;
     };
     const level = 'ISOLATION LEVEL READ COMMITTED';
@@ -183,15 +185,16 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
       findBatchCommit: () => {
         const batch = isRealBegin ? (this.client.batchOf?.(raw, plain) ?? null) : null;
         if (batch === null) return null;
-        return async (statements): Promise<void> => {
-          if ((await batch([...statements, { text: 'COMMIT', values: [] }])) !== 'COMMIT') throw notCommitted();
-        };
+        return (statements) =>
+          batch([...statements, { text: 'COMMIT', values: [] }]).then((answer) => {
+            if (answer !== 'COMMIT') throw notCommitted();
+          });
       },
       rollBack: () => send('ROLLBACK'),
       resumeTransaction: () => this.watches.get(raw)?.watch.resume() === true,
       release: listenForErrors(raw, (isBroken) => inTrace(undefined, () => source.release(raw, isBroken))),
       sql: {
-        control: sendEach,
+        control: isMysql ? sendEach : (statements) => send(statements.join('; ')).then(() => true),
         select: async <Row>(statement: string, values: readonly unknown[]) =>
           (await this.client.query(plain, statement, values)).rows as Row[],
       },
@@ -200,10 +203,8 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
 
   private runnerOf(raw: Raw): Runner {
     return {
-      runStatement: async <Row>(statement: string, values: readonly unknown[]) => {
-        const { rows, affected } = await this.client.query(raw, statement, values);
-        return { rows: rows as Row[], affected };
-      },
+      runStatement: <Row>(statement: string, values: readonly unknown[]) =>
+        this.client.query(raw, statement, values) as Promise<{ rows: Row[]; affected: number }>,
     };
   }
 }
@@ -329,7 +330,6 @@ export function overlay<Raw extends object>(raw: Raw, members: object, traps: Pr
   const own = Object.assign(Object.create(Object.getPrototypeOf(raw) as object | null) as Raw, members);
   const isOwn = (name: PropertyKey): boolean => Object.prototype.hasOwnProperty.call(own, name);
   const standIn: Raw = new Proxy(own, {
-    ...traps,
     get(_, name) {
       const member: unknown = Reflect.get(isOwn(name) ? own : raw, name);
       if (isOwn(name) || typeof member !== 'function' || name === 'constructor') return member;
@@ -338,6 +338,7 @@ export function overlay<Raw extends object>(raw: Raw, members: object, traps: Pr
         return result === raw ? standIn : result;
       };
     },
+    ...traps,
   });
   return standIn;
 }

@@ -17,9 +17,10 @@ export class PendingCall implements LateCall {
     else this.outcome(onResult, onError);
   }
 
-  toPromise(settle: (result: unknown) => unknown): Promise<unknown> {
+  toPromise(settle?: (result: unknown) => unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      const wait = async (result: unknown): Promise<unknown> => await settle(result);
+      const wait = (result: unknown): Promise<unknown> =>
+        settle === undefined ? Promise.resolve(result) : new Promise((done) => done(settle(result)));
       const fail = (error: unknown): Promise<void> =>
         this.withdraw(error).then((isRecovered) => (isRecovered ? resolve(this.standIn) : reject(error as Error)));
       this.listen((result): void => void wait(result).then(resolve, fail), reject);

@@ -190,10 +190,10 @@ function sendInPlace(
       void late.withdraw(error).then((isRecovered) => (isRecovered ? resolve() : reject(error)));
     }
   };
-  quiet.add(isFirst ? runNow(message, run) : { ...message, run, caller: { resolve, reject, mayDropError } });
+  quiet.add(isFirst ? runNow(message, run) : { run, caller: { resolve, reject, mayDropError }, ...message });
   if (call.isBlock !== true && bus.forward !== undefined) return bus.forward(late);
   if (!hasMethod(result, 'then')) return result;
-  const promise = late.toPromise((sent) => sent);
+  const promise = late.toPromise();
   const { publisherCall } = message.frame;
   if (publisherCall !== undefined && bus.isSynchronous === true) {
     const noteBuffered = (): void => void (publisherCall.isBuffered = true);
@@ -260,5 +260,5 @@ function sendFirst(quiet: Quiet, given: Unsent, standIn: unknown, send: (onSent?
   quiet.add({ ...message, run, caller: { resolve, reject: resolve } });
   if (!(result instanceof Promise)) return result;
   result.catch((): undefined => undefined);
-  return late.toPromise((sent) => sent);
+  return late.toPromise();
 }

@@ -40,9 +40,21 @@ const clock = /\b(?:(?:now|transaction_timestamp) ?\(|current_time(?:stamp)?\b|l
 
 /** Tells what a statement, or several in one string, means for a transaction. In doubt it is `apart`. */
 export function classify(text: string, values: unknown, dialect: Dialect): Statement {
-  const statement = { ...classifyAll(text, values, dialect), subject: text };
+  const statement = known[dialect].get(text) ?? classifyNew(text, values, dialect);
   const isTraced = currentTrace() !== undefined && /^(?:read|write|apart)$/.test(statement.kind);
   return isTraced && !/^\s*release\b/i.test(text) ? { ...statement, text: withoutValues(text, dialect) } : statement;
+}
+
+/** A service repeats a few texts, unless its library puts the values into them. */
+const known = { postgresql: new Map<string, Statement>(), mysql: new Map<string, Statement>() };
+const cacheLimits = { texts: 500, length: 5_000 };
+
+function classifyNew(text: string, values: unknown, dialect: Dialect): Statement {
+  const statement = { subject: text, ...classifyAll(text, values, dialect) };
+  const dependsOnValues = /set_config/i.test(text);
+  if (known[dialect].size >= cacheLimits.texts) known[dialect].clear();
+  if (text.length <= cacheLimits.length && !dependsOnValues) known[dialect].set(text, statement);
+  return statement;
 }
 
 /** Replaces literals and parameters with `?`, and a list of them with one. Drops comments. */

@@ -155,6 +155,9 @@ export const limits = {
   statementMs: 30_000,
 };
 
+/** The start of a chain of promises. */
+export const resolved: Promise<void> = Promise.resolve();
+
 export function ignore(): void {
   // Intentionally empty: the error is reported elsewhere, or does not matter.
 }

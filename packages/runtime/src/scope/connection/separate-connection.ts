@@ -70,14 +70,14 @@ export async function runUrgently(pool: Pool, work: Work, waitMs: number, isOneS
 
 async function runOn(connection: Connection, pool: Pool, work: Work, isOneStatement: boolean): Promise<void> {
   const needsTransaction = pool.dialect === 'mysql' && !isOneStatement && connection.resumeTransaction?.() !== true;
-  const run = async (): Promise<void> => {
-    if (needsTransaction) await connection.begin(await allowsReadCommitted(pool, connection));
+  const transact = async (): Promise<void> => {
+    await connection.begin(await allowsReadCommitted(pool, connection));
     await work(connection.handle);
-    if (needsTransaction) await connection.commit();
+    await connection.commit();
   };
   let isBroken = true;
   try {
-    isBroken = !(await endsInTime(run(), limits.statementMs, false));
+    isBroken = !(await endsInTime(needsTransaction ? transact() : work(connection.handle), limits.statementMs, false));
   } catch (error) {
     noteRefusedLevel(pool, error);
     // A missing table leaves the connection intact, and Knex logs each connection that it has to drop.
@@ -102,6 +102,13 @@ export function endsInTime(promise: Promise<unknown>, waitMs = limits.patienceMs
   return new Promise((resolve, reject) => {
     const timer = setTimeout(resolve, waitMs, false);
     if (!isRef) timer.unref();
-    void promise.then(() => resolve(true), reject).then(() => clearTimeout(timer));
+    const end = (settle: () => void): void => {
+      clearTimeout(timer);
+      settle();
+    };
+    promise.then(
+      () => end(() => resolve(true)),
+      (error: Error) => end(() => reject(error)),
+    );
   });
 }

@@ -35,7 +35,21 @@ export class Session {
     this.dialect = dialect;
   }
 
-  async run<T>(borrower: BorrowerSettings, statement: Statement, sql: Sql, send: () => Promise<T>): Promise<T> {
+  run<T>(borrower: BorrowerSettings, statement: Statement, sql: Sql, send: () => Promise<T>): Promise<T> {
+    const mayChange = statement.changes !== undefined || statement.isBareCall === true || this.holder !== null;
+    if (mayChange || this.defaults.size + borrower.values.size > 0)
+      return this.runWithSettings(borrower, statement, sql, send);
+    borrower.endsWithChange = false;
+    borrower.activeAt ??= performance.now();
+    return send();
+  }
+
+  private async runWithSettings<T>(
+    borrower: BorrowerSettings,
+    statement: Statement,
+    sql: Sql,
+    send: () => Promise<T>,
+  ): Promise<T> {
     const { kind, changes, isBareCall } = statement;
     const names = typeof changes === 'object' ? changes : [];
     // PostgreSQL takes no other statement between an error and the rollback.

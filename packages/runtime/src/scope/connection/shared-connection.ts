@@ -34,6 +34,7 @@ export class SharedConnection<Real extends Connection> {
   /** Oldest first. */
   readonly open: OpenTransaction[] = [];
   private connection: Promise<Real> | null = null;
+  private real: Real | null = null;
   private savepoints = 0;
   private lastBeforeWrite: Deferred | undefined;
 
@@ -51,12 +52,21 @@ export class SharedConnection<Real extends Connection> {
     return this.connection !== null;
   }
 
+  /** The connection, if it is there already. Each `await` that this saves counts, since async hooks make promises slow. */
+  get ready(): Real | null {
+    return this.connection === null ? null : this.real;
+  }
+
   connect(): Promise<Real> {
     if (this.connection !== null) return this.connection;
     const connection = outside(() => this.pool.acquire());
     this.isConnecting = true;
+    this.real = null;
     connection.then(
-      () => (this.isConnecting = false),
+      (real) => {
+        this.isConnecting = false;
+        if (this.connection === connection) this.real = real;
+      },
       () => {
         this.isConnecting = false;
         if (this.connection === connection) this.connection = null;
@@ -82,6 +92,7 @@ export class SharedConnection<Real extends Connection> {
   release(): void {
     const isBroken = this.isBroken || this.pool.hasHiddenHooks === true;
     this.isBroken = false;
+    if (this.connection === null) return;
     this.take(new BorrowerSettings())?.then((connection) => connection.release(isBroken), ignore);
   }
 
@@ -99,11 +110,13 @@ export class SharedConnection<Real extends Connection> {
 
   /** `start` replaces the scope's own BEGIN. */
   async begin(start?: () => Promise<unknown>): Promise<void> {
-    const connection = await this.connect();
-    await (start?.() ?? connection.begin(this.isReadCommitted)).catch((error: unknown) => {
+    const connection = this.ready ?? (await this.connect());
+    try {
+      await (start?.() ?? connection.begin(this.isReadCommitted));
+    } catch (error) {
       this.isBroken = true;
       throw error;
-    });
+    }
     this.hasBegun = true;
     traceTransaction(this.scope, true);
   }

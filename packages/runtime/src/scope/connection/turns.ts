@@ -3,12 +3,11 @@
 import { performance } from 'perf_hooks';
 import { clearTimeout, setTimeout } from 'timers';
 import { outside } from '../state/frames.js';
-import { ignore } from './pool.js';
 
 interface Turn {
   /** Returns how many milliseconds it still has to wait. */
   readonly delay: (now: number) => number;
-  readonly run: () => Promise<unknown>;
+  readonly run: () => void;
 }
 
 /** Lets the users of one connection take turns, in order of arrival. One that has to wait lets later ones pass. */
@@ -18,9 +17,11 @@ export class Turns {
   private timer: ReturnType<typeof setTimeout> | null = null;
 
   private readonly onFree: () => void;
+  private readonly onError: (() => void) | undefined;
 
-  /** `onFree` is called whenever the last turn has ended. */
-  constructor(onFree: () => void) {
+  /** `onFree` is called whenever the last turn has ended, and `onError` when one has failed. */
+  constructor(onFree: () => void, onError?: () => void) {
+    this.onError = onError;
     this.onFree = onFree;
   }
 
@@ -28,16 +29,32 @@ export class Turns {
     return !this.isTaken && this.waiting.size === 0;
   }
 
-  take<T>(work: () => Promise<T>, delay: Turn['delay'] = () => 0): Promise<T> {
+  take<T>(work: () => Promise<T>, delay?: Turn['delay']): Promise<T> {
+    if (this.isFree && delay === undefined) return outside(() => this.run(work));
     return new Promise((resolve, reject) => {
-      this.waiting.add({ delay, run: () => work().then(resolve, reject) });
+      this.waiting.add({ delay: delay ?? (() => 0), run: (): void => void this.run(work).then(resolve, reject) });
       if (!this.isTaken) outside(() => this.next());
     });
+  }
+
+  private run<T>(work: () => Promise<T>): Promise<T> {
+    this.isTaken = true;
+    const end = (): void => {
+      this.isTaken = false;
+      this.next();
+    };
+    const result = work();
+    result.then(end, () => {
+      this.onError?.();
+      end();
+    });
+    return result;
   }
 
   private next(): void {
     if (this.timer !== null) clearTimeout(this.timer);
     this.timer = null;
+    if (this.waiting.size === 0) return this.onFree();
     const now = performance.now();
     let soonest = Infinity;
     for (const turn of this.waiting) {
@@ -51,10 +68,6 @@ export class Turns {
 
   private start(turn: Turn): void {
     this.waiting.delete(turn);
-    this.isTaken = true;
-    turn.run().then(() => {
-      this.isTaken = false;
-      this.next();
-    }, ignore);
+    turn.run();
   }
 }

@@ -15,6 +15,8 @@ const limits = {
   /** Once a line is known, one in this many is watched, since another line may be the more frequent one. */
   sample: 101,
   stacks: 1_000,
+  /** How many of a scope's calls of `commitSoFar` get a stack. */
+  calls: 5,
 };
 
 /** What is known of the holds of one handler. */
@@ -25,13 +27,20 @@ interface Watch {
   /** The line that last caused an early commit, by its reason. Empty if none was found. */
   readonly causes: Map<string, string>;
   hasLine: boolean;
+  callsLeft: number;
 }
 
 const watches = new Map<string, Watch>();
 
 function getWatch(scope: Scope): Watch {
   const key = `${nameOf(scope)} ${scope.options.origin?.site ?? ''}`;
-  const watch = watches.get(key) ?? { holds: 0, left: 0, causes: new Map<string, string>(), hasLine: false };
+  const watch = watches.get(key) ?? {
+    holds: 0,
+    left: 0,
+    causes: new Map<string, string>(),
+    hasLine: false,
+    callsLeft: limits.calls,
+  };
   watches.set(key, watch);
   return watch;
 }
@@ -60,6 +69,12 @@ export class CallLines {
         this.stacks.push(captureStack());
     };
     this.hook = createHook({ init }).enable();
+  }
+
+  /** The stack of `commitSoFar` shows its line, so that needs no watch. */
+  noteCommitCall(): void {
+    const watch = getWatch(this.scope);
+    if (watch.callsLeft-- > 0) this.stacks.push(captureStack());
   }
 
   clear(): void {

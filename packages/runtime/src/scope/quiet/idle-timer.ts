@@ -11,6 +11,7 @@ import { outside } from '../state/frames.js';
 export class Backstop {
   private timer: ReturnType<typeof setTimeout> | null = null;
   private ticksLeft = 0;
+  private isTicking = false;
 
   /** Identifies the running count of `hurry`. */
   private count: object | null = null;
@@ -23,8 +24,11 @@ export class Backstop {
 
   /** `idleMs` replaces the ticks. */
   restart(idleMs: number | undefined): void {
-    this.stop();
+    const canKeepTimer = idleMs === undefined && this.isTicking && this.timer !== null && this.count === null;
     this.ticksLeft = idleMs === undefined ? limits.idleTicks : 1;
+    if (canKeepTimer) return;
+    this.stop();
+    this.isTicking = idleMs === undefined;
     if (idleMs !== Infinity) this.timer = outside(() => setTimeout(() => this.tick(), idleMs ?? 1));
   }
 

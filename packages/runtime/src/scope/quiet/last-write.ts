@@ -13,6 +13,8 @@ export class LastWrite {
   doubt: Failure | null = null;
   /** Set in the state "lost", which is final. */
   loss: Failure | null = null;
+  /** Set if the code may take the loss for a failed send, and undo a write that never committed. */
+  refusesWrites = false;
   private exists = false;
   private isLossUnseen = false;
 
@@ -26,9 +28,9 @@ export class LastWrite {
     this.isLossUnseen = true;
   }
 
-  /** Throws the error of a loss that the code has not been told of. */
+  /** Called before a write. Throws the error of a loss that the code has not been told of, or may have mistaken. */
   throwUnseenLoss(): void {
-    if (!this.isLossUnseen) return;
+    if (!this.isLossUnseen && !this.refusesWrites) return;
     this.isLossUnseen = false;
     throw this.loss?.error;
   }

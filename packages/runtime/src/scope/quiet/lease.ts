@@ -1,9 +1,10 @@
 // Handles one pool checkout in a quiet scope. It runs the borrower's statements on the scope's connection, and moves
 // the borrower to a real connection when they cannot share that.
 
+import { now } from '../../common/real-timers.js';
 import type { EarlyReason } from '../../telemetry/scope-reports.js';
 import type { Loan, PoolScope } from '../connection/pool-scope.js';
-import { Answer, ignore } from '../connection/pool.js';
+import { Answer, ignore, limits, resolved } from '../connection/pool.js';
 import type { Connection, Send, Statement } from '../connection/pool.js';
 import { BorrowerSettings } from '../connection/session.js';
 import type { SharedConnection } from '../connection/shared-connection.js';
@@ -41,7 +42,7 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
   private apart: Promise<Real> | null = null;
   /** On MySQL, SET TRANSACTION precedes its BEGIN. */
   private held: { readonly modes: string; readonly send: Send<Real, unknown> }[] = [];
-  private last: Promise<unknown> = Promise.resolve();
+  private last: Promise<unknown> = resolved;
   private running = 0;
   private isReleased = false;
   /** Ends the wait for the statement that may time out. */
@@ -102,7 +103,9 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
       if (sending !== null) await sending;
       const { own } = lender;
       if (own !== null && (own.holder ??= this) === this) return this.runInside(own, statement, send, guest);
-      const result = own === null ? await lender.inTurn(() => this.share(statement, send, guest !== null)) : leaves;
+      const queuedAt = now();
+      const share = (): Promise<T | Answer | typeof leaves> => this.share(statement, send, guest !== null, queuedAt);
+      const result = own === null ? await lender.inTurn(share) : leaves;
       if (result !== leaves) return result;
       lender.takeBack(this);
     }
@@ -116,15 +119,19 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
     statement: Statement,
     send: Send<Real, T>,
     isGuest: boolean,
+    queuedAt: number,
   ): Promise<T | Answer | typeof leaves> {
     const { lender, shared } = this;
     const { kind, modes = '' } = statement;
     if (lender.own !== null) return leaves;
+    // Slow reads that ran side by side without a scope must not add up.
+    const isOverdue = kind === 'read' && now() - queuedAt > limits.queuedMs;
     const check = findRunningJoinCheck();
     if (check !== null) await check;
     if (kind === 'write' || kind === 'begin') lender.throwUnseenLoss();
-    const isForeign = isGuest || !lender.isOpen || (await shared.connect()).resumeTransaction?.() === true;
-    const reason = isForeign ? 'connection' : this.reasonToLeave(statement);
+    const isForeign =
+      isGuest || !lender.isOpen || (shared.ready ?? (await shared.connect())).resumeTransaction?.() === true;
+    const reason = isForeign ? 'connection' : (this.reasonToLeave(statement) ?? (isOverdue ? 'length' : null));
     if (reason !== null) {
       await lender.commit(lender.isOpen ? reason : 'scope-end');
       if (!this.isShutOut) this.apart = shared.take(this.settings);

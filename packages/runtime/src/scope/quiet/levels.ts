@@ -26,10 +26,10 @@ export async function runLevel<T>({ scope, options, parent }: Frame, work: () =>
   }
 }
 
-async function leave(scope: ScopeWithLevels): Promise<void> {
+function leave(scope: ScopeWithLevels): Promise<void> | undefined {
   const { running, hasReturned } = scope.quiet;
   if (running.length === 0 && scope.pending.size === 0) scope.isOpen = false;
-  await findQuiet(scope)?.endLevel(hasReturned);
+  return findQuiet(scope)?.endLevel(hasReturned);
 }
 
 /** Keeps the scope open until a promise has settled. Returns a new one, so that a rejection which nobody handles is still reported. */
@@ -40,7 +40,7 @@ export function keepOpen<T>(scope: ScopeWithLevels, work: T): T {
   const result: unknown = promise.finally(() => {
     scope.pending.delete(promise);
     if (scope.quiet.hasReturned)
-      leave(scope).catch((error: unknown) => log.error('work that outlived its scope has failed.', error));
+      leave(scope)?.catch((error: unknown) => log.error('work that outlived its scope has failed.', error));
   });
   return result as T;
 }

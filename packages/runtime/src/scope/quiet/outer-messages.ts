@@ -2,7 +2,7 @@
 import type { Runner } from '../../store/run.js';
 import { isConflict } from '../../store/shared/database-errors.js';
 import type { OuterTransaction } from '../connection/outer-transaction.js';
-import { ignore } from '../connection/pool.js';
+import { ignore, resolved } from '../connection/pool.js';
 import type { Pool, Statement } from '../connection/pool.js';
 import { notesIn } from '../connection/separate-connection.js';
 import type { Work } from '../connection/separate-connection.js';
@@ -15,7 +15,7 @@ export function endsTransaction({ dialect }: Pool, error: unknown): boolean {
 
 export class QuietOuter {
   /** Resolves when the statements of the outbox have ended. Those of the code must not come between. */
-  idle: Promise<unknown> = Promise.resolve();
+  idle: Promise<unknown> = resolved;
   private written: OuterTransaction | null = null;
   /** Whether the work has begun each transaction itself. */
   private readonly isOwn = new WeakMap<OuterTransaction, boolean>();

@@ -15,7 +15,7 @@ import type { EarlyReason } from '../../telemetry/scope-reports.js';
 import { watchOwner } from '../connection/outer-transaction.js';
 import type { OuterTransaction } from '../connection/outer-transaction.js';
 import type { Borrowed, PoolScope } from '../connection/pool-scope.js';
-import { ignore, limits } from '../connection/pool.js';
+import { ignore, limits, resolved } from '../connection/pool.js';
 import type { Connection, Pool, Statement } from '../connection/pool.js';
 import { endsInTime, findProcessPool, notesIn, runAlone, runAloneInTime } from '../connection/separate-connection.js';
 import type { Work } from '../connection/separate-connection.js';
@@ -65,7 +65,11 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   // Who uses the scope's connection.
   private readonly leases = new Set<object>();
-  private readonly turns = new Turns(() => this.onFree());
+  /** Only a statement of the code rejects, and so tells it of a loss. */
+  private readonly turns = new Turns(
+    () => this.onFree(),
+    () => this.output.forgetLoss(),
+  );
   private readonly backstop = new Backstop((reason) => this.onIdle(reason));
   /** A transaction has begun beside other work, so nothing tells which of the two a message belongs to. */
   private isParallel = false;
@@ -129,10 +133,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   inTurn<T>(work: () => Promise<T>): Promise<T> {
     this.backstop.stop();
-    const result = this.turns.take(work);
-    // Only a statement of the code rejects, and so tells it of a loss.
-    result.catch(() => this.output.forgetLoss());
-    return result;
+    return this.turns.take(work);
   }
 
   borrow<Real extends Connection>(pool: Pool<Real>, beforeRelease?: () => void): Borrowed<Real> | null {
@@ -310,7 +311,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   private requestCommit(isSynchronous = false): void {
     const commit = this.inTurn(async () => {
       if (this.waiting.isEmpty) return;
-      await (isSynchronous ? nextTurn() : Promise.resolve());
+      await (isSynchronous ? nextTurn() : resolved);
       await this.commit('earlier-message').catch(ignore);
     });
     this.waiting.trackRequest(commit);
@@ -339,6 +340,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   private rejectPublishes(messages: readonly QuietMessage[], error: unknown): void {
     for (const { caller } of messages) caller?.reject(error);
+    this.lastWrite.refusesWrites ||= messages.some(({ frame }) => frame.options.withdraw === true);
     if (messages.some(({ caller, mode }) => caller !== undefined && mode !== 'unawaited')) this.output.forgetLoss();
   }
 
@@ -369,13 +371,17 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   /** Runs statements of the outbox where the last write is. Resolves to their error. */
-  private async runAndCommit(
+  private runAndCommit(work: Work | null, outer: OuterTransaction | null): Promise<{ readonly error: unknown } | null> {
+    const transaction = this.quietTransaction;
+    return transaction?.isOpen === true && outer === null ? transaction.commit(work) : this.runUnheld(work, outer);
+  }
+
+  private async runUnheld(
     work: Work | null,
     outer: OuterTransaction | null,
   ): Promise<{ readonly error: unknown } | null> {
     const transaction = this.quietTransaction;
     const { pool } = this.lastWrite;
-    if (transaction?.isOpen === true && outer === null) return transaction.commit(work);
     if (work === null || pool === null) return null;
     const shared = this.own === null && transaction?.shared.pool === pool ? transaction.shared : null;
     try {
@@ -459,6 +465,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   async commitSoFar(): Promise<void> {
     const site = isTracing() ? findOrigin(findOrigin).site : '';
+    if (this.hasBegun) this.output.lines.noteCommitCall();
     if (this.isUncommitted || !this.turns.isFree) await this.commitInTurn('outside-call', site);
     await this.finishSends();
   }
@@ -469,7 +476,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   private async finishSends(): Promise<void> {
-    await this.outer.idle;
+    if (this.outer.idle !== resolved) await this.outer.idle;
     if (this.waiting.requestedCommit !== null || this.sends.made !== null) await this.settle();
     const { queued } = this.sends;
     if (queued !== null) await queued;

@@ -65,13 +65,17 @@ export class QuietTransaction<Real extends Connection> {
   }
 
   /** Runs a statement that the original code would commit by itself. */
-  async run<T>(statement: Statement, send: Send<Real, T>): Promise<T> {
+  run<T>(statement: Statement, send: Send<Real, T>): Promise<T> {
     const reason = this.isOpen ? this.findReasonToCommit(statement) : 'none';
-    if (reason !== 'none') await this.scope.commit(reason === 'write' ? null : reason);
-    const connection = await this.shared.connect();
-    const { output } = this.scope;
-    const wait = findTableWait(statement, this.shared.pool, output.hold);
-    if (wait !== null) await wait;
+    if (reason !== 'none')
+      return this.scope.commit(reason === 'write' ? null : reason).then(() => this.run(statement, send));
+    const connection = this.shared.ready;
+    if (connection === null) return this.shared.connect().then(() => this.run(statement, send));
+    const wait = findTableWait(statement, this.shared.pool, this.scope.output.hold);
+    return wait?.then(() => this.runOn(connection, statement, send)) ?? this.runOn(connection, statement, send);
+  }
+
+  private runOn<T>(connection: Real, statement: Statement, send: Send<Real, T>): Promise<T> {
     if (this.isOpen) return this.read(statement, connection, send);
     if (isWrite(statement)) return this.write(statement, connection, send);
     return statement.mayTimeOut === true ? this.sendAlone(statement, connection, send) : send(connection);
@@ -109,7 +113,8 @@ export class QuietTransaction<Real extends Connection> {
     this.hasSnapshot ||= !this.isReadCommitted;
     if (dialect === 'mysql') withoutReads.set(nameOf(this.shared.scope), -Infinity);
     try {
-      if (dialect === 'postgresql' && !this.hasSavepoint) await this.setSavepoint(connection);
+      if (dialect === 'postgresql' && !this.hasSavepoint) await connection.sql?.control([savepoint]);
+      this.hasSavepoint = true;
       const result = await this.sendInTransaction(statement, connection, send);
       // The error of a later read must not undo a setting.
       if (statement.changes !== undefined) this.hasSavepoint = false;
@@ -156,18 +161,6 @@ export class QuietTransaction<Real extends Connection> {
     send: Send<Real, T>,
     traits: Traits | null,
   ): Promise<T> {
-    await this.begin(statement, connection, traits);
-    try {
-      const result = await this.sendInTransaction(statement, connection, send);
-      await this.keep(connection, traits?.hasDeferrable === true, statement.tables ?? []);
-      return result;
-    } catch (error) {
-      await this.endAfter(statement, error);
-      throw error;
-    }
-  }
-
-  private async begin(statement: Statement, connection: Real, traits: Traits | null): Promise<void> {
     const { shared } = this;
     const isMysql = shared.pool.dialect === 'mysql';
     // MySQL locks the rows that a write reads only above READ COMMITTED.
@@ -175,7 +168,17 @@ export class QuietTransaction<Real extends Connection> {
     shared.isReadCommitted = wantsReadCommitted && (await allowsReadCommitted(shared.pool, connection));
     this.hasSnapshot = traits?.level === 'repeatable read';
     this.isReadCommitted = shared.isReadCommitted || !isMysql;
-    return shared.begin();
+    await shared.begin();
+    try {
+      const result = await this.sendInTransaction(statement, connection, send);
+      const mustCheck = traits?.hasDeferrable === true;
+      if (mustCheck) await connection.sql?.control([checkConstraints, savepoint]);
+      this.keep(mustCheck, statement.tables ?? []);
+      return result;
+    } catch (error) {
+      await this.endAfter(statement, error);
+      throw error;
+    }
   }
 
   /**
@@ -202,29 +205,27 @@ export class QuietTransaction<Real extends Connection> {
   }
 
   /** Restores local settings after the statement, as its autocommit would have done. */
-  private async sendInTransaction<T>({ settings }: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
-    const before = settings === undefined ? null : await this.shared.readSettings(settings);
-    const result = await send(connection);
-    if (before !== null) await this.shared.restoreSettings(before);
-    return result;
+  private sendInTransaction<T>({ settings }: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
+    if (settings === undefined) return send(connection);
+    return this.shared.readSettings(settings).then(async (before) => {
+      const result = await send(connection);
+      await this.shared.restoreSettings(before);
+      return result;
+    });
   }
 
-  private async keep(connection: Real, mustCheck: boolean, tables: readonly string[]): Promise<void> {
-    this.hasSavepoint = false;
-    if (mustCheck) await this.setSavepoint(connection, [checkConstraints]);
+  private keep(hasSavepoint: boolean, tables: readonly string[]): void {
+    this.hasSavepoint = hasSavepoint;
     this.isOpen = true;
     this.reads = 0;
     this.scope.output.begin(tables);
   }
 
-  private async setSavepoint({ sql }: Real, before: readonly string[] = []): Promise<void> {
-    await sql?.control([...before, savepoint]);
-    this.hasSavepoint = true;
-  }
-
   /** Takes over a transaction opened by the handler in place of its commit. Rejects if that commit would have failed. */
   async adopt(own: Adopted): Promise<void> {
-    await this.keep(await this.shared.connect(), this.shared.pool.dialect === 'postgresql', Array.from(own.tables));
+    const mustCheck = this.shared.pool.dialect === 'postgresql';
+    if (mustCheck) await (await this.shared.connect()).sql?.control([checkConstraints, savepoint]);
+    this.keep(mustCheck, Array.from(own.tables));
     this.isReadCommitted = own.isReadCommitted;
     this.hasSnapshot = own.hasSnapshot;
   }
@@ -273,13 +274,13 @@ export class QuietTransaction<Real extends Connection> {
 
   /** With pg, it commits in the same round trip. If that commit fails, the savepoint is gone, so the loss is noticed. */
   private async tryLast(last: Work): Promise<{ readonly error: unknown } | null> {
-    const connection = await this.shared.connect();
+    const connection = this.shared.ready ?? (await this.shared.connect());
     const handle = this.shared.session.handleOf(connection);
     const commitWith = handle === connection.handle ? (connection.findBatchCommit?.() ?? null) : null;
     const first = this.hasSavepoint ? [lockTimeout()] : [savepoint, lockTimeout()];
-    let statements: readonly Batched[] = [];
+    const statements: Batched[] = [];
     try {
-      if (commitWith !== null) statements = await collect(last);
+      if (commitWith !== null) await last(collectInto(statements));
     } catch (error) {
       // Nothing has reached the database.
       return { error };
@@ -323,17 +324,15 @@ function isRefusal(error: unknown): boolean {
   return !hasTimedOut && !/Network|ServerSelection|Timeout|Abort/.test(String(propertyOf(error, 'name')));
 }
 
-/** Returns the statements that `work` would run. It must not depend on their results. */
-async function collect(work: Work): Promise<readonly Batched[]> {
-  const statements: Batched[] = [];
+/** Returns a handle that only lists its statements, for work that does not depend on their results. */
+function collectInto(statements: Batched[]): Connection['handle'] {
   const runner: unknown = {
     runStatement(text: string, values: readonly unknown[]): Promise<unknown> {
       statements.push({ text, values });
       return Promise.resolve({ rows: [], affected: 0 });
     },
   };
-  await work(runner as Connection['handle']);
-  return statements;
+  return runner as Connection['handle'];
 }
 
 export function isWrite({ kind, callsBuiltIns }: Statement): boolean {

@@ -14,7 +14,8 @@ const platformVariables = [
   '__OW_API_HOST',
 ];
 
-const patienceMs = 1_000;
+/** @internal */
+export const markLimit = { ms: 1_000 };
 let isServerless: boolean | undefined;
 
 export function mayBeFrozen(): boolean {
@@ -23,7 +24,7 @@ export function mayBeFrozen(): boolean {
 
 /** Resolves when the send of each row is recorded or has failed, and after a second at the latest. */
 export async function waitForMarks(rows: readonly { readonly id: string }[]): Promise<void> {
-  const until = now() + patienceMs;
+  const until = now() + markLimit.ms;
   // Only recovery keeps track of single rows.
   const isUnmarked = ({ id }: { readonly id: string }): boolean => (findRecovery() ? heldRows.has(id) : hasNotes());
   while (rows.some(isUnmarked) && now() < until) await new Promise((resolve) => setTimeout(resolve, 1));

@@ -92,10 +92,11 @@ async function write(database: object, queue: string[], transact: Transact, mayG
       const others = ids.filter((id) => !repeatedRows.has(id));
       await writeNotes(others, transact);
       for (const id of others) heldRows.delete(id);
-      await requestCopies(
-        ids.filter((id) => repeatedRows.has(id)),
-        transact,
-      );
+      if (others.length < ids.length)
+        await requestCopies(
+          ids.filter((id) => repeatedRows.has(id)),
+          transact,
+        );
     } catch (error) {
       const held = ids.filter((id) => heldRows.has(id));
       if (held.length > 0) findRecovery()?.retry(() => noteSent(database, held, transact));

@@ -7,7 +7,7 @@ import type { Frame } from './scope.js';
 export interface NotedRow extends OutboxRow {
   /** Repeated here, because the row type of an older outbox lacks it. */
   readonly delivery?: string;
-  readonly commitNote?: CommitNote;
+  readonly commitNote?: CommitNote | undefined;
 }
 
 /** Why a row commits without a write. */
@@ -31,13 +31,18 @@ export function addCommitNote(
     ...(separation === null ? {} : { reason: separation.reason }),
     ...(separation?.cause ? { at: toRelative(separation.cause) } : {}),
   };
-  return rows.map((row) => ({ ...row, commitNote }));
+  return rows.map((row) => ({ commitNote, ...row }));
 }
 
 /** Moves the note into `delivery`, where every release ignores a field that it does not know. */
-export function embedCommitNote({ commitNote, ...row }: NotedRow): NotedRow {
+export function embedCommitNote(row: NotedRow): NotedRow {
+  const { commitNote } = row;
   if (commitNote === undefined || row.delivery === undefined) return row;
-  return { ...row, delivery: `${row.delivery.slice(0, -1)},"commitNote":${JSON.stringify(commitNote)}}` };
+  return {
+    ...row,
+    commitNote: undefined,
+    delivery: `${row.delivery.slice(0, -1)},"commitNote":${JSON.stringify(commitNote)}}`,
+  };
 }
 
 function toRelative(site: string): string {

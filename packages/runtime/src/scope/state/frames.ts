@@ -46,6 +46,7 @@ export function runIn<T>(frame: Frame, work: () => T): T {
 
 /** Runs a call in no scope. A socket or timer keeps the context that it was made in. */
 export function outside<T>(call: () => T): T {
+  if (frames.getStore() === undefined) return inTrace(undefined, call);
   return frames.run(undefined as unknown as Frame, () => inTrace(undefined, call));
 }
 

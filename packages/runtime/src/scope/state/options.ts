@@ -124,5 +124,5 @@ export function toScopeOptions(
   options: HandlerOptions,
 ): QuietScopeOptions {
   const events = ([] as CapturedRoute[]).concat(routes);
-  return { ...options, stage, events, quiet: true, recover: options.withdraw !== true };
+  return Object.assign({}, options, { stage, events, quiet: true as const, recover: options.withdraw !== true });
 }

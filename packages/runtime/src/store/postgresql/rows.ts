@@ -34,12 +34,13 @@ export async function insertRows(transaction: Handle, rows: readonly OutboxRow[]
 
 /** Inserts the rows in their order, in one statement. */
 async function insertBatch(transaction: Handle, given: readonly OutboxRow[]): Promise<void> {
-  const rows = given.map((each) => ({
-    ...each,
-    traceparent: traceValues(each)[0] ?? null,
-    payload: toJsonb(each.payload),
-    delivery: each.delivery && toJsonb(each.delivery),
-  }));
+  const rows = given.map((each) =>
+    Object.assign({}, each, {
+      traceparent: traceValues(each)[0] ?? null,
+      payload: toJsonb(each.payload),
+      delivery: each.delivery && toJsonb(each.delivery),
+    }),
+  );
   const [row] = rows;
   if (rows.some(({ delivery }) => delivery !== undefined)) {
     await run(transaction, insertCaptured(), [JSON.stringify(rows)]);
