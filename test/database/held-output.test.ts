@@ -220,6 +220,28 @@ describe.skipIf(!postgres.available)('held output', { timeout: 60_000 }, () => {
     expect((await reading).rowCount).toBe(1);
   });
 
+  it('makes no call of afterCommit while a lost write is still being rolled back', async () => {
+    const db = kit.runtime.join(new (kit.runtime.load('pg').Pool)({ connectionString: kit.database.url }));
+    onTestFinished(() => db.end());
+    db.on('connect', (client) => {
+      const query = client.query.bind(client);
+      const spoilt = { COMMIT: 'SELECT 1 / 0', ROLLBACK: 'ROLLBACK; SELECT stall()' };
+      client.query = (text, ...rest) => query(spoilt[text] ?? text, ...rest);
+    });
+    const [peer, acknowledge] = [await connectPeer(String), vi.fn()];
+    await stall();
+
+    const handler = scope(async () => {
+      await insert('a', db);
+      await (peer.socket.write('unseen'), peer.seen);
+      kit.runtime.afterCommit(acknowledge, 'unawaited');
+      await resume();
+    });
+
+    await expect(handler).rejects.toThrow('division by zero');
+    expect(acknowledge).not.toHaveBeenCalled();
+  });
+
   it('frees the table from a commit that goes on hanging', async () => {
     setLimits({ tableMs: 100, briefMs: 10 });
     const read = inOtherRequest(() => find('a').finally(resume));

@@ -156,16 +156,20 @@ describe.skipIf(!mongo.available)('a quiet scope on MongoDB', () => {
   });
 
   it('lets a connection open during a hold, since the commit may need it', async () => {
-    const other = new (kit.runtime.load('mongodb').MongoClient)(kit.database.url);
-    await kit
-      .scope(
-        () =>
-          addOne()
-            .then(() => other.connect())
-            .then(() => kit.publish('a')),
-        quiet,
-      )
-      .finally(() => other.close());
+    const client = kit.runtime.join(
+      new (kit.runtime.load('mongodb').MongoClient)(kit.database.url, { maxIdleTimeMS: 1 }),
+    );
+    let opened = 0;
+    const work = async () => {
+      await client.db().collection('items').insertOne({ _id: 'a' });
+      client.on('connectionReady', () => (opened += 1));
+      await new Promise((resolve) => setTimeout(resolve, 10));
+      await client.db().collection('parts').find().toArray();
+      kit.publish('a');
+    };
+    await client.connect();
+    await kit.scope(work, { ...quiet, idleMs: Infinity }).finally(() => client.close());
+    expect(opened).toBeGreaterThan(0);
     expect([kit.sent, kit.earlyCommits()]).toEqual([['a'], 0]);
   });
 

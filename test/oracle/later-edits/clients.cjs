@@ -19,11 +19,20 @@ function inOtherRequest(work) {
   return (notice) => request.runInAsyncScope(() => Promise.resolve(notice).then(work));
 }
 
+/** A client that batches would pass a handler's output on in another's context, where it is not held. So each of four requests has its own. */
+async function forEachRequest(connect) {
+  const clients = await Promise.all([0, 1, 2, 3].map(connect));
+  return (notice) => clients[/(\d+)~/.exec(notice)[1] % 4];
+}
+
 /** `count` and `countInScope` read on the service's own pool. `report` takes what they have found. */
 exports.connectClients = async function connectClients({ ports, count, countInScope, report }) {
-  const [redis, pipelined] = [new Redis(REDIS_URL), new Redis(REDIS_URL, { enableAutoPipelining: true })];
-  const nodeRedis = await createClient({ url: REDIS_URL }).connect();
-  const channel = await (await amqplib.connect(AMQP_URL, { noDelay: true })).createConfirmChannel();
+  const redis = new Redis(REDIS_URL);
+  const pipelined = await forEachRequest(() => new Redis(REDIS_URL, { enableAutoPipelining: true }));
+  const nodeRedis = await forEachRequest(() => createClient({ url: REDIS_URL }).connect());
+  const channel = await forEachRequest(async () =>
+    (await amqplib.connect(AMQP_URL, { noDelay: true })).createConfirmChannel(),
+  );
   const kafka = new Kafka({ brokers: [KAFKA_BROKER], logLevel: logLevel.NOTHING });
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
   await producer.connect();
@@ -42,13 +51,11 @@ exports.connectClients = async function connectClients({ ports, count, countInSc
     http2Headers: (notice) => once(session.request({ ':path': toPath(notice) }).resume(), 'close'),
     http2Body: (notice) => once(session.request({ ':method': 'POST' }).end(notice).resume(), 'close'),
     ioredis: (notice) => redis.publish(name, notice),
-    pipelined: (notice) => pipelined.publish(name, notice),
-    nodeRedis: (notice) => nodeRedis.publish(name, notice),
-    amqplib: (notice) => new Promise((resolve) => channel.sendToQueue(name, Buffer.from(notice), {}, resolve)),
+    pipelined: (notice) => pipelined(notice).publish(name, notice),
+    nodeRedis: (notice) => nodeRedis(notice).publish(name, notice),
+    amqplib: (notice) => new Promise((resolve) => channel(notice).sendToQueue(name, Buffer.from(notice), {}, resolve)),
     kafkajs: (notice) => producer.send({ topic: name, messages: [{ value: notice }] }),
     ws: (notice) => new Promise((resolve) => socket.send(notice, resolve)),
-    batcher: inOtherRequest((notice) => new Promise(setImmediate).then(() => redis.publish(name, notice))),
-    wakeSender: inOtherRequest((notice) => redis.publish(name, notice)),
     wakeReader: lookWith(count),
     wakeScope: lookWith(countInScope),
   };

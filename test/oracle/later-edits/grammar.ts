@@ -102,7 +102,7 @@ export const calls = [
     'kafkajs',
     'ws',
   ],
-  ...['batcher', 'wakeSender', 'wakeReader', 'wakeScope'],
+  ...['wakeReader', 'wakeScope'],
 ];
 
 export function drawEdit(seed, stack) {

@@ -58,6 +58,11 @@ interface Queued {
   reject(error: unknown): void;
 }
 
+interface BatchWait {
+  readonly parts: unknown[];
+  readonly all: Promise<unknown>;
+}
+
 class PrismaPool implements Pool<PrismaConnection> {
   readonly dialect: 'postgresql' | 'mysql';
   readonly isInterchangeable = true;
@@ -70,7 +75,7 @@ class PrismaPool implements Pool<PrismaConnection> {
   private readonly outers = new Map<unknown, OuterTransaction>();
   private readonly depths = new Map<unknown, number>();
   private readonly batches = new Map<unknown, Queued[]>();
-  private readonly batchWaits = new Map<unknown, Promise<void> | null>();
+  private readonly batchWaits = new Map<unknown, BatchWait>();
   private count = 0;
 
   private readonly client: Internals;
@@ -88,19 +93,27 @@ class PrismaPool implements Pool<PrismaConnection> {
     this.control = client._engine.transaction.bind(client._engine);
   }
 
-  /** The requests of a batch share one transaction only if they start in one tick, so all wait like the first. */
-  private findWait(request: Request): Promise<void> | null {
+  /** The requests of a batch share one transaction only if they start in one tick, so all wait for what any of them does. */
+  private findWait(request: Request): Promise<unknown> | null {
     const { transaction } = request;
+    if (!isHolding() && !this.batchWaits.has(transaction?.id)) return null;
     // An interactive transaction has a connection and a time limit.
     const mayTimeOut = transaction?.kind === 'itx';
-    const find = (): Promise<void> | null =>
-      isHolding() ? findTableWait({ ...statementOf(request, this.dialect), mayTimeOut }, null) : null;
-    if (transaction?.kind !== 'batch') return find();
-    if (!this.batchWaits.has(transaction.id)) {
-      this.batchWaits.set(transaction.id, find());
-      process.nextTick(() => this.batchWaits.delete(transaction.id));
-    }
-    return this.batchWaits.get(transaction.id) ?? null;
+    const wait = findTableWait({ ...statementOf(request, this.dialect), mayTimeOut }, null);
+    if (transaction?.kind !== 'batch') return wait;
+    const batch = this.batchWaits.get(transaction.id) ?? this.gatherWaits(transaction.id);
+    batch.parts.push(wait);
+    return batch.all;
+  }
+
+  private gatherWaits(id: unknown): BatchWait {
+    const parts: unknown[] = [];
+    const all = new Promise((resolve) => process.nextTick(resolve)).then(() => {
+      this.batchWaits.delete(id);
+      return Promise.all(parts);
+    });
+    this.batchWaits.set(id, { parts, all });
+    return { parts, all };
   }
 
   acquire(): Promise<PrismaConnection> {

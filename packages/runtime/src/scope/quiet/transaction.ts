@@ -250,8 +250,9 @@ export class QuietTransaction<Real extends Connection> {
     this.isOpen = false;
     this.shared.isBroken = true;
     this.scope.output.lose();
-    await this.shared.rollBack();
+    // The handler may go on during the rollback, and must not take its write for committed.
     this.scope.onLoss(error);
+    await this.shared.rollBack();
     return error;
   }
 
