@@ -27,7 +27,7 @@ import { askAboutCompensation } from '../shared/rules/compensating-catches.js';
 import { defer, isDeferrable } from '../shared/rules/deferral.js';
 import { checkExpectations } from '../shared/rules/expected-messages.js';
 import { handlerQuestionId } from '../shared/rules/plan-state.js';
-import { writeLimiters } from '../shared/rules/shared-limiters.js';
+import { writeLimiters } from '../shared/capture/shared-limiters.js';
 import { flowOf } from '../shared/trace/flow.js';
 import { indexOf } from '../shared/trace/step-index.js';
 import { replacesCallback, writeStoreAhead } from './after-commit.js';

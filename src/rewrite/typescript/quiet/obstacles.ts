@@ -17,7 +17,7 @@ import { checkCommit, checkSharedConnection } from '../shared/rules/own-transact
 import type { PlanState } from '../shared/rules/plan-state.js';
 import { checkForeignScopes } from '../shared/rules/pool-rules.js';
 import { checkDatabase, withPoolLibrary } from '../shared/rules/service-rules.js';
-import { findLimiterObstacle } from '../shared/rules/shared-limiters.js';
+import { findLimiterObstacle } from '../shared/capture/shared-limiters.js';
 import { listSharedPromises } from '../shared/rules/shared-promises.js';
 import { backgroundCalls } from '../shared/trace/background.js';
 import { commonFrameOf } from '../shared/trace/branches.js';

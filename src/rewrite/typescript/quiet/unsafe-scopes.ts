@@ -4,7 +4,7 @@ import { lineOf, type FunctionNode } from '../../../editing/ast.js';
 import type { Culprit, FaultCause, ScopeFault } from '../../engine/scope-faults.js';
 import { describe, fileOf } from '../shared/code/steps.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
-import { listSharedLimiters } from '../shared/rules/shared-limiters.js';
+import { listSharedLimiters } from '../shared/capture/shared-limiters.js';
 import { findWaitForJob } from './awaited-jobs.js';
 import { findStoredAhead, isEarlyPublish } from './early-publishes.js';
 import type { Send } from './sends.js';

@@ -6,7 +6,7 @@ import { onlyObserves } from '../shared/calls/observing-calls.js';
 import { effectOfCall, findPackage } from '../shared/calls/outside-effects.js';
 import { oncePerView, type Code } from '../shared/code/code.js';
 import type { ExternalStep } from '../shared/code/steps.js';
-import { startsWorker } from '../shared/rules/shared-limiters.js';
+import { startsWorker } from '../shared/capture/shared-limiters.js';
 import { parameterOf } from '../shared/values/function-values.js';
 import { calleeFunctions } from '../shared/values/origins.js';
 

@@ -32,7 +32,7 @@ import type { ScopeState } from '../edits/scope-edits.js';
 import { modeOf } from '../rules/deferral.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import { type SendMode, followsWrite } from '../rules/plan-state.js';
-import { writeLimiters } from '../rules/shared-limiters.js';
+import { writeLimiters } from '../capture/shared-limiters.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { flowOf, type Flow } from '../trace/flow.js';
 import { indexOf } from '../trace/step-index.js';

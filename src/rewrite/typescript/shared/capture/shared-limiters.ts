@@ -15,7 +15,7 @@ import type { ScopeState } from '../edits/scope-edits.js';
 import { indexOf } from '../trace/step-index.js';
 import { functionsOf, parameterOf } from '../values/function-values.js';
 import { calleeFunctions } from '../values/origins.js';
-import type { PlanState } from './plan-state.js';
+import type { PlanState } from '../rules/plan-state.js';
 
 /** Wraps each shared limiter that a scope reaches. Refuses a publish that a pool's worker makes. */
 export function writeLimiters(state: ScopeState): void {
