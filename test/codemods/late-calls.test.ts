@@ -13,6 +13,7 @@ const loanCache = new Map();
 let language = 'en';
 exports.choose = (chosen) => { language = chosen; };
 exports.find = (id) => loanCache.get(id);
+exports.mayRetry = (error) => error instanceof RangeError;
 function broadcast(id) { io.emit('lent', id); }
 function greet(id) {
   io.emit('greeted', id, language);
@@ -50,6 +51,10 @@ const cases: Record<string, readonly [between: string, protection: string, added
   usedMemory: ['loanCache.delete(id);\n  id = exports.find(id);', 'gap'],
   changingStart: ['remind();', 'gap'],
   keptPromise: ['flag.push(countLoans());', 'gap'],
+  keptCommand: ["flag.push(redis.del('free'));", 'gap'],
+  guardedAndComputed: ["flag && io.emit('lent', Date.now());", 'gap'],
+  translated: [`try { ${save} } catch { throw new kit.Failure(); }`, 'last-write'],
+  translatedAndTested: [`try { ${save} } catch { throw new RangeError(); }`, 'gap'],
   unknown: ['kit.settle(id);', 'conditional'],
   branch: ["if (flag) await fetch('/pay', { method: 'POST' });", 'conditional', 'commitSoFar'],
   exit: ['if (flag) return kit.refuse(id);', 'all-writes', 'commitSoFar'],

@@ -60,3 +60,13 @@ it('keeps a mend when outbox-only is undone, and takes it back with the scope', 
   expect(readHandler(root, file)).toBe(readHandler(ninthPackageRelease.folder, `originals/${file}`));
   expect(readText(root, file)).not.toContain('afterCommit');
 });
+
+it('names a scope that stores its message before the write', async () => {
+  const root = withoutTarball(copyProject({ release: ninthPackageRelease }));
+  editFile(root, file, (text) => text.replace(/( +await pool.query.*\n)(.*\n.*\n)/, '$2$1'));
+
+  expect((await runOk(root, ['update'])).reasons).toContainEqual({
+    code: 'unsafe-scope',
+    message: expect.stringMatching(/^'placeOrder' .* before its write.*--undo/),
+  });
+});

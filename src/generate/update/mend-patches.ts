@@ -1,4 +1,7 @@
 import type { ServiceConfig } from '../../core/config.js';
+import { invocation, shellWord } from '../../core/invocation.js';
+import type { Reason } from '../../core/outcome.js';
+import type { FaultCause, ScopeFault } from '../../rewrite/engine/scope-faults.js';
 import type { MendedScopes } from '../../rewrite/typescript/mend-scopes.js';
 import { supports } from '../../scaffold/api-level.js';
 import { chain, withChanges } from '../../workspace/changes.js';
@@ -17,17 +20,25 @@ export async function mendPatches(project: Project, services: readonly ServiceCo
   let mended: MendedScopes = { changes: [], undoRecords: [], reasons: [] };
   if (older.length === 0) return mended;
   const { findHoldingScopes } = await import('../../rewrite/typescript/unmarked-calls.js');
+  const { findScopes } = await import('../../rewrite/typescript/undo/other-scopes.js');
+  const { findScopeFaults } = await import('../../rewrite/recheck.js');
   const { mendScopes } = await import('../../rewrite/typescript/mend-scopes.js');
   const { analyse } = await import('../../analysis/analyse.js');
   const all = resolveServices(project.workspace, config);
+  // The scope of a shared library may run in any service.
+  const runsIn = (service: ServiceConfig, file: string): boolean =>
+    !all.some((each) => isRuntimeFile(each, file)) && (serviceOf(all, file) ?? service).name === service.name;
   let { workspace } = project;
-  let analysis: ReturnType<typeof analyse> | undefined;
+  if (!findScopes(workspace).some((scope) => older.some((service) => runsIn(service, scope.getSourceFile().fileName))))
+    return mended;
+  let analysis: ReturnType<typeof analyse> | undefined = analyse(workspace, config);
+  const unsafe = (await findScopeFaults({ workspace, config, analysis }))
+    .filter(({ handler }) => older.some((service) => runsIn(service, handler.file)))
+    .flatMap(describeUnsafe);
   for (const service of older) {
-    const [first, ...rest] = findHoldingScopes(workspace).filter((scope) => {
-      const file = scope.getSourceFile().fileName;
-      // The scope of a shared library may run in any service.
-      return !all.some((each) => isRuntimeFile(each, file)) && (serviceOf(all, file) ?? service).name === service.name;
-    });
+    const [first, ...rest] = findHoldingScopes(workspace).filter((scope) =>
+      runsIn(service, scope.getSourceFile().fileName),
+    );
     if (first === undefined) continue;
     analysis ??= analyse(workspace, config);
     const own = await mendScopes({ workspace, config, analysis }, service, [first, ...rest]);
@@ -40,7 +51,24 @@ export async function mendPatches(project: Project, services: readonly ServiceCo
     // The next service may share a helper with this one.
     [workspace, analysis] = [withChanges(project.workspace, [...mended.changes, ...mended.undoRecords]), undefined];
   }
-  return mended;
+  return { ...mended, reasons: [...mended.reasons, ...unsafe] };
+}
+
+/** The faults that only a new rewrite removes. */
+const UNSAFE: Partial<Record<FaultCause, string>> = {
+  'stored-ahead': 'stores a message before its write',
+  'shared-limiter': 'enters a shared limiter inside its scope',
+  'awaited-job': 'may wait inside a transaction for a message that follows the commit',
+};
+
+function describeUnsafe({ cause, handler, culprit }: ScopeFault): Reason | [] {
+  const fault = UNSAFE[cause];
+  if (fault === undefined) return [];
+  const rewrite = `${invocation} rewrite ${shellWord(handler.name)}`;
+  return {
+    code: 'unsafe-scope',
+    message: `'${handler.name}' (${handler.file}:${handler.line}) ${fault}: ${culprit.description}. After the update, run '${rewrite} --undo --write', and then '${rewrite} --to dual-publish --write'.`,
+  };
 }
 
 /** Code without a recorded level may be of that release. Mending a newer scope does no harm. */

@@ -9,6 +9,7 @@
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode } from '../../../editing/ast.js';
 import { findScopeDecorator } from '../shared/code/scope-syntax.js';
+import { isInSources } from '../shared/code/sources.js';
 import { isInFailurePath, isQuery, isUnder, levelsOf, type Level, type QueryStep } from '../shared/code/steps.js';
 import { alwaysFails, hasExit } from '../shared/code/uses.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
@@ -59,7 +60,7 @@ function onlyFails(state: ScopeState, handler: Catch): boolean {
     else if (ts.isIfStatement(node) && outcome !== null)
       pending.unshift(...[(outcome ? node.thenStatement : node.elseStatement) ?? []].flat());
     else if (hasEffect(state, { frame: handler.frame, node }, handler)) return false;
-    else if (throws(state, node)) return true;
+    else if (throws(state, node)) return !throwsTestedClass(state, node);
     else if (hasExit(node)) return false;
   }
   return false;
@@ -92,7 +93,7 @@ function hasEffect(state: ScopeState, { node }: Level, handler: Catch): boolean 
     levelsOf(step).some(
       ({ frame }) => frame.fn.getSourceFile() === node.getSourceFile() && isUnder(step, { frame, node }),
     );
-  const changesField = (each: ts.Node): boolean => assignedBy(each)?.getText().startsWith('this.') === true;
+  const changesField = (each: ts.Node): boolean => assignedBy(each)?.getText().includes('.') === true;
   return (
     findIn(node, changesField) !== undefined ||
     stepsUnder(state.steps, handler)
@@ -102,6 +103,12 @@ function hasEffect(state: ScopeState, { node }: Level, handler: Catch): boolean 
         return step.kind === 'publish' || (isQuery(step) && step.action === 'write');
       })
   );
+}
+
+/** True for `throw new RetryLater()` if some code tests for that class, and would treat the commit's own error otherwise. */
+function throwsTestedClass({ code }: ScopeState, node: ts.Node): boolean {
+  const names = [...node.getText().matchAll(/\bthrow new (\w+)/g)].map(([, name = '']) => name);
+  return names.some((name) => name !== 'Error' && isInSources(code, `instanceof ${name}`));
 }
 
 /** True for a `throw`, and for a call of a function that always throws. */

@@ -39,7 +39,7 @@ export function findEarlyValues(code: Code, late: Level): readonly ts.Expression
     return parts === null ? [given] : parts.flatMap(split);
   };
   const values = listArguments(node).flatMap(split);
-  const isConditional = ts.isCallExpression(node) && ts.isOptionalChain(node);
+  const isConditional = ts.isOptionalChain(node) || listBranches(node).length > 0;
   return values.length > 0 && isConditional ? null : values;
 }
 
@@ -62,16 +62,22 @@ function listParts(value: ts.Expression): readonly ts.Expression[] | null {
 }
 
 /** Returns the arguments of each call in a chain such as `io.to(room).emit(name).catch(log)`, but not those of `catch`. */
-export function listArguments(node: ts.Node): readonly ts.Expression[] {
+function listArguments(node: ts.Node): readonly ts.Expression[] {
   if (ts.isBinaryExpression(node) && isAssignment(node)) return [...listArguments(node.left), node.right];
   if (ts.isElementAccessExpression(node)) return [...listArguments(node.expression), node.argumentExpression];
   if (ts.isPropertyAccessExpression(node) || ts.isDeleteExpression(node)) return listArguments(unwrap(node.expression));
   if (ts.isArrayLiteralExpression(node)) return node.elements.flatMap(listArguments);
-  if (!ts.isCallOrNewExpression(node)) return [];
+  if (!ts.isCallOrNewExpression(node)) return listBranches(node).flatMap(listArguments);
   const given = [...(node.arguments ?? [])];
   if (/^Promise\.\w+$/.test(node.expression.getText())) return given.flatMap(listArguments);
   const isCallbacks = ts.isCallExpression(node) && isContinuation(methodOf(node));
   return [...listArguments(unwrap(node.expression)), ...(isCallbacks ? [] : given)];
+}
+
+/** Returns the calls of `isNew && tell()` and `isNew ? tell() : warn()`. */
+function listBranches(node: ts.Node): readonly ts.Node[] {
+  if (ts.isConditionalExpression(node)) return [node.whenTrue, node.whenFalse];
+  return ts.isBinaryExpression(node) && !isAssignment(node) ? [node.right] : [];
 }
 
 const getTakenNames = oncePerPair((_: ScopeEdits, fn: ts.Node) => new Set(takenNames(fn)));

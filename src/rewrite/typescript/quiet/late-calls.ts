@@ -121,7 +121,7 @@ function startsQuery(query: QueryStep, drop: Level): boolean {
 
 function toLateCall(hold: Hold, step: TraceStep, place: Level): LateCall | null {
   const { code, steps, findings } = hold.state;
-  const node = findDroppedExpression(hold.state, step, place);
+  const node = findDroppedExpression(hold.state, place);
   if (node === null || !canImportOutbox(code.context.workspace, code.context.service, fileOf(node))) return null;
   const late = { frame: place.frame, node };
   const inner = stepsUnder(steps, late);
@@ -147,13 +147,13 @@ function toLateCall(hold: Hold, step: TraceStep, place: Level): LateCall | null 
 }
 
 /** Returns the whole expression around a call if it is a statement. An `await` counts only if it waits for nothing. */
-function findDroppedExpression({ code }: ScopeState, step: TraceStep, { frame, node }: Level): ts.Node | null {
+function findDroppedExpression({ code }: ScopeState, { frame, node }: Level): ts.Node | null {
   const use = useOf(node);
   const isInRegion = frame.statements?.some((top) => isInside(use.node, top)) ?? true;
   if (!ts.isExpression(node) || !isInRegion || frame.kind === 'executor') return null;
   if (use.kind === 'discarded') return use.node;
   const module = findPackage(code, node) ?? '';
-  const isAck = step.kind === 'external' && step.role === 'answer' && module === 'amqplib';
+  const isAck = /^(?:amqp|@nestjs\/microservices)/.test(module) && /\.n?ack\(/.test(node.getText());
   const isSynchronous = isAck || (unansweredPackages.test(module) && /\.(?:emit|send)\(/.test(node.getText()));
   return isSynchronous && ts.isAwaitExpression(node.parent) && ts.isExpressionStatement(node.parent.parent)
     ? node

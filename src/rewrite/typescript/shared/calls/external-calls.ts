@@ -29,7 +29,7 @@ import { levelsOf, type ExternalStep, type TraceFrame } from '../code/steps.js';
 import { isContinuation, useOf } from '../code/uses.js';
 import { isBrokerUpkeep, removesMessages } from '../stacks/buses.js';
 import { onlyObserves } from './observing-calls.js';
-import { findPackage, isOnKnownClient, startsProcess } from './outside-effects.js';
+import { effectOfCall, findPackage, isOnKnownClient, startsProcess } from './outside-effects.js';
 
 /** Built-in objects and functions that have no effect outside the process, logging aside. */
 const GLOBALS =
@@ -87,7 +87,11 @@ export function externalRole(code: Code, node: ts.CallExpression): ExternalStep[
   // A result that is used at once, as in `const total = sum(rows)`, is taken to be computed in the process.
   if (kind === 'value' && !isStarted) {
     const startsWork =
-      text === 'fetch' || isAwaitedLater(node) || isHttpRequest(node, call) || startsProcess(code, node);
+      text === 'fetch' ||
+      isAwaitedLater(node) ||
+      isHttpRequest(node, call) ||
+      startsProcess(code, node) ||
+      isClientCommand(code, node);
     const mayRespond = RESPONSE_ENDS.test(method) && node.arguments.length > 0 && isOnParameter(node);
     return startsWork || (mayRespond && !mayGuessHere('computing-call')) ? 'other' : null;
   }
@@ -112,6 +116,16 @@ export function externalRole(code: Code, node: ts.CallExpression): ExternalStep[
     (kind === 'discarded' && isLocalMutation(node, method));
   // The package of a client is also that of the values which it returns, so it does not decide here.
   return computes && mayGuess(code.context, 'computing-call') ? null : 'other';
+}
+
+/** True for `pending.push(redis.del(key))`: a known client sends such a command whatever becomes of its result. */
+function isClientCommand(code: Code, call: ts.CallExpression): boolean {
+  const isCommand = /^(?:del|unlink|h?set|setex|incr|expire|exec|emit|sendMail)$/.test(methodOf(call));
+  return (
+    isCommand &&
+    !ts.isPropertyAccessExpression(call.parent) &&
+    /^(?:cache-(?:clear|write)|notice)$/.test(effectOfCall(code, call))
+  );
 }
 
 /** True for a call of a built-in, such as `JSON.parse(…)`. A variable of the same name is one only by a guess. */
