@@ -254,7 +254,7 @@ async function announce() { await fetch('/', { method: 'POST' }); await init(); 
   const handlers = {
     flag: [around('if (!isReady) await init();'), 'conditional'],
     guardInHelper: [around('await prepare();'), 'conditional'],
-    keptPromise: [around('await start();'), 'all-writes'],
+    keptPromise: [around('await start();'), 'conditional'],
     keptInPlace: [around('if (starting === undefined) starting = build();\nawait starting;'), 'conditional'],
     missingKey: [around(`if (!queues.has('loans')) ${open}`), 'conditional'],
     always: [around('await init();'), 'gap'],

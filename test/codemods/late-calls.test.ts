@@ -27,6 +27,7 @@ async function audit(id) { await db('audit').insert({ id }); }
 async function remind() { const body = language; await db('loans').count(); await fetch('/mail', { method: 'POST', body }); }
 async function saveOrLog(id) { try { ${save} } catch (error) { console.error(error); } }
 async function saveOnce(id) { try { ${save} } catch (error) { if (error.code === '23505') return; throw error; } }
+async function saveAndUnlock(id) { try { ${save} } finally { await db('locks').del(); } }
 async function saveLocked(id) { const release = await mutex.acquire(); try { ${save} } finally { release(); } }
 require('amqplib').connect('').then((made) => made.createChannel()).then((channel) =>
   channel.consume('loans', (message) => exports.delivery(1, message)));`;
@@ -61,6 +62,7 @@ const cases: Record<string, readonly [between: string, protection: string, added
   caught: ['await saveOrLog(id);', 'gap'],
   caughtAndWithdrawn: ["await saveOrLog(id);\n  id = (await queue.add('checked', { id })).id;", 'gap'],
   caughtDuplicate: ['await saveOnce(id);', 'last-write'],
+  lockedByRow: ['await saveAndUnlock(id);', 'gap'],
   locked: ['await saveLocked(id);', 'gap'],
 };
 

@@ -18,7 +18,7 @@ import { flowOf } from '../shared/trace/flow.js';
 import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
 import { calleeFunctions } from '../shared/values/origins.js';
 import { catchesAround, findErrorName, statementsOf, type Catch } from './catches.js';
-import { classifyCall, type Hold } from './holds.js';
+import { classifyCall, findCleanUp, type Hold } from './holds.js';
 import { listCalls } from './waits.js';
 
 /** Returns a held write whose failed commit would miss the handling that its own error gets. */
@@ -47,7 +47,11 @@ function isHandled(state: ScopeState, write: Level): boolean {
   const isInScope = ({ frame, node }: Level): boolean => frame.chain === undefined || node.end <= frame.chain.end;
   const catches = catchesAround(write).filter(isInScope);
   const others = flowOf(write, true).swallowers.filter(({ node }) => !catches.some((each) => each.node === node));
-  return others.some(isInScope) || catches.some((handler) => !onlyFails(state, handler));
+  // A write in a `finally` would get the commit's error, and not run.
+  const hasCleanUp = indexOf(state.steps).writes.all.some(
+    (each) => isInFailurePath(each) && findCleanUp(each, [write]) !== undefined,
+  );
+  return hasCleanUp || others.some(isInScope) || catches.some((handler) => !onlyFails(state, handler));
 }
 
 /** True if a `catch` answers an error that it does not expect with nothing but a log, a rollback and a `throw`. */
