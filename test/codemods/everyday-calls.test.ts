@@ -130,7 +130,7 @@ it('asks about an everyday call only if it can do harm', async () => {
   ];
   const { cwd, obstacles } = await project(script(head, Object.fromEntries(cases)), ['bullmq']);
   const waiting = ['cachedRequest', 'requestInHelper', 'requestByOptions', 'requestByConfig', 'body'];
-  const unknown = ['givenOptions', 'mappedPromises', 'keptPromises', 'mappedRequests', 'awaitedAudit'];
+  const unknown = ['givenOptions', 'mappedPromises', 'keptPromises', 'awaitedAudit'];
   expect(Object.entries(await obstacles()).filter(([, kind]) => kind !== '')).toEqual([
     ...[...waiting, ...Object.keys(hazards)].filter((name) => !unknown.includes(name)).map((name) => [name, 'gap']),
     ['ownHook', expect.stringContaining('closure')],

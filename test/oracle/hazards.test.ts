@@ -69,7 +69,9 @@ describe.skipIf(!postgres.available)('the oracle of hazards', { timeout: 600_000
     const { failures, refusals, covered } = await runBatch({ ...batch, programs });
     expect({ failures, refusals }).toEqual({ failures: [], refusals: [] });
     expect(covered.filter((each) => /^(?:all-writes|last-write|conditional|gap)$/.test(each))).toEqual([
-      ...Array(4).fill('all-writes'),
+      // In a hold, the read of a helper that nothing awaits would delay the message behind it.
+      ...Array(3).fill('gap'),
+      'all-writes',
       'gap',
       'last-write',
       'last-write',

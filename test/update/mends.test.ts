@@ -42,6 +42,7 @@ it('lowers the stated protection of a scope of 0.9.0 that cannot keep it, and sa
     catchesWrite: 'gap',
     callsUnknown: 'conditional',
   });
+  editFile(root, 'package.json', (text) => text.replace('0.9.0', '0.10.0'));
   await runOk(root, ['check']);
   expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
 });

@@ -10,6 +10,7 @@ import type { Protection } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
 import { weakestOf } from '../../../core/protection.js';
 import { lineOf } from '../../../editing/ast.js';
+import { supports } from '../../../scaffold/api-level.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import type { Culprit, FaultCause, ScopeFault } from '../../engine/scope-faults.js';
 import { effectOfCall, findPackage } from '../shared/calls/outside-effects.js';
@@ -93,13 +94,15 @@ function isMarked(scope: WrittenScope, query: QueryStep): boolean {
 function findCallsInHold(given: Traced): readonly ScopeFault[] {
   const { scope, state } = given;
   const traced = withDeferredSends(given);
+  // The patches of an older runtime are judged by its rules, until `update` has mended them.
+  const isCurrent = supports(state.code.context.workspace, state.code.context.service, 'ownOutputOnly');
   const calls = listOutsideCalls(traced)
-    .filter((call) => classifyCall(state, call) === 'telling')
+    .filter((call) => classifyCall(state, call) === 'telling' && (isCurrent || hasUnseenOutput(state.code, call)))
     .filter((call) => {
       const open = listHeldWrites(traced, call);
       return open.length > 0 && !followsUsualSend(traced, call, open);
     });
-  const work = listDroppedWork(traced).filter(({ step }) => listHeldWrites(traced, step).length > 0);
+  const work = listDroppedWork(traced).filter(({ step }) => isCurrent && listHeldWrites(traced, step).length > 0);
   return [...calls, ...work.map((each) => each.work)].map((call) =>
     toFault(scope, { cause: 'call-in-hold' }, toCulprit(call)),
   );

@@ -16,6 +16,7 @@ import type { PlanState } from '../shared/rules/plan-state.js';
 import { flowOf } from '../shared/trace/flow.js';
 import { isOtherStore } from '../shared/trace/separate-work.js';
 import { stepsUnder } from '../shared/trace/step-index.js';
+import { isCallee } from './changing-state.js';
 
 /** Whether a run that makes a call commits there. */
 export type Wait = 'certain' | 'possible' | 'none';
@@ -73,8 +74,12 @@ function reachesAwait(promise: ts.Node, frame: TraceFrame, seen: Set<string>): b
     if (keeper === undefined || seen.has(keeper)) continue;
     seen.add(keeper);
     const isAwaitedUse = (use: ts.Node): boolean =>
-      ts.isExpression(use) && use.getText() === keeper && reachesAwait(use, frame, seen);
+      ts.isExpression(use) && use.getText() === keeper && !readsProperty(use) && reachesAwait(use, frame, seen);
     if (findLater({ frame, node }, isAwaitedUse) !== undefined) return true;
   }
   return false;
+}
+
+function readsProperty({ parent }: ts.Node): boolean {
+  return ts.isPropertyAccessExpression(parent) && !isCallee(parent);
 }
