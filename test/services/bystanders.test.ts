@@ -47,7 +47,8 @@ for (const [at, { engine, version }] of stacks.entries()) {
         twins[1].log = '';
         expect(await judge(twins, scene), `${JSON.stringify(scene)}\n${twins[1].log}`).toEqual([]);
       }
-      expect(twins[1].proxy.holds).toBeGreaterThanOrEqual(scenes.length);
+      // The handler with the limiter commits first.
+      expect(twins[1].proxy.holds).toBeGreaterThanOrEqual(scenes.length - 1);
     });
   });
 }

@@ -182,14 +182,14 @@ exports.remind = (id) => limit(async () => { await tell(id); });`);
   ])("keeps another request's work out of its scope if %s does not publish for it", async (_, limiter, own, other) => {
     const project = open(`${limiter}
 exports.handle = async function handle(id) {
-  await db('items').insert({ id });
-  if (id) {
+  await db.transaction(async (trx) => {
+    await trx('items').insert({ id });
     await ${own};
-  }
-  await tell(id);
+    await tell(id);
+  });
 };
 exports.other = () => ${other};`);
-    await project.rewrite('gap=as-is');
+    await project.rewrite();
     // The other request queues up right behind the handler's call.
     project.edit((text) =>
       text.replace(/await (outsideScope.*|limit.*|pool.*);/, 'await [$1, global.startOther()][0];'),

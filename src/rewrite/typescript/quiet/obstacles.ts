@@ -17,7 +17,6 @@ import { checkCommit, checkSharedConnection } from '../shared/rules/own-transact
 import type { PlanState } from '../shared/rules/plan-state.js';
 import { checkForeignScopes } from '../shared/rules/pool-rules.js';
 import { checkDatabase, withPoolLibrary } from '../shared/rules/service-rules.js';
-import { findLimiterObstacle } from '../shared/capture/shared-limiters.js';
 import { listSharedPromises } from '../shared/rules/shared-promises.js';
 import { backgroundCalls } from '../shared/trace/background.js';
 import { commonFrameOf } from '../shared/trace/branches.js';
@@ -31,6 +30,7 @@ import { findHandledWrite } from './failed-commits.js';
 import type { Hold } from './holds.js';
 import { describeObservableHook, describeUnseenHook } from './hook-effects.js';
 import { listDroppedWork } from './late-calls.js';
+import { findLimiterObstacle } from './limiter-holds.js';
 import { holdsOutput } from './marker-places.js';
 import { mayPrecede, runsWith } from './order.js';
 import { findCoverage } from './protection.js';
@@ -148,6 +148,7 @@ export function mayNotHold({ draft, protections }: Part, sendsFirst: boolean): b
   const calls = externals.all.filter((step) => !sends.some(({ parts }) => parts.has(step)));
   if (!holdsOutput(code)) return calls.length + queries.all.length > 0;
   if (sendsFirst) return false;
+  if (findLimiterObstacle(state) !== null) return true;
   if (findRace(state) !== undefined || describeUnseenHook(withPoolLibrary(state), writes.all) !== null) return true;
   const hold = { state, sends, writes: writes.all, points: commits.points };
   const { points, stuck, exposed } = withCommitsFirst(hold, { ...commits, writes: writes.all, stuck: [] });

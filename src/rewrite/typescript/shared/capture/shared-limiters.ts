@@ -10,7 +10,7 @@ import { callsIn, enclosingFunction, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { findLimiter, listCallbacks, type Limiter } from '../calls/limiters.js';
 import { oncePerView, type Code } from '../code/code.js';
-import { describe, isUnder, levelsOf, type Level } from '../code/steps.js';
+import { describe, levelsOf, type Level } from '../code/steps.js';
 import type { ScopeState } from '../edits/scope-edits.js';
 import { indexOf } from '../trace/step-index.js';
 import { functionsOf, parameterOf } from '../values/function-values.js';
@@ -21,7 +21,9 @@ import type { PlanState } from '../rules/plan-state.js';
 export function writeLimiters(state: ScopeState): void {
   const { code, edits, verdict, steps } = state;
   for (const publish of indexOf(steps).publishes.all) {
-    const pool = listLimitersAround(code, publish).find((level) => !runsInCallback(code, publish, level));
+    const pool = listLimitersAround(code, publish).find(
+      (level) => level !== publish && !runsInCallback(code, publish, level),
+    );
     if (pool !== undefined)
       verdict.refuse('publish-in-closure', {
         cause: `${describe(pool.node)} leaves the publish to a limiter's worker, which serves other requests too and cannot be tied to this one.`,
@@ -80,15 +82,16 @@ function findMaker({ target }: Limiter): ts.Node | null {
   return isNew ? enclosingFunction(declaration) : null;
 }
 
-function listLimitersAround(code: Code, step: Level): readonly Level[] {
+/** Returns the calls of shared limiters that a step is, or runs in. */
+export function listLimitersAround(code: Code, step: Level): readonly Level[] {
   const levels = levelsOf(step);
-  return levels.slice(1).filter(({ node }) => {
+  return levels.filter(({ node }) => {
     const limiter = findLimiter(code, node);
     return limiter !== null && !levels.some(({ frame }) => frame.fn === findMaker(limiter));
   });
 }
 
-function runsInCallback(code: Code, step: Level, limiter: Level): boolean {
+export function runsInCallback(code: Code, step: Level, limiter: Level): boolean {
   if (findLimiter(code, limiter.node)?.kind === 'callback') return true;
   const callbacks = listCallbacks(code, limiter);
   return levelsOf(step).some(({ frame }) => callbacks.includes(frame.fn));
@@ -98,18 +101,4 @@ function runsInCallback(code: Code, step: Level, limiter: Level): boolean {
 export function startsWorker(code: Code, call: Level): boolean {
   const kind = findLimiter(code, call.node)?.kind;
   return kind === 'worker' || (kind === 'own' && listCallbacks(code, call).length === 0);
-}
-
-/** Returns why a write in a limiter cannot be held, or null. No commit fits into code that runs outside the scope. */
-export function findLimiterObstacle({ code, steps }: PlanState): string | null {
-  const { writes, publishes } = indexOf(steps);
-  const isUnheld = (write: Level, limiter: Level): boolean =>
-    !runsInCallback(code, write, limiter) ||
-    (findLimiter(code, limiter.node)?.kind === 'own' && !publishes.all.every((each) => isUnder(each, limiter)));
-  const [limiter] = writes.all.flatMap((write) =>
-    listLimitersAround(code, write).filter((each) => isUnheld(write, each)),
-  );
-  return limiter === undefined
-    ? null
-    : `${describe(limiter.node)} goes on to the work of other requests after the write.`;
 }
