@@ -265,11 +265,14 @@ it('does not promise that an event in a catch commits with the write that has fa
   const writes = "await db('loans').insert({ id }); await db('fees').insert({ id });";
   const bodies = {
     onFailure: `try { ${writes} } catch (error) { await queue.add('failed', { id }); }`,
+    onFailedRead: "try { await db('fees').first(); } catch (error) { await queue.add('failed', { id }); }",
     onSuccess: `${writes} await queue.add('lent', { id });`,
   };
   const { run } = await project(script(queue, bodies), ['bullmq']);
-  const said = async (name) => (await run('rewrite', name, '--to', 'dual-publish')).notes.join();
-  expect(await said('onFailure')).toMatch(/^(?!.*'fees').*stored by itself/);
+  const said = async (name) =>
+    (await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is')).notes.join();
+  expect(await said('onFailure')).toContain('Protection: gap');
+  expect(await said('onFailedRead')).toMatch(/^(?!.*'fees').*stored by itself/);
   expect(await said('onSuccess')).toMatch(/^(?!.*stored by itself).*'fees'/);
 });
 

@@ -13,7 +13,6 @@ const loanCache = new Map();
 let language = 'en';
 exports.choose = (chosen) => { language = chosen; };
 exports.find = (id) => loanCache.get(id);
-exports.mayRetry = (error) => error instanceof RangeError;
 function broadcast(id) { io.emit('lent', id); }
 function greet(id) {
   io.emit('greeted', id, language);
@@ -54,8 +53,8 @@ const cases: Record<string, readonly [between: string, protection: string, added
   keptPromise: ['flag.push(countLoans());', 'gap'],
   keptCommand: ["flag.push(redis.del('free'));", 'gap'],
   guardedAndComputed: ["flag && io.emit('lent', Date.now());", 'gap'],
-  translated: [`try { ${save} } catch { throw new kit.Failure(); }`, 'last-write'],
-  translatedAndTested: [`try { ${save} } catch { throw new RangeError(); }`, 'gap'],
+  reworded: [`try { ${save} } catch { throw new Error('not saved'); }`, 'last-write'],
+  translated: [`try { ${save} } catch { throw new kit.RetryLater(); }`, 'gap'],
   unknown: ['kit.settle(id);', 'conditional'],
   branch: ["if (flag) await fetch('/pay', { method: 'POST' });", 'conditional', 'commitSoFar'],
   exit: ['if (flag) return kit.refuse(id);', 'all-writes', 'commitSoFar'],

@@ -38,9 +38,13 @@ const precedents = {
   },
 };
 
-/** A failed commit has to end like a failed write of the old handler: with the same calls, and an error only if that has one. */
+/** A failed commit has to end like a failed write of the old handler: with the same calls, and an error, or a translated one, only if that has it. */
 function isHandledAlike(old: Outcome, rewritten: Outcome): boolean {
-  const view = ({ error, items, external }: Outcome): unknown => [error === null, items, external.toSorted()];
+  const view = ({ error, items, external }: Outcome): unknown => [
+    error?.startsWith('RangeError'),
+    items,
+    external.toSorted(),
+  ];
   return isDeepStrictEqual(view(old), view(rewritten));
 }
 

@@ -84,7 +84,7 @@ export type Statement =
   /** `response` is what the `catch` or `finally` does besides logging. */
   | {
       readonly kind: 'try';
-      readonly ending: 'swallow' | 'rethrow' | 'finally';
+      readonly ending: 'swallow' | 'rethrow' | 'translate' | 'finally';
       readonly body: Block;
       readonly response?: Block;
     }

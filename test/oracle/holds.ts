@@ -21,7 +21,7 @@ const tries = (['write', 'both', 'publish'] as const).flatMap((around) =>
 );
 
 /** So many consecutive seeds draw each shape once. */
-export const holdShapeCount = unawaitedShapes.length + tries.length + 2;
+export const holdShapeCount = unawaitedShapes.length + tries.length + 3;
 
 /** Gives a program one of these shapes. The first round of seeds has each alone, and later ones add other code. */
 export function withHoldShapes(program: Program): Program {
@@ -62,6 +62,7 @@ export function withHoldShapes(program: Program): Program {
   const bodies: readonly (() => Block)[] = [
     ...unawaitedShapes.map((shape) => (): Block => [write(), call(shape), ...other(), publish()]),
     ...tries.map((shape) => () => toTry(shape)),
+    () => [{ kind: 'try', ending: 'translate', body: [write()] }, ...other(), publish()],
     () => [publish(), write()],
     () => [publish(), write(), ...other(), publish()],
   ];

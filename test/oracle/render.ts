@@ -290,6 +290,7 @@ const inputType = '{ isUrgent: boolean; isGift: boolean; lines: string[] }';
 const endings = {
   swallow: 'catch (error) {\nconsole.error(error);\n}',
   rethrow: 'catch (error) {\nconsole.error(error);\nthrow error;\n}',
+  translate: "catch (error) {\nthrow new RangeError('retry');\n}",
   finally: "finally {\nconsole.error('done');\n}",
 };
 

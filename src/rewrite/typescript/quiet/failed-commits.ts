@@ -7,7 +7,9 @@
  * A scope throws the error of a failed commit at its end, so only a `catch` around the whole scope handles it.
  */
 import { ts } from '../../../core/typescript.js';
-import { findIn, isFunctionNode } from '../../../editing/ast.js';
+import { findIn, isFunctionNode, unwrap } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
+import type { Code } from '../shared/code/code.js';
 import { findScopeDecorator } from '../shared/code/scope-syntax.js';
 import { isInSources } from '../shared/code/sources.js';
 import { isInFailurePath, isQuery, isUnder, levelsOf, type Level, type QueryStep } from '../shared/code/steps.js';
@@ -63,8 +65,8 @@ function onlyFails(state: ScopeState, handler: Catch): boolean {
     if (ts.isBlock(node)) pending.unshift(...node.statements);
     else if (ts.isIfStatement(node) && outcome !== null)
       pending.unshift(...[(outcome ? node.thenStatement : node.elseStatement) ?? []].flat());
-    else if (hasEffect(state, { frame: handler.frame, node }, handler)) return false;
-    else if (throws(state, node)) return !throwsTestedClass(state, node);
+    else if (hasEffect(state, { frame: handler.frame, node }, handler) || translatesError(state, node)) return false;
+    else if (throws(state, node)) return true;
     else if (hasExit(node)) return false;
   }
   return false;
@@ -109,17 +111,33 @@ function hasEffect(state: ScopeState, { node }: Level, handler: Catch): boolean 
   );
 }
 
-/** True for `throw new RetryLater()` if some code tests for that class, and would treat the commit's own error otherwise. */
-function throwsTestedClass({ code }: ScopeState, node: ts.Node): boolean {
-  const names = [...node.getText().matchAll(/\bthrow new (\w+)/g)].map(([, name = '']) => name);
-  return names.some((name) => name !== 'Error' && isInSources(code, `instanceof ${name}`));
+/** Errors that only fail the request, as the commit's own does. The framework answers either way. */
+const PLAIN_FAILURE =
+  /^(?:Error|InternalServer\w+|(?:Http|BadRequest|Conflict|NotFound|UnprocessableEntity)Exception)$/;
+
+/** True for `throw new RetryLater(error)`. A caller or a library may act on that class, and not on the commit's own error. */
+function translatesError({ code }: ScopeState, root: ts.Node): boolean {
+  const isTranslation = (node: ts.Node): boolean => {
+    const isRejection = ts.isCallExpression(node) && node.expression.getText() === 'Promise.reject';
+    const [given] = isRejection ? node.arguments : ts.isThrowStatement(node) ? [node.expression] : [];
+    if (given === undefined) return false;
+    const error = unwrap(given);
+    if (ts.isIdentifier(error)) return findVariable(error, error.text)?.initializer !== undefined;
+    const name = ts.isNewExpression(error) ? error.expression.getText() : '';
+    return !PLAIN_FAILURE.test(name) || (name !== 'Error' && isInSources(code, `instanceof ${name}`));
+  };
+  return [root, ...listCalled(code, root)].some((each) => findIn(each, isTranslation) !== undefined);
+}
+
+function listCalled(code: Code, node: ts.Node): readonly ts.Node[] {
+  const call = ts.isExpressionStatement(node) || ts.isReturnStatement(node) ? node.expression : node;
+  return call === undefined ? [] : calleeFunctions(code, call);
 }
 
 /** True for a `throw`, and for a call of a function that always throws. */
 function throws({ code }: ScopeState, node: ts.Node): boolean {
   if (ts.isStatement(node) ? alwaysFails(node) : node.getText().startsWith('Promise.reject(')) return true;
-  const call = ts.isExpressionStatement(node) || ts.isReturnStatement(node) ? node.expression : node;
-  const callees = call === undefined ? [] : calleeFunctions(code, call);
+  const callees = listCalled(code, node);
   return (
     callees.length > 0 &&
     callees.every((fn) => isFunctionNode(fn) && fn.body !== undefined && ts.isBlock(fn.body) && alwaysFails(fn.body))
