@@ -45,9 +45,8 @@ export async function play(twin: Twin, scene: Scene, tag: string): Promise<Reado
   ];
   const visits = visitAll('during', scene.starts);
   await (scene.delay === 'hangs' ? visits : sleep(scene.delay));
-  await end(scene.ending);
+  await end(scene.ending, () => record('the return of the database', waitForDatabase(twin), true));
   await Promise.all([visits, ...onSameTable, record(VICTIM, answer, true)]);
-  if (scene.ending === 'restart') await record('the return of the database', waitForDatabase(twin), true);
   await visitAll('after', []);
   return outcomes;
 }

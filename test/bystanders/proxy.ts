@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 /** What becomes of that statement. A `restart` cuts all connections, and for a moment each new one. */
 export type Ending = 'commit' | 'error' | 'cut' | 'lost-answer' | 'restart';
 
-type End = (ending: Ending) => Promise<void>;
+type End = (ending: Ending, waitForReturn: () => Promise<void>) => Promise<void>;
 
 const BEGIN = /BEGIN\b|START ?TRANSACTION/i;
 const COMMIT = /COMMIT\b|commitTransaction/;
@@ -70,8 +70,8 @@ export class CommitProxy {
       if (!this.isTrapped(client, text)) return void server.write(request);
       client.pause();
       if (COMMIT.test(text)) this.holds += 1;
-      this.trap?.spring(async (ending) => {
-        if (ending === 'restart') return this.restart();
+      this.trap?.spring(async (ending, waitForReturn) => {
+        if (ending === 'restart') return this.restart(client, waitForReturn);
         if (ending === 'cut') return void client.destroy();
         losesAnswer = ending === 'lost-answer';
         server.write(ending === 'error' ? misspell(text) : text, 'latin1');
@@ -81,11 +81,17 @@ export class CommitProxy {
     });
   }
 
-  private async restart(): Promise<void> {
+  /**
+   * If all connections break at once, chance decides whether MongoDB's driver saves a write by its retry, in the
+   * original too. So there the stopped statement loses its connection last.
+   */
+  private async restart(stopped: Socket, waitForReturn: () => Promise<void>): Promise<void> {
     this.isDown = true;
-    for (const client of this.clients) client.destroy();
+    for (const client of this.clients) if (client !== stopped || this.target.protocol !== 'mongodb:') client.destroy();
     await sleep(DOWNTIME_MS);
     this.isDown = false;
+    await waitForReturn();
+    stopped.destroy();
   }
 }
 
