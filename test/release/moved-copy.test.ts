@@ -61,7 +61,8 @@ test.each([
 ])('update keeps the paths and exports of a copy that %s', async (_, release) => {
   const project = copyProject({ release });
   const runtime = path.join(project, 'src/outbox/runtime');
-  const files = globSync('**/*.ts', { cwd: runtime });
+  // No entry point leads to the hooks of held output, and the package has never exported them.
+  const files = globSync('**/*.ts', { cwd: runtime, ignore: ['output/**'] });
   const listExports = () =>
     files.flatMap((file) => exportedNames(path.join(runtime, file)).map((name) => `${file} ${name}`));
   const released = listExports();
@@ -69,6 +70,7 @@ test.each([
   const kept = new Set(listExports());
   expect(released.length).toBeGreaterThan(300);
   expect(released.filter((each) => !kept.has(each))).toEqual([]);
+  if (release === ninthRelease) compileAndLoad(project);
 });
 
 test("files that a rewrite adds to a copy of 0.6.0 before its update use that copy's scope", async () => {

@@ -103,9 +103,14 @@ function countConditionalCommit(scope: string, reason: EarlyReason): void {
   addToCounter('outbox_conditional_commits_total', help, { scope, reason }, 1);
 }
 
-export function reportEscapedOutput(scope: string): void {
+/** @public Release 0.9.0 exports it. */
+export function countSlowHold(scope: string): void {
   const help = "Holds whose handler's output left without a commit, because that was slow or had failed.";
   addToCounter('outbox_slow_holds_total', help, { scope }, 1);
+}
+
+export function reportEscapedOutput(scope: string): void {
+  countSlowHold(scope);
   if (!isDue(`escaped ${scope}`, logPauseMs)) return;
   log.warn(
     `the commit of '${scope}' was slow or has failed, so its handler's output has left without it, and may tell of a row that others cannot read. Run 'outboxify check' to look for the call, and put 'await commitSoFar()' before it.`,
