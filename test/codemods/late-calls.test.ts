@@ -10,6 +10,7 @@ const io = new (require('socket.io').Server)();
 const queue = new Queue('loans');
 const mutex = new Mutex();
 const loanCache = new Map();
+let previous;
 let language = 'en';
 exports.choose = (chosen) => { language = chosen; };
 exports.find = (id) => loanCache.get(id);
@@ -29,7 +30,7 @@ async function saveOnce(id) { try { ${save} } catch (error) { if (error.code ===
 async function saveAndUnlock(id) { try { ${save} } finally { await db('locks').del(); } }
 async function saveLocked(id) { const release = await mutex.acquire(); try { ${save} } finally { release(); } }
 require('amqplib').connect('').then((made) => made.createChannel()).then((channel) =>
-  channel.consume('loans', (message) => exports.delivery(1, message)));`;
+  channel.consume('loans', (message) => Promise.all([exports.delivery(1, message), exports.callback(1, () => channel.ack(message))])));`;
 const packages = ['amqplib', 'async-mutex', 'bullmq', 'ioredis', 'loan-kit', 'socket.io'];
 const file = 'src/loans.js';
 
@@ -44,6 +45,9 @@ const cases: Record<string, readonly [between: string, protection: string, added
   reads: ['countLoans();', 'all-writes', 'afterCommit'],
   writes: ['void audit(id);', 'last-write', 'afterCommit'],
   delivery: ['kit.settle(flag);', 'all-writes', 'afterCommit'],
+  callback: ['flag();', 'all-writes', 'afterCommit'],
+  ownCatch: ["try { io.emit('lent', id); } catch (error) { console.error(error); }", 'gap'],
+  checkpoint: [`if (id === previous) return;\n  ${save}\n  previous = id;`, 'gap'],
   otherProperty: ["io.emit('lent', flag.name);\n  flag.token = 1;", 'all-writes', 'afterCommit'],
   changedArgument: ["io.emit('lent', flag);\n  flag.token = 1;", 'gap'],
   changedAlias: ["const body = { flag };\n  io.emit('lent', body);\n  flag.token = 1;", 'gap'],
@@ -65,12 +69,23 @@ const cases: Record<string, readonly [between: string, protection: string, added
   locked: ['await saveLocked(id);', 'gap'],
 };
 
+/** What follows a `try` that sets a variable between its write and its publish. */
+const flags = {
+  readBehind: ['catch (error) { console.error(error); }\n  return isSaved;', 'gap'],
+  readInFinally: ["finally { if (isSaved) io.emit('saved'); }", 'gap'],
+  onlyLogged: ['catch (error) { console.error(error, isSaved); throw error; }\n  return isSaved;', 'all-writes'],
+};
+const withFlags = Object.entries(flags).map(
+  ([name, [rest]]) =>
+    `exports.${name} = async function ${name}(id) {\n  let isSaved = false;\n  try {\n    ${save}\n    isSaved = true;\n    ${add}\n  } ${rest}\n};`,
+);
+
 describe('what stands between a write and its publish', () => {
   let shared: Awaited<ReturnType<typeof project>>;
 
   beforeAll(async () => {
     const handlers = Object.entries(cases).map(([name, [between]]) => [name, `${between}\n  ${add}`]);
-    shared = await project(script(head, Object.fromEntries(handlers)), packages);
+    shared = await project(script(`${head}\n${withFlags.join('\n')}`, Object.fromEntries(handlers)), packages);
   });
 
   it.each(Object.entries(cases))('is handled in the case %s', async (name, [, protection, added]) => {
@@ -82,10 +97,25 @@ describe('what stands between a write and its publish', () => {
     expect(/^\+.*\b(afterCommit|commitSoFar)\(/m.exec(result.patch)?.[1]).toBe(added);
   });
 
+  it.each(Object.entries(flags))(
+    'holds no write whose variable would outlive a failed commit: %s',
+    async (name, [, protection]) => {
+      const result = await shared.run(
+        'rewrite',
+        name,
+        '--to',
+        'dual-publish',
+        ...(protection === 'gap' ? ['--answer', 'gap=as-is'] : []),
+      );
+
+      expect(/Protection: ([\w-]+)/.exec(JSON.stringify(result))?.[1]).toBe(protection);
+    },
+  );
+
   it('passes check and is undone, and check reports a call that an edit leaves in the hold', async () => {
     const { run, read, write, rewrite } = shared;
     const original = read(file);
-    const names = ['computed', 'helperWithState', 'writes', 'branch', 'exit'];
+    const names = ['callback', 'computed', 'helperWithState', 'writes', 'branch', 'exit'];
     const listFaults = async () =>
       JSON.stringify(await run('check')).match(/(?<="rule":")(?:call-in-hold|protection-[a-z-]+)/g);
     for (const name of names) expect(await rewrite(name)).toMatchObject({ outcome: 'written' });
@@ -94,6 +124,9 @@ describe('what stands between a write and its publish', () => {
     const rewritten = read(file);
     write(file, rewritten.replace(/afterCommit\(\(\) => (io.emit\('greeted'.*), 'unawaited'\)/, '$1'));
     expect(await listFaults()).toEqual(['call-in-hold']);
+
+    write(file, rewritten.replace("afterCommit(() => flag(), 'unawaited')", 'flag()'));
+    expect(await listFaults()).toContain('call-in-hold');
 
     write(file, rewritten);
     for (const name of names) await run('rewrite', name, '--undo', '--write');

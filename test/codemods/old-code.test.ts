@@ -43,7 +43,7 @@ module.exports = { bookshelf, Loan: bookshelf.model('Loan', { tableName: 'loans'
         hoisted: [`return ${save}.tap(announce);\n  function announce() { return ${add}; }`, 'all-writes'],
         returned: [`return ${save}.return(id).then(() => ${add}).return(id);`, 'all-writes'],
         spread: [`return Promise.all([${save}, 2]).spread(() => ${add});`, 'all-writes'],
-        undone: [`return ${save}.tap(() => ${add}).tapCatch(() => Loan.forge({ id }).destroy());`, 'all-writes'],
+        undone: [`return ${save}.tap(() => ${add}).tapCatch(() => Loan.forge({ id }).destroy());`, 'gap gap'],
         mapped: [`return Promise.map(list, (id) => ${save}).then(() => ${add});`, 'last-write'],
         series: [`return Promise.resolve(list).mapSeries((id) => ${save}.tap(() => ${add}));`, 'all-writes'],
         tried: [`return Promise.try(() => ${save}).then(() => ${add});`, 'all-writes'],
@@ -61,7 +61,7 @@ module.exports = { bookshelf, Loan: bookshelf.model('Loan', { tableName: 'loans'
       ['bookshelf', 'bluebird'],
     );
     const before = made.read('src/loans.js');
-    await made.rewrite('undone');
+    await made.agree('undone');
     expect(made.read('src/loans.js')).toMatch(/return Promise\.resolve\(dualPublish\(\w+, \{[^}]*withdraw: true/);
     await made.run('rewrite', 'undone', '--undo', '--write');
     expect(made.read('src/loans.js')).toBe(before);

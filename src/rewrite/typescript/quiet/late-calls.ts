@@ -173,7 +173,8 @@ export function writeLateCalls(state: ScopeState, lateCalls: readonly LateCall[]
     writeLateCall(edits, node, earlyValues);
     verdict.notes.addAbout(
       describe(node),
-      (calls) => `What nothing awaits now runs right after the commit, and its error is only logged: ${calls}.`,
+      (calls) =>
+        `What nothing awaits now runs right after the commit, and its error no longer stops the event: ${calls}.`,
     );
   }
 }

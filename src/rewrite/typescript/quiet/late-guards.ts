@@ -29,7 +29,7 @@ import { changedBy, changedByHelper, changesArgument, findLater } from '../share
 import { stepsUnder } from '../shared/trace/step-index.js';
 import { parameterOf } from '../shared/values/function-values.js';
 import { calleeFunctions } from '../shared/values/origins.js';
-import { catchesAround, isLogOnly, passesOn } from './catches.js';
+import { catchesAround, passesOn } from './catches.js';
 import { isCallee, isChangingState, listPaths, overlaps, toPathText } from './changing-state.js';
 import { isPrivate } from './commit-places.js';
 import { levelAt } from './compensation.js';
@@ -128,17 +128,18 @@ function listCallees(code: Code, call: ts.Node): readonly ts.Node[] {
   return [...calleeFunctions(code, call), ...listeners.flatMap(({ span }) => code.functionAt(span) ?? [])];
 }
 
-function isInLog(code: Code, node: ts.Node): boolean {
+export function isInLog(code: Code, node: ts.Node): boolean {
   const isLog = (each: ts.Node): boolean | 'quit' =>
     ts.isStatement(each) ? 'quit' : ts.isCallExpression(each) && onlyObserves(code, each);
   return ts.findAncestor(node, isLog) !== undefined;
 }
 
-/** True for `try { socket.send(text) } catch { sockets.delete(socket) }`. The error of a late call is only logged. */
+/** True for `try { socket.send(text) } catch { sockets.delete(socket) }`. What a late call throws, its scope throws at its end. */
 function isErrorHandled(code: Code, late: Level): boolean {
   const isPromise = ts.isCallExpression(late.node) && isContinuation(methodOf(late.node));
-  const [handler] = catchesAround(late);
-  return !isPromise && handler !== undefined && !isLogOnly(code, handler) && !passesOn(code, handler);
+  const callees = calleeFunctions(code, late.node);
+  const isAsyncCall = callees.length > 0 && callees.every((fn) => isFunctionNode(fn) && isAsync(fn));
+  return !isPromise && !isAsyncCall && catchesAround(late).some((handler) => !passesOn(code, handler));
 }
 
 /** Returns the path of the field or module variable that a node changes. */
@@ -149,7 +150,7 @@ function findSharedTarget(code: Code, node: ts.Node): string | null {
   return findLocal(target) === null ? toPathText(target) : null;
 }
 
-function findLocal(path: ts.Node): ReturnType<typeof findVariable> {
+export function findLocal(path: ts.Node): ReturnType<typeof findVariable> {
   const variable = findVariable(path, toPathText(path).split('.')[0] ?? '');
   return variable !== null && enclosingFunction(variable) !== null ? variable : null;
 }

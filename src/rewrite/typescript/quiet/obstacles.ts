@@ -27,6 +27,7 @@ import { calleeFunctions } from '../shared/values/origins.js';
 import { withCommitsFirst } from './commits-first.js';
 import type { Draft } from './draft.js';
 import { findHandledWrite } from './failed-commits.js';
+import { findSavedFlag } from './saved-flags.js';
 import type { Hold } from './holds.js';
 import { describeObservableHook, describeUnseenHook } from './hook-effects.js';
 import { listDroppedWork } from './late-calls.js';
@@ -126,6 +127,8 @@ export function describeHarm(hold: Hold, [stuck]: readonly TraceStep[]): string 
   const handled = findHandledWrite(hold);
   if (handled !== undefined)
     return `The code that handles an error of ${describe(handled.node)} would not get that of a later commit.`;
+  const flag = findSavedFlag(hold);
+  if (flag !== undefined) return `After a failed commit, ${describe(flag)} would let the code take the write for done.`;
   const [shared] = listSharedPromises(hold.state.steps);
   if (shared !== undefined) return `${describe(shared.keeper)} would let other requests go on before the commit.`;
   const [dropped] = listDroppedWork(hold);

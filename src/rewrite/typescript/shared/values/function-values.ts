@@ -111,6 +111,8 @@ function comesFromCaller(code: Code, callee: ts.Expression, frame: TraceFrame): 
   if (holder === undefined || !ts.isParameter(holder)) return false;
   for (let current: TraceFrame | null = frame; current !== null; current = current.parent)
     if (current.fn === holder.parent) return current.kind === 'call';
+    // The trace began inside that function, as in the work of a scope, so its callers are unknown.
+    else if (current.parent === null && ts.findAncestor(current.fn, (node) => node === holder.parent)) return false;
   // The parameter belongs to a function that has already returned, such as a decorator that wraps methods.
   return true;
 }
