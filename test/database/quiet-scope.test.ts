@@ -565,6 +565,32 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
     expect([during, await kit.state()]).toEqual([nothing, all('a')]);
   });
 
+  it.each([{}, { holds: 'none' }])(
+    'lets only a third of the pool wait long for a locked outbox, with %j',
+    async (options) => {
+      kit.runtime.limits.patienceMs = 20_000;
+      let orders;
+      await whileLocked('outbox', async () => {
+        orders = Promise.all([...'abcdef'].map((id) => scope(() => place(id), options)));
+        await vi.waitUntil(() => kit.sent.length >= 5, 18_000);
+      });
+
+      await orders;
+      expect(await kit.state()).toEqual({ ...all(...'abcdef'), stored: [expect.any(String)] });
+    },
+  );
+
+  it('throws at its end what an unawaited call of afterCommit has thrown, and keeps the message', async () => {
+    const answer = () => {
+      throw failure;
+    };
+    const work = async () => [await insert('a'), kit.runtime.afterCommit(answer, 'unawaited'), await add('a')];
+
+    await expect(scope(work)).rejects.toBe(failure);
+
+    await kit.expectOnly('a');
+  });
+
   it('lets slow reads run side by side once they have waited for their turn', async () => {
     kit.runtime.limits.queuedMs = 20;
     const read = async () => (await kit.db.query('SELECT pid, id FROM slow, items')).rows;

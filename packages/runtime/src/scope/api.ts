@@ -124,7 +124,8 @@ export function waitFor<T>(work: T): T {
 /**
  * Runs a call after the commit, in order with the messages, and not at all if that fails or after a rollback. Outside a
  * scope it runs at once. So does an `unawaited` call if a default scope has nothing to commit. Once such a call has
- * waited 25 ms, the scope commits before its next statement. Its error is then only logged.
+ * waited 25 ms, the scope commits before its next statement. Its error stops no message: a rejection is logged, and what
+ * it throws at once, the scope throws at its end.
  */
 export function afterCommit<T>(call: () => T, mode: SendMode = 'awaited'): T | undefined {
   const frame = openFrame();

@@ -13,6 +13,8 @@ import type { Connection, Pool } from './pool.js';
 
 export type Work = (handle: Handle) => Promise<void>;
 
+type WorkOn = (handle: Handle, connection: Connection) => Promise<void>;
+
 const known = processWide<{ joined: Pool | null; used: Pool | null }>('pools', { joined: null, used: null });
 
 /** Oldest first. A process that makes pools again and again without closing them must not keep them all. */
@@ -55,7 +57,7 @@ export function notesIn(pool: Pool, isQuiet = false): (ids: readonly string[]) =
 }
 
 /** Only on MySQL does work that locks rows take several statements, and so a transaction. */
-export async function runAlone(pool: Pool, work: Work, isOneStatement = false): Promise<void> {
+export async function runAlone(pool: Pool, work: WorkOn, isOneStatement = false): Promise<void> {
   return runOn(await pool.acquire(), pool, work, isOneStatement);
 }
 
@@ -68,20 +70,24 @@ export async function runUrgently(pool: Pool, work: Work, waitMs: number, isOneS
   return runOn(extra ?? (await usual), pool, work, isOneStatement);
 }
 
-async function runOn(connection: Connection, pool: Pool, work: Work, isOneStatement: boolean): Promise<void> {
+async function runOn(connection: Connection, pool: Pool, work: WorkOn, isOneStatement: boolean): Promise<void> {
   const needsTransaction = pool.dialect === 'mysql' && !isOneStatement && connection.resumeTransaction?.() !== true;
   const transact = async (): Promise<void> => {
     await connection.begin(await allowsReadCommitted(pool, connection));
-    await work(connection.handle);
+    await work(connection.handle, connection);
     await connection.commit();
   };
   let isBroken = true;
   try {
-    isBroken = !(await endsInTime(needsTransaction ? transact() : work(connection.handle), limits.statementMs, false));
+    isBroken = !(await endsInTime(
+      needsTransaction ? transact() : work(connection.handle, connection),
+      limits.statementMs,
+      false,
+    ));
   } catch (error) {
     noteRefusedLevel(pool, error);
-    // A missing table leaves the connection intact, and Knex logs each connection that it has to drop.
-    isBroken = !hasCode(error, /^(?:42P01|ER_NO_SUCH_TABLE)$/);
+    // A missing or locked table leaves the connection intact, and Knex logs each connection that it has to drop.
+    isBroken = !hasCode(error, /^(?:42P01|55P03|ER_LOCK_WAIT_TIMEOUT|ER_NO_SUCH_TABLE)$/);
     if (needsTransaction) await connection.rollBack().catch(() => (isBroken = true));
     throw error;
   } finally {
@@ -91,9 +97,9 @@ async function runOn(connection: Connection, pool: Pool, work: Work, isOneStatem
 }
 
 /** Rejects if it takes too long: the caller may itself hold the last connection of the pool. */
-export async function runAloneInTime(pool: Pool, work: Work): Promise<void> {
+export async function runAloneInTime(pool: Pool, work: WorkOn): Promise<void> {
   let isLate = false;
-  isLate = !(await endsInTime(runAlone(pool, (handle) => (isLate ? Promise.resolve() : work(handle)))));
+  isLate = !(await endsInTime(runAlone(pool, (...given) => (isLate ? Promise.resolve() : work(...given)))));
   if (isLate) throw new Error(`The database had no connection or no answer within ${limits.patienceMs} ms.`);
 }
 

@@ -17,7 +17,7 @@ import type { OuterTransaction } from '../connection/outer-transaction.js';
 import type { Borrowed, PoolScope } from '../connection/pool-scope.js';
 import { ignore, limits, resolved } from '../connection/pool.js';
 import type { Connection, Pool, Statement } from '../connection/pool.js';
-import { endsInTime, findProcessPool, notesIn, runAlone, runAloneInTime } from '../connection/separate-connection.js';
+import { endsInTime, findProcessPool, notesIn, runAlone } from '../connection/separate-connection.js';
 import type { Work } from '../connection/separate-connection.js';
 import { SharedConnection } from '../connection/shared-connection.js';
 import { Turns } from '../connection/turns.js';
@@ -34,6 +34,7 @@ import { Backstop } from './idle-timer.js';
 import { LastWrite } from './last-write.js';
 import { QuietLease } from './lease.js';
 import type { QuietLender } from './lease.js';
+import { storeApart } from './lock-timeout.js';
 import { isUnmarked, mayHoldWrite } from './may-hold.js';
 import { endsTransaction, QuietOuter } from './outer-messages.js';
 import type { OwnTransaction } from './own-transaction.js';
@@ -387,7 +388,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     try {
       if (outer !== null) await this.outer.run(outer, work);
       else if (shared?.hasConnection === true && !shared.isConnecting) await transaction?.runAlone(work);
-      else await runAloneInTime(pool, work);
+      else await storeApart(pool, work);
       return null;
     } catch (error) {
       return { error };
@@ -509,6 +510,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (!this.isOpen) this.protection.checkWriteSeen();
     if (mayBeFrozen()) await waitForMarks(this.sends.rows.splice(0));
     if (this.sends.hasNoted) await yieldToNotes();
+    this.sends.throwErrorOfCall();
   }
 }
 

@@ -45,6 +45,8 @@ export class QuietSends {
   hasNoted = false;
   /** The error of a send whose caller got a placeholder. It is kept until it is thrown to the handler. */
   private failure: Failure | null = null;
+  /** What an unawaited call of `afterCommit` has thrown at once. In its place, that would have reached the handler's caller. */
+  private readonly thrownByCalls: unknown[] = [];
   /** How many messages the code has published. */
   count = 0;
   /** Resolves when the sends that have failed so far are in their backlogs. Null if there are none. */
@@ -96,6 +98,12 @@ export class QuietSends {
     const { failure } = this;
     this.failure = null;
     if (failure !== null) throw failure.error;
+  }
+
+  /** Such an error stops no message, so it waits for the end of the handler. */
+  throwErrorOfCall(): void {
+    const errors = this.thrownByCalls.splice(0);
+    if (errors.length > 0) throw errors[0];
   }
 
   private async sendAll(
@@ -198,11 +206,20 @@ export class QuietSends {
     const delayed = new DelayedSend(message, (recipient) => withdrawFrom(stored, [message], recipient));
     const onSent = this.onSentOf(message, stored, () => delayed.noteFailure());
     const run = async (): Promise<void> => {
-      await message.run(onSent);
+      await this.call(message, onSent);
       return delayed.noteReturn();
     };
     const running = run().catch((error: unknown) => this.fail(message, stored, onSent, error));
     if (message.mode !== 'unawaited') await running;
+  }
+
+  private call(message: QuietMessage, onSent: OnSent | undefined): unknown {
+    try {
+      return message.run(onSent);
+    } catch (error) {
+      if (message.isCall === true && message.mode === 'unawaited') this.thrownByCalls.push(error);
+      throw error;
+    }
   }
 
   private async fail(

@@ -13,7 +13,7 @@ import type { SharedConnection } from '../connection/shared-connection.js';
 import { findTableWait } from '../connection/table-waits.js';
 import { nameOf } from '../state/scope.js';
 import type { HeldOutput } from './held-output.js';
-import { lockTimeout, withLockTimeout } from './lock-timeout.js';
+import { LockLimit, lockTimeout } from './lock-timeout.js';
 
 /** What a transaction needs of its scope. */
 export interface Committer {
@@ -278,7 +278,6 @@ export class QuietTransaction<Real extends Connection> {
     const connection = this.shared.ready ?? (await this.shared.connect());
     const handle = this.shared.session.handleOf(connection);
     const commitWith = handle === connection.handle ? (connection.findBatchCommit?.() ?? null) : null;
-    const first = this.hasSavepoint ? [lockTimeout()] : [savepoint, lockTimeout()];
     const statements: Batched[] = [];
     try {
       if (commitWith !== null) await last(collectInto(statements));
@@ -286,10 +285,12 @@ export class QuietTransaction<Real extends Connection> {
       // Nothing has reached the database.
       return { error };
     }
+    const limit = new LockLimit(this.shared.pool);
+    const first = this.hasSavepoint ? [lockTimeout(limit.ms)] : [savepoint, lockTimeout(limit.ms)];
     try {
       if (commitWith === null) {
         if (this.shared.pool.dialect === 'postgresql') await connection.sql?.control(first);
-        await last(this.shared.pool.dialect === 'mysql' ? withLockTimeout(handle) : handle);
+        await last(limit.addTo(handle));
       } else {
         await commitWith([...first.map((text) => ({ text, values: [] as unknown[] })), ...statements]);
         this.shared.noteCommit();
@@ -298,6 +299,8 @@ export class QuietTransaction<Real extends Connection> {
     } catch (error) {
       await this.recover(error);
       return { error };
+    } finally {
+      limit.end();
     }
   }
 
@@ -308,13 +311,16 @@ export class QuietTransaction<Real extends Connection> {
     if (connection.resumeTransaction?.() === true) return work(connection.handle);
     const isReadCommitted = await allowsReadCommitted(shared.pool, connection);
     await shared.begin(() => connection.begin(isReadCommitted));
+    const limit = new LockLimit(shared.pool);
     try {
-      if (shared.pool.dialect === 'postgresql') await connection.sql?.control([lockTimeout()]);
-      await shared.commit(shared.pool.dialect === 'mysql' ? (handle) => work(withLockTimeout(handle)) : work);
+      if (shared.pool.dialect === 'postgresql') await connection.sql?.control([lockTimeout(limit.ms)]);
+      await shared.commit((handle) => work(limit.addTo(handle)));
     } catch (error) {
       noteRefusedLevel(shared.pool, error);
       await shared.rollBack();
       throw error;
+    } finally {
+      limit.end();
     }
   }
 }
