@@ -19,7 +19,7 @@ const { createDatabase } = await import('../test/drivers/server.ts');
 const limits = { unrelatedPage: 1.25, cpu: 2 };
 const orders = { name: 'placeOrders', rate: 100, seconds: 1 };
 const root = path.dirname(import.meta.dirname);
-const example = path.join(root, 'bench/held-output');
+const example = path.join(root, 'fixtures/held-output');
 const withDefault = (value) => ({ type: 'string', default: value });
 const { values } = parseArgs({ options: { rounds: withDefault('15'), node: withDefault(process.execPath), cli: { type: 'string' } } });
 if (!(Number(values.rounds) >= 1)) refuse('--rounds takes a positive number.');
@@ -50,7 +50,7 @@ async function startService(name, folder) {
   await database.reset();
   const url = Object.assign(new URL(database.url), { port: network.address().port });
   const env = { DATABASE_URL: url.href, REDIS_URL: redis };
-  const child = fork(path.join(example, 'host.cjs'), [path.join(folder, 'src'), name], { env, execArgv: [], execPath: values.node });
+  const child = fork(path.join(root, 'bench/held-output/host.cjs'), [path.join(folder, 'src'), name], { env, execArgv: [], execPath: values.node });
   const [port] = await once(child, 'message');
   const agent = new Agent({ keepAlive: true });
   return {
