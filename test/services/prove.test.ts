@@ -103,7 +103,8 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
         summary: expect.stringMatching(
           /; 1 of 1 outbox row deliverable; its write may commit early: a crash could have lost 1 of 1 message$/,
         ),
-        observed: { outsideCalls: [], earlyCommits: 1 },
+        // The patch commits before the call, so the runtime does not have to.
+        observed: { outsideCalls: [], earlyCommits: 0 },
       },
       {
         name: 'receive',

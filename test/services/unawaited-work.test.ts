@@ -284,6 +284,7 @@ const projects = [
     orm: 'knex',
     source: onKnex,
     jobs: 11,
+    quietQuestions: { caught: ['gap'], loose: ['gap'], kept: ['gap'] },
     questions: {
       wrapped: [],
       built: [],

@@ -31,8 +31,8 @@ export function visitClientModules(visit: (file: string, module: unknown) => voi
 /** A framework such as Nest loads its client only when it connects. Bundlers must not see these imports. */
 function loadInstalledClients(): void {
   const createRequire = propertyOf(nodeModule, 'createRequire') as CreateRequire;
-  const main = propertyOf(propertyOf(process, 'mainModule'), 'filename') ?? process.argv[1];
-  for (const from of [String(main), 'package.json'])
+  const main = propertyOf(propertyOf(process, 'mainModule'), 'filename');
+  for (const from of [typeof main === 'string' ? main : (process.argv[1] ?? ''), 'package.json'])
     for (const name of clients)
       try {
         createRequire(resolve(from))(name);

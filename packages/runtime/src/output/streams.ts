@@ -44,7 +44,7 @@ export function addWait(stream: Stream, wait: Promise<void>): void {
   queue.push(wait);
   void wait.then(() => {
     if (queues.get(stream) !== queue) return;
-    queue.splice(queue.indexOf(wait), 1);
+    void queue.splice(queue.indexOf(wait), 1);
     while (typeof queue[0] === 'function') runDelayed(stream, queue.shift() as () => unknown);
     if (queue.length === 0 && queues.get(stream) === queue) queues.delete(stream);
   });

@@ -109,7 +109,9 @@ function attempt(query: () => unknown): Promise<unknown> {
   try {
     return Promise.resolve(query());
   } catch (error) {
-    return Promise.reject(error as Error);
+    return Promise.resolve().then(() => {
+      throw error;
+    });
   }
 }
 
