@@ -14,6 +14,7 @@ const SLOWEST = [
   'pack/pack',
   'scan/robustness',
   'services/publisher-kafka',
+  'services/bystanders',
   'services/scope-joined',
   'services/relay-broker-down',
   'services/scope-of-every-orm',

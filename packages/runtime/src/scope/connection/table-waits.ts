@@ -36,7 +36,7 @@ export function readsHeldTable(subject: string): boolean {
 function findHolds(subject: string, own: OpenHold | null): readonly OpenHold[] {
   if (!isHolding() || output.hasWaited) return [];
   const others = Array.from(output.holds).filter((hold) => own === null || (hold !== own && !hold.isWaiting));
-  const read = others.length === 0 ? [] : listReadTables(subject).map(toKey);
+  const read = others.length === 0 ? [] : getReadKeys(subject);
   return others.filter(({ tables }) => tables.some((table) => read.includes(toKey(table))));
 }
 
@@ -57,6 +57,16 @@ const modifiers = /^(?:only|ignore|lateral|into|--.*|\/\*[^]*)$/;
 const otherClauses = /^(?:select|where|set|values|group|order|limit|returning|;)$/;
 /** The rest of a longer statement is nearly always its values. */
 const maxLength = 50_000;
+
+const knownKeys = new Map<string, readonly string[]>();
+const cacheLimits = { texts: 500, length: 5_000 };
+
+function getReadKeys(subject: string): readonly string[] {
+  const keys = knownKeys.get(subject) ?? listReadTables(subject).map(toKey);
+  if (knownKeys.size >= cacheLimits.texts) knownKeys.clear();
+  if (subject.length <= cacheLimits.length) knownKeys.set(subject, keys);
+  return keys;
+}
 
 /** The target of an INSERT is not among them: the database itself lets that wait for a row with the same key. */
 function listReadTables(subject: string): readonly string[] {
