@@ -16,8 +16,11 @@ const earlier = {
   lock: "const release = await locks.acquire();\ntry { await db('visits').insert({ id }); } finally { release(); }",
   truncate: "await db('visits').truncate();\nawait Reflect.apply(visit, null, [id]);",
 };
-const helperOf = { ...Object.fromEntries(Object.keys(earlier).map((name) => [name, name])), secondCaller: 'chain' };
+const helperOf = { ...Object.fromEntries(Object.keys(earlier).map((name) => [name, name])), secondCaller: 'callback' };
 const names = Object.keys(helperOf);
+// These let other requests go on after the earlier write, which a scope around the helper would still hold.
+const withGap = ['chain', 'lock'];
+const together = names.filter((name) => !withGap.includes(name));
 
 const helpers = Object.entries(earlier).map(
   ([name, code]) => `async function ${name}Save(id) {
@@ -85,15 +88,17 @@ it.skipIf(!redis.available || !database.available)(
       JSON.parse((await promisify(execFile)(process.execPath, ['-e', main], { cwd, env, timeout: 100_000 })).stdout);
     const original = await run();
 
-    for (const name of names)
+    for (const name of together)
       expect(JSON.stringify(await rewrite(name))).toMatch(/"written".*Protection: (?:last-write|conditional)/);
+    for (const name of withGap)
+      expect(JSON.stringify(await rewrite(name, '--answer', 'gap=as-is'))).toMatch(/"written".*Protection: gap/);
 
-    expect(await run()).toEqual({ ...original, together: names });
-    await outboxify('rewrite', 'chain', '--to', 'outbox-only', '--force', 'test', '--write');
+    expect(await run()).toEqual({ ...original, together });
+    await outboxify('rewrite', 'callback', '--to', 'outbox-only', '--force', 'test', '--write');
     expect(await run()).toEqual({
       ...original,
-      jobs: original.jobs.filter(({ id }) => id !== 'chain'),
-      together: names,
+      jobs: original.jobs.filter(({ id }) => id !== 'callback'),
+      together,
     });
   },
 );

@@ -33,8 +33,8 @@ export async function withdraw(
 }
 
 /**
- * Follows a send whose caller got a placeholder. When its client fails, it is not yet known whether the publishing
- * function around the client catches that error or passes it on.
+ * Follows a send whose caller got a placeholder. When its client fails inside a publishing function, it is not yet known
+ * whether that function catches the error or passes it on.
  */
 export class DelayedSend {
   private hasFailed = false;
@@ -49,6 +49,8 @@ export class DelayedSend {
 
   /** Called for an error that recovery does not take over. */
   noteFailure(): Promise<void> | undefined {
+    // A client's own call reports such an error only to code that waits for it, as with `waitForConfirms`.
+    if (this.message.isBlock !== true) return this.onError('handler');
     this.hasFailed = true;
     return this.settle();
   }
@@ -60,7 +62,6 @@ export class DelayedSend {
   }
 
   private settle(): Promise<void> | undefined {
-    if (!this.hasFailed || !this.hasResolved) return undefined;
-    return this.onError(this.message.isBlock === true ? 'publisher' : 'log');
+    return this.hasFailed && this.hasResolved ? this.onError('publisher') : undefined;
   }
 }
