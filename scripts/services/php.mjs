@@ -1,4 +1,5 @@
 // Finds or installs PHP with Symfony and Doctrine, for tests that run generated classes and whole applications.
+import { createHash } from 'node:crypto';
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { unpackDebianPackages } from './debian-packages.mjs';
@@ -11,7 +12,10 @@ const libraryPackages = [
   ...['amqplib', 'predis', 'doctrine-orm'].map((name) => `php-${name}`),
   ...['framework-bundle', 'cache', 'console', 'doctrine-bridge', 'dotenv', 'lock', 'uid', 'yaml'].map((name) => `php-symfony-${name}`),
   ...['messenger', 'amqp-messenger', 'doctrine-messenger', 'serializer', 'property-access', 'property-info'].map((name) => `php-symfony-${name}`),
+  ...['mailer', 'mime', 'twig-bridge', 'twig-bundle'].map((name) => `php-symfony-${name}`),
 ];
+/** Symfony 5.4 lacks these. */
+const newerPackages = ['php-symfony-scheduler'];
 const interpreterPackages = ['cli', 'pgsql', 'mysql', 'sqlite3', 'xml', 'mbstring', 'amqp'].map((name) => `php-${name}`);
 const packages = [...libraryPackages, ...interpreterPackages, 'php-doctrine-annotations', 'composer'];
 
@@ -21,8 +25,8 @@ const releases = {
   '7.4': { suite: 'forky', hasOwnPhp: true },
 };
 
-const components = ['Cache', 'Console', 'Dotenv', 'Lock', 'Messenger/Bridge/Amqp', 'Messenger/Bridge/Doctrine', 'PropertyAccess', 'Serializer', 'Uid', 'Yaml'];
-const libraries = ['PhpAmqpLib', 'Predis', 'Doctrine/ORM', 'Doctrine/Common/Annotations', 'Symfony/Bridge/Doctrine', 'Symfony/Bundle/FrameworkBundle', ...components.map((name) => `Symfony/Component/${name}`)];
+const components = ['Cache', 'Console', 'Dotenv', 'Lock', 'Mailer', 'Messenger/Bridge/Amqp', 'Messenger/Bridge/Doctrine', 'PropertyAccess', 'Serializer', 'Uid', 'Yaml'];
+const libraries = ['PhpAmqpLib', 'Predis', 'Doctrine/ORM', 'Doctrine/Common/Annotations', 'Symfony/Bridge/Doctrine', 'Symfony/Bundle/FrameworkBundle', 'Symfony/Bundle/TwigBundle', ...components.map((name) => `Symfony/Component/${name}`)];
 
 /**
  * Returns the path of a PHP whose include path has this version of Symfony, and the Doctrine of its time.
@@ -36,10 +40,12 @@ export async function findPhp(symfony) {
 async function findUnpackedPhp(symfony) {
   const { suite, hasOwnPhp } = releases[symfony];
   const systemPhp = hasOwnPhp ? null : await findSystemPhp();
-  const kept = await keptTool(`symfony-${symfony}-${suite}`, async (folder, destination) => {
+  const wanted = [...libraryPackages, ...newerPackages, ...(hasOwnPhp ? interpreterPackages : [])];
+  const digest = createHash('sha256').update(wanted.join()).digest('hex').slice(0, 8);
+  const kept = await keptTool(`symfony-${symfony}-${suite}-${digest}`, async (folder, destination) => {
     await unpackDebianPackages(folder, {
       suite,
-      packages: hasOwnPhp ? [...libraryPackages, ...interpreterPackages] : libraryPackages,
+      packages: wanted,
       isWanted: (name) => (hasOwnPhp ? /^(php|lib|zlib)/ : /^php(-|unit)/).test(name),
     });
     relocateLibraries(folder, destination);
