@@ -11,6 +11,13 @@ const queue = new Queue('loans');
 const mutex = new Mutex();
 const loanCache = new Map();
 let previous;
+let newest;
+let client;
+let total = 0;
+const versions = {};
+const settled = [];
+setInterval(() => newest && io.emit('newest', newest), 50);
+exports.close = () => { if (client) client = null; };
 let language = 'en';
 exports.choose = (chosen) => { language = chosen; };
 exports.find = (id) => loanCache.get(id);
@@ -30,7 +37,10 @@ async function saveOnce(id) { try { ${save} } catch (error) { if (error.code ===
 async function saveAndUnlock(id) { try { ${save} } finally { await db('locks').del(); } }
 async function saveLocked(id) { const release = await mutex.acquire(); try { ${save} } finally { release(); } }
 require('amqplib').connect('').then((made) => made.createChannel()).then((channel) =>
-  channel.consume('loans', (message) => Promise.all([exports.delivery(1, message), exports.callback(1, () => channel.ack(message))])));`;
+  channel.consume('loans', (message) => Promise.all([exports.delivery(1, message), exports.callback(1, () => channel.ack(message)), exports.keptDelivery(1, message)])));
+exports.retry = async (job) => { try { await exports.markedArgument(1, job); } catch {} return job.isStored; };
+exports.show = async (job) => { await exports.shownArgument(1, job); return job.isStored; };
+exports.settle = async (job) => { await hidden(1, job); return job.isStored; };`;
 const packages = ['amqplib', 'async-mutex', 'bullmq', 'ioredis', 'loan-kit', 'socket.io'];
 const file = 'src/loans.js';
 
@@ -48,6 +58,13 @@ const cases: Record<string, readonly [between: string, protection: string, added
   callback: ['flag();', 'all-writes', 'afterCommit'],
   ownCatch: ["try { io.emit('lent', id); } catch (error) { console.error(error); }", 'gap'],
   checkpoint: [`if (id === previous) return;\n  ${save}\n  previous = id;`, 'gap'],
+  copiedCheckpoint: [`const known = versions[id];\n  if (known) return;\n  ${save}\n  versions[id] = 1;`, 'gap'],
+  polled: ['newest = id;', 'gap'],
+  keptDelivery: ['settled.push(flag);', 'gap'],
+  markedArgument: ['flag.isStored = true;', 'gap'],
+  shownArgument: ['flag.isStored = true;', 'all-writes'],
+  counted: ['total += 1;', 'all-writes'],
+  setOnce: ['if (!client) client = {};', 'all-writes'],
   otherProperty: ["io.emit('lent', flag.name);\n  flag.token = 1;", 'all-writes', 'afterCommit'],
   changedArgument: ["io.emit('lent', flag);\n  flag.token = 1;", 'gap'],
   changedAlias: ["const body = { flag };\n  io.emit('lent', body);\n  flag.token = 1;", 'gap'],
@@ -73,11 +90,12 @@ const cases: Record<string, readonly [between: string, protection: string, added
 const flags = {
   readBehind: ['catch (error) { console.error(error); }\n  return isSaved;', 'gap'],
   readInFinally: ["finally { if (isSaved) io.emit('saved'); }", 'gap'],
+  hidden: ['catch (error) { console.error(error); }', 'gap'],
   onlyLogged: ['catch (error) { console.error(error, isSaved); throw error; }\n  return isSaved;', 'all-writes'],
 };
 const withFlags = Object.entries(flags).map(
   ([name, [rest]]) =>
-    `exports.${name} = async function ${name}(id) {\n  let isSaved = false;\n  try {\n    ${save}\n    isSaved = true;\n    ${add}\n  } ${rest}\n};`,
+    `async function ${name}(id, job) {\n  let isSaved = false;\n  try {\n    ${save}\n    isSaved = job.isStored = true;\n    ${add}\n  } ${rest}\n}\nexports.${name} = ${name};`,
 );
 
 describe('what stands between a write and its publish', () => {

@@ -6,7 +6,7 @@ import { usesPackage } from '../../workspace/runtime-package.js';
 
 /** Follows the sentence on `joinPool` at set-up. */
 export const hooksNotice =
-  "It also hooks Node's sockets, to delay that handler's own output: see outboxify's docs/hooks.md.";
+  "It also hooks Node's sockets, to delay that handler's own output, and a query on the written table waits for its commit: see outboxify's docs/hooks.md.";
 
 /** Returns the runtime's README, and the attributes that collapse its files in a review. */
 export function renderRuntimeNotes({ runtime, orm }: ServiceConfig): NewFile[] {

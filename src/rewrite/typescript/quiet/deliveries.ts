@@ -31,10 +31,11 @@ const mayAcknowledge = oncePerView((code, call: ts.Node): boolean => {
   const receiver = ts.isPropertyAccessExpression(callee) ? callee.expression : callee;
   // A job's own methods, such as `updateProgress`, are known.
   const given = /^bull/.test(findPackage(code, call) ?? '') ? [] : [receiver, ...call.arguments];
-  return given.some((each) => isDelivery(code, each, 0));
+  return given.some((each) => isDelivery(code, each));
 });
 
-function isDelivery(code: Code, given: ts.Expression, depth: number): boolean {
+/** True for a subscriber's delivery, or a value by which it can be acknowledged. */
+export function isDelivery(code: Code, given: ts.Expression, depth = 0): boolean {
   const value = unwrap(given);
   const follows = (inner: ts.Expression | undefined): boolean =>
     inner !== undefined && isDelivery(code, inner, depth + 1);

@@ -85,7 +85,7 @@ export class HeldOutput implements Holder {
 
   onExit(): void {
     log.error(
-      `the process is exiting while the scope of '${nameOf(this.scope)}' holds a write, so that write may be lost. Await the handler before you call process.exit.`,
+      `the process is exiting while the scope of '${nameOf(this.scope)}' holds a write, so that write may be lost. If your code calls process.exit, await the handler first.`,
     );
     if (!Number(process.exitCode)) process.exitCode = 1;
   }
