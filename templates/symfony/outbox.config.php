@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 use App\Outbox\Runtime\Messenger\OutboxMiddleware;
 use App\Outbox\Runtime\Messenger\OutboxSendersLocator;
+use App\Outbox\Runtime\Messenger\ReceivedBodies;
 use Psr\Container\ContainerInterface;
 use Symfony\Component\DependencyInjection\Loader\Configurator\ContainerConfigurator;
 use Symfony\Component\DependencyInjection\ServiceLocator;
@@ -31,6 +32,12 @@ return static function (ContainerConfigurator $container): void {
     $services->set('outbox.middleware', OutboxMiddleware::class)
         ->decorate('messenger.middleware.dispatch_after_current_bus')
         ->arg('$inner', service('outbox.middleware.inner'));
+
+    // Lets the inbox compare messages as they were sent.
+    $services->set('outbox.transport_factory', ReceivedBodies::class)
+        ->decorate('messenger.transport_factory')
+        ->autoconfigure(false)
+        ->arg('$inner', service('outbox.transport_factory.inner'));
 
     // The classes in Routes/, which name the messages that the relay may send.
     $services->set('outbox.routes', ServiceLocator::class)

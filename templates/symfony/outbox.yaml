@@ -23,6 +23,14 @@ services:
         arguments:
             $inner: '@outbox.middleware.inner'
 
+    # Lets the inbox compare messages as they were sent.
+    outbox.transport_factory:
+        class: App\Outbox\Runtime\Messenger\ReceivedBodies
+        decorates: messenger.transport_factory
+        autoconfigure: false
+        arguments:
+            $inner: '@outbox.transport_factory.inner'
+
     # The classes in Routes/, which name the messages that the relay may send.
     outbox.routes:
         class: Symfony\Component\DependencyInjection\ServiceLocator

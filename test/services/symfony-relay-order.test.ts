@@ -166,14 +166,15 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
         expect(rows.map(({ error }) => error)).toEqual(['legacy publish: sent', 'legacy publish: sent']);
       });
 
-      it('rotates and purges both tables with the script of the units, which guesses no retention for the inbox', async () => {
+      it("rotates and purges both tables with the script of the units, whose variables replace the inbox's setting", async () => {
         await shop.run(`
         $this->store(new Note(1), $placed = new OrderPlaced(2, (string) Uuid::v4()));
         $this->inbox->handleOnce($placed, 'billing', fn () => 1);`);
         await shop.relay();
         await shop.age('outbox', ['occurred_at', 'sent_at'], 20 * 86_400);
         await shop.age('inbox', ['processed_at'], 20 * 86_400);
-        expect((await shop.purge({})).output).toMatch(/Rotated[^]*Deleted 1 sent[^]*INBOX_MESSAGE_DAYS/);
+        expect((await shop.purge({})).output).toMatch(/Rotated[^]*Deleted 1 sent[^]*0 inbox rows older than 30 days/);
+        expect((await shop.purge({ INBOX_RETRY_DAYS: '2' })).output).toContain('INBOX_MESSAGE_DAYS');
         expect(await shop.purge({ INBOX_MESSAGE_DAYS: '7', INBOX_RETRY_DAYS: '2' })).toMatchObject({
           code: 0,
           output: expect.stringContaining('Deleted 1 inbox rows older than 9 days'),

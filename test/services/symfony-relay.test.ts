@@ -282,7 +282,7 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
         await shop.relay();
         expect(await shop.console(['app:outbox:purge'])).toMatch(/^Deleted 0 /);
         expect(await states()).toEqual(['pending 0', 'sent 0']);
-        expect((await shop.start(['app:inbox:purge']).ended).output).toContain('--days is required');
+        expect(await shop.console(['app:inbox:purge'])).toContain('Deleted 0 inbox rows older than 30 days');
         expect(await shop.console(['app:inbox:purge', '--days=14', '--batch-size=2'])).toMatch(/^Deleted 4 /);
       });
     });

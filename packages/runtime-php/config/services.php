@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 use Outboxify\Bundle\Messenger\OutboxMiddleware;
 use Outboxify\Bundle\Messenger\OutboxSendersLocator;
+use Outboxify\Bundle\Messenger\ReceivedBodies;
 use Outboxify\Bundle\Settings;
 use Psr\Container\ContainerInterface;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
@@ -35,7 +36,7 @@ return static function (ContainerConfigurator $container, ContainerBuilder $buil
             'Inbox.php',
             '{Command,Doctrine,SelfTest}/Inbox*.php',
             'Doctrine/ClaimConnection.php',
-            'Messenger/{Fingerprints,Queues}.php',
+            'Messenger/{Fingerprints,PutOffCopies,Queues}.php',
         );
     }
     if (null === $config['outbox_partitions']) {
@@ -64,6 +65,14 @@ return static function (ContainerConfigurator $container, ContainerBuilder $buil
     $services->set('outbox.middleware', OutboxMiddleware::class)
         ->decorate('messenger.middleware.dispatch_after_current_bus')
         ->arg('$inner', service('outbox.middleware.inner'));
+
+    if (null !== $config['inbox_table']) {
+        // Lets the inbox compare messages as they were sent.
+        $services->set('outbox.transport_factory', ReceivedBodies::class)
+            ->decorate('messenger.transport_factory')
+            ->autoconfigure(false)
+            ->arg('$inner', service('outbox.transport_factory.inner'));
+    }
 
     // The classes in Routes/, which name the messages that the relay may send.
     $services->set('outbox.routes', ServiceLocator::class)

@@ -7,7 +7,12 @@ status=0
 php bin/console app:outbox:rotate --days="${OUTBOX_RETENTION_DAYS:-14}" || status=1
 php bin/console app:outbox:purge --days="${OUTBOX_RETENTION_DAYS:-14}" || status=1
 
-# Remove this part if the service has no inbox. There is no default: a copy that arrives after its row is gone is handled again.
+# Remove this part if the service has no inbox. A copy that arrives after its row is gone is handled again.
+# Without these two variables, the setting keep_inbox_days applies.
+if [ -z "${INBOX_MESSAGE_DAYS:-}${INBOX_RETRY_DAYS:-}" ]; then
+  php bin/console app:inbox:purge || status=1
+  exit $status
+fi
 : "${INBOX_MESSAGE_DAYS:?set it to the days that the broker keeps a message, dead-letter queues included}"
 : "${INBOX_RETRY_DAYS:?set it to the most days over which a message is retried}"
 case "$INBOX_MESSAGE_DAYS$INBOX_RETRY_DAYS" in

@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace Acme\Shop\Topology;
 
-final class Job
+class Job
 {
     public int $attempts = 0;
 

@@ -28,20 +28,28 @@ final class Replica
     }
 
     /** Sends the messages, consumes the transports until they are empty, and returns what was done. */
-    public function run(array $messages, array $transports): array
+    public function run(array $messages, array $transports, ?array $schedule = null): array
     {
-        foreach ($messages as ['transport' => $transport, 'id' => $id, 'job' => $job]) {
-            $this->outboxReceivers->get($transport)->send(new Envelope(new Job(...$job), [new EventIdStamp($id)]));
+        foreach ($messages as ['transport' => $transport, 'id' => $id, 'job' => $job, 'sets' => $sets]) {
+            $message = match ($sets) {
+                'nothing' => new Job(...$job),
+                'time' => TimedJob::restore($job),
+                'id', 'id without a stamp' => IdentifiedJob::restore($job, $id),
+            };
+            $stamps = 'id without a stamp' === $sets ? [] : [new EventIdStamp($id)];
+            $this->outboxReceivers->get($transport)->send(new Envelope($message, $stamps));
         }
         $this->events->addListener(WorkerMessageReceivedEvent::class, function ($event): void {
             $this->stamp = $event->getEnvelope()->last(EventIdStamp::class);
         });
-        $this->events->addListener(WorkerRunningEvent::class, function ($event): void {
-            if ($event->isWorkerIdle()) {
+        $timetable = null === $schedule ? null : new Timetable(...$schedule);
+        $this->events->addListener(WorkerRunningEvent::class, function ($event) use ($timetable): void {
+            if ($event->isWorkerIdle() && true !== $timetable?->advance()) {
                 $event->getWorker()->stop();
             }
         });
         $receivers = array_combine($transports, array_map([$this->outboxReceivers, 'get'], $transports));
+        $receivers += null === $timetable ? [] : ['scheduler_default' => $timetable->transport];
         (new Worker($receivers, $this->bus, $this->events))->run(['sleep' => 0]);
 
         return $this->journal;

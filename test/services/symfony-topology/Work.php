@@ -24,12 +24,12 @@ final class Work
             return;
         }
         $work = function () use ($job): void {
-            if ($this->service === end($job->services) && $job->attempts++ < $job->failures) {
+            if ($job->failures > 0 && $this->service === end($job->services) && $job->attempts++ < $job->failures) {
                 throw new \RuntimeException('The work fails, and has changed its message.');
             }
             $this->replica->journal[] = "$job->name by $this->service";
             foreach ($job->followUps as $name) {
-                $this->bus->dispatch(new Job("$name of $job->name", $job->kind, ['a']), [$this->replica->stamp]);
+                $this->bus->dispatch(new Job("$name of $job->name", $job->kind, ['a']), array_filter([$this->replica->stamp]));
             }
         };
         match ($job->kind) {

@@ -6,9 +6,9 @@ namespace Outboxify\Bundle\Doctrine;
 
 use Doctrine\DBAL\Connection;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Messenger\PutOffCopies;
 use Outboxify\Bundle\Messenger\SendError;
 use Psr\Log\LoggerInterface;
-use Symfony\Component\Messenger\Exception\RecoverableMessageHandlingException;
 
 /**
  * @internal the claims of Inbox::skipDuplicates(). A claim is a lock, which a crash frees; only finished work has a
@@ -66,10 +66,7 @@ final class InboxClaims
             usleep(self::POLL_MICROSECONDS);
         } while (microtime(true) < $deadline);
 
-        // Messenger retries this exception whatever `max_retries` is.
-        throw new RecoverableMessageHandlingException(
-            sprintf('Another process is still handling %s for "%s". This copy is put off.', $eventId, $consumer),
-        );
+        throw PutOffCopies::createError($consumer, $eventId);
     }
 
     public function markAsDone(string $consumer, string $eventId, string $type, ?string $fingerprint = null): void
@@ -101,8 +98,9 @@ final class InboxClaims
 
     public function free(string $consumer, string $eventId, ?string $fingerprint = null): void
     {
-        foreach (['', ' guard', " #$fingerprint"] as $suffix) {
-            $this->connection->unlock("$eventId $consumer$suffix");
+        $name = "$eventId $consumer";
+        foreach ([$name, "$name guard", ...self::listLocks($name, $fingerprint)] as $lock) {
+            $this->connection->unlock($lock);
         }
     }
 
@@ -112,16 +110,22 @@ final class InboxClaims
      */
     private function tryLock(string $name, ?string $fingerprint): bool
     {
-        if (!$this->connection->tryLock("$name #$fingerprint")) {
-            return false;
-        }
-        if (!$this->connection->tryLock("$name guard") || $this->connection->tryLock($name)) {
+        $locks = self::listLocks($name, $fingerprint);
+        $hasAll = array_reduce($locks, fn(bool $has, string $lock) => $has && $this->connection->tryLock($lock), true);
+        if ($hasAll && (!$this->connection->tryLock("$name guard") || $this->connection->tryLock($name))) {
             return true;
         }
-        $this->connection->unlock("$name guard");
-        $this->connection->unlock("$name #$fingerprint");
+        foreach (["$name guard", ...$locks] as $lock) {
+            $this->connection->unlock($lock);
+        }
 
         return false;
+    }
+
+    /** @return list<string> one lock for each hash of the fingerprint */
+    private static function listLocks(string $name, ?string $fingerprint): array
+    {
+        return array_map(static fn(string $hash): string => "$name #$hash", explode('#', (string) $fingerprint));
     }
 
     private function countDuplicate(string $consumer, string $eventId, ?string $fingerprint): void

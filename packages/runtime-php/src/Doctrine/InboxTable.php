@@ -12,8 +12,9 @@ use Outboxify\Bundle\Settings;
 
 /**
  * The first delivery of an id has its row under that id, where every release looks for it, with its fingerprint after
- * the type. A delivery with another fingerprint has its row under an id derived from both. It also renews the first
- * row, so that no purge removes that one earlier.
+ * the type. A fingerprint is one hash, or two with `#` between them, of which either marks a copy. A delivery with
+ * another fingerprint has a row for each hash, under an id derived from it. It also renews the first row, so that no
+ * purge removes that one earlier.
  */
 final class InboxTable implements Purgeable
 {
@@ -31,15 +32,19 @@ final class InboxTable implements Purgeable
         ?string $fingerprint = null,
     ): bool {
         $connection ??= $this->entityManager->getConnection();
-        $type = substr($this->sql->escape($type), 0, 220) . (null === $fingerprint ? '' : "#$fingerprint");
+        $suffix = null === $fingerprint ? '' : "#$fingerprint";
+        $type = substr($this->sql->escape($type), 0, 253 - \strlen($suffix)) . $suffix;
         if ($this->insertOrCount($eventId, $consumer, $type, $connection)) {
             return true;
         }
-        $rowId = $this->findRowId($eventId, $consumer, $connection, $fingerprint) ?? $eventId;
-        if ($rowId === $eventId) {
+        $rowIds = $this->listRowIds($eventId, $consumer, $connection, $fingerprint) ?: [$eventId];
+        if ([$eventId] === $rowIds) {
             return false;
         }
-        $isFirst = $this->insertOrCount($rowId, $consumer, $type, $connection);
+        $isFirst = true;
+        foreach ($rowIds as $rowId) {
+            $isFirst = $isFirst && $this->insertOrCount($rowId, $consumer, $type, $connection);
+        }
         // It was counted as a duplicate of the first row, and is none.
         $this->renew($eventId, $consumer, $connection, -1);
 
@@ -48,9 +53,7 @@ final class InboxTable implements Purgeable
 
     public function has(string $eventId, string $consumer, Connection $connection, ?string $fingerprint = null): bool
     {
-        $rowId = $this->findRowId($eventId, $consumer, $connection, $fingerprint);
-
-        return $rowId === $eventId || (null !== $rowId && $this->has($rowId, $consumer, $connection));
+        return null !== $this->findRecord($eventId, $consumer, $connection, $fingerprint);
     }
 
     public function countDuplicate(
@@ -59,7 +62,7 @@ final class InboxTable implements Purgeable
         Connection $connection,
         ?string $fingerprint = null,
     ): void {
-        $rowId = $this->findRowId($eventId, $consumer, $connection, $fingerprint) ?? $eventId;
+        $rowId = $this->findRecord($eventId, $consumer, $connection, $fingerprint) ?? $eventId;
         $this->renew($rowId, $consumer, $connection, 1);
         if ($rowId !== $eventId) {
             $this->renew($eventId, $consumer, $connection, 0);
@@ -69,8 +72,9 @@ final class InboxTable implements Purgeable
     public function delete(string $eventId, string $consumer, ?string $fingerprint = null): void
     {
         $connection = $this->entityManager->getConnection();
-        $rowId = $this->findRowId($eventId, $consumer, $connection, $fingerprint) ?? $eventId;
-        $connection->executeStatement("DELETE FROM {$this->table()} {$this->whereKey($rowId)}", [$consumer]);
+        foreach ($this->listRowIds($eventId, $consumer, $connection, $fingerprint) as $rowId) {
+            $connection->executeStatement("DELETE FROM {$this->table()} {$this->whereKey($rowId)}", [$consumer]);
+        }
     }
 
     /** Deletes the rows without a delivery in the last $days, and returns their number. */
@@ -139,21 +143,44 @@ final class InboxTable implements Purgeable
         return false;
     }
 
-    /** Returns where a delivery's row belongs; null if its id has none. A row without a fingerprint matches any. */
-    private function findRowId(string $eventId, string $consumer, Connection $connection, ?string $fingerprint): ?string
+    /** Returns the id of the row that records this delivery or a copy of it. */
+    private function findRecord(
+        string $eventId,
+        string $consumer,
+        Connection $connection,
+        ?string $fingerprint,
+    ): ?string {
+        foreach ($this->listRowIds($eventId, $consumer, $connection, $fingerprint) as $rowId) {
+            if ($rowId === $eventId || $this->has($rowId, $consumer, $connection)) {
+                return $rowId;
+            }
+        }
+
+        return null;
+    }
+
+    /**
+     * A row without a fingerprint matches any.
+     *
+     * @return list<string> where a delivery's rows belong; empty if its id has none
+     */
+    private function listRowIds(string $eventId, string $consumer, Connection $connection, ?string $fingerprint): array
     {
         // The transaction has this row's lock already. A plain read would fix its snapshot before the work begins.
         $lock = $this->sql->isMysql() && $connection->isTransactionActive() ? 'FOR UPDATE' : '';
         $select = "SELECT message_type FROM {$this->table()} {$this->whereKey($eventId)} $lock";
         $type = $connection->fetchOne($select, [$consumer]);
         if (false === $type) {
-            return null;
+            return [];
         }
-        $noted = 1 === preg_match('/#([0-9a-f]{32})$/D', (string) $type, $match) ? $match[1] : $fingerprint;
+        if (null === $fingerprint || 1 !== preg_match('/(?:#[0-9a-f]{32})+$/D', (string) $type, $noted)) {
+            return [$eventId];
+        }
+        $hashes = explode('#', $fingerprint);
 
-        return null === $fingerprint || $noted === $fingerprint
-            ? $eventId
-            : ContentHash::deriveId($eventId, $fingerprint);
+        return [] === array_intersect($hashes, explode('#', $noted[0]))
+            ? array_map(static fn(string $hash): string => ContentHash::deriveId($eventId, $hash), $hashes)
+            : [$eventId];
     }
 
     private function renew(string $rowId, string $consumer, Connection $connection, int $duplicates): void

@@ -26,7 +26,9 @@ final class EventIdSubscriber implements EventSubscriberInterface
     {
         $envelope = $event->getEnvelope();
         if (null === $envelope->last(Settings::stampClass()) && $this->needsId($envelope)) {
-            $event->setEnvelope($envelope->with(Settings::createStamp(EventId::of($envelope->getMessage()))));
+            // A recurring message that the Scheduler redispatches has the same id of its own at each run.
+            $ownId = ScheduledRuns::isScheduled($envelope) ? null : EventId::of($envelope->getMessage());
+            $event->setEnvelope($envelope->with(Settings::createStamp($ownId)));
         }
     }
 

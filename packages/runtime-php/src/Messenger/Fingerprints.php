@@ -14,10 +14,14 @@ use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
 use Symfony\Component\Messenger\Event\WorkerRunningEvent;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 
-/** @internal tells deliveries of one id apart: a copy also has the same class, content, queue and handler. */
+/**
+ * @internal tells deliveries of one id apart: a copy also has the same class, content, queue and handler. The content is
+ *           the same if the bodies that were sent are, or the decoded messages: a serializer may add to either.
+ */
 final class Fingerprints implements EventSubscriberInterface
 {
     private const NOTE = 'failed delivery';
+    private const BODY_NOTE = 'first body:';
 
     /** The worker's current delivery. */
     private ?Envelope $received = null;
@@ -27,6 +31,9 @@ final class Fingerprints implements EventSubscriberInterface
 
     /** Hashed on arrival, since a handler may change its message. */
     private ?string $content = null;
+
+    /** The hash of what was first sent. A retry may have been encoded again. */
+    private ?string $body = null;
 
     /** @var array<string, int> how often the delivery has sent each follow-up */
     private array $followUps = [];
@@ -55,8 +62,12 @@ final class Fingerprints implements EventSubscriberInterface
             null !== $transport => $this->queues->identify($envelope, $transport),
             default => '',
         };
+        $handler = $mappedHandler ?? $handler;
+        $decoded = self::hash($content ?? ContentHash::of($message), $queue, $handler);
+        $hasBody = null !== $this->body && $this->receivedIds->isFromWorker($message);
 
-        return self::hash($content ?? ContentHash::of($message), $queue, $mappedHandler ?? $handler);
+        // Release 0.9.0 reads only the last hash.
+        return $hasBody ? self::hash($this->body, $queue, $handler) . "#$decoded" : $decoded;
     }
 
     public function onReceived(WorkerMessageReceivedEvent $event): void
@@ -74,20 +85,25 @@ final class Fingerprints implements EventSubscriberInterface
         if (null !== $this->eventId) {
             $content = ContentHash::of($message);
             $this->content = $content === $contentAfter ? $contentBefore : $content;
+            $this->body = self::readBodyNote($this->received) ?? ReceivedBodies::hash($this->received);
         }
     }
 
     public function forget(): void
     {
-        [$this->received, $this->eventId, $this->content, $this->queue, $this->followUps] = [null, null, null, '', []];
+        $this->received = $this->eventId = $this->content = $this->body = null;
+        [$this->queue, $this->followUps] = ['', []];
     }
 
     public function beforeRetry(WorkerMessageFailedEvent $event): void
     {
         $envelope = $event->getEnvelope();
         // A message without the stamp may have consumers that cannot load it.
-        $hasStamp = null !== $envelope->last(Settings::stampClass());
-        if ($hasStamp && ContentHash::of($envelope->getMessage()) !== $this->content) {
+        if (null === $envelope->last(Settings::stampClass())) {
+            return;
+        }
+        $this->addBodyNote($event);
+        if (ContentHash::of($envelope->getMessage()) !== $this->content) {
             $this->addNote($event);
         }
     }
@@ -95,6 +111,7 @@ final class Fingerprints implements EventSubscriberInterface
     public function beforeFailureTransport(WorkerMessageFailedEvent $event): void
     {
         if (!$event->willRetry()) {
+            $this->addBodyNote($event);
             $this->addNote($event);
         }
     }
@@ -109,6 +126,11 @@ final class Fingerprints implements EventSubscriberInterface
         $stamp = $envelope->last(Settings::stampClass());
         $isInherited = null !== $stamp && $stamp === $this->received?->last(Settings::stampClass());
         if (!$isInherited || null === $this->eventId || $envelope->getMessage() === $this->received->getMessage()) {
+            // A retry does not pass the bus, so this is a new body.
+            if (null !== self::readBodyNote($envelope)) {
+                $event->setEnvelope($envelope->withoutAll(Settings::stampClass())->with($stamp));
+            }
+
             return;
         }
         [$handler] = RunningHandler::find();
@@ -135,6 +157,29 @@ final class Fingerprints implements EventSubscriberInterface
                 Settings::createStamp($this->eventId),
             );
         }
+    }
+
+    private function addBodyNote(WorkerMessageFailedEvent $event): void
+    {
+        $envelope = $event->getEnvelope();
+        $isCurrent = null !== $this->body && $envelope->getMessage() === $this->received->getMessage();
+        if ($isCurrent && null === self::readBodyNote($envelope)) {
+            $event->addStamps(
+                Settings::createStamp(self::BODY_NOTE . $this->body),
+                Settings::createStamp($this->eventId),
+            );
+        }
+    }
+
+    private static function readBodyNote(Envelope $envelope): ?string
+    {
+        foreach ($envelope->all(Settings::stampClass()) as $stamp) {
+            if (str_starts_with($stamp->getEventId(), self::BODY_NOTE)) {
+                return substr($stamp->getEventId(), \strlen(self::BODY_NOTE));
+            }
+        }
+
+        return null;
     }
 
     /** @return array{?string, ?string, ?string} the queue, and the content before and after the failed work */

@@ -23,8 +23,11 @@ final class ReceivedEventIds implements EventSubscriberInterface
     /** @var \WeakMap<object, array{string, string|null}> */
     private \WeakMap $mapped;
 
+    private ScheduledRuns $scheduledRuns;
+
     public function __construct()
     {
+        $this->scheduledRuns = new ScheduledRuns();
         $this->mapped = new \WeakMap();
         $this->ids = new \WeakMap();
         $this->fromWorker = new \WeakMap();
@@ -72,7 +75,7 @@ final class ReceivedEventIds implements EventSubscriberInterface
         $message = $event->getEnvelope()->getMessage();
         $this->fromWorker = new \WeakMap();
         $this->fromWorker[$message] = true;
-        $this->ids[$message] = self::idOf($event->getEnvelope());
+        $this->ids[$message] = $this->idOf($event->getEnvelope());
     }
 
     /** Serves envelopes that no worker received, such as those of `sync://`. */
@@ -83,7 +86,7 @@ final class ReceivedEventIds implements EventSubscriberInterface
         }
         $message = $envelope->getMessage();
         $before = $this->find($message);
-        $this->ids[$message] = self::idOf($envelope);
+        $this->ids[$message] = $this->idOf($envelope);
         try {
             return $handle();
         } finally {
@@ -91,8 +94,9 @@ final class ReceivedEventIds implements EventSubscriberInterface
         }
     }
 
-    private static function idOf(Envelope $envelope): ?string
+    private function idOf(Envelope $envelope): ?string
     {
-        return EventId::parse($envelope->last(Settings::stampClass())?->getEventId());
+        return EventId::parse($envelope->last(Settings::stampClass())?->getEventId()) ??
+            ($this->scheduledRuns->findId($envelope) ?? ReceivedBodies::findReplacedId($envelope));
     }
 }
