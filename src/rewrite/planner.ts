@@ -12,6 +12,7 @@ import { planAfterMove } from './engine/publish-first.js';
 import { withIntegrationEvents } from './php/integration/publish.js';
 import { withMove } from './php/integration/subscribe.js';
 import { planPhpInbox, planPhpRewrite } from './php/planner.js';
+import { planFurtherEvents } from './php/quiet/further-events.js';
 import { findPhpScopesWithoutOutcome } from './php/quiet/released-scopes.js';
 import { planNodeInbox } from './typescript/inbox-planner.js';
 import { planNodeRewrite } from './typescript/planner.js';
@@ -45,6 +46,11 @@ export function hasReleasedScope(finding: Finding, input: RewriteInput): boolean
 /** Plans a handler's rewrite. An unexpected error becomes an 'internal-error' refusal. */
 export function planRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   try {
+    const mayHaveScope = to === 'dual-publish' && isPhp(findings[0].handler.file);
+    const again = mayHaveScope
+      ? planFurtherEvents(findings, context, (all, after) => planRewrite(all, to, after))
+      : null;
+    if (again !== null) return again;
     const planned = planInLanguage(findings, to, context);
     return planAfterMove(planned, findings, context, (moved, after) => planInLanguage(moved, to, after));
   } catch (error) {

@@ -6,10 +6,11 @@ import { promisify } from 'node:util';
 import amqp from 'amqplib';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { runOk } from '../release/command-line.js';
+import { editFile } from '../release/fixture.js';
 import { onMariadb } from '../symfony/accounts.js';
 import { Shop } from '../symfony/rewrites.js';
 import { installStack } from '../symfony/vendor.js';
-import { collectorFiles, workshopFiles } from '../symfony/workshop.js';
+import { collectorFiles, SECOND_EVENT, workshopFiles } from '../symfony/workshop.js';
 import { repetitions, withoutRerun } from '../repetitions.js';
 import { eventually } from './relay-kit.js';
 import { service } from './service.js';
@@ -90,6 +91,10 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
         expect((await shop.rewrite('Chores.plan', 'dual-publish', { form: 'explicit' })).reasons).toEqual([]);
         await runOk(shop.folder, ['migration', 'outbox', '--write'], url);
         for (const name of ['Parts.import', 'Parts.report', 'DeferredChores.__invoke']) await rewrite(name);
+        expect((await shop.rewrite('Carts.close', 'dual-publish', { form: 'explicit' })).reasons).toEqual([]);
+        await rewrite('Baskets.close');
+        editFile(shop.folder, 'src/Service/Basket.php', (text) => text.replace('OrderPaid(1);', `$&${SECOND_EVENT}`));
+        await rewrite('Baskets.close');
         await rewrite('Parts.pay');
         await rewrite('Parts.check');
         if (hasClients) {
@@ -114,6 +119,7 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
 
       const IMPORT = "$get('Parts')->import([1, 2, 3, 4, 5]);";
       const DEFERRED = "(fn () => $this->bus)->call($get('Parts'))->dispatch(new App\\Service\\PlanLater());";
+      const close = (name: string) => `$get('${name}s')->close(new App\\Service\\${name}());`;
       const QUEUE = 'INSERT INTO messenger_messages';
       // prettier-ignore
       it.each<[string, Parameters<typeof call>, object]>([
@@ -126,6 +132,10 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
       ['keeps a write and the entity manager after an error', ["$get('Parts')->check(false);"], { error: 'DomainException', orders: 1, stored: 0, isOpen: true }],
       ['keeps nothing in a crash', ["$get('Parts')->check(true);", STORE], { error: 'died', orders: 0 }],
       ['announces a failure and throws it on', ["$get('Parts')->report();"], { error: 'JsonException', orders: 1, stored: 1, sent: 1 }],
+      ["stores and sends an aggregate's events in the explicit form", [close('Cart')], { error: null, orders: 1, stored: 2, sent: 2, level: 0 }],
+      ['loses its write with the last of them', [close('Cart'), STORE, 2], { error: 'died', orders: 0, stored: 0, sent: 0 }],
+      ['stores and sends an event that was added after the first rewrite', [close('Basket')], { error: null, orders: 1, stored: 2, sent: 2 }],
+      ['commits no write without that event', [close('Basket'), 'COMMIT'], { error: 'died', orders: 0, stored: 0, sent: 0 }],
       ['queues a message for doctrine:// without the outbox', ["$get('Chores')->plan();"], { orders: 1, queued: 1, stored: 0 }],
       ['loses its write with it', ["$get('Chores')->plan();", QUEUE], { error: 'died', orders: 0 }],
       ['queues a deferred one', [DEFERRED], { orders: 1, queued: 1, stored: 0 }],

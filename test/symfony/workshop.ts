@@ -3,6 +3,7 @@ import { base, FLUSH, php } from './rules.js';
 const CREATE = '$order = new Order();\n        $this->em->persist($order);';
 const SAVE = `${CREATE}\n        ${FLUSH}`;
 const ANNOUNCE = '$this->bus->dispatch(new OrderPaid($order->getId()));';
+export const SECOND_EVENT = '\n        $this->events[] = new OrderPlaced(1);';
 const INJECTED = 'private EntityManagerInterface $em, private MessageBusInterface $bus';
 
 const service = (name: string, parameters: string, members: string): Record<string, string> => ({
@@ -14,6 +15,44 @@ const service = (name: string, parameters: string, members: string): Record<stri
 
     ${members}
 }`),
+});
+
+/** The explicit form refuses a file that names a stamp which defers the dispatch. */
+const withoutStamps = (files: Record<string, string>): Record<string, string> =>
+  Object.fromEntries(Object.entries(files).map(([file, text]) => [file, text.replace(/^use .*Stamp.*\n/m, '')]));
+
+/** An aggregate, and a handler such as `Baskets.close` that dispatches its events after the flush. */
+const aggregate = (name: string): Record<string, string> => ({
+  [`src/Service/${name}.php`]: php(`class ${name}
+{
+    private array $events = [];
+
+    public function close(): void
+    {
+        $this->events[] = new OrderPaid(1);${name === 'Cart' ? SECOND_EVENT : ''}
+    }
+
+    public function releaseEvents(): array
+    {
+        [$events, $this->events] = [$this->events, []];
+
+        return $events;
+    }
+}`),
+  ...withoutStamps(
+    service(
+      `${name}s`,
+      INJECTED,
+      `public function close(${name} $aggregate): void
+    {
+        $aggregate->close();
+        ${SAVE}
+        foreach ($aggregate->releaseEvents() as $event) {
+            $this->bus->dispatch($event);
+        }
+    }`,
+    ),
+  ),
 });
 
 /** Handlers that commit in parts, listen to a flush, or publish without a broker's transport. They extend the shop. */
@@ -44,6 +83,7 @@ export const workshopFiles: Readonly<Record<string, string>> = {
     App\\Service\\Courier: { arguments: ['@rabbit'] }
 `,
   'src/Service/Chore.php': php('class Chore {}'),
+  ...Object.assign({}, ...['Basket', 'Cart'].map(aggregate)),
   ...service(
     'Parts',
     INJECTED,

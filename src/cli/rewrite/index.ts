@@ -2,7 +2,7 @@ import { UsageError } from '../../core/errors.js';
 import type { ExitCode } from '../../core/exit-code.js';
 import { isMail, type Finding, type Subscriber } from '../../core/finding.js';
 import { isSameFunction, handlerSubject } from '../../core/subject.js';
-import { outcomeStage } from '../../rewrite/engine/undo-records.js';
+import { furtherEventsStage, outcomeStage } from '../../rewrite/engine/undo-records.js';
 import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
 import { repeatsAll } from '../../plan/gates.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
@@ -58,6 +58,7 @@ export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
         : [
             ...(to === undefined ? ['outbox-only'] : []),
             ...integrationStages(context.workspace, 'rewrite'),
+            furtherEventsStage,
             outcomeStage,
             'dual-publish',
           ],
@@ -192,6 +193,8 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
       return same === undefined ? null : handlerJob(project, same, { ...request, accepted });
     },
   };
+  if (to === 'dual-publish' && new Set(findings.map(({ stage }) => stage)).size > 1)
+    return { ...job, about: { ...job.about, stage: furtherEventsStage } };
   if (finding.stage !== to) return job;
   if (options.integrationEvent === true) return asIntegrationJob(workspace, 'rewrite', job);
   return {

@@ -44,6 +44,8 @@ export interface CodemodContext {
   readonly storedCalls?: readonly Span[];
   /** The callbacks that publish after a commit, and whose messages are stored when they are registered. */
   readonly storedAhead?: readonly Span[];
+  /** Messenger's transports on which the handler stores messages already, so that their consumers know the stamp. */
+  readonly stampedTransports?: readonly string[];
   readonly tables: TablesConfig;
   /** Returns the sentence that says which command provides a prerequisite. */
   readonly advise: (prerequisite: Prerequisite) => string;

@@ -2,6 +2,7 @@
  * Completes a rewrite with the answer `publish-first`, for both languages. The planner of a language returns only the
  * move of the publish. It is applied in memory, and the handler is planned again as if the user had written it so.
  */
+import type { Edit } from '../../core/edit.js';
 import { isStorable } from '../../core/finding.js';
 import type { CodemodResult, Question } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, Planned } from './codemod.js';
@@ -17,34 +18,43 @@ export function planAfterMove(
 ): Planned {
   const { result: move } = planned;
   if (move.kind !== 'edits' || move.isMoveOnly !== true) return planned;
-  const [{ handler }] = findings;
   const [id = ''] = Object.keys(move.answers ?? {});
-  const withAnswer = (value: string): CodemodContext['answers'] => ({ ...context.answers, [id]: value });
-  const workspace = changed(context.workspace, toChanges(context.workspace, move.edits));
+  const withAnswer = (value: string): CodemodContext => ({ ...context, answers: { ...context.answers, [id]: value } });
+  const next = planAfterEdits(move.edits, findings, withAnswer('as-is'), plan);
+  if (next === null || ('protection' in next.result && next.result.protection === 'gap')) {
+    const asked = plan(findings, withAnswer(''));
+    return { ...asked, result: withoutMove(asked.result, id) };
+  }
+  const { result } = next;
+  if (result.kind !== 'edits') return next;
+  const followUps = [...move.followUps, ...result.followUps];
+  return { ...next, result: { ...result, followUps, answers: { ...result.answers, ...move.answers } } };
+}
+
+/**
+ * Plans a handler as it is after some edits of its body. The first edit of the result replaces its whole file. Returns
+ * null if the handler then has no finding.
+ */
+export function planAfterEdits(
+  edits: readonly Edit[],
+  [{ handler }]: HandlerFindings,
+  context: CodemodContext,
+  plan: (findings: HandlerFindings, context: CodemodContext) => Planned,
+): Planned | null {
+  const workspace = changed(context.workspace, toChanges(context.workspace, edits));
   const analysis = context.analyse(workspace);
   // Lines move only inside the handler, so it begins where it did.
   const [first, ...rest] = analysis.result.findings.filter(
     (each) => isStorable(each) && each.handler.file === handler.file && each.handler.span.start === handler.span.start,
   );
-  const next = first && plan([first, ...rest], { ...context, workspace, analysis, answers: withAnswer('as-is') });
-  if (next === undefined || ('protection' in next.result && next.result.protection === 'gap')) {
-    const asked = plan(findings, { ...context, answers: withAnswer('') });
-    return { ...asked, result: withoutMove(asked.result, id) };
-  }
+  if (first === undefined) return null;
+  const next = plan([first, ...rest], { ...context, workspace, analysis });
   const { result } = next;
   if (result.kind !== 'edits') return next;
   const own = result.edits.filter(({ file }) => file === handler.file);
   const text = toChanges(workspace, own)[0]?.after ?? workspace.read(handler.file) ?? '';
   const whole = { file: handler.file, start: 0, end: context.workspace.read(handler.file)?.length ?? 0, text };
-  return {
-    ...next,
-    result: {
-      ...result,
-      edits: [whole, ...result.edits.filter((edit) => !own.includes(edit))],
-      followUps: [...move.followUps, ...result.followUps],
-      answers: { ...result.answers, ...move.answers },
-    },
-  };
+  return { ...next, result: { ...result, edits: [whole, ...result.edits.filter((edit) => !own.includes(edit))] } };
 }
 
 /** Takes the choice out of the question, once the move has turned out to leave a gap. */

@@ -21,7 +21,7 @@ export function guardStage(findings: HandlerFindings, to: RewriteStage): void {
   if (stages.size > 1)
     refuse(
       'several-publishes',
-      `Publishes of '${handler.name}' (${handler.file}:${handler.line}) are at different stages. Bring them together by hand first.`,
+      `Publishes of '${handler.name}' (${handler.file}:${handler.line}) are at different stages. Bring them together by hand first, or undo the handler's rewrite and run it again.`,
     );
   const [stage] = stages;
   if (stage === 'outbox-only')

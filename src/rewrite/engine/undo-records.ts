@@ -63,6 +63,9 @@ export const keptStage = 'kept';
 /** The `stage` of a record for the update of an old scope, in which a failed send both threw and was recovered. */
 export const outcomeStage = 'one-outcome';
 
+/** The `stage` of a record for a rewrite that added messages to a scope. The first rewrite keeps its own record. */
+export const furtherEventsStage = 'further-events';
+
 /** Whether the undo of a record leaves its handler at dual-publish. */
 export function keepsScope({ stage }: UndoSubject): boolean {
   return stage === 'outbox-only' || stage === outcomeStage;

@@ -2,6 +2,7 @@
  * Moves a PHP handler from dual-publish to outbox-only, where only the relay sends. There are three cases:
  * - The handler has a scope: `dualPublish(…)` becomes `storeOnly(…)`.
  * - It has the explicit form, `$envelope = …store(…); $bus->dispatch($envelope);`: the dispatch is removed.
+ *   So is a loop that only dispatches such envelopes.
  * - The scope of a caller or of an inbox stores its messages: it gets a `storeOnly` scope of its own.
  */
 import type { Edit } from '../../core/edit.js';
@@ -19,12 +20,13 @@ import { isThroughPort } from './shared/capture/ports.js';
 import { blocked, readFunction } from './shared/capture/scope.js';
 import { describeSubject, type Plan } from './shared/rules/plan-state.js';
 import { canHoldCommits } from './shared/rules/runtime.js';
-import { isBlock } from './shared/source/flow.js';
+import { isBlock, statementsOf } from './shared/source/flow.js';
 import { dropImport } from './shared/source/imports.js';
 import { deleteStatement, lineStart, replace, startsLine } from './shared/source/layout.js';
 import {
   argumentsOf,
   argumentValues,
+  closest,
   contains,
   describe,
   enclosingFunction,
@@ -65,6 +67,12 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
   const followUps = [ONLY_THE_RELAY, ...testsNote(plan, handler, findings)];
   // The scope of a caller, or of an inbox, stores other messages too. The innermost scope decides the stage.
   if (uncovered.length === findings.length) {
+    const [store] = findOutboxCalls(handler, /^store$/).filter((node) => /\balsoSends:/.test(sourceOf(file, node)));
+    if (store !== undefined)
+      refuse(
+        'transaction-shape',
+        `The dispatch of what ${describe({ file, node: store })} returns was not found. Remove it by hand, with 'alsoSends'.`,
+      );
     const isQuiet = canHoldCommits(context) && supports(context.workspace, context.service, 'quietScope');
     const planScope = isQuiet ? planQuietly : planOneTransaction;
     const result = planScope(plan, findings, 'storeOnly');
@@ -102,7 +110,11 @@ function removeDispatch(plan: Plan, dispatch: Located, finding: Finding): readon
   const [argument, stamps] = argumentValues(node);
   if (nameOf(file, node) !== 'dispatch' || argument === undefined || finding.publish.path.length > 0) return null;
   const isStore = (each: PhpNode): boolean => each.type === 'member_call_expression' && nameOf(file, each) === 'store';
-  const [value, second] = argument.type === 'variable_name' ? assignedValues({ file, node: argument }) : [argument];
+  const loop = findEnvelopeLoop(dispatch);
+  const variable = loop?.children[0] ?? argument;
+  const values = variable.type === 'variable_name' ? assignedValues({ file, node: variable }) : [argument];
+  // The closure has a list of the same name.
+  const [value, second] = values.filter((each) => !loop || enclosingFunction(each) === enclosingFunction(loop));
   if (value === undefined || second !== undefined || findAll([value], isStore).length === 0) return null;
   const statement = node.parent;
   if (statement?.type !== 'expression_statement' || statement.parent === null || !isBlock(statement.parent))
@@ -121,7 +133,50 @@ function removeDispatch(plan: Plan, dispatch: Located, finding: Finding): readon
       replace(file, { start: node.start, end: value.start }, ''),
       replace(file, { start: value.end, end: node.end }, ''),
     ];
-  return [...flags, deleteStatement(file, statement), ...dropEnvelope({ file, node: value }, argument, isStore)];
+  const unused =
+    loop === undefined
+      ? dropEnvelope({ file, node: value }, variable, isStore)
+      : dropEnvelopes({ file, node: value }, variable);
+  return [...flags, deleteStatement(file, loop ?? statement), ...unused];
+}
+
+/** Returns the `foreach ($envelopes as $envelope)` that consists of a dispatch of its variable. */
+function findEnvelopeLoop({ file, node }: Located): PhpNode | undefined {
+  const body = node.parent?.parent;
+  const loop = body?.parent;
+  if (!body || loop?.type !== 'foreach_statement' || statementsOf(body).length > 1) return undefined;
+  const [list, item] = loop.children;
+  const isOfItem = list?.type === 'variable_name' && sourceOf(file, item) === sourceOf(file, argumentValues(node)[0]);
+  return isOfItem ? loop : undefined;
+}
+
+/** Removes the list of envelopes, if it is as the rewrite wrote it: set, filled, returned, assigned and dispatched. */
+function dropEnvelopes({ file, node: value }: Located, variable: PhpNode): readonly Edit[] {
+  const name = sourceOf(file, variable);
+  const mentions = findAll(
+    [enclosingFunction(variable) ?? variable],
+    (each) => each.type === 'variable_name' && sourceOf(file, each) === name,
+  );
+  const [assigned, emptied, filled, returned] = mentions.map((each) => closest(each, isStatement) ?? each);
+  const type = fieldOf(argumentValues(value)[0] ?? value, 'return_type');
+  if (mentions.length !== 5 || !assigned || !emptied || !filled || !returned || !type) return [];
+  const fill = `${name}[] = `;
+  const isAsWritten =
+    sourceOf(file, emptied) === `${name} = [];` &&
+    sourceOf(file, filled).startsWith(fill) &&
+    sourceOf(file, returned) === `return ${name};`;
+  if (!isAsWritten) return [];
+  return [
+    replace(file, { start: assigned.start, end: value.start }, ''),
+    replace(file, type, 'void'),
+    deleteStatement(file, emptied),
+    replace(file, { start: filled.start, end: filled.start + fill.length }, ''),
+    deleteStatement(file, returned),
+  ];
+}
+
+function isStatement({ type }: PhpNode): boolean {
+  return type.endsWith('_statement');
 }
 
 /** Removes the argument `alsoSends` of a call of `store`. */

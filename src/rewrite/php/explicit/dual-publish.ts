@@ -2,11 +2,13 @@
  * Rewrites a Symfony handler to dual-publish in the explicit form, which uses Doctrine's own transaction and no scope:
  *   $envelope = $em->wrapInTransaction(function () { $em->flush(); return $this->outbox->store(new Placed()); });
  *   $bus->dispatch($envelope);
- * `store` bypasses the bus, so this fits only a plain `flush` and `dispatch`. Most of the file refuses all other code.
+ * `store` bypasses the bus, so this fits only a plain `flush` and `dispatch`, or a loop that dispatches an aggregate's
+ * events. Most of the file refuses all other code.
  */
 import type { Edit } from '../../../core/edit.js';
 import { transactionsOf, type Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
+import { isSameSpan } from '../../../core/place.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { supports } from '../../../scaffold/api-level.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
@@ -19,16 +21,18 @@ import { describeSubject, type Plan, type ScopePlan } from '../shared/rules/plan
 import { findThrownSendReaction } from '../shared/rules/reactions.js';
 import { checkGeneratedCode } from '../shared/rules/service.js';
 import { closureHead, planCaptures, surround } from '../shared/source/closure.js';
-import { isBlock } from '../shared/source/flow.js';
+import { isBlock, statementsOf } from '../shared/source/flow.js';
 import { Imports } from '../shared/source/imports.js';
-import { indentAt, insert, quote, replace, startsLine } from '../shared/source/layout.js';
+import { indentAt, indentUnit, insert, quote, replace, startsLine } from '../shared/source/layout.js';
 import { argumentsOf, describe, findAll, isCall, nameOf, type Located, type PhpFile } from '../shared/source/nodes.js';
 import { classAround } from '../shared/source/project.js';
 import { referenceTakers } from '../shared/source/references.js';
 import { toRegion, type Region } from '../shared/source/region.js';
 import { flushListeners } from '../shared/trace/callees.js';
+import { setsUnmappedProperty } from '../shared/trace/entity-changes.js';
 import { findRegions } from '../shared/trace/regions.js';
 import { hasOwnMiddleware, isAlsoSynchronous } from '../shared/trace/routing.js';
+import { rootOf } from '../shared/trace/steps.js';
 import { classOf, ENVELOPE, withoutEnvelope } from '../shared/trace/types.js';
 import { checkScope, ALL_OR_NOTHING, toScopePlan } from '../shared/transaction-rules/scope-checks.js';
 
@@ -52,7 +56,7 @@ export function planExplicit(plan: Plan, findings: HandlerFindings): CodemodResu
   if (narrow === undefined || shape === null)
     refuse(
       'transaction-shape',
-      `${describeSubject(plan)} does not call 'flush' and then 'dispatch' as statements of one block, with only the message built between them.`,
+      `${describeSubject(plan)} does not call 'flush' and then 'dispatch' as statements of one block, with only the message built between them, or a 'foreach' around that 'dispatch' alone.`,
     );
   const reaction = findThrownSendReaction(code, { file: narrow.file, node: shape.dispatch });
   if (reaction !== undefined)
@@ -63,6 +67,14 @@ export function planExplicit(plan: Plan, findings: HandlerFindings): CodemodResu
   const region = withPersists(narrow, shape.manager);
   const scopePlan = toScopePlan(plan, handler, region, findings);
   const scope = checkScope(scopePlan);
+  const later = scopePlan.steps
+    .filter((step) => rootOf(step).node.start >= shape.flush.end)
+    .find((step) => step.kind !== 'publish' && !(step.kind === 'change' && setsUnmappedProperty(code, step)));
+  if (shape.loop !== undefined && later !== undefined)
+    refuse(
+      'transaction-shape',
+      `${describe(later)} follows the flush, and 'wrapInTransaction' would take it into the transaction. Leave out '--form explicit'.`,
+    );
   if (scopePlan.steps.filter(({ kind }) => kind === 'publish').length > 1 || scope.logsSendErrors)
     refuse(
       'several-publishes',
@@ -106,7 +118,9 @@ function guardFinding(plan: Plan, [finding, ...more]: HandlerFindings): void {
   const { code } = plan;
   const { publish, writes } = finding;
   const who = describeSubject(plan);
-  if (more.length > 0) refuse('several-publishes', `${who} publishes more than one message.`);
+  // One dispatch in a loop has a finding for each class of its events.
+  if (more.some((each) => !isSameSpan(each.publish.span, publish.span)))
+    refuse('several-publishes', `${who} publishes more than one message.`);
   if (publish.bus !== 'messenger' || publish.path.length > 0)
     refuse('bridge', `${who} does not call Messenger itself.`);
   if (writes.flatMap(transactionsOf).some((site) => site !== null))
@@ -117,7 +131,8 @@ function guardFinding(plan: Plan, [finding, ...more]: HandlerFindings): void {
     .some(({ path }) => !code.isGenerated(path));
   if (bus === null || hasOwnMiddleware(code, bus) || hasHook || code.settings.problems.length > 0)
     refuse('publisher-does-more', `The bus of ${who} has middleware or listeners that 'store' would go past.`);
-  if (publish.messageClasses?.some((name) => isAlsoSynchronous(code, name)) === true)
+  const classes = [finding, ...more].flatMap((each) => each.publish.messageClasses ?? []);
+  if (classes.some((name) => isAlsoSynchronous(code, name)))
     refuse('publisher-does-more', `The message of ${who} is also handled during the dispatch.`);
   if ((['preFlush', 'onFlush', 'postFlush'] as const).some((event) => flushListeners(code, event).length > 0))
     refuse('hook', "'wrapInTransaction' flushes once more, and the project has a listener that every flush runs.");
@@ -127,7 +142,10 @@ function guardFinding(plan: Plan, [finding, ...more]: HandlerFindings): void {
 interface Shape {
   /** The entity manager, as the handler writes it. */
   readonly manager: string;
+  readonly flush: PhpNode;
   readonly dispatch: PhpNode;
+  /** The `foreach` that consists of the dispatch. */
+  readonly loop: PhpNode | undefined;
   /** The bus's name, unless it is the default one. */
   readonly bus: string | null;
 }
@@ -138,20 +156,23 @@ interface Shape {
  */
 function readShape(plan: Plan, { file, statements, returns, continues }: Region, finding: Finding): Shape | null {
   const calls = statements.map((statement) => callIn(statement));
-  const dispatch = calls.at(-1);
+  const loop = statements.findLast((each) => each === statements.at(-1) && each.type === 'foreach_statement');
+  const dispatch = loop === undefined ? calls.at(-1) : findOnlyCall(loop);
   const at = calls.findLastIndex((call) => call !== undefined && nameOf(file, call) === 'flush');
-  const manager = fieldOf(calls[at] ?? file.root, 'object');
+  const flush = calls[at];
+  const manager = flush && fieldOf(flush, 'object');
   if (dispatch?.start !== finding.publish.span.start) return null;
-  if (manager === undefined) return null;
+  if (flush === undefined || manager === undefined) return null;
   if (returns || continues.length > 0) return null;
   const isManager = /^Doctrine\\ORM\\EntityManager(?:Interface)?$/.test(
     classOf(plan.code.project, { file, node: manager }) ?? '',
   );
   const between = statements.slice(at + 1, -1);
-  // Only getters run after the flush, no argument is named or spread, and the bus is a variable or a property.
+  // Only getters run after the flush, no argument is named or spread, and the bus is a variable or a property. The
+  // method that releases a loop's events is judged by its trace.
   const isPlainDispatch =
     between.every((statement) => isLocalAssignment(statement)) &&
-    [...between, ...argumentsOf(dispatch)].every((node) => onlyReads({ file, node })) &&
+    [...(loop === undefined ? between : []), ...argumentsOf(dispatch)].every((node) => onlyReads({ file, node })) &&
     argumentsOf(dispatch).every(
       (each) => fieldOf(each, 'name') === undefined && !/^\.\.\./.test(sourceOf(file, each)),
     ) &&
@@ -160,7 +181,8 @@ function readShape(plan: Plan, { file, statements, returns, continues }: Region,
     ) &&
     statements.every(({ start }) => startsLine(file.text, start));
   const [message] = argumentsOf(dispatch).flatMap(({ children }) => children);
-  const type = message && classOf(plan.code.project, { file, node: withoutEnvelope({ file, node: message }) });
+  const declared = message && classOf(plan.code.project, { file, node: withoutEnvelope({ file, node: message }) });
+  const type = loop === undefined ? declared : (declared ?? finding.publish.messageClasses?.[0]);
   // An envelope from elsewhere may have any stamp.
   const hasKnownStamps = type != null && type !== ENVELOPE && !/DispatchAfterCurrentBus|TransportNames/.test(file.text);
   const hasLiteralStamps = argumentsOf(dispatch)
@@ -170,7 +192,9 @@ function readShape(plan: Plan, { file, statements, returns, continues }: Region,
   if (!isManager || !isPlainDispatch || !hasKnownStamps || !hasLiteralStamps) return null;
   return {
     manager: sourceOf(file, manager),
+    flush,
     dispatch,
+    loop,
     bus: bus === plan.code.settings.messenger.defaultBus ? null : bus,
   };
 }
@@ -180,6 +204,12 @@ function callIn({ type, children: [inner] }: PhpNode): PhpNode | undefined {
   if (type !== 'expression_statement') return undefined;
   if (inner?.type !== 'member_call_expression') return undefined;
   return inner;
+}
+
+function findOnlyCall(loop: PhpNode): PhpNode | undefined {
+  const body = fieldOf(loop, 'body');
+  const [only, other] = body?.type === 'compound_statement' ? statementsOf(body) : [];
+  return only === undefined || other !== undefined ? undefined : callIn(only);
 }
 
 function isLocalAssignment({ type, children: [inner] }: PhpNode): boolean {
@@ -218,41 +248,60 @@ export function withPersists(region: Region, manager: string): Region {
  */
 function wrap(
   { code, region, verdict }: ScopePlan,
-  { manager, dispatch, bus }: Shape,
+  { manager, dispatch, loop, bus }: Shape,
   outbox: string,
   imports: Imports,
 ): readonly Edit[] {
   const { file, fn } = region;
   const list = fieldOf(dispatch, 'arguments') ?? dispatch;
   const call = file.text.slice(dispatch.start, list.start);
-  const envelope = freeVariable(file, fn);
+  const envelope = freeVariable(file, fn, 'envelope');
+  const result = loop === undefined ? envelope : freeVariable(file, fn, 'envelopes');
   const { uses } = planCaptures(region, { takesReference: referenceTakers(code.project), mayReturn: false }, verdict);
   // The bus itself is called outside the closure.
   const receiver = /^\$\w+/.exec(call)?.[0] ?? '';
   const inside = file.text.slice(region.start, dispatch.start) + sourceOf(file, list);
   const needed = uses.filter((name) => name !== receiver || new RegExp(`\\${name}\\b`).test(inside));
-  const opening = `${envelope} = ${manager}->wrapInTransaction(${closureHead(needed, imports.nameFor(ENVELOPE))}`;
+  const head = closureHead(needed, loop === undefined ? imports.nameFor(ENVELOPE) : 'array');
+  const opening = `${result} = ${manager}->wrapInTransaction(${head}`;
   const last = argumentsOf(dispatch).at(-1);
   const { workspace, service } = code.context;
   let namedArguments = bus === null ? '' : `, bus: ${quote(bus)}`;
   if (supports(workspace, service, 'sendNotes')) namedArguments += ', alsoSends: true';
   const previous = region.statements.at(-2);
-  const lacksBlankLine =
-    previous !== undefined && /^[ \t]*\r?\n[ \t]*$/.test(file.text.slice(previous.end, dispatch.start));
+  const { start } = loop ?? dispatch;
+  const [indent, unit] = [indentAt(file.text, start), indentUnit(file)];
+  const lacksBlankLine = previous !== undefined && /^[ \t]*\r?\n[ \t]*$/.test(file.text.slice(previous.end, start));
+  const send = `${call}(${envelope});`;
+  const around =
+    loop === undefined
+      ? surround(region, [opening], [], ['});'], [send])
+      : [
+          ...surround(
+            region,
+            [opening],
+            ['', `return ${result};`],
+            ['});'],
+            [`foreach (${result} as ${envelope}) {`, unit + send, '}'],
+          ),
+          insert(file, start, `${result} = [];\n${indent}${unit}`),
+        ];
+  const lead = loop === undefined ? 'return' : `${result}[] =`;
   return [
-    ...(lacksBlankLine ? [insert(file, dispatch.start - indentAt(file.text, dispatch.start).length, '\n')] : []),
-    ...surround(region, [opening], [], ['});'], [`${call}(${envelope});`]),
-    replace(file, { start: dispatch.start, end: list.start }, `return ${outbox}->store`),
+    ...(lacksBlankLine ? [insert(file, start - indent.length, '\n')] : []),
+    ...around,
+    replace(file, { start: dispatch.start, end: list.start }, `${lead} ${outbox}->store`),
     ...(namedArguments === '' || last === undefined ? [] : [insert(file, last.end, namedArguments)]),
   ];
 }
 
 /** Returns the first of `$envelope`, `$storedEnvelope`, `$storedEnvelope2` and so on that a function does not use. */
-function freeVariable(file: PhpFile, fn: PhpNode): string {
+function freeVariable(file: PhpFile, fn: PhpNode, wanted: 'envelope' | 'envelopes'): string {
   const text = sourceOf(file, fn);
   const isFree = (name: string): boolean => !new RegExp(`[$'"{]${name}\\b`).test(text);
-  if (isFree('envelope')) return '$envelope';
-  let name = 'storedEnvelope';
-  for (let count = 2; !isFree(name); count += 1) name = `storedEnvelope${count}`;
+  if (isFree(wanted)) return `$${wanted}`;
+  const other = `storedE${wanted.slice(1)}`;
+  let name = other;
+  for (let count = 2; !isFree(name); count += 1) name = `${other}${count}`;
   return `$${name}`;
 }

@@ -1,7 +1,8 @@
 /** Recognizes an assignment that changes a Doctrine entity, such as `$order->status = 'paid'`. */
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
-import { enclosingFunction, findAll, ofType, type Located } from '../source/nodes.js';
-import { classAround } from '../source/project.js';
+import { withComments } from '../source/layout.js';
+import { enclosingFunction, findAll, ofType, ownPropertyName, type Located } from '../source/nodes.js';
+import { classAround, propertiesOf } from '../source/project.js';
 import type { PhpCode } from './code.js';
 import { isEntity } from './entities.js';
 import { assignedValues, classOf } from './types.js';
@@ -15,6 +16,19 @@ export function assignedProperty(node: PhpNode): PhpNode | undefined {
   while (target?.type === 'subscript_expression') [target] = target.children;
   if (target?.type !== 'member_access_expression') return undefined;
   return target;
+}
+
+/** True for an assignment to a property of `$this` that no attribute, annotation or mapping file names. */
+export function setsUnmappedProperty({ project, context }: PhpCode, { file, node }: Located): boolean {
+  const name = ownPropertyName(file, assignedProperty(node));
+  const owner = classAround({ file, node });
+  const property = owner === null ? undefined : propertiesOf(owner).find((each) => each.name === name);
+  if (property === undefined) return false;
+  const isMapped = /(?:#\[|@|,)\s*[\w\\]*(?:Column|Embedded|To(?:One|Many))\b/.test(
+    sourceOf(file, withComments(file, property.node)),
+  );
+  const mention = new RegExp(`(?:name|field)="${property.name}"`);
+  return !isMapped && !project.mappingFiles.some((path) => mention.test(context.workspace.read(path) ?? ''));
 }
 
 /** Whether an object may be an entity that Doctrine manages, so that a later flush saves its changes. */
