@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { amqpBus } from '../src/brokers/amqp/amqplib-bus.js';
 import { NatsHeaders } from '../src/brokers/nats/capture-headers.js';
 import { redisStreamBus } from '../src/brokers/redis/bus.js';
-import { messageIdOf } from '../src/inbox/message-id.js';
+import { identify, messageIdOf } from '../src/inbox/message-id.js';
 import { toCapturedEmit } from '../src/brokers/nest/stored-message.js';
 import type { CapturedOutboxMessage } from '../src/brokers/shared/publisher.js';
 
@@ -111,5 +111,26 @@ describe('the id of a message', () => {
     const { data, eventId } = await toCapturedEmit(row as CapturedOutboxMessage);
     const context = new RmqContext([amqp(plain, { headers: { eventId } }), {}, 'a']);
     expect(messageIdOf({ data, context })).toBe(messageIdOf({ data: body }));
+  });
+});
+
+describe("the fingerprint of a message whose payload Nest's pipes or a deserializer have changed", () => {
+  const contexts = {
+    RabbitMQ: (data: object, headers: object) =>
+      new RmqContext([amqp(Buffer.from(JSON.stringify({ pattern: 'a', data })), { headers }), {}, 'a']),
+    Kafka: (value: object, headers: object) =>
+      new KafkaContext([{ value, headers, offset: '1', partition: 0, topic: 'a' }, 0, 'a'] as never),
+  };
+  const ids = { body: [{ eventId: id }, {}], header: [{}, { eventId: id }] };
+  const cases = Object.keys(contexts).flatMap((broker) => Object.keys(ids).map((place) => [broker, place]));
+
+  it.each(cases)('is that of what was sent, on %s with the id in the %s', (broker, place) => {
+    const [fields, headers] = ids[place];
+    const fingerprint = (total: number, occurredAt: number) =>
+      identify({ payload: { ...fields, total, occurredAt }, context: contexts[broker]({ ...fields, total }, headers) })
+        ?.fingerprint;
+
+    expect(fingerprint(5, 1)).toBe(fingerprint(5, 2));
+    expect(fingerprint(5, 1)).not.toBe(fingerprint(6, 1));
   });
 });

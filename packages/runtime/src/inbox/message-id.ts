@@ -99,9 +99,12 @@ export function identify(message: unknown): MessageIds | null {
   const hasIdField = [...found.headers, ...found.bodies].some((each) => each !== undefined);
   const carries = (each: unknown): each is object => uuidOf(headerOf(each, 'eventId')) === eventId;
   const bodies = found.contents.filter(({ ids }) => ids.some((id) => uuidOf(id) === eventId)).map(({ body }) => body);
-  // Code may have changed a parsed body, so one that is still text comes first.
-  const body = bodies.find((each) => textOf(each) !== null) ?? bodies.find((each) => each !== undefined);
   const { envelopes } = found;
+  // Code may have changed a parsed body, so one that is still text comes first. Nest's pipes and deserializers may
+  // have added to its payload, so the body in its context, which is found last, comes next.
+  const given = bodies.filter((each) => each !== undefined);
+  const hasContext = envelopes.some((each) => callMethod(each, 'getMessage') !== undefined);
+  const body = given.find((each) => textOf(each) !== null) ?? given[hasContext ? given.length - 1 : 0];
   return {
     fingerprint: toFingerprint({ body: withoutNestEnvelope(body), envelopes }),
     envelopes,
