@@ -26,9 +26,12 @@ export async function assertCanCommit(cwd: string, options: GitOptions, files: r
   if (typeof options.branch === 'string') await assertNewBranch(cwd, options.branch, options.pr === true);
 }
 
-/** Like `dirtyFiles`, without the results of `prove`, which never stand in the way of a commit. */
+/** Symfony writes this file again when it boots with other bundles or options, as it does after a set-up. */
+const SYMFONY_REFERENCE = /(?:^|\/)config\/reference\.php$/;
+
+/** Like `dirtyFiles`, without the results of `prove` and Symfony's reference, which never stand in the way of a commit. */
 export async function uncommittedWork(cwd: string, files?: readonly string[]): Promise<readonly string[]> {
-  return (await dirtyFiles(cwd, files)).filter((file) => !isProofFile(file));
+  return (await dirtyFiles(cwd, files)).filter((file) => !isProofFile(file) && !SYMFONY_REFERENCE.test(file));
 }
 
 async function assertClean(cwd: string, { allowDirty }: GitOptions, files: readonly string[]): Promise<void> {

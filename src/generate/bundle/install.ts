@@ -15,6 +15,7 @@ import { joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { planComposerFiles } from './composer.js';
+import { planFixerExclusions } from './formatter.js';
 import { planImages } from './images.js';
 import { withoutDefaults } from './options.js';
 import { bundleClass, planRegistration } from './registration.js';
@@ -60,11 +61,15 @@ export function planInstallation(
     hasOwnBundleSource(workspace, service) || (keepsVersion && !isNew) ? [] : planComposerFiles(workspace, service);
   if (composer.length === 0) return { changes, steps: byHand };
   const images = isNew ? planImages(workspace, service) : [];
+  const exclusions = isNew ? planFixerExclusions(workspace, service) : [];
   const message = [
     `Run 'composer install', which takes '${bundlePackage}' from '${joinPath(service.root, bundleFolder)}'.`,
     ...(isNew ? [`Commit that folder. ${describeBuilds(images)}`] : []),
   ].join(' ');
-  return { changes: [...changes, ...composer, ...images], steps: [{ code: 'dependency-added', message }, ...byHand] };
+  return {
+    changes: [...changes, ...composer, ...images, ...exclusions],
+    steps: [{ code: 'dependency-added', message }, ...byHand],
+  };
 }
 
 function describeBuilds(images: readonly Change[]): string {
