@@ -23,6 +23,7 @@ export async function composeService(name, variables) {
   await compose('up', '-d', name);
   return {
     stop: () => compose('stop', name),
+    exec: (...command) => compose('exec', '-T', name, ...command),
     kill: () => compose('kill', name),
     start: () => compose('start', name),
     remove: () => compose('down', '-v', '--remove-orphans'),

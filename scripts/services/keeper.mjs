@@ -74,6 +74,7 @@ export async function keep({ attached, onAddress }) {
     'POST /symfony-5.4': async () => ({ url: (await once('symfony-5.4', () => findPhp('5.4'))).url }),
     'POST /symfony-6.4': async () => ({ url: (await once('symfony-6.4', () => findPhp('6.4'))).url }),
     'POST /symfony-7.4': async () => ({ url: (await once('symfony-7.4', () => findPhp('7.4'))).url }),
+    'POST /symfony-8.1': async () => ({ url: (await once('symfony-8.1', () => findPhp('8.1'))).url }),
     'POST /promtool': async () => ({ url: (await once('promtool', findPromtool)).url }),
     'POST /rabbitmq': async () => ({ url: (await once('rabbitmq', sharedBroker)).url }),
     'POST /kafka': async () => ({ url: (await once('kafka', sharedKafka)).url }),
@@ -97,7 +98,7 @@ export async function keep({ attached, onAddress }) {
     },
   };
   const server = createServer((request, response) => {
-    const [, id, action] = /^\/brokers\/(\d+)\/(start|stop|kill|remove)$/.exec(request.url ?? '') ?? [];
+    const [, id, action] = /^\/brokers\/(\d+)\/(start|stop|kill|raiseAlarm|remove)$/.exec(request.url ?? '') ?? [];
     const route = id === undefined ? routes[`${request.method} ${request.url}`] : async () => { await (await brokers.get(id))[action](); return {}; };
     const answer = (status, body) => response.writeHead(status, { 'content-type': 'application/json', connection: 'close' }).end(JSON.stringify(body));
     if (route === undefined) return answer(404, { error: 'unknown request' });

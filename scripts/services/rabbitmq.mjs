@@ -5,7 +5,10 @@ import { chownSync, mkdirSync, openSync, readdirSync, readFileSync, writeFileSyn
 import { connect } from 'node:net';
 import path from 'node:path';
 import { composeService, hasCompose } from './compose.mjs';
-import { canInstallPackages, end, findExecutable, freePort, installPackages, killGroup, runAs, waitFor } from './system.mjs';
+import { canInstallPackages, end, findExecutable, freePort, installPackages, killGroup, run, runAs, waitFor } from './system.mjs';
+
+/** The arguments of rabbitmqctl that block all publishers until the node restarts. */
+const memoryAlarm = ['set_vm_memory_high_watermark', '0'];
 
 /** The broker that tests share. */
 export async function sharedBroker(directory) {
@@ -68,8 +71,9 @@ async function startNode(server, directory) {
     killGroup(child);
     await exited;
   };
+  const raiseAlarm = () => run(path.join(path.dirname(server), 'rabbitmqctl'), memoryAlarm, options);
   await start();
-  return { url, start, stop, kill, remove: async () => { await stop(); await end(mapperProcess, 'SIGKILL', 1000); } };
+  return { url, start, stop, kill, raiseAlarm, remove: async () => { await stop(); await end(mapperProcess, 'SIGKILL', 1000); } };
 }
 
 function nodeEnvironment({ id, home, port, distribution, mapper }) {
@@ -102,7 +106,7 @@ async function startContainer() {
   const service = await composeService('rabbitmq', { RABBITMQ_PORT: String(port) });
   const ready = () => waitFor('RabbitMQ', 180_000, () => greet(port));
   await ready();
-  return { url: `amqp://guest:guest@127.0.0.1:${port}`, stop: service.stop, kill: service.kill, start: async () => { await service.start(); await ready(); }, remove: service.remove };
+  return { url: `amqp://guest:guest@127.0.0.1:${port}`, stop: service.stop, kill: service.kill, raiseAlarm: () => service.exec('rabbitmqctl', ...memoryAlarm), start: async () => { await service.start(); await ready(); }, remove: service.remove };
 }
 
 /** Opens an AMQP 0-9-1 connection as far as the server's Connection.Start: the port may be open before the broker is. */

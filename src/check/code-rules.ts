@@ -193,6 +193,15 @@ export const modelUnique: CodeRule = {
   solution: 'Declare the two as the primary key, or as unique.',
 };
 
+export const confirmsOff: CodeRule = {
+  id: 'confirms-off',
+  title: 'A transport of Messenger has no publisher confirms',
+  severity: 'warning',
+  problem:
+    'A send then returns before RabbitMQ has the message. During a memory alarm or on a dead connection, its row is marked as sent and the event is lost.',
+  solution: 'Run `outboxify update --write`, and remove an empty `confirm_timeout` from the transport.',
+};
+
 export const missingRoute: CodeRule = {
   id: 'missing-route',
   title: 'A stored event has no route',
@@ -232,6 +241,7 @@ export const codeRules: readonly CodeRule[] = [
   protectionNotSure,
   staleBaseline,
   missingRoute,
+  confirmsOff,
   connectorMismatch,
   writeOutsideInbox,
   fileNotRead,

@@ -63,6 +63,8 @@ export interface MessengerTransport {
   readonly serializer: string | null;
   /** The topic that its options name, as those of Kafka transports do. */
   readonly topic?: string | undefined;
+  /** What its DSN or its options say with `confirm_timeout`. Missing if neither has it. */
+  readonly hasConfirms?: boolean | undefined;
   /** It is named as a `failure_transport`. */
   readonly isForFailures: boolean;
 }

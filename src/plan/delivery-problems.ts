@@ -1,6 +1,6 @@
 import { invocation, shellWord } from '../core/invocation.js';
 import { bearsCopies } from '../core/finding.js';
-import { connectorMismatch, missingRoute, writeOutsideInbox } from '../check/code-rules.js';
+import { confirmsOff, connectorMismatch, missingRoute, writeOutsideInbox } from '../check/code-rules.js';
 import type { ProjectFacts, ServiceFacts } from './facts.js';
 import { distinctRoutes } from './missing-routes.js';
 import type { KeyedProblem } from './ratchet.js';
@@ -39,8 +39,17 @@ export function deliveryProblems({ services, subscribers }: ProjectFacts): reado
     })),
   );
   // A function that subscribes to several events is listed once for each.
-  const others = [...writes, ...services.flatMap(connectorProblems)];
+  const others = [...writes, ...services.flatMap(connectorProblems), ...services.flatMap(confirmProblems)];
   return [...routes, ...new Map(others.map((problem) => [problem.key, problem])).values()];
+}
+
+function confirmProblems({ config, unconfirmedRoutes }: ServiceFacts): readonly KeyedProblem[] {
+  const { id: rule, severity, solution: fix } = confirmsOff;
+  return unconfirmedRoutes.flatMap(({ file, message }): KeyedProblem[] => {
+    if (file === undefined) return [];
+    const place = { object: file, file, line: 1, key: `${file}#${message}`, handler: config.name };
+    return [{ rule, severity, subject: 'code', ...place, message, fix }];
+  });
 }
 
 function connectorProblems({ config, handlers, connectorProblems: problems }: ServiceFacts): readonly KeyedProblem[] {

@@ -1,23 +1,31 @@
+import { readMessengerRouting } from '../analysis/messenger-settings.js';
 import type { ServiceConfig } from '../core/config.js';
+import { invocation } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
 import { ts } from '../core/typescript.js';
 import { findIn, unwrap, walk } from '../editing/ast.js';
 import { projectOf, type Declared, type Project } from '../editing/project.js';
 import { findDeclaration, findReachableNodes, propertyNameOf } from '../editing/reachable.js';
+import { shortName } from '../ir/php.js';
+import { supports } from '../scaffold/api-level.js';
 import { readRouteFiles } from '../scaffold/node/captured-routes.js';
 import { findCodeFile } from '../scaffold/common/language.js';
 import { literalOf } from '../scaffold/node/routes.js';
+import { readSymfonyRoutes } from '../scaffold/symfony/whitelist.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { gateReason } from './reasons.js';
+import { findRoutedMessages } from './symfony-messages.js';
 import { hasTestName } from '../workspace/paths.js';
 
-/** A route through a Nest client on which `sent` does not prove that a broker has stored the message. */
+/** A route through a Nest client or a transport of Messenger on which `sent` does not prove that a broker has stored the message. */
 export interface UnconfirmedRoute {
   /** Message type. */
   readonly type: string;
-  /** False if the code does not show the client's transport. Such a route is reported but blocks no gate. */
+  /** False if the code does not show the client's transport, or if the relay gets confirms anyway. Such a route is reported but blocks no gate. */
   readonly isCertain: boolean;
   readonly message: string;
+  /** Of Messenger only: the route's file, for `check`. */
+  readonly file?: string;
 }
 
 /** What each transport without a confirmation does instead, by its name in Nest's `Transport`. */
@@ -53,8 +61,9 @@ export function findNestClients(workspace: Workspace, service: ServiceConfig): r
     });
 }
 
-/** Returns the routes of a service whose Nest client cannot confirm a message, or whose transport is unknown. */
+/** Returns the routes of a service whose client does not confirm a message, or whose transport is unknown. */
 export function findUnconfirmedRoutes(workspace: Workspace, service: ServiceConfig): readonly UnconfirmedRoute[] {
+  if (service.orm === 'doctrine') return findUnconfirmedTransports(workspace, service);
   return findNestClients(workspace, service).flatMap(({ type, token, nodes, transports }) => {
     const weakness = findWeakness(transports, nodes);
     if (weakness === null && transports.some((name) => confirming.includes(name))) return [];
@@ -63,6 +72,30 @@ export function findUnconfirmedRoutes(workspace: Workspace, service: ServiceConf
         ? `'${type}' goes through the Nest client '${token}', whose transport the code does not show. Only RabbitMQ, Kafka and MQTT confirm a message; on any other transport a row can be marked sent and its event lost.`
         : `'${type}' goes through the Nest client '${token}' over ${weakness}: a row can be marked sent and its event lost. Use a durable RabbitMQ queue, Kafka or MQTT, or a route to Redis Streams or NATS JetStream.`;
     return [{ type, isCertain: weakness !== null, message }];
+  });
+}
+
+/** Returns one stored message for each AMQP transport whose direct sends get no confirms. */
+function findUnconfirmedTransports(workspace: Workspace, service: ServiceConfig): readonly UnconfirmedRoute[] {
+  const routes = readSymfonyRoutes(workspace, service);
+  if (routes.length === 0) return [];
+  const messenger = readMessengerRouting(workspace, service.root);
+  const isOnByDefault = supports(workspace, service, 'phpConfirms');
+  return [...messenger.transports].flatMap(([name, { scheme, hasConfirms }]) => {
+    // Only an AMQP transport takes the option. A DSN that is not committed may name one.
+    const mayBeAmqp = hasConfirms !== undefined || scheme === null || scheme.startsWith('amqp');
+    if (!mayBeAmqp || (hasConfirms ?? isOnByDefault)) return [];
+    const stored = findRoutedMessages(workspace, service, messenger).find(({ transports }) =>
+      transports.includes(name),
+    );
+    const route = routes.find(({ type }) => type === stored?.allowedAs);
+    if (route === undefined) return [];
+    const fix =
+      hasConfirms === undefined
+        ? `Run '${invocation} update --write', which turns them on.`
+        : "Remove its empty 'confirm_timeout'.";
+    const message = `The transport '${name}' has no publisher confirms, so a message that RabbitMQ never took is marked as sent. ${fix}`;
+    return [{ type: shortName(route.type), isCertain: false, message, file: route.file }];
   });
 }
 

@@ -34,6 +34,7 @@ const FEATURES = {
   phpOpenTransactions: 9,
   storedInstances: 9,
   ownOutputOnly: 10,
+  phpConfirms: 10,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

@@ -2,6 +2,7 @@
 
 declare(strict_types=1);
 
+use App\Outbox\Runtime\Messenger\AmqpTransports;
 use App\Outbox\Runtime\Messenger\OutboxMiddleware;
 use App\Outbox\Runtime\Messenger\OutboxSendersLocator;
 use App\Outbox\Runtime\Messenger\ReceivedBodies;
@@ -32,6 +33,12 @@ return static function (ContainerConfigurator $container): void {
     $services->set('outbox.middleware', OutboxMiddleware::class)
         ->decorate('messenger.middleware.dispatch_after_current_bus')
         ->arg('$inner', service('outbox.middleware.inner'));
+
+    // Turns on RabbitMQ's confirms, without which a message that it never took is marked as sent.
+    $services->set('outbox.amqp_transports', AmqpTransports::class)
+        ->decorate('messenger.transport_factory')
+        ->autoconfigure(false)
+        ->arg('$inner', service('outbox.amqp_transports.inner'));
 
     // Lets the inbox compare messages as they were sent.
     $services->set('outbox.transport_factory', ReceivedBodies::class)

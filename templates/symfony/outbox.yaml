@@ -23,6 +23,14 @@ services:
         arguments:
             $inner: '@outbox.middleware.inner'
 
+    # Turns on RabbitMQ's confirms, without which a message that it never took is marked as sent.
+    outbox.amqp_transports:
+        class: App\Outbox\Runtime\Messenger\AmqpTransports
+        decorates: messenger.transport_factory
+        autoconfigure: false
+        arguments:
+            $inner: '@outbox.amqp_transports.inner'
+
     # Lets the inbox compare messages as they were sent.
     outbox.transport_factory:
         class: App\Outbox\Runtime\Messenger\ReceivedBodies

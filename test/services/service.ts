@@ -19,6 +19,8 @@ export interface OwnBroker {
   stop(): Promise<void>;
   /** `kill -9`. Its data stays. */
   kill(): Promise<void>;
+  /** Of RabbitMQ: a memory alarm, which lasts until the node is started again. */
+  raiseAlarm(): Promise<void>;
   /** Starts the same node again, on the same port and with its data. */
   start(): Promise<void>;
   /** Ends it for good. */
@@ -100,7 +102,14 @@ export async function ownBroker(
   const act = (action: string) => async (): Promise<void> => {
     await ask(`/brokers/${id}/${action}`);
   };
-  return { url, stop: act('stop'), kill: act('kill'), start: act('start'), remove: act('remove') };
+  return {
+    url,
+    stop: act('stop'),
+    kill: act('kill'),
+    raiseAlarm: act('raiseAlarm'),
+    start: act('start'),
+    remove: act('remove'),
+  };
 }
 
 /** A worker of Kafka Connect, where `service('connect')` is available, with Debezium's connectors, on the shared Kafka. `environment`: what its config provider `env` answers. */

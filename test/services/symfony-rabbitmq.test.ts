@@ -1,12 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
-import { connect, createServer, type AddressInfo } from 'node:net';
+import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import path from 'node:path';
 import amqp from 'amqplib';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { isLong } from '../repetitions.js';
 import { eventually } from './relay-kit.js';
-import { service } from './service.js';
+import { ownBroker, service } from './service.js';
 import { php, Shop } from './symfony-runtime/shop.js';
 import { postgres } from './target.js';
 
@@ -21,8 +22,8 @@ function newQueue(broker = rabbitmq.url): { readonly queue: string; readonly env
   return { queue, env: { AMQP_DSN: `amqp://${user}${url.host}/%2f/${queue}?${options}` } };
 }
 
-async function take(queue: string, count: number): Promise<readonly amqp.GetMessage[]> {
-  const connection = await amqp.connect(rabbitmq.url);
+async function take(queue: string, count: number, broker = rabbitmq.url): Promise<readonly amqp.GetMessage[]> {
+  const connection = await amqp.connect(broker);
   onTestFinished(() => connection.close());
   const channel = await connection.createChannel();
   const messages: amqp.GetMessage[] = [];
@@ -41,11 +42,15 @@ async function lossyProxy(): Promise<{
   isLossy: boolean;
   lateMs: number;
   withholds: ((count: number) => boolean) | null;
+  /** Passes on what the latest connection has withheld. */
+  release(): Promise<unknown>;
 }> {
   let count = 0;
+  let latest: Socket;
   const broker = new URL(rabbitmq.url);
   const server = createServer((client) => {
     const upstream = connect(Number(broker.port), broker.hostname);
+    latest = upstream;
     upstream.on('data', (chunk) => client.write(chunk));
     client.on('data', (chunk) => {
       const isMessage = chunk.includes('StockChanged');
@@ -71,6 +76,7 @@ async function lossyProxy(): Promise<{
     isLossy: true,
     lateMs: 0,
     withholds: null as ((count: number) => boolean) | null,
+    release: () => once(latest.resume(), 'data'),
   };
   return proxy;
 }
@@ -141,14 +147,12 @@ describe.skipIf(!php.available || !postgres.available || !rabbitmq.available)('t
   it('an outage fails no request, and recovery sends its backlog first', async () => {
     const [own, proxy] = await Promise.all([Shop.create('postgresql', { recovers: true }), lossyProxy()]);
     const { queue, env } = newQueue(proxy.url);
-    // Without confirms, the transport does not notice that the proxy drops a message.
-    const confirmed = { AMQP_DSN: `${env.AMQP_DSN}&confirm_timeout=5` };
     const publish = (id: number): Promise<unknown> =>
-      own.run(dispatch('quiet(recover: true)->dualPublish').replace('Changed(1)', `Changed(${id})`), confirmed);
+      own.run(dispatch('quiet(recover: true)->dualPublish').replace('Changed(1)', `Changed(${id})`), env);
     await publish(1);
     proxy.isLossy = false;
     await own.whileHeld(() => publish(2));
-    await own.relay(confirmed);
+    await own.relay(env);
     await publish(3);
 
     const bodies = (await take(queue, 3)).map(({ content }) => content.toString());
@@ -177,6 +181,28 @@ describe.skipIf(!php.available || !postgres.available || !rabbitmq.available)('t
       proxy.isLossy = false;
       return { proxy, queue, env };
     }
+
+    it.runIf(isLong())("keeps each event of a memory alarm and a restart, with the recipe's transport", async () => {
+      const broker = await ownBroker();
+      onTestFinished(() => broker.remove());
+      const { queue, env } = newQueue(broker.url);
+      await own.run(publish(1), env);
+      await broker.raiseAlarm();
+      // The process ends only with the broker, because closing a blocked connection waits.
+      const requests = own.run(
+        `${[2, 3, 4].map((id) => publish(id)).join('')} touch(getenv('WORK_DIR').'/done');`,
+        env,
+      );
+      await Promise.race([requests, eventually(() => existsSync(own.file('done')), Boolean)]);
+      await broker.stop();
+      await Promise.all([requests, broker.start()]);
+      await own.relay({ ...env, ...noGrace });
+      expect((await own.rows()).map(({ error }) => error)).toEqual([
+        'legacy publish: sent',
+        ...Array(3).fill('recovered'),
+      ]);
+      expect(ids(await take(queue, 4, broker.url))).toEqual([1, 2, 3, 4]);
+    });
 
     it('is sent in order without a round trip for each message', async () => {
       const { proxy, queue, env } = await fill(`foreach (range(1, 30) as $id) ${publish('$id')}`);
@@ -255,9 +281,12 @@ describe.skipIf(!php.available || !postgres.available || !rabbitmq.available)('t
     expect(Date.now() - start).toBeGreaterThanOrEqual(1500);
   });
 
-  it('marks no row that the broker has not confirmed, although the transport has no confirm_timeout', async () => {
+  it('marks no row that the broker has not confirmed, although the transport has its confirms off', async () => {
     const proxy = await lossyProxy();
-    const { queue, env } = newQueue(proxy.url);
+    const { queue, env: plain } = newQueue(proxy.url);
+    const env = { AMQP_DSN: `${plain.AMQP_DSN}&confirm_timeout=` };
+    expect(await shop.console(['app:outbox:test'], plain)).not.toContain('WARNING');
+    expect(await shop.console(['app:outbox:test'], env)).toContain('confirms are off for "rabbit",');
     await shop.run(dispatch('storeOnly'), env);
     const relay = shop.start(['app:outbox:dispatch'], {
       ...env,
@@ -290,6 +319,24 @@ describe.skipIf(!php.available || !postgres.available || !rabbitmq.available)('t
     await shop.run(dispatch('storeOnly'), own);
     await eventually(statuses, ([, second]) => second === 'sent 0' || relay.output().includes('refused'));
     expect(await statuses()).toEqual(['sent 0', 'pending 0']);
+  });
+
+  it('marks no direct send for a late confirm, with a Messenger that does not count them', async () => {
+    const older = shop.replicate();
+    await older.reset();
+    useOlderConnection(older.root);
+    const proxy = Object.assign(await lossyProxy(), { isLossy: false, withholds: () => true });
+    const env = { AMQP_DSN: `${newQueue(proxy.url).env.AMQP_DSN}&confirm_timeout=0.3&rpc_timeout=3` };
+    const send = `$this->attempt(function () { ${dispatch('dualPublish')} });`;
+    const wait =
+      "touch($file = getenv('WORK_DIR').'/waits'); while (file_exists($file)) { usleep(10000); clearstatcache(); }";
+    const sends = older.run(`${send} ${wait} ${send}`, env);
+    await eventually(() => existsSync(older.file('waits')), Boolean);
+    // The confirm of the first message arrives after its timeout, and that of the second never does.
+    await proxy.release();
+    rmSync(older.file('waits'));
+    await sends;
+    expect((await older.rows()).map(({ error }) => error)).toEqual(Array(2).fill('legacy publish: not confirmed'));
   });
 
   it('marks the row that the broker confirms, and names the refusal of the next', async () => {

@@ -39,7 +39,8 @@ describe.each(['postgresql', 'mariadb'] as const)(
           await shop.database.query('SELECT * FROM inbox'),
         ];
         const before = await read();
-        const { code, stdout } = await shop.start(['app:outbox:test']).ended;
+        // It would warn if this transport had no confirms. It does not connect.
+        const { code, stdout } = await shop.start(['app:outbox:test'], { AMQP_DSN: 'amqp://127.0.0.1:1' }).ended;
         expect([await read(), shop.sent()]).toEqual([before, []]);
         return { code, stdout };
       }

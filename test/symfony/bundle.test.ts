@@ -1,7 +1,9 @@
+import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { planFixerExclusions } from '../../src/generate/bundle/formatter.js';
 import { planImages } from '../../src/generate/bundle/images.js';
 import { readBundleOptions, withBundleOptions } from '../../src/scaffold/common/bundle-config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
@@ -13,6 +15,7 @@ import {
   copyProject,
   editFile,
   eighthSymfonyRelease,
+  ninthSymfonyRelease,
   readText,
   symfonyRelease,
   symfonyReleases,
@@ -54,6 +57,50 @@ describe('a new set-up', () => {
     writeFileSync(path.join(root, 'biome.json'), '{}');
     await run(root, 'migration', 'outbox', '--write');
     expect(readText(root, 'biome.json').match(/outboxify-bundle[^"]*/g)).toEqual(['outboxify-bundle/**']);
+  });
+
+  it('exempts the bundle from PHP CS Fixer, and commits the next step although Symfony has rewritten its reference', async () => {
+    const root = copyHotel();
+    const git = (...args: string[]) => execFileSync('git', args, { cwd: root, encoding: 'utf8' });
+    const fixer = "<?php\r\n$finder = (new Finder())\r\n    ->in(__DIR__) // all\r\n    ->exclude('var');\r\n";
+    writeFileSync(path.join(root, '.php-cs-fixer.dist.php'), fixer);
+    writeFileSync(path.join(root, 'config/reference.php'), '<?php\n');
+    for (const command of [
+      'init',
+      'config user.name test',
+      'config user.email test@example.com',
+      'add .',
+      'commit -m a',
+    ])
+      git(...command.split(' '));
+    await run(root, 'migration', 'outbox', '--commit');
+    expect(readText(root, '.php-cs-fixer.dist.php')).toBe(
+      fixer.replace('(__DIR__)', "$&\r\n    ->exclude('outboxify-bundle')"),
+    );
+
+    const scan = await run(root, 'scan');
+    writeFileSync(
+      path.join(root, 'config/reference.php'),
+      `<?php namespace Symfony\\Component\\DependencyInjection\\Loader\\Configurator;
+/** @psalm-type ConfigType = array{framework?: array{messenger?: array}, outboxify?: array{stamp_class: string}} */
+final class App { public static function config(array $config): array { return AppReference::config($config); } }`,
+    );
+    expect((await run(root, 'scan')).findings).toEqual(scan.findings);
+    await run(root, 'rewrite', 'RoomService.close', '--to', 'dual-publish', '--commit');
+    expect(git('rev-list', '--count', 'HEAD').trim()).toBe('3');
+    expect(git('status', '--porcelain')).toBe(' M config/reference.php\n');
+  });
+
+  it.each([
+    ["->in([__DIR__.'/src', 'tests'])", 'api', false],
+    ["->in(__DIR__ . '/src')", '.', false],
+    ['; // ->in(__DIR__)', '.', false],
+    ["->in([__DIR__.'/api', 'tests'])", 'api', true],
+    ["->in('./')", '.', true],
+    ['->in(getcwd())', '.', true],
+  ])("edits PHP CS Fixer's finder%s only if it may reach the bundle in %s", (call, root, isEdited) => {
+    const workspace = memoryWorkspace({ '.php-cs-fixer.php': `<?php Finder::create()${call};` });
+    expect(planFixerExclusions(workspace, { root })).toHaveLength(isEdited ? 1 : 0);
   });
 
   it('turns the relay on also where production overrides the mode, and warns of a mode that it cannot read', async () => {
@@ -142,6 +189,26 @@ it.each([
       expect(readBundleOptions(workspace, { root: '.' })).toEqual({ mode, repeat, stamp_class: 'S' });
       expect(edited).toContain('kept');
     }
+});
+
+it('warns of a transport without confirms until an update turns them on, unless the team has turned them off', async () => {
+  const root = copyProject({ release: ninthSymfonyRelease });
+  const setTimeout = (option: string) =>
+    editFile(root, 'config/packages/messenger.yaml', (text) => text.replace(/\w+_timeout: .*/, option));
+  const countWarnings = async () =>
+    Promise.all(
+      ['status', 'check'].map(
+        async (command) =>
+          (await outboxify([command], { cwd: root })).stdout.split("'async' has no publisher").length - 1,
+      ),
+    );
+  expect(await countWarnings()).toEqual([0, 0]);
+  setTimeout('read_timeout: 5');
+  expect(await countWarnings()).toEqual([1, 1]);
+  expect(JSON.stringify((await run(root, 'update', '--write')).reasons)).toContain('confirms-on');
+  expect(await countWarnings()).toEqual([0, 0]);
+  setTimeout('confirm_timeout: ~');
+  expect(await countWarnings()).toEqual([1, 1]);
 });
 
 describe('update --bundle', () => {

@@ -2,6 +2,7 @@
 
 declare(strict_types=1);
 
+use Outboxify\Bundle\Messenger\AmqpTransports;
 use Outboxify\Bundle\Messenger\OutboxMiddleware;
 use Outboxify\Bundle\Messenger\OutboxSendersLocator;
 use Outboxify\Bundle\Messenger\ReceivedBodies;
@@ -65,6 +66,14 @@ return static function (ContainerConfigurator $container, ContainerBuilder $buil
     $services->set('outbox.middleware', OutboxMiddleware::class)
         ->decorate('messenger.middleware.dispatch_after_current_bus')
         ->arg('$inner', service('outbox.middleware.inner'));
+
+    if (null !== $config['outbox_table']) {
+        // Turns on RabbitMQ's confirms, without which a message that it never took is marked as sent.
+        $services->set('outbox.amqp_transports', AmqpTransports::class)
+            ->decorate('messenger.transport_factory')
+            ->autoconfigure(false)
+            ->arg('$inner', service('outbox.amqp_transports.inner'));
+    }
 
     if (null !== $config['inbox_table']) {
         // Lets the inbox compare messages as they were sent.

@@ -165,8 +165,15 @@ function toTransport(name: string, { transports, options }: Merged, parameters: 
     outbox: typeof outbox === 'string' ? parameters.text(outbox) : null,
     serializer: serializer === 'messenger.transport.native_php_serializer' ? null : serializer,
     topic: topicOf(transport?.get('options'), parameters),
+    hasConfirms: readConfirms(dsn, transport?.get('options')),
     isForFailures: options.get('failure_transport') === name || failureTransports.includes(name),
   };
+}
+
+/** As in Messenger, the DSN wins over the options, and an empty value means none. */
+function readConfirms(dsn: string, options: ConfigValue | undefined): boolean | undefined {
+  const timeout = /[?&]confirm_timeout=([^&]*)/.exec(dsn)?.[1] ?? valueAt(options, 'confirm_timeout');
+  return timeout === undefined ? undefined : timeout !== '' && timeout !== null;
 }
 
 function topicOf(options: ConfigValue | undefined, parameters: Parameters): string | undefined {

@@ -37,6 +37,12 @@ export const WHERE_RECOVERY_RUNS = {
     "Recovery runs in your Messenger workers, and sends each stored message whose send was not confirmed within 30 seconds. If this application has no worker, run 'bin/console app:outbox:dispatch', or the same with '--once' from cron.",
 };
 
+export const CONFIRMS_ARE_ON = {
+  code: 'confirms-on',
+  message:
+    "Each transport whose DSN is 'amqp://' or 'amqps://' now waits up to five seconds for RabbitMQ to confirm a message, unless it has its own 'confirm_timeout'. Otherwise a message that RabbitMQ never took would be marked as sent. That holds for every message: a send takes a round trip longer, and throws if it is not confirmed.",
+};
+
 /** Returns what stands against the generated PHP, what wires it in, and what is left to do by hand. */
 export function checkSymfonyCode(request: MigrationRequest, plan: MigrationPlan): Checked {
   if (request.service.orm !== 'doctrine' || plan.code.length === 0) return { changes: [], refusals: [], followUps: [] };
@@ -110,6 +116,7 @@ function findManualSteps(
   ];
   const ofOutbox = [
     ...(getsRecovery({ workspace, service, tables: config.tables }) ? [WHERE_RECOVERY_RUNS] : []),
+    ...(supports(workspace, service, 'phpConfirms') ? [CONFIRMS_ARE_ON] : []),
     ...(config.tables.traceparent === true
       ? [
           {

@@ -73,6 +73,7 @@ const PHP: readonly Sign[] = [
   [5, ['Messenger/OutboxMiddleware', 'Messenger/OutboxSendersLocator'], /QuietSenders/],
   [6, ['Outbox', 'Scope/QuietScope'], /\$recover\b/],
   [6, ['Scope/QuietScopes', 'Scope/QuietPublish'], /allowRecovery/],
+  [10, ['Scope/LegacySends'], /AmqpTransports/],
 ];
 
 /** Returns the files that keep the code below a level. A missing file does not, since it would be written as it is today. */

@@ -35,6 +35,7 @@ const shared = [
   'Doctrine/StatementKind.php',
   'Doctrine/Transactions.php',
   'Messenger/AfterCommitSubscriber.php',
+  'Messenger/AmqpTransports.php',
   'Messenger/CapturingSender.php',
   'Messenger/ContentHash.php',
   'Messenger/DeduplicationLocks.php',

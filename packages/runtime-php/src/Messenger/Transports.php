@@ -5,17 +5,18 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Messenger;
 
 use Psr\Container\ContainerInterface;
+use Symfony\Component\DependencyInjection\Attribute\Target;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 use Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface;
 use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
 
-/** Messenger's routing and transports. The names of the arguments select the services: see config/packages. */
+/** Messenger's routing and transports. The targets of the arguments select the services: see config/packages. */
 final class Transports
 {
     public function __construct(
-        private SendersLocatorInterface $outboxSenders,
-        private ContainerInterface $outboxReceivers,
+        #[Target('outboxSenders')] private SendersLocatorInterface $outboxSenders,
+        #[Target('outboxReceivers')] private ContainerInterface $outboxReceivers,
     ) {}
 
     /**
@@ -53,6 +54,27 @@ final class Transports
         return $sender instanceof SenderInterface
             ? $sender
             : throw new \RuntimeException(sprintf('Messenger has no transport "%s".', $name));
+    }
+
+    /** @return list<string> the AMQP transports that do not wait for confirms */
+    public function listUnconfirmed(): array
+    {
+        $lacksConfirms = function (string $name): bool {
+            try {
+                return AmqpTransports::lacksConfirms($this->outboxReceivers->get($name));
+            } catch (\Throwable) {
+                // Its variable is not set here, or it connects when it is built.
+                return false;
+            }
+        };
+        // Each is listed under its name and under the id of its service.
+        $names = preg_grep(
+            '/^messenger\.transport\./',
+            array_keys($this->outboxReceivers->getProvidedServices()),
+            \PREG_GREP_INVERT,
+        );
+
+        return array_values(array_filter(array_map('strval', $names), $lacksConfirms));
     }
 
     /** @return array<string, SenderInterface> */

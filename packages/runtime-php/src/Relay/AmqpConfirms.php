@@ -4,11 +4,11 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Relay;
 
+use Outboxify\Bundle\Messenger\AmqpTransports;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpTransport;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\Connection;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\TransportException;
-use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 
 /**
  * Makes a send through Messenger's AMQP transport fail unless RabbitMQ has confirmed that very message. By itself the
@@ -17,7 +17,6 @@ use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
  */
 final class AmqpConfirms
 {
-    private const CONFIRM_TIMEOUT_IN_SECONDS = 5;
     private const RPC_TIMEOUT_IN_SECONDS = 15;
 
     /** @var \WeakMap<AmqpTransport, Connection> connections that wait for confirms, and on which none is outstanding */
@@ -30,20 +29,6 @@ final class AmqpConfirms
     {
         $this->pipelines = new \WeakMap();
         $this->clean = new \WeakMap();
-    }
-
-    /** Returns the sender if it is an AMQP transport, or the one that it decorates. */
-    public static function findTransport(SenderInterface $sender, int $depth = 0): ?AmqpTransport
-    {
-        if ($sender instanceof AmqpTransport) {
-            return $sender;
-        }
-        $inner = array_filter(
-            get_mangled_object_vars($sender),
-            static fn(mixed $value): bool => $value instanceof SenderInterface,
-        );
-
-        return 1 === \count($inner) && $depth < 5 ? self::findTransport(reset($inner), $depth + 1) : null;
     }
 
     /** With `confirm_timeout`, Messenger returns only after the broker's answer, and throws if none comes in time. */
@@ -121,7 +106,8 @@ final class AmqpConfirms
                 $this->amqpFactory,
             ];
             [$options, $exchange, $queues, $factory] = \Closure::bind($read, $old, Connection::class)();
-            $options['confirm_timeout'] = $options['confirm_timeout'] ?? '' ?: self::CONFIRM_TIMEOUT_IN_SECONDS;
+            $options['confirm_timeout'] =
+                $options['confirm_timeout'] ?? '' ?: AmqpTransports::CONFIRM_TIMEOUT_IN_SECONDS;
             if (!$waits) {
                 unset($options['confirm_timeout']);
             }

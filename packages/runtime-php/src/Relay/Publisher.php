@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Relay;
 
 use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\Messenger\AmqpTransports;
 use Outboxify\Bundle\Messenger\Servers;
 use Outboxify\Bundle\Messenger\Transports;
 use Outboxify\Bundle\Routing\Whitelist;
@@ -81,7 +82,7 @@ final class Publisher
         $send = static fn() => $sender->send($envelope->with(new SentStamp($sender::class, $target)));
         // It may use the database. The savepoint keeps its failure from aborting the relay's transaction.
         $sendInSavepoint = fn() => $this->transactions->run($send);
-        $amqp = AmqpConfirms::findTransport($sender);
+        $amqp = AmqpTransports::find($sender);
         if (null === $amqp) {
             $sendInSavepoint();
         } else {
@@ -120,7 +121,7 @@ final class Publisher
     {
         try {
             return null === $destination->port &&
-                null !== AmqpConfirms::findTransport($this->transports->get($target, $envelope));
+                null !== AmqpTransports::find($this->transports->get($target, $envelope));
         } catch (\Exception) {
             // A transport that connects when it is built is built again for each try.
             return true;

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Scope;
 
 use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\Messenger\AmqpTransports;
 use Outboxify\Bundle\RecoveryMode;
 use Outboxify\Bundle\Settings;
 use Psr\Log\LoggerInterface;
@@ -66,6 +67,7 @@ final class LegacySends
         if ($this->isRecovered($stamp)) {
             return $envelope;
         }
+        AmqpTransports::discardLateConfirms($sender);
         try {
             $sent = $sender->send($envelope);
         } catch (\Throwable $error) {

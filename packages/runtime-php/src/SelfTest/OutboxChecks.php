@@ -7,6 +7,7 @@ namespace Outboxify\Bundle\SelfTest;
 use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Doctrine\Sql;
 use Outboxify\Bundle\Messenger\OutboxSendersLocator;
+use Outboxify\Bundle\Messenger\Transports;
 use Outboxify\Bundle\OutboxInterface;
 use Outboxify\Bundle\Scope\LegacySends;
 use Outboxify\Bundle\Scope\Scopes;
@@ -27,9 +28,11 @@ final class OutboxChecks
         private Sql $sql,
         private Scopes $scopes,
         private LegacySends $legacySends,
+        private Transports $transports,
     ) {}
 
-    public function commit(): void
+    /** Returns a warning, or null. */
+    public function commit(): ?string
     {
         $this->withProbe(function (\Closure $dispatch, FakeBroker $broker, string $id): void {
             $this->outbox->dualPublish([Probe::class], static function () use ($dispatch, $broker, $id): void {
@@ -41,6 +44,12 @@ final class OutboxChecks
             Probe::expect(false !== $this->statusOf($id), 'No row was committed.');
             Probe::expect([new Probe()] == $broker->received($id), 'The message was not sent once after the commit.');
         });
+        $unconfirmed = implode('", "', $this->transports->listUnconfirmed());
+
+        return '' === $unconfirmed
+            ? null
+            : "Publisher confirms are off for \"$unconfirmed\", so a message that RabbitMQ never took is marked as sent. " .
+                    'Set the option "confirm_timeout" to a number of seconds.';
     }
 
     public function rollback(): void

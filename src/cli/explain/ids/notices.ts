@@ -7,6 +7,8 @@ export const notices: Readonly<Record<string, string>> = {
   'classes-moved':
     "The runtime's PHP classes have a new namespace. Rename them in files that outboxify does not read, and clear Symfony's cache.",
   'code-without-trace': 'Generated files were written without support for the trace context.',
+  'confirms-on':
+    "The runtime makes Messenger's AMQP transports wait for RabbitMQ's confirms. An empty 'confirm_timeout' turns that off for a transport.",
   'connector-behind':
     'The connector has not yet confirmed all stored rows. If it does not catch up, check its status in Kafka Connect.',
   'connector-limit': 'Names something that the connector does differently from the relay.',
@@ -16,6 +18,8 @@ export const notices: Readonly<Record<string, string>> = {
   'connector-stopped': 'The connector does not run. Check its status in Kafka Connect.',
   'custom-serializer':
     'A Messenger transport has its own serializer. Check that it keeps the EventIdStamp, by which the inbox recognises a copy.',
+  'delete-cache':
+    "The container that was compiled for the old runtime cannot run 'cache:clear'. Delete Symfony's cache directory when you deploy in place.",
   'dependency-added':
     'A package that the generated code needs was added to package.json. Install it, unless outboxify has.',
   'deploy-stamp-first':
