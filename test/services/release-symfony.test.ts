@@ -1,8 +1,11 @@
-import { execFileSync } from 'node:child_process';
-import { rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, execSync } from 'node:child_process';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import amqp from 'amqplib';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { globSync } from 'tinyglobby';
+import { describe, expect, inject, it, onTestFinished } from 'vitest';
+import type { ChangeOutcome } from '../../src/core/outcome.js';
 import { planSymfonyRecovery } from '../../src/scaffold/symfony/recovery.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
@@ -185,40 +188,87 @@ it.skipIf(lacksServices)('a worker sends the backlog of the Symfony project of 0
   expect(await countRows("status = 'sent' AND last_error = 'recovered'")).toBe(2);
 });
 
-it.skipIf(lacksServices)(
-  'the project of 0.8.0 loses no row or queued message in the move to the bundle, or its rollback',
-  async () => {
-    const app = await openApp(eighthSymfonyRelease);
+describe.skipIf(lacksServices)('a deployment in place, over a warm production cache', () => {
+  async function openDeployed(release: typeof symfonyRelease) {
+    const app = await openApp(release);
     manageWithComposer(app.root, php.url);
     const git = (...args: string[]) =>
       execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.com', ...args], { cwd: app.root });
     const commit = () => [git('add', '--all'), git('commit', '--quiet', '--message', 'step')];
-    const register = async (name: string) => {
-      const server = await app.serve();
-      expect((await server.post('/guests', { name, email: `${name}@example.com` })).status).toBe(201);
+    let messages: string[] = [];
+    /** Returns the shell commands of the messages, which it has run first. */
+    const install = async (given: readonly string[]): Promise<string[]> => {
+      const steps = given.flatMap((message) => message.match(/(?<=')rm [^']+/g) ?? []);
+      for (const step of steps) execSync(step, { cwd: app.root });
+      composer(app.root, 'install');
+      // Symfony skips most of its work for a container that was compiled in the same second.
+      await setTimeout(1000);
+      const leftover = path.join(app.root, 'var/cache/prod/leftover');
+      if (existsSync(path.dirname(leftover))) writeFileSync(leftover, '');
+      await app.console('cache:clear');
+      expect(existsSync(leftover)).toBe(false);
+      return steps;
     };
     git('init', '--quiet');
-    commit();
     await app.deploy();
+    commit();
+    return {
+      app,
+      async update(...flags: string[]): Promise<string[]> {
+        const { reasons } = (await app.outboxify('update', ...flags, '--write')) as ChangeOutcome;
+        commit();
+        messages = reasons.map(({ message }) => message);
+        return install(messages);
+      },
+      async rollBack(): Promise<void> {
+        git('revert', '--no-edit', 'HEAD');
+        await install(messages.filter((message) => message.includes('rollback')));
+      },
+      async register(name: string): Promise<void> {
+        const server = await app.serve();
+        expect((await server.post('/guests', { name, email: `${name}@example.com` })).status).toBe(201);
+      },
+    };
+  }
+
+  it('loses no row or queued message in the move of 0.8.0 to the bundle, or its rollback', async () => {
+    const { app, update, rollBack, register } = await openDeployed(eighthSymfonyRelease);
     const before = await readEffects();
     await register('ada');
 
-    await app.outboxify('update', '--bundle', '--write');
-    commit();
-    composer(app.root, 'install');
-    await app.deploy();
+    expect(await update('--bundle')).toHaveLength(inject('symfony') === '8.1' ? 1 : 0);
     await app.outboxify('check', '--db', database.url);
     expect(await deliver(app)).toBe(5 + 2);
     expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome'].sort());
     await register('bea');
 
-    git('revert', '--no-edit', 'HEAD');
-    composer(app.root, 'install');
-    await app.deploy();
+    await rollBack();
     expect(await deliver(app)).toBe(2);
     expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome', 'guest 6 welcome'].sort());
-  },
-);
+  });
+
+  it.each([
+    { kind: 'copy', release: eighthSymfonyRelease, runtime: 'src/Outbox/Runtime', steps: 1 },
+    { kind: 'bundle', release: ninthSymfonyRelease, runtime: 'vendor/outboxify/symfony-bundle/src', steps: 0 },
+  ])('updates a $kind, rolls it back, and would survive other constructors', async ({ release, runtime, steps }) => {
+    const { app, update, rollBack, register } = await openDeployed(release);
+    expect(await update()).toHaveLength(steps);
+    await register('ada');
+
+    // The next release: no service of the runtime can be built as today's container does it.
+    const classes = globSync('*/*.php', { cwd: path.join(app.root, runtime), absolute: true });
+    const sources = classes.map((file) => [file, readFileSync(file, 'utf8')]);
+    for (const [file, source] of sources)
+      writeFileSync(file, source.replace(/function __construct\(/, '$&\\Psr\\Log\\NullLogger $added, '));
+    await app.console('cache:clear', '--no-warmup');
+    for (const [file, source] of sources) writeFileSync(file, source);
+
+    await app.console('app:outbox:test');
+    await rollBack();
+    await register('bea');
+    expect(await deliver(app)).toBe(5 + 2 * 2);
+  });
+});
 
 describe.skipIf(lacksServices)('the flat Symfony project of 0.2.0', () => {
   it('reads its old rows and queued messages after the move of its runtime', async () => {

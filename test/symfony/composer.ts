@@ -34,8 +34,9 @@ export function manageWithComposer(root: string, php: string): void {
     `<?php (require ${phpString(path.resolve('test/symfony/packages/autoload.php'))})(__DIR__);`,
   );
   editFile(root, 'composer.json', (text) => {
-    const { require, autoload, name, license, description } = JSON.parse(text);
-    const others = Object.keys(require).filter(
+    const { require, repositories = [], autoload, name, license, description } = JSON.parse(text);
+    const { 'outboxify/symfony-bundle': bundle, ...libraries } = require;
+    const others = Object.keys(libraries).filter(
       (each) => each.includes('/') && packages.every((known) => known.name !== each),
     );
     const all = [
@@ -49,8 +50,12 @@ export function manageWithComposer(root: string, php: string): void {
       name,
       description,
       license,
-      require: Object.fromEntries(all.map((each) => [each.name, `^${each.version}`])),
+      require: {
+        ...Object.fromEntries(all.map((each) => [each.name, `^${each.version}`])),
+        'outboxify/symfony-bundle': bundle,
+      },
       repositories: [
+        ...repositories,
         { type: 'package', package: all.map((each) => ({ ...each, type: 'metapackage' })) },
         { 'packagist.org': false },
       ],

@@ -8,17 +8,25 @@ use Outboxify\Bundle\DependencyInjection\ApplicationServicesPass;
 use Symfony\Component\DependencyInjection\Compiler\PassConfig;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\HttpKernel\Bundle\Bundle;
+use Symfony\Component\HttpKernel\KernelInterface;
 
 final class OutboxifyBundle extends Bundle
 {
+    /** A container without this parameter was compiled for a copy of the runtime, for the bundle of 0.9.0, or for neither. */
+    private const MARKER = 'outboxify.compiled';
+
     public function build(ContainerBuilder $container): void
     {
+        $container->setParameter(self::MARKER, true);
         // After Messenger's pass, which defines the services of each bus.
         $container->addCompilerPass(new ApplicationServicesPass(), PassConfig::TYPE_BEFORE_OPTIMIZATION, -64);
     }
 
     public function boot(): void
     {
+        if (!$this->container->hasParameter(self::MARKER)) {
+            $this->replaceContainer($this->container->get('kernel'));
+        }
         // The application may call a static method before it uses any service.
         if ($this->container->has(Settings::class)) {
             $this->container->get(Settings::class);
@@ -28,5 +36,22 @@ final class OutboxifyBundle extends Bundle
     public function getPath(): string
     {
         return \dirname(__DIR__);
+    }
+
+    /** Even `cache:clear` fails with an older container, which builds the old runtime for each command. */
+    private function replaceContainer(KernelInterface $kernel): void
+    {
+        $class = $this->container->getParameter('kernel.container_class');
+        $folder = $this->container->getParameter('kernel.build_dir');
+        if (!is_writable($folder) || !@unlink("$folder/$class.php")) {
+            return;
+        }
+        // reboot() does nothing to the container of a kernel that is still booting.
+        (fn() => $this->initializeContainer())->call($kernel);
+        foreach ($kernel->getBundles() as $bundle) {
+            $bundle->setContainer($kernel->getContainer());
+        }
+        // `cache:clear` would take a new container for a sign that routes and templates are fresh too.
+        touch((new \ReflectionObject($kernel->getContainer()))->getFileName(), $_SERVER['REQUEST_TIME'] - 1);
     }
 }

@@ -8,6 +8,7 @@ use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Doctrine\HeldTransaction;
 use Outboxify\Bundle\Doctrine\HoldingConnection;
 use Outboxify\Bundle\Doctrine\Sql;
+use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
 use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
 use Symfony\Component\Messenger\Event\WorkerMessageHandledEvent;
@@ -50,7 +51,13 @@ final class OutsideFlush implements EventSubscriberInterface
         private Scopes $scopes,
         private EntityManagerInterface $entityManager,
         private Sql $sql,
-    ) {}
+        ?EventDispatcherInterface $events = null,
+    ) {
+        // Not in getSubscribedEvents(): see AfterCommitSubscriber::listenToConsole().
+        $events?->addListener('console.error', [$this, 'commitHeldFlush'], self::COMMIT_PRIORITY);
+        $events?->addListener('console.terminate', [$this, 'commitHeldFlush'], self::COMMIT_PRIORITY);
+        $events?->addListener('console.terminate', [$this, 'releaseWaitingMessages'], self::RELEASE_PRIORITY);
+    }
 
     public static function getSubscribedEvents(): array
     {
@@ -61,10 +68,8 @@ final class OutsideFlush implements EventSubscriberInterface
             // Messages go on waiting here, because a flush may still follow, as after the response of a sub-request.
             'kernel.exception' => [$commit],
             'kernel.response' => [$commit],
-            'console.error' => [$commit],
 
             'kernel.terminate' => [$commit, $release],
-            'console.terminate' => [$commit, $release],
             WorkerMessageHandledEvent::class => [$commit, $release],
             WorkerMessageFailedEvent::class => [$commit, $release],
         ];

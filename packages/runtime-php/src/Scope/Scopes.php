@@ -7,12 +7,14 @@ namespace Outboxify\Bundle\Scope;
 use Outboxify\Bundle\Doctrine\HeldTransaction;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\Messenger\CapturingSender;
+use Outboxify\Bundle\Messenger\AfterCommitSubscriber;
 use Outboxify\Bundle\Messenger\DeduplicationLocks;
 use Outboxify\Bundle\Messenger\SendError;
 use Outboxify\Bundle\Settings;
 use Outboxify\Bundle\Trace\TracedMessage;
 use Outboxify\Bundle\Trace\Tracer;
 use Psr\Log\LoggerInterface;
+use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 
@@ -44,9 +46,11 @@ final class Scopes
         private DeduplicationLocks $locks,
         private ?LoggerInterface $logger = null,
         ?Tracer $tracer = null,
+        ?EventDispatcherInterface $events = null,
     ) {
         $this->tracer = $tracer ?? new Tracer();
         $this->stored = new \WeakMap();
+        (new AfterCommitSubscriber($this, $legacySends))->listenToConsole($events);
     }
 
     public function isOpen(): bool

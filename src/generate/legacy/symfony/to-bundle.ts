@@ -72,7 +72,7 @@ export async function planBundleMove(
       {
         code: 'classes-moved',
         message:
-          "The runtime and its two interfaces are now in 'Outboxify\\Bundle'. Rename them in open branches and in files that git ignores, then run 'bin/console cache:clear' and 'bin/console app:outbox:test'. To go back, revert this change, install, and clear the cache.",
+          "The runtime and its two interfaces are now in 'Outboxify\\Bundle'. Rename them in open branches and in files that git ignores, then run 'bin/console cache:clear' and 'bin/console app:outbox:test'. To go back, revert this change, and run 'composer install' and 'bin/console cache:clear'.",
       },
     ],
   };
