@@ -39,12 +39,13 @@ const repeated = globSync('test/*/*.test.ts', { cwd: root }).filter((file) =>
   readFileSync(path.join(root, file), 'utf8').includes("'../repetitions.js'"),
 );
 
-/** The suites that need servers. The long tests repeat the Symfony suite on the oldest and the newest version. */
+/** The suites that need servers. The long tests repeat the Symfony suite on the other versions. */
 const serviceSuites = [
   { name: 'services', symfony: '6.4', include: ['test/services/**/*.test.ts', ...endToEnd] },
   { name: 'long', symfony: '6.4', include: ['test/long/**/*.test.ts', ...repeated] },
   { name: 'long-symfony-5.4', symfony: '5.4', include: symfonySuite },
   { name: 'long-symfony-7.4', symfony: '7.4', include: symfonySuite },
+  { name: 'long-symfony-8.1', symfony: '8.1', include: symfonySuite },
 ] as const;
 
 /** The suites of `npm test`, `npm run test:services` and `npm run test:long`; see docs/contributing.md. */

@@ -48,7 +48,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        project: [long, long-symfony-5.4, long-symfony-7.4]
+        project: [long, long-symfony-5.4, long-symfony-7.4, long-symfony-8.1]
     env:
       OUTBOXIFY_TEST_SEEDS: 0-10000
     steps:

@@ -7,16 +7,21 @@ const keyring = '/usr/share/keyrings/debian-archive-keyring.gpg';
 
 /**
  * Unpacks the packages, and those of their dependencies that `isWanted` accepts, as `folder/usr/…`.
+ * The packages that are built from an `experimental` source package come from the suite of that name.
  * @param {string} folder
- * @param {{ suite: string, packages: readonly string[], isWanted: (name: string) => boolean }} request
+ * @param {{ suite: string, experimental?: string, packages: readonly string[], isWanted: (name: string) => boolean }} request
  */
-export async function unpackDebianPackages(folder, { suite, packages, isWanted }) {
+export async function unpackDebianPackages(folder, { suite, experimental, packages, isWanted }) {
   const work = path.join(folder, 'apt');
   for (const name of ['lists/partial', 'cache/archives/partial', 'debs']) mkdirSync(path.join(work, name), { recursive: true });
-  writeFileSync(path.join(work, 'sources.list'), `deb [signed-by=${keyring}] ${await findMirror()} ${suite} main\n`);
+  const mirror = await findMirror();
+  const suites = experimental ? [suite, 'experimental'] : [suite];
+  writeFileSync(path.join(work, 'sources.list'), suites.map((name) => `deb [signed-by=${keyring}] ${mirror} ${name} main\n`).join(''));
+  writeFileSync(path.join(work, 'preferences'), experimental ? `Package: src:${experimental}\nPin: release a=experimental\nPin-Priority: 990\n` : '');
   const settings = [
     `Dir::Etc::sourcelist=${work}/sources.list`,
     'Dir::Etc::sourceparts=-',
+    `Dir::Etc::preferences=${work}/preferences`,
     `Dir::State::lists=${work}/lists`,
     'Dir::State::status=/dev/null',
     `Dir::Cache=${work}/cache`,

@@ -23,6 +23,7 @@ const packages = [...libraryPackages, ...interpreterPackages, 'php-doctrine-anno
 const releases = {
   '6.4': { suite: 'trixie', hasOwnPhp: false },
   '7.4': { suite: 'forky', hasOwnPhp: true },
+  '8.1': { suite: 'unstable', experimental: 'symfony', hasOwnPhp: true },
 };
 
 const components = ['Cache', 'Console', 'Dotenv', 'Lock', 'Mailer', 'Messenger/Bridge/Amqp', 'Messenger/Bridge/Doctrine', 'PropertyAccess', 'Serializer', 'Uid', 'Yaml'];
@@ -30,7 +31,7 @@ const libraries = ['PhpAmqpLib', 'Predis', 'Doctrine/ORM', 'Doctrine/Common/Anno
 
 /**
  * Returns the path of a PHP whose include path has this version of Symfony, and the Doctrine of its time.
- * @param {'5.4' | '6.4' | '7.4'} symfony
+ * @param {'5.4' | '6.4' | '7.4' | '8.1'} symfony
  */
 export async function findPhp(symfony) {
   const url = process.env.OUTBOXIFY_TEST_PHP || (await (symfony === '5.4' ? findSystemPhp() : findUnpackedPhp(symfony)));
@@ -38,13 +39,14 @@ export async function findPhp(symfony) {
 }
 
 async function findUnpackedPhp(symfony) {
-  const { suite, hasOwnPhp } = releases[symfony];
+  const { suite, experimental, hasOwnPhp } = releases[symfony];
   const systemPhp = hasOwnPhp ? null : await findSystemPhp();
   const wanted = [...libraryPackages, ...newerPackages, ...(hasOwnPhp ? interpreterPackages : [])];
   const digest = createHash('sha256').update(wanted.join()).digest('hex').slice(0, 8);
   const kept = await keptTool(`symfony-${symfony}-${suite}-${digest}`, async (folder, destination) => {
     await unpackDebianPackages(folder, {
       suite,
+      experimental,
       packages: wanted,
       isWanted: (name) => (hasOwnPhp ? /^(php|lib|zlib)/ : /^php(-|unit)/).test(name),
     });

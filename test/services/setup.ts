@@ -9,7 +9,7 @@ declare module 'vitest' {
     /** Which PostgreSQL the suite uses: the embedded one needs nothing but npm. */
     readonly postgres: 'postgres' | 'postgres-embedded';
     /** Which Symfony `service('php')` has. */
-    readonly symfony: '5.4' | '6.4' | '7.4';
+    readonly symfony: '5.4' | '6.4' | '7.4' | '8.1';
   }
 }
 

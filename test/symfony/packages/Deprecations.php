@@ -11,7 +11,7 @@ use Symfony\Component\ErrorHandler\ErrorHandler;
 final class Deprecations
 {
     /** Generated classes and services, as a message names them. */
-    private const GENERATED_NAME = '~Outboxify\\\\Bundle|\\\\Outbox\\\\|(Out|In)boxMessage|\boutbox\.\w~';
+    private const GENERATED_NAME = '~Outboxify\\\\Bundle|\\\\Outbox\\\\|(Out|In)boxMessage|\boutbox(\.\w|[A-Z])~';
 
     /** Caches, libraries, and the statements that a test runs in the project. */
     private const OTHER_CODE = "~/(var|vendor)/|^/call\.php|eval\(\)'d code~";

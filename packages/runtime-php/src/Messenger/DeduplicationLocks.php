@@ -6,6 +6,7 @@ namespace Outboxify\Bundle\Messenger;
 
 use Psr\Container\ContainerInterface;
 use Psr\Log\LoggerInterface;
+use Symfony\Component\DependencyInjection\Attribute\Target;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Middleware\StackMiddleware;
 use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
@@ -19,7 +20,7 @@ use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 final class DeduplicationLocks
 {
     public function __construct(
-        private ?ContainerInterface $outboxDeduplication = null,
+        #[Target('outboxDeduplication')] private ?ContainerInterface $outboxDeduplication = null,
         private ?LoggerInterface $logger = null,
     ) {}
 

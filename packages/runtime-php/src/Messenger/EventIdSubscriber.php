@@ -6,6 +6,7 @@ namespace Outboxify\Bundle\Messenger;
 
 use Outboxify\Bundle\EventId;
 use Outboxify\Bundle\Settings;
+use Symfony\Component\DependencyInjection\Attribute\Target;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
@@ -15,7 +16,7 @@ use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
 /** Gives each message that leaves the process an event id. Without one, an inbox cannot recognise a redelivery. */
 final class EventIdSubscriber implements EventSubscriberInterface
 {
-    public function __construct(private SendersLocatorInterface $outboxSenders) {}
+    public function __construct(#[Target('outboxSenders')] private SendersLocatorInterface $outboxSenders) {}
 
     public static function getSubscribedEvents(): array
     {

@@ -6,6 +6,7 @@ namespace Outboxify\Bundle\Messenger;
 
 use Outboxify\Bundle\Scope\LegacySends;
 use Outboxify\Bundle\Scope\Scopes;
+use Symfony\Component\DependencyInjection\Attribute\Target;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 use Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface;
@@ -18,7 +19,7 @@ use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
 final class OutboxSendersLocator implements SendersLocatorInterface
 {
     public function __construct(
-        private SendersLocatorInterface $outboxSenders,
+        #[Target('outboxSenders')] private SendersLocatorInterface $outboxSenders,
         private Scopes $scopes,
         private LegacySends $legacySends,
         private ?QuietSenders $quietSenders = null,

@@ -6,6 +6,7 @@ namespace Outboxify\Bundle\Messenger;
 
 use Psr\Container\ContainerInterface;
 use Symfony\Component\DependencyInjection\Attribute\AsTaggedItem;
+use Symfony\Component\DependencyInjection\Attribute\Target;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\SentToFailureTransportStamp;
 use Symfony\Component\Messenger\Transport\Serialization\SerializerInterface;
@@ -32,7 +33,7 @@ final class Queues implements TransportFactoryInterface
     /** @var array<string, array> what selects the queue, by transport */
     private array $settings = [];
 
-    public function __construct(private ContainerInterface $outboxReceivers) {}
+    public function __construct(#[Target('outboxReceivers')] private ContainerInterface $outboxReceivers) {}
 
     public function supports(string $dsn, array $options): bool
     {

@@ -4,12 +4,13 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Routing;
 
+use Symfony\Component\DependencyInjection\Attribute\Target;
 use Symfony\Contracts\Service\ServiceProviderInterface;
 
 /** The message classes and ports that a row may name. Whoever can write to the table must not choose what code runs. */
 final class Whitelist
 {
-    public function __construct(private ServiceProviderInterface $outboxRoutes) {}
+    public function __construct(#[Target('outboxRoutes')] private ServiceProviderInterface $outboxRoutes) {}
 
     public function allows(string $class): bool
     {
