@@ -66,14 +66,14 @@ describe('a new set-up', () => {
     writeFileSync(path.join(root, '.php-cs-fixer.dist.php'), fixer);
     writeFileSync(path.join(root, 'config/reference.php'), '<?php\n');
     for (const command of [
-      'init',
+      'init --quiet --initial-branch main',
       'config user.name test',
       'config user.email test@example.com',
       'add .',
       'commit -m a',
     ])
       git(...command.split(' '));
-    await run(root, 'migration', 'outbox', '--commit');
+    expect(await run(root, 'migration', 'outbox', '--commit')).toMatchObject({ outcome: 'written' });
     expect(readText(root, '.php-cs-fixer.dist.php')).toBe(
       fixer.replace('(__DIR__)', "$&\r\n    ->exclude('outboxify-bundle')"),
     );
