@@ -86,7 +86,9 @@ describe('a new set-up', () => {
 final class App { public static function config(array $config): array { return AppReference::config($config); } }`,
     );
     expect((await run(root, 'scan')).findings).toEqual(scan.findings);
-    await run(root, 'rewrite', 'RoomService.close', '--to', 'dual-publish', '--commit');
+    expect(await run(root, 'rewrite', 'RoomService.close', '--to', 'dual-publish', '--commit')).toMatchObject({
+      outcome: 'written',
+    });
     expect(git('rev-list', '--count', 'HEAD').trim()).toBe('3');
     expect(git('status', '--porcelain')).toBe(' M config/reference.php\n');
   });
