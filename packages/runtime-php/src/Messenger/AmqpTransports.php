@@ -14,8 +14,8 @@ use Symfony\Component\Messenger\Transport\TransportInterface;
 
 /**
  * @internal makes Messenger's AMQP transports wait for RabbitMQ's confirms. Without them, a send returns once the bytes
- *           are in a socket. Decorates `messenger.transport_factory`, because only that sees the DSN of this environment,
- *           and other transports reject the option.
+ *           are in a socket. Decorates `messenger.transport_factory`, because only that sees the DSN of this
+ *           environment, and other transports reject the option.
  */
 final class AmqpTransports implements TransportFactoryInterface
 {

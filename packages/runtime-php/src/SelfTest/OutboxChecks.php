@@ -48,8 +48,8 @@ final class OutboxChecks
 
         return '' === $unconfirmed
             ? null
-            : "Publisher confirms are off for \"$unconfirmed\", so a message that RabbitMQ never took is marked as sent. " .
-                    'Set the option "confirm_timeout" to a number of seconds.';
+            : "Publisher confirms are off for \"$unconfirmed\", so a message that RabbitMQ never took is marked " .
+                    'as sent. Set the option "confirm_timeout" to a number of seconds.';
     }
 
     public function rollback(): void
