@@ -47,8 +47,7 @@ describe.each([
       'GuestController.register dual-publish',
       'RoomService.close dual-publish',
     ]);
-    // The bundle has not changed since 0.9.0.
-    const isOutdated = state === 'as it is' && release !== ninthSymfonyRelease;
+    const isOutdated = state === 'as it is';
     expect(await runOk(project, ['check'])).toMatchObject({
       problems: isOutdated ? [{ rule: 'runtime-outdated', severity: 'warning' }] : [],
     });
