@@ -119,6 +119,7 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('replicas of a
       old = shop.replicate();
       installOldRuntime(old.root);
       ninth = shop.replicate();
+      for (const each of [old, ninth]) each.isReleased = true;
       const bundle = path.join(ninth.root, 'outboxify-bundle');
       rmSync(bundle, { recursive: true });
       cpSync('fixtures/release-0.9.0/symfony/updated/outboxify-bundle', bundle, { recursive: true });

@@ -11,7 +11,11 @@ const warning = /A\s+worker\s+that\s+cannot\s+load\s+that\s+class\s+rejects\s+th
 it('update says to deploy the stamp first when it adds EventIdSubscriber, and not again', async () => {
   const cwd = copyProject({ release });
   expect(await runOk(cwd, ['update'])).toMatchObject({
-    reasons: [{ code: 'deploy-stamp-first', message: expect.stringMatching(warning) }],
+    reasons: [
+      { code: 'deploy-stamp-first', message: expect.stringMatching(warning) },
+      { code: 'confirms-on' },
+      { code: 'delete-cache' },
+    ],
   });
 
   const { env, git } = createRepository(cwd);

@@ -6,6 +6,7 @@ namespace Acme\Shop\Topology;
 
 use Acme\Shop\Outbox\EventIdStamp;
 use Psr\Container\ContainerInterface;
+use Symfony\Component\DependencyInjection\Attribute\Target;
 use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
@@ -21,7 +22,7 @@ final class Replica
     public ?EventIdStamp $stamp = null;
 
     public function __construct(
-        private ContainerInterface $outboxReceivers,
+        #[Target('outboxReceivers')] private ContainerInterface $outboxReceivers,
         private MessageBusInterface $bus,
         private EventDispatcherInterface $events,
     ) {
