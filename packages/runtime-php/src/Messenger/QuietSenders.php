@@ -13,6 +13,7 @@ use Outboxify\Bundle\Scope\Scope;
 use Outboxify\Bundle\Scope\Scopes;
 use Outboxify\Bundle\Settings;
 use Psr\Log\LoggerInterface;
+use Symfony\Component\Mailer\Messenger\SendEmailMessage;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
@@ -44,6 +45,11 @@ final class QuietSenders
         $isIdle = !$this->entityManager->getConnection()->isTransactionActive();
         if ($isIdle) {
             $this->outsideFlush->commitHeldFlush();
+        }
+        // Another environment, or the header `X-Bus-Transport`, may send a mail at once, which is an outside call.
+        $isMail = $envelope->getMessage() instanceof SendEmailMessage;
+        if ($isMail && $isIdle && $this->isActive() && !$transports->isAsynchronous($envelope)) {
+            $this->quietScopes->commitAndSend(reason: 'outside-call');
         }
         $isPlainSend = $isIdle && $this->isActive() && $transports->isAsynchronous($envelope);
         $joins = $isPlainSend && $this->isStored($envelope, $transports->routed($envelope));

@@ -12,10 +12,14 @@ use Symfony\Component\Uid\AbstractUid;
  */
 final class Encoder
 {
+    /** How many times its own size a message takes while it is encoded and checked. */
+    private const COPIES = 9;
+
     /** @return array<string, mixed> */
     public static function encode(object $object): array
     {
         $serialized = serialize($object);
+        self::assertFitsInMemory(\strlen($serialized));
         $data = self::value($object, new \SplObjectStorage());
 
         // PHP's own format keeps what the readable one cannot, such as cycles. `@preview` is only for people.
@@ -30,6 +34,17 @@ final class Encoder
             $data,
             \JSON_THROW_ON_ERROR | \JSON_UNESCAPED_UNICODE | \JSON_UNESCAPED_SLASHES | \JSON_PRESERVE_ZERO_FRACTION,
         );
+    }
+
+    /** Running out of memory cannot be caught, so it would also prevent the direct send. */
+    private static function assertFitsInMemory(int $length): void
+    {
+        $setting = (string) \ini_get('memory_limit');
+        $limit =
+            (int) $setting * (['k' => 1 << 10, 'm' => 1 << 20, 'g' => 1 << 30][strtolower(substr($setting, -1))] ?? 1);
+        if ($length > 1 << 20 && $limit > 0 && memory_get_usage() + self::COPIES * $length > $limit) {
+            throw new \LengthException("It has $length bytes, which is too large for PHP's memory_limit of $setting.");
+        }
     }
 
     private static function survives(array $data, string $serialized): bool

@@ -4,12 +4,16 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Routing;
 
+use Doctrine\Common\Collections\Collection;
+use Doctrine\ORM\EntityManagerInterface;
+use Symfony\Component\Mailer\Messenger\SendEmailMessage;
 use Symfony\Component\Messenger\Stamp\StampInterface;
 use Symfony\Component\Uid\AbstractUid;
 
 /**
  * Extends the whitelist to the objects inside a message: stamps, plain values, and the types that an allowed class
- * declares for its properties or names in `@var`, `@param` and `@return`.
+ * declares for its properties or names in `@var`, `@param` and `@return`. The context of a mail's template
+ * declares no types, so a mail may also hold entities, and objects that run no code of their own when they are rebuilt.
  */
 final class NestedClasses
 {
@@ -22,10 +26,14 @@ final class NestedClasses
         AbstractUid::class,
     ];
 
+    private const IN_MAILS = [Collection::class, \Ramsey\Uuid\UuidInterface::class];
+
+    private const HOOKS = ['__destruct', '__wakeup', '__unserialize', 'unserialize', '__call', '__get', '__set'];
+
     /** @var array<string, list<string>> */
     private array $declared = [];
 
-    public function __construct(private Whitelist $whitelist) {}
+    public function __construct(private Whitelist $whitelist, private ?EntityManagerInterface $entityManager = null) {}
 
     /**
      * @param string[] $classes all that a row names
@@ -36,16 +44,37 @@ final class NestedClasses
     {
         $types = [...self::ALWAYS, ...$this->declaredBy($messageClass)];
         $left = array_diff($classes, [$messageClass, \stdClass::class, \ArrayObject::class]);
+        $isMail = is_a($messageClass, SendEmailMessage::class, true);
         do {
             $allowed = array_filter(
                 $left,
-                fn(string $class): bool => self::isAny($class, $types) || $this->whitelist->allows($class),
+                fn(string $class): bool => self::isAny($class, $types) ||
+                    $this->whitelist->allows($class) ||
+                    ($isMail && $this->fitsInMail($class)),
             );
             $types = array_merge($types, ...array_map([$this, 'declaredBy'], array_values($allowed)));
             $left = array_diff($left, $allowed);
         } while ([] !== $allowed);
 
         return array_values($left);
+    }
+
+    private function fitsInMail(string $class): bool
+    {
+        if (!class_exists($class)) {
+            return false;
+        }
+        $hasHook = [] !== array_filter(self::HOOKS, static fn(string $hook): bool => method_exists($class, $hook));
+
+        return !$hasHook || self::isAny($class, self::IN_MAILS) || $this->isEntity($class);
+    }
+
+    /** A proxy extends its entity. */
+    private function isEntity(string $class): bool
+    {
+        $mapped = is_a($class, \Doctrine\Persistence\Proxy::class, true) ? get_parent_class($class) : $class;
+
+        return false === $this->entityManager?->getMetadataFactory()->isTransient($mapped);
     }
 
     /** @param string[] $types */

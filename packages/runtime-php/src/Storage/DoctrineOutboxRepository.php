@@ -21,6 +21,9 @@ final class DoctrineOutboxRepository implements OutboxRepository
     /** A longer payload is read only when its turn comes, so that a batch stays within PHP's memory limit. */
     private const MAX_INLINE_LENGTH = 32_000;
 
+    /** In bytes. The lowest default of `max_allowed_packet` is 1 MB. */
+    private const ALWAYS_FITS = 400_000;
+
     private string $typeColumn;
     private string $aggregateColumns;
 
@@ -53,6 +56,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
             $this->sql->escape($message->payload),
             $message->legacyNote,
         ];
+        $this->assertFitsInPacket($values[3]);
         try {
             // On PostgreSQL an error would abort the transaction.
             return $this->connection()->executeStatement(
@@ -61,6 +65,20 @@ final class DoctrineOutboxRepository implements OutboxRepository
             ) > 0;
         } catch (UniqueConstraintViolationException) {
             return false;
+        }
+    }
+
+    /** MySQL answers a statement that is too large by closing the connection, which would lose the caller's write. */
+    private function assertFitsInPacket(string $payload): void
+    {
+        if (\strlen($payload) < self::ALWAYS_FITS || !$this->sql->isMysql()) {
+            return;
+        }
+        $limit = (int) $this->connection()->fetchOne('SELECT @@max_allowed_packet');
+        // The client escapes quotes and backslashes, and the rest of the statement needs room too.
+        $length = \strlen($payload) + preg_match_all('/["\'\\\\]/', $payload) + 4096;
+        if ($length > $limit) {
+            throw new \LengthException("Its row has $length bytes, and MySQL's max_allowed_packet is $limit.");
         }
     }
 
