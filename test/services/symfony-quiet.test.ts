@@ -152,7 +152,24 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         $attempt(4, fn () => $insert(3));
         $attempt(5, fn () => $db->transactional(fn () => [$insert(5), throw new DomainException()]));
         $attempt(6, fn () => $this->save(3));`);
-        expect(await state()).toEqual({ purchases: [3], rows: 3, sent: [1, 2, 3] });
+        expect(await state()).toEqual({ purchases: [3], rows: 1, sent: [1, 2, 3] });
+      });
+
+      it('leaves recovery no message whose write has not happened', async () => {
+        writeFileSync(shop.file('async.down'), '');
+        const errors = await run(`
+        $attempt = fn (int $id, callable $next, ...$options) => $this->attempt(fn () => $this->outbox->scope(...$options)->dualPublish(
+          [OrderPlaced::class],
+          fn () => [$this->em->persist(new Purchase($id)), $this->send(new OrderPlaced($id)), $next()],
+        ));
+        return [
+          $attempt(1, fn () => throw new DomainException(), afterFlush: true),
+          $attempt(2, fn () => null, afterFlush: true),
+          $attempt(3, fn () => $this->em->flush(), protection: 'gap', beforeFlush: [OrderPlaced::class]),
+          $attempt(4, fn () => null, flush: 'next'),
+        ];`);
+        expect(errors).toEqual([...Array<string>(3).fill('The broker is down.'), null]);
+        expect(await state()).toEqual({ purchases: [], rows: 0, sent: [] });
       });
 
       it('sends the messages of a transaction that nobody ends', async () => {

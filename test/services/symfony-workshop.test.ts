@@ -125,7 +125,7 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
       it.each<[string, Parameters<typeof call>, object]>([
       ['commits and sends every batch', [IMPORT], { error: null, orders: 5, stored: 5, sent: 5, level: 0 }],
       ['keeps the finished batches and their messages in a crash', [IMPORT, 'INSERT INTO orders', 4], { orders: 2, stored: 2, sent: 2 }],
-      ['keeps them after an error, and sends what was dispatched before it', ["$get('Parts')->import([1, 2, 3, 'bad']);"], { error: 'TypeError', orders: 2, stored: 3, sent: 3, level: 0 }],
+      ['keeps them after an error, and sends what was dispatched before it', ["$get('Parts')->import([1, 2, 3, 'bad']);"], { error: 'TypeError', orders: 2, stored: 2, sent: 3, level: 0 }],
       ['commits no batch of a transaction that nobody expected, and sends none after its rollback', [`$em->beginTransaction(); ${IMPORT} $em->rollback();`], { error: null, orders: 0, stored: 0, sent: 0 }],
       ['commits before a payment', ["$get('Parts')->pay('');"], { error: 'ValueError', orders: 1, stored: 0, isOpen: true }],
       ['ties the event to the write after the payment', ["$get('Parts')->pay('true');", STORE], { error: 'died', orders: 1, sent: 0 }],

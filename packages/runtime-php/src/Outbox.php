@@ -90,6 +90,8 @@ class Outbox implements OutboxInterface
      * @param bool                $hold          false commits each write at once, for work that others observe
      * @param string|null         $flush         in a hook: 'next' if the write is a flush after the scope, and 'last'
      *                                           if it is the one that #[BeforeCommit] holds
+     * @param class-string[]      $beforeFlush   the messages that may precede their flush and are sent there. Outside a
+     *                                           caller's transaction they get no row, and a failed send throws
      */
     public function scope(
         string $protection = 'all-writes',
@@ -99,12 +101,13 @@ class Outbox implements OutboxInterface
         bool $withdraw = false,
         bool $hold = true,
         ?string $flush = null,
+        array $beforeFlush = [],
     ): QuietScope {
         if (!\in_array($flush, [null, 'next', 'last'], true)) {
             throw new \InvalidArgumentException("The scope's option 'flush' is '$flush'. Use 'next' or 'last'.");
         }
         $scope = $this->quiet($together, [], false, $withdraw, $hold, $protection, !$withdraw);
-        [$scope->afterFlush, $scope->flush] = [$afterFlush, $flush];
+        [$scope->afterFlush, $scope->beforeFlush, $scope->flush] = [$afterFlush, $beforeFlush, $flush];
         // A message that waits cannot give the code its error.
         $scope->inTransaction = $inTransaction ?? ($withdraw ? false : null);
 

@@ -29,7 +29,7 @@ final class QuietPublish
     private function __construct(
         public Scope $scope,
         public array $messages,
-        public \Closure $store,
+        public ?\Closure $store,
         public ?\Closure $directSend,
     ) {
         $this->send = $scope->alsoSends ? $directSend : null;
@@ -52,7 +52,22 @@ final class QuietPublish
         if ($isAll && null === $this->directSend) {
             return true;
         }
-        foreach ($isAll ? $scope->messageClasses : ($scope->quiet->afterFlush ?: []) as $class) {
+
+        return $this->hasAny($isAll ? $scope->messageClasses : ($scope->quiet->afterFlush ?: []));
+    }
+
+    /** Sends the messages as the code did without a scope. A row would let recovery announce a write that is missing. */
+    public function sendWithoutRow(): void
+    {
+        if (null !== $this->directSend) {
+            [$this->store, $this->send] = [null, $this->directSend];
+        }
+    }
+
+    /** @param class-string[] $classes */
+    public function hasAny(array $classes): bool
+    {
+        foreach ($classes as $class) {
             if ([] !== array_filter($this->messages, static fn(object $message): bool => $message instanceof $class)) {
                 return true;
             }

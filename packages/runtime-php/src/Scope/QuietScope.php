@@ -13,6 +13,9 @@ use Symfony\Component\DependencyInjection\Attribute\Exclude;
 #[Exclude]
 final class QuietScope
 {
+    /** @var class-string[] */
+    public array $beforeFlush = [];
+
     /** @param class-string[]|bool $afterFlush */
     private function __construct(
         private \Closure $run,

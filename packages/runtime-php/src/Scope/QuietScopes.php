@@ -72,6 +72,9 @@ final class QuietScopes
         }
         $flushing = array_filter($this->scopes->quiet, [$publish, 'waitsForFlushIn']);
         $waitsForFlush = [] !== $flushing && 0 === end($flushing)->level;
+        if (!$waitsForFlush && 0 === $publish->scope->level && $publish->hasAny($publish->scope->quiet->beforeFlush)) {
+            $publish->sendWithoutRow();
+        }
         $isIdle = 0 === $this->transactions->level();
         $followsWrite = $this->scopes->held?->lastWrite->number > end($this->scopes->quiet)->writesBefore;
         $mayPrecedeWrite = $waitsForFlush || ($isIdle && !($followsWrite && $publish->scope->quiet->isProtected));
@@ -94,8 +97,7 @@ final class QuietScopes
             $this->commitAndSend();
             // The message announces the flush that follows.
             $this->scopes->held?->lastWrite->forgetCommit();
-            $later = $publish->defer(fn(array $messages) => $this->publishWithFlush($publish, $messages));
-            $this->unflushed->add(end($flushing), $this->scopes->held, static fn() => $later->send([]), $publish->undo);
+            $this->waitForFlush($publish, end($flushing));
 
             return;
         }
@@ -256,6 +258,30 @@ final class QuietScopes
         $this->scopes->sendAfterCommit($this->transactions, [DeferredSend::create([$check], [null], $check, true)], []);
     }
 
+    private function waitForFlush(QuietPublish $publish, Scope $flushing): void
+    {
+        $later = $publish->defer(fn(array $messages) => $this->publishWithFlush($publish, $messages));
+        $release = static function (bool $lacksWrite = false) use ($publish, &$later): void {
+            // At outbox-only the row takes the place of the send, which the code has always made without that write.
+            if (null !== $later && $lacksWrite && null !== $publish->send) {
+                $publish->sendWithoutRow();
+            }
+            [$due, $later] = [$later, null];
+            $due?->send([]);
+        };
+        $drop = static function () use ($publish, &$later): void {
+            [$dropped, $later] = [$later, null];
+            if (null !== $dropped) {
+                $publish->undo?->__invoke();
+            }
+        };
+        $this->unflushed->add($flushing, $this->scopes->held, $release, $drop);
+        // A flush that is not held commits before it ends, and a kill then would lose the message.
+        if (!$this->scopes->quiet[0]->quiet->hold) {
+            $this->outsideFlush->waitForNextFlush($release, null);
+        }
+    }
+
     /** @param object[] $messages as they were at their dispatch */
     private function publishWithFlush(QuietPublish $publish, array $messages): void
     {
@@ -279,12 +305,19 @@ final class QuietScopes
     private function publishWithOutsideFlush(QuietPublish $publish, array $messages): void
     {
         $publish->messages = $messages;
+        $lacksWrite = 0 === $this->transactions->level() && $this->transactions->hasUnflushedChanges();
+        if ($lacksWrite && null !== $publish->send) {
+            $publish->sendWithoutRow();
+        }
         $this->store($publish);
         $this->sendAfterCommit($publish);
     }
 
     private function store(QuietPublish $publish): void
     {
+        if (null === $publish->store) {
+            return;
+        }
         $held = $this->scopes->held;
         foreach ($publish->messages as $key => $message) {
             $insert = fn(): ?string => $this->transactions->undoOnError(

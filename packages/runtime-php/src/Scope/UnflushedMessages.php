@@ -7,6 +7,7 @@ namespace Outboxify\Bundle\Scope;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Events;
 use Outboxify\Bundle\Doctrine\HeldTransaction;
+use Outboxify\Bundle\Doctrine\Transactions;
 
 /** @internal the messages of quiet scopes that were dispatched before the flush of their data */
 final class UnflushedMessages
@@ -19,9 +20,9 @@ final class UnflushedMessages
      */
     private array $waiting = [];
 
-    public function __construct(private EntityManagerInterface $entityManager) {}
+    public function __construct(private EntityManagerInterface $entityManager, private Transactions $transactions) {}
 
-    /** Calls $release after the next flush, or else $undo if the message is dropped. */
+    /** Calls $release after the next flush, or else $undo if the message is dropped. $release is told if no write came. */
     public function add(Scope $scope, HeldTransaction $held, \Closure $release, ?\Closure $undo): void
     {
         $this->entityManager->getEventManager()->addEventListener([Events::postFlush, Events::onClear], $this);
@@ -47,7 +48,12 @@ final class UnflushedMessages
             $isDropped = $isOpen
                 ? null !== $error && $each['hasFailed']() && !$each['hasWritten']()
                 : !($each['hadWritten'] ?? true);
-            $isDropped ? $each['undo']?->__invoke() : $each['release']();
+            if ($isDropped) {
+                $each['undo']?->__invoke();
+
+                continue;
+            }
+            $each['release'](!$each['hasWritten']() && (null !== $error || $this->transactions->hasUnflushedChanges()));
         }
     }
 
@@ -59,7 +65,7 @@ final class UnflushedMessages
         }
         [$flushed, $this->waiting] = [$this->waiting, []];
         foreach ($flushed as $each) {
-            $each['release']();
+            $each['release'](false);
         }
     }
 
