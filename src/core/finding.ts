@@ -355,13 +355,18 @@ export function isForOutbox({ publish, confidence }: Pick<Finding, 'publish' | '
 export const MAILER = 'mailer';
 export const NOTIFIER = 'notifier';
 
-export function isMail({ bus }: { readonly bus: string }): boolean {
-  return bus === MAILER || bus === NOTIFIER;
+export function isNotification({ bus }: { readonly bus: string }): boolean {
+  return bus === NOTIFIER;
 }
 
-/** Whether a rewrite can store the finding's message. A mail is a dual write too, but has no part in its handler's rewrite or stage. */
+/** Whether Messenger sends the message: the project dispatches it, or Symfony's Mailer does. */
+export function isOnMessenger({ bus }: { readonly bus: string }): boolean {
+  return bus === 'messenger' || bus === MAILER;
+}
+
+/** Whether a rewrite can store the finding's message. A notification is a dual write too, but has no part in its handler's rewrite or stage. */
 export function isStorable(finding: Pick<Finding, 'publish' | 'confidence'>): boolean {
-  return isForOutbox(finding) && !isMail(finding.publish);
+  return isForOutbox(finding) && !isNotification(finding.publish);
 }
 
 /** Returns a finding that is for the outbox: the given one, or the one in which a listener passes its event to a broker. */

@@ -410,7 +410,7 @@ function mailBlocks({ mails }: ProjectFacts): readonly Block[] {
     done: false,
   }));
   const intro = `Change these by hand; no stage or gate waits for them. ${MAIL_ADVICE}`;
-  return [{ key: 'mails', lines: ['## Mails and notifications', '', intro, '', ...items] }];
+  return [{ key: 'mails', lines: ['## Notifications', '', intro, '', ...items] }];
 }
 
 function guard({ hasBaseline, notRead = null }: ChecklistInput): Block {

@@ -3,7 +3,7 @@ import {
   busLabel,
   findEventName,
   isForOutbox,
-  isMail,
+  isNotification,
   isStorable,
   type Entry,
   type Finding,
@@ -66,10 +66,10 @@ export function handlersOf(result: ScanResult, services: readonly ServiceConfig[
   return toStates(groups, result, services);
 }
 
-/** The handlers that queue mails, with only those findings. They have no stages to go through, but a baseline counts them. */
+/** The handlers that queue notifications, with only those findings. They have no stages to go through, but a baseline counts them. */
 export function mailHandlersOf(result: ScanResult, services: readonly ServiceConfig[]): readonly HandlerState[] {
   const groups = new Map<string, Group>();
-  for (const finding of result.findings.filter((each) => isForOutbox(each) && isMail(each.publish)))
+  for (const finding of result.findings.filter((each) => isForOutbox(each) && isNotification(each.publish)))
     groupOf(groups, finding.handler).findings.push(finding);
   return toStates(groups, result, services);
 }

@@ -1,4 +1,4 @@
-/** Queued mails are dual writes without a stage: no rewrite can store them, and no gate waits for them. */
+/** The queued messages of Symfony's Notifier are dual writes without a stage: no rewrite can store them, and no gate waits for them. */
 import type { FindingKind } from '../core/finding.js';
 import { eventOf, type HandlerState } from './handlers.js';
 
@@ -6,7 +6,7 @@ export interface QueuedMail {
   readonly id: string;
   readonly handler: string;
   readonly kind: FindingKind;
-  /** The class that Messenger routes, such as `SendEmailMessage`. */
+  /** The class that Messenger routes, such as `ChatMessage`. */
   readonly message: string;
   /** The place of the send. */
   readonly file: string;
@@ -14,7 +14,7 @@ export interface QueuedMail {
 }
 
 export const MAIL_ADVICE =
-  "Dispatch a message of your own and send from its handler, or route the mail to 'doctrine://' and send it inside the write's transaction.";
+  "Dispatch a message of your own and send from its handler, or route the notification to 'doctrine://' and send it inside the write's transaction.";
 
 export function toQueuedMails({ label, findings }: HandlerState): readonly QueuedMail[] {
   return findings.map((finding) => {
@@ -26,7 +26,6 @@ export function toQueuedMails({ label, findings }: HandlerState): readonly Queue
 /** Returns the sentence that counts them, or nothing if there are none. */
 export function countMails({ length }: readonly QueuedMail[]): readonly string[] {
   if (length === 0) return [];
-  const what =
-    length === 1 ? 'queued mail or notification is a dual write' : 'queued mails or notifications are dual writes';
+  const what = length === 1 ? 'queued notification is a dual write' : 'queued notifications are dual writes';
   return [`${length} ${what} to change by hand.`];
 }

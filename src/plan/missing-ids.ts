@@ -1,5 +1,5 @@
 /** Messages that reach a subscriber without an event id. Its inbox takes each of them for a first delivery. */
-import { isMail, isStorable, otherPublishes, type Finding, type Subscriber } from '../core/finding.js';
+import { isNotification, isStorable, otherPublishes, type Finding, type Subscriber } from '../core/finding.js';
 import type { Reason } from '../core/outcome.js';
 import type { Place, Span } from '../core/place.js';
 import type { ScanResult } from '../core/report.js';
@@ -89,7 +89,7 @@ function findInJavaScript(
   return [
     ...result.findings.filter(isStorable).flatMap(ofFinding),
     ...otherPublishes(result)
-      .filter((each) => each.reason === 'no-write' && !isMail(each))
+      .filter((each) => each.reason === 'no-write' && !isNotification(each))
       .flatMap((each) => withoutId(each, each.handler?.span ?? each.span, 'no-write')),
   ];
 }

@@ -8,7 +8,7 @@
  */
 import type { Analysis } from '../analysis/analysis.js';
 import type { ServiceConfig } from '../core/config.js';
-import { brokerFindingOf, isMail, type Finding, type Subscriber } from '../core/finding.js';
+import { brokerFindingOf, isNotification, type Finding, type Subscriber } from '../core/finding.js';
 import { note, toNote, type Note } from '../core/note.js';
 import type { CodemodResult, Protection, Protections, Question, Reason } from '../core/outcome.js';
 import { encodingProblems } from '../editing/encoding.js';
@@ -339,7 +339,9 @@ export function previewRewrite(
   wishes: RewriteWishes = {},
   hasPatch = true,
 ): RewritePreview {
-  const subject = isMail(finding.publish) ? undefined : brokerFindingOf(input.analysis.result.findings, finding);
+  const subject = isNotification(finding.publish)
+    ? undefined
+    : brokerFindingOf(input.analysis.result.findings, finding);
   const findings: HandlerFindings | null =
     subject === undefined ? [finding] : findingsOfHandler(input.analysis, subject);
   if (findings === null) return { possible: false, reasons: [], patch: '' };

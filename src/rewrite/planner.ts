@@ -20,7 +20,7 @@ import { findReleasedScopes } from './typescript/quiet/released-scopes.js';
 
 /**
  * Returns all findings of a finding's handler, since they are rewritten together. If the outbox can store any of them,
- * the others, such as in-process events and mails, are left out. Null if the analysis has none.
+ * the others, such as in-process events and notifications, are left out. Null if the analysis has none.
  */
 export function findingsOfHandler(analysis: Analysis, { handler }: Finding): HandlerFindings | null {
   const all = analysis.result.findings.filter(

@@ -34,6 +34,8 @@ const FEATURES = {
   phpOpenTransactions: 9,
   storedInstances: 9,
   ownOutputOnly: 10,
+  phpBeforeFlush: 10,
+  phpMails: 10,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

@@ -153,19 +153,10 @@ describe('the default rewrite', () => {
     ['two publishes', `${FLUSH} ${SEND} ${OTHER}`, 'all-writes', 'together[ flush dispatch dispatch ]'],
     ['a caught publish before another', `${FLUSH} try { ${SEND} } catch (\\Exception) {} ${OTHER}`, 'gap', '[ flush dispatch dispatch ]'],
     ['a flush that the bus makes', `${PERSIST} ${SEND}`, 'all-writes', 'afterFlush[ dispatch ]', FLUSHING_BUS],
-    ['a notice whose bus flushes', `${PERSIST} if ($rows) { ${SEND} ${THROW} }`, 'gap', 'inTransaction:false[ dispatch ]', FLUSHING_BUS],
     ['a publish before a change, on a bus that flushes', `${SEND} ${PERSIST} ${FLUSH}`, 'all-writes', 'afterFlush[ dispatch flush ]', FLUSHING_BUS],
-    ['a change to a new entity that the bus flushes', `$this->em->persist($new = new Order()); ${FLUSH} $new->state = 1; ${SEND}`, 'gap', '[ flush dispatch ]', FLUSHING_BUS],
     ['a flash message before a bus that flushes', `${FLUSH} $session = $this->request->getSession(); $session->getFlashBag()->add('a', 'b'); ${SEND}`, 'all-writes', '[ flush dispatch ]', FLUSHING_BUS],
-    ['a change to an entity of the request', `${FLUSH} $this->request->get('order')->getSession()->add('a'); ${SEND}`, 'gap', '[ flush dispatch ]', FLUSHING_BUS],
     ['a publish before its flush', `${PERSIST} ${SEND} ${FLUSH}`, 'all-writes', 'afterFlush[ dispatch flush ]'],
-    ['an unresolved call between a publish and its flush', `${PERSIST} ${SEND} $rows[0](); ${FLUSH}`, 'gap', '[ dispatch ] flush'],
-    ['a notice in a finally before a flush', `${PERSIST} try { $order->id; } finally { ${SEND} } ${FLUSH}`, 'gap', 'inTransaction:false[ dispatch ] flush'],
-    ['a notice in a catch before a flush', `${PERSIST} try { $this->fail(); } catch (\\DomainException) { ${SEND} } ${FLUSH}`, 'gap', '[ dispatch ] flush'],
-    ['a notice of a caught throw before a flush', `${PERSIST} try { if ($rows) { ${SEND} $this->fail(); } } catch (\\DomainException) {} ${FLUSH}`, 'gap', 'inTransaction:false[ dispatch ] flush'],
     ['a publish and its flush in one catch', `try { $this->fail(); } catch (\\DomainException) { ${PERSIST} ${SEND} ${FLUSH} }`, 'all-writes', 'afterFlush[ dispatch flush ]'],
-    ['a publish, a notice and a flush', `${PERSIST} ${OTHER} try { $order->id; } finally { ${SEND} } ${FLUSH}`, 'gap', '[ dispatch ] inTransaction:false[ dispatch ] flush'],
-    ['a publish between two flushes', `${FLUSH} ${PERSIST} ${SEND} ${FLUSH}`, 'gap', '[ flush dispatch ] flush'],
     ['a catch that undoes the work', `try { ${FLUSH} ${SEND} } catch (\\Exception $e) { ${INSERT} throw $e; }`, 'all-writes', 'withdraw[ flush dispatch ] insert'],
     ['a catch that logs', `try { ${FLUSH} ${SEND} } catch (\\Exception $e) { $this->logger->error('a'); throw $e; }`, 'all-writes', '[ flush dispatch ]'],
     ['a caller that would undo the work', `${FLUSH} ${SEND}`, 'all-writes', '[ flush dispatch ]', caller(`try { ${RUN} } catch (\\Exception) { ${INSERT} }`)],
@@ -187,6 +178,56 @@ skipRerun();
     expect(reasons).toEqual([]);
     expect(followUps[0]).toContain(`Protection: ${protection}.`);
     expect(outline(shop)).toBe(expected);
+  });
+
+  // prettier-ignore
+  it.each([
+    ['an unresolved call before its flush', `${PERSIST} ${SEND} $rows[0](); ${FLUSH}`, 'after-flush close'],
+    ['a flush on each side', `${FLUSH} ${PERSIST} ${SEND} ${FLUSH}`, 'after-flush close'],
+    ['a notice behind it', `${PERSIST} ${OTHER} try { $order->id; } finally { ${SEND} } ${FLUSH}`, 'after-flush close'],
+    ['a finally around it', `${PERSIST} try { $order->id; } finally { ${SEND} } ${FLUSH}`, 'close'],
+    ['a catch around it', `${PERSIST} try { $this->fail(); } catch (\\DomainException) { ${SEND} } ${FLUSH}`, 'close'],
+    ['a caught throw behind it', `${PERSIST} try { if ($rows) { ${SEND} $this->fail(); } } catch (\\DomainException) {} ${FLUSH}`, 'close'],
+    ['another message after an earlier flush', `${FLUSH} ${OTHER} ${PERSIST} ${SEND} ${FLUSH}`, 'as-is after-flush close'],
+    ['its own class after an earlier flush', `${FLUSH} ${SEND} ${PERSIST} ${SEND} ${FLUSH}`, 'as-is after-flush close'],
+    ['its own class before and after the flush', `${PERSIST} ${SEND} ${FLUSH} ${SEND}`, 'as-is after-flush close'],
+    ['a notice whose bus flushes', `${PERSIST} if ($rows) { ${SEND} ${THROW} }`, 'close', FLUSHING_BUS],
+    ['a change to a new entity that the bus flushes', `$this->em->persist($new = new Order()); ${FLUSH} $new->state = 1; ${SEND}`, 'after-flush close', FLUSHING_BUS],
+    ['a change to an entity of the request', `${FLUSH} $this->request->get('order')->getSession()->add('a'); ${SEND}`, 'after-flush close', FLUSHING_BUS],
+  ])('never stores a message ahead of its write, with %s', async (_, body, choices, files = {}) => {
+    skipRerun();
+    const { questions: [question] = [] } = await subject(body, files).rewrite('Subject.run', 'dual-publish');
+    expect(question?.choices.map(({ value }) => value).join(' ')).toBe(choices);
+
+    const kept = await subject(body, files).rewrite('Subject.run', 'dual-publish', { answers: { [GAP]: 'as-is' } });
+
+    expect(outcomeOf(kept)).toMatch(choices.includes('as-is') ? /^$/ : /^nothing-to-protect/);
+  });
+
+  it("lets a callee's own message wait for the caller's flush", async () => {
+    const notifier = php(`class Notifier {
+      function __construct(private MessageBusInterface $bus, private EntityManagerInterface $em) {}
+      function tell(array $rows) { ${OTHER} if ($rows) { ${PERSIST} ${FLUSH} } }
+      function tellAll(array $rows) { $this->tell($rows); ${SEND} } }`);
+    const body = `${PERSIST}\n$this->notifier->tellAll($rows);\n${FLUSH}`;
+    const files = { 'src/Service/Notifier.php': notifier };
+    const shop = open({ name: '', outcome: '', members: 'private Notifier $notifier;', body, files }, 'dual-publish');
+
+    const { reasons } = await shop.rewrite('Subject.run', 'dual-publish', { answers: { [GAP]: 'after-flush' } });
+
+    expect(reasons).toEqual([]);
+    expect(shop.read('Subject')).toMatch(
+      /afterFlush: [^]*dualPublish\([^\]]*OrderPlaced[^]*tellAll[^]*flush\(\);\s*\}/,
+    );
+  });
+
+  it("protects a message between two flushes after the answer 'after-flush'", async () => {
+    const shop = subject(`${FLUSH} ${HTTP} ${PERSIST} ${SEND} ${FLUSH}`);
+    const answers = { [GAP]: 'after-flush' };
+    expect(await shop.rewrite('Subject.run', 'dual-publish', { answers })).toMatchObject({ protection: 'all-writes' });
+    expect(outline(shop)).toBe('flush request afterFlush[ dispatch flush ]');
+    const { stdout } = await outboxify(['check', '--format', 'json'], { cwd: shop.folder });
+    expect(stdout).not.toContain('Subject.run');
   });
 
   // prettier-ignore
@@ -218,7 +259,7 @@ skipRerun();
   // prettier-ignore
   it.each([
     ['a call', `${FLUSH}\n${HTTP}\n$sent = ${SEND}`, /Move '\$this->http->request.*:\d+\) before the write, or after .*dispatch/],
-    ['a later flush', `${FLUSH} ${PERSIST} $sent = ${SEND} ${FLUSH}`, /is sent before .*flush.* Move the publish/],
+    ['a later flush', `${FLUSH} ${PERSIST} $sent = ${SEND} ${FLUSH}`, /publishes before its write.* Move the publish/],
     ['a loop', `${FLUSH} foreach ($rows as $row) { $sent = ${SEND} }`, /Move the write into that loop/],
   ])('is refused if a failed send is withdrawn and %s makes a gap', async (_, body, move) => {
 skipRerun();

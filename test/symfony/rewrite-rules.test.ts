@@ -2,7 +2,20 @@ import { describe, expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { entity } from './accounts.js';
 import { Shop, shopFiles } from './rewrites.js';
-import { base, check, checkClosed, edited, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from './rules.js';
+import {
+  base,
+  check,
+  checkClosed,
+  closing,
+  edited,
+  FLUSH,
+  HTTP,
+  open,
+  outcomeOf,
+  php,
+  SEND,
+  type Rule,
+} from './rules.js';
 
 const INSERT = "$this->db->insert('log', []);";
 const GUARDED = 'catch (\\Throwable $e) { if ($this->db->isTransactionActive()) { $this->db->rollBack(); } throw $e; }';
@@ -100,7 +113,7 @@ const inboxRules: readonly Rule[] = [
   { name: 'HTTP after the write', body: `${FLUSH} ${HTTP}`, outcome: 'external?' },
   { name: 'a result that a duplicate lacks', signature: '__invoke(OrderPlaced $event): int', body: `${FLUSH} return 1;`, outcome: 'subscriber-result-used' },
   { name: 'a failure that is recorded and thrown', body: `try { ${HTTP} } catch (\\Exception $e) { ${INSERT} throw $e; }`, outcome: 'throw?' },
-  { name: 'a queued mail', ...MAIL, body: `${FLUSH} $this->mailer->send($event);`, outcome: 'mail?' },
+  { name: 'a queued mail', ...MAIL, body: `${FLUSH} $this->mailer->send($event);`, outcome: '' },
   { name: 'a subclass', body: FLUSH, files: { 'src/Service/Child.php': php('class Child extends Subject {}') }, outcome: 'subscriptions?' },
 ];
 
@@ -220,15 +233,107 @@ describe('inbox', () => {
 
 describe('a queued mail', () => {
   const SEND_MAIL = '$this->mailer->send($order);';
+  const tracker = (guard = ''): Record<string, string> => ({
+    'src/Service/Tracker.php': php(String.raw`class Tracker {
+    function __construct(private HttpClientInterface $http) {}
+    function __invoke(\Symfony\Component\Mailer\Event\MessageEvent $event) { ${guard} $event->getMessage(); ${HTTP} } }`),
+  });
+  const SYLIUS = String.raw`private \Sylius\Component\Mailer\Sender\SenderInterface $mailer;`;
 
-  it('is refused by itself', async () => {
+  // prettier-ignore
+  it.each<Rule>([
+    { name: 'after its flush', body: `${FLUSH} ${SEND_MAIL}`, outcome: '' },
+    { name: 'before its flush', body: `$this->em->persist($order); ${SEND_MAIL} ${FLUSH}`, outcome: '' },
+    { name: 'with a listener that calls outside', body: `${FLUSH} ${SEND_MAIL}`, files: tracker(), outcome: 'gap?' },
+    { name: 'with one that acts only in the worker', body: `${FLUSH} ${SEND_MAIL}`, files: tracker('if ($event->isQueued()) { return; }'), outcome: '' },
+    { name: "through a bundle's mailer", body: `${FLUSH} ${SEND_MAIL}`, members: SYLIUS, outcome: 'gap?' },
+  ])('is stored $name', (rule) =>
+    check({ members: MAIL.members, ...rule, files: { ...MAIL.files, ...rule.files } }, 'Subject.run', 'dual-publish'));
+
+  it.each([
+    ['a broker', 'in-memory://', 'as-is close'],
+    ['doctrine://', 'doctrine://default', 'close'],
+  ])('has a gap in a later command with a transaction of its own, for %s', async (_, dsn, choices) => {
+    const routing = MAIL.files['config/packages/messenger.yaml'] ?? '';
+    const files = {
+      '.env': (base['.env'] ?? '').replace(/^(MESSENGER_TRANSPORT_DSN=).*/m, `$1${dsn}`),
+      'config/packages/messenger.yaml': routing.replace(
+        'event.bus: ~',
+        'event.bus: { middleware: [doctrine_transaction] }',
+      ),
+      'src/Service/Welcome.php': php('class Welcome {}'),
+      'src/Service/Welcomer.php': php(
+        `#[AsMessageHandler] class Welcomer { function __construct(${MAIL.members.replace(';', '')}) {} function __invoke(Welcome $order) { ${SEND_MAIL} } }`,
+      ),
+    };
+    const shop = open(
+      { name: '', files, body: `${FLUSH}\n$this->bus->dispatch(new Welcome());`, outcome: '' },
+      'dual-publish',
+    );
+    const { questions: [question] = [] } = await shop.rewrite('Subject.run', 'dual-publish');
+    expect(question?.choices.map(({ value }) => value).join(' ')).toBe(choices);
+    expect(await shop.rewrite('Subject.run', 'dual-publish', closing())).toMatchObject({ protection: 'all-writes' });
+  });
+
+  it('asks for an update of an earlier runtime', async () => {
     const shop = open({ name: '', ...MAIL, body: `${FLUSH} ${SEND_MAIL}`, outcome: '' }, 'dual-publish');
-    const { reasons, changes } = await shop.rewrite('Subject.run', 'dual-publish');
-    expect([reasons.map(({ code }) => code), changes]).toEqual([['no-codemod'], []]);
+    const after = JSON.stringify({ schemaVersion: 2, apiLevel: 9, orm: 'doctrine', module: null, files: {} });
+    shop.write([{ file: 'src/Outbox/.generated.json', before: null, after }]);
+    const { reasons } = await shop.rewrite('Subject.run', 'dual-publish');
+    expect(reasons).toEqual([{ code: 'no-outbox', message: expect.stringContaining('update') }]);
+  });
+
+  it('is no fault in the scope of an earlier release, which left it out', async () => {
+    const scope = `$this->outbox->scope(protection: 'last-write')->dualPublish([OrderPaid::class], function () use ($order) { ${FLUSH} ${SEND} ${SEND_MAIL} ${INSERT} ${SEND} });`;
+    const members = `${MAIL.members} private \\Outboxify\\Bundle\\OutboxInterface $outbox;`;
+    const { folder } = open({ name: '', ...MAIL, members, body: scope, outcome: '' }, 'dual-publish');
+    const { stdout } = await outboxify(['check', '--format', 'json'], { cwd: folder });
+    const { problems } = JSON.parse(stdout) as { problems: { file: string; rule: string; message: string }[] };
+    expect(problems.filter(({ file, rule }) => file.endsWith('Subject.php') && rule !== 'missing-route')).toMatchObject(
+      [{ message: expect.stringContaining("publishes 'SendEmailMessage' without") }],
+    );
+  });
+
+  it('joins a scope that has left it out', async () => {
+    const shop = open({ name: '', ...MAIL, body: `${FLUSH}\n${SEND}\n// mail`, outcome: '' }, 'dual-publish');
+    await shop.rewrite('Subject.run', 'dual-publish');
+    const before = shop.read('Subject');
+    shop.write([{ file: 'src/Service/Subject.php', before, after: before.replace('// mail', SEND_MAIL) }]);
+    expect(await shop.rewrite('Subject.run', 'dual-publish')).toMatchObject({ reasons: [], protection: 'all-writes' });
+  });
+
+  it('goes through the stages with the message beside it', async () => {
+    const shop = open({ name: '', ...MAIL, body: `${FLUSH} ${SEND_MAIL} ${SEND}`, outcome: '' }, 'dual-publish');
+    const before = shop.read('Subject');
+    expect(await shop.rewrite('Subject.run', 'dual-publish')).toMatchObject({ reasons: [], protection: 'all-writes' });
+    expect((await shop.rewrite('Subject.run', 'outbox-only')).reasons).toEqual([]);
+    await shop.undo('Subject.run', 'outbox-only');
+    await shop.undo('Subject.run', 'dual-publish');
+    expect(shop.read('Subject')).toBe(before);
+  });
+});
+
+describe('a queued notification', () => {
+  const NOTIFY = '$this->texter->send($order);';
+  const TEXTER = {
+    members: String.raw`private \Symfony\Component\Notifier\TexterInterface $texter;`,
+    files: edited(
+      'config/packages/messenger.yaml',
+      'routing:',
+      'routing:\n            Symfony\\Component\\Notifier\\Message\\SmsMessage: async',
+    ),
+  };
+
+  it("is refused by itself, and '--all' says so", async () => {
+    const shop = open({ name: '', ...TEXTER, body: `${FLUSH} ${NOTIFY}`, outcome: '' }, 'dual-publish');
+    const { stdout } = await outboxify(['rewrite', '--all', '--format', 'json'], { cwd: shop.folder });
+    expect(JSON.parse(stdout).results).toContainEqual(
+      expect.objectContaining({ name: 'Subject.run', reasons: [expect.objectContaining({ code: 'no-codemod' })] }),
+    );
   });
 
   it('leaves a quiet scope to the message before it', async () => {
-    const shop = open({ name: '', ...MAIL, body: `${FLUSH} ${SEND} ${SEND_MAIL}`, outcome: '' }, 'dual-publish');
+    const shop = open({ name: '', ...TEXTER, body: `${FLUSH} ${SEND} ${NOTIFY}`, outcome: '' }, 'dual-publish');
     expect((await shop.rewrite('Subject.run', 'dual-publish')).reasons).toEqual([]);
     expect(shop.read('Subject')).toContain('scope()->dualPublish([OrderPaid::class]');
   });
@@ -236,37 +341,37 @@ describe('a queued mail', () => {
   it('is listed by status and plan, beside the stage and the gates of its handler', async () => {
     const report = async (sends: string) => {
       // Without an address, `status` connects to no database.
-      const files = { ...MAIL.files, '.env': (base['.env'] ?? '').replace(/^DATABASE_URL=.*$/m, '') };
-      const shop = open({ name: '', ...MAIL, files, body: `${FLUSH} ${sends}`, outcome: '' }, 'dual-publish');
+      const files = { ...TEXTER.files, '.env': (base['.env'] ?? '').replace(/^DATABASE_URL=.*$/m, '') };
+      const shop = open({ name: '', ...TEXTER, files, body: `${FLUSH} ${sends}`, outcome: '' }, 'dual-publish');
       const run = async (...args: string[]) => (await outboxify(args, { cwd: shop.folder })).stdout;
       const { handlers, mails } = JSON.parse(await run('status', '--format', 'json'));
       return { run, mails, handler: handlers.find(({ name }) => name === 'Subject.run') };
     };
-    const alone = await report(SEND_MAIL);
+    const alone = await report(NOTIFY);
     expect(alone.handler).toBeUndefined();
-    expect(alone.mails).toMatchObject([{ handler: 'Subject.run', kind: 'lost-event', message: 'SendEmailMessage' }]);
-    expect(await alone.run('status')).toMatch(/by hand +Subject\.run[^]*outbox-only\. 1 queued mail/);
-    expect(await alone.run('plan', '--dry-run')).toMatch(/- 1 queued mail[^]*- \[ \] `Subject\.run` · lost-event/);
+    expect(alone.mails).toMatchObject([{ handler: 'Subject.run', kind: 'lost-event', message: 'SmsMessage' }]);
+    expect(await alone.run('status')).toMatch(/by hand +Subject\.run[^]*outbox-only\. 1 queued notification/);
+    expect(await alone.run('plan', '--dry-run')).toMatch(
+      /- 1 queued notification[^]*- \[ \] `Subject\.run` · lost-event/,
+    );
 
-    const [both, plain] = [await report(`${SEND} ${SEND_MAIL}`), await report(SEND)];
+    const [both, plain] = [await report(`${SEND} ${NOTIFY}`), await report(SEND)];
     expect([both.mails.length, plain.mails, plain.handler.stage]).toEqual([1, undefined, 'legacy']);
     expect(both.handler).toEqual(plain.handler);
   });
 
-  it.each([`${SEND} ${SEND_MAIL}`, `${SEND_MAIL} ${SEND}`])(
-    'lets its handler go through the stages: %s',
-    async (sends) => {
-      const shop = open({ name: '', ...MAIL, body: `${FLUSH} ${sends}`, outcome: '' }, 'dual-publish');
-      const before = shop.read('Subject');
-      const answers = { 'gap:src/Service/Subject.php:Subject.run': 'close' };
-      expect((await shop.rewrite('Subject.run', 'dual-publish', { answers })).reasons).toEqual([]);
-      expect((await shop.rewrite('Subject.run', 'outbox-only')).reasons).toEqual([]);
-      expect(shop.read('Subject')).toContain('storeOnly([OrderPaid::class]');
-      await shop.undo('Subject.run', 'outbox-only');
-      await shop.undo('Subject.run', 'dual-publish');
-      expect(shop.read('Subject')).toBe(before);
-    },
-  );
+  it.each([`${SEND} ${NOTIFY}`, `${NOTIFY} ${SEND}`])('lets its handler go through the stages: %s', async (sends) => {
+    const shop = open({ name: '', ...TEXTER, body: `${FLUSH} ${sends}`, outcome: '' }, 'dual-publish');
+    const before = shop.read('Subject');
+    const external = 'external:src/Service/Subject.php:Subject.run:texter.send';
+    const answers = { 'gap:src/Service/Subject.php:Subject.run': 'close', [external]: 'inside' };
+    expect((await shop.rewrite('Subject.run', 'dual-publish', { answers })).reasons).toEqual([]);
+    expect((await shop.rewrite('Subject.run', 'outbox-only')).reasons).toEqual([]);
+    expect(shop.read('Subject')).toContain('storeOnly([OrderPaid::class]');
+    await shop.undo('Subject.run', 'outbox-only');
+    await shop.undo('Subject.run', 'dual-publish');
+    expect(shop.read('Subject')).toBe(before);
+  });
 });
 
 describe("ResetPasswordBundle's token", () => {

@@ -126,6 +126,8 @@ const GAP_REMEDIES: Readonly<Record<string, string>> = {
   harmless:
     'The write stays uncommitted during those calls, which is right only if nobody can tell. Given for one handler, it serves all that make the same calls.',
   'publish-first': 'The publish moves before those calls, so the event goes out even if they then fail.',
+  'after-flush':
+    'The message is about the write that follows it. It waits for the next flush, and is dropped if that fails.',
 };
 
 /** One line for each cause, with its handlers, and then the choices once. */

@@ -1,10 +1,11 @@
 import { UsageError } from '../../core/errors.js';
 import type { ExitCode } from '../../core/exit-code.js';
-import { isMail, type Finding, type Subscriber } from '../../core/finding.js';
+import { isNotification, type Finding, type Subscriber } from '../../core/finding.js';
 import { isSameFunction, handlerSubject } from '../../core/subject.js';
 import { furtherEventsStage, outcomeStage } from '../../rewrite/engine/undo-records.js';
 import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
 import { repeatsAll } from '../../plan/gates.js';
+import { mailHandlersOf } from '../../plan/handlers.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 import { needsOnlyTransaction } from '../../rewrite/php/shared/rules/own-database.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
@@ -99,7 +100,11 @@ async function rewriteAll(options: RewriteOptions): Promise<ExitCode> {
     const { analysis, facts } = await readProject(context);
     const from = to === 'dual-publish' ? 'legacy' : 'dual-publish';
     const released = to === 'dual-publish' ? await findReleasedHandlers({ ...context, analysis }) : [];
-    return facts.handlers
+    // A handler that only notifies has no stage. It is listed with the reason for its refusal.
+    const notifying = mailHandlersOf(analysis.result, []).filter(
+      ({ file, line }) => !facts.handlers.some((each) => each.file === file && each.line === line),
+    );
+    return [...facts.handlers, ...notifying]
       .filter(({ stage }) => stage === from)
       .flatMap(({ findings }) => findings.find(({ stage }) => stage === from) ?? [])
       .filter((finding) => from !== 'legacy' || !isOneOff(finding))
@@ -209,7 +214,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
 function findHandler(findings: readonly Finding[], subject: string): Finding {
   const all = findings.map(({ handler }) => handler);
   const found = lookUp(findings, subject, (finding) => namesOfFinding(subject, finding));
-  const first = found.find(({ publish }) => !isMail(publish)) ?? found[0];
+  const first = found.find(({ publish }) => !isNotification(publish)) ?? found[0];
   if (first === undefined)
     throw new UsageError(`No handler with a dual write is called '${subject}'.`, {
       code: 'unknown-handler',

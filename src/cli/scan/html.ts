@@ -1,4 +1,4 @@
-import { isMail, isStorable, type Finding } from '../../core/finding.js';
+import { isNotification, isStorable, type Finding } from '../../core/finding.js';
 import { invocation, shellWord } from '../../core/invocation.js';
 import type { RewriteVerdict } from '../../plan/checklist.js';
 import type { ProjectFacts } from '../../plan/facts.js';
@@ -76,7 +76,7 @@ function warningCard(finding: Finding, { services }: ProjectFacts): FindingCard 
   const note =
     finding.publish.transport === 'in-process'
       ? 'The event stays in the process, so an outbox cannot carry it.'
-      : isMail(finding.publish)
+      : isNotification(finding.publish)
         ? 'Symfony dispatches this message itself, so a rewrite cannot store it.'
         : 'This is a guess from the names of the packages that the handler calls.';
   return {
@@ -86,7 +86,7 @@ function warningCard(finding: Finding, { services }: ProjectFacts): FindingCard 
         services.map(({ config }) => config),
         finding.handler.file,
       )?.name ?? '',
-    fix: isMail(finding.publish) ? 'by hand' : 'warning only',
+    fix: isNotification(finding.publish) ? 'by hand' : 'warning only',
     notes: [note],
     command: `${invocation} explain ${finding.id}`,
   };

@@ -72,7 +72,7 @@ function mailLines({ mails }: ProjectFacts, style: TextStyle): readonly string[]
   const lines = mails.map(
     (mail) => `  ${pad('by hand', 13)} ${printable(`${mail.handler}  ${mail.message}  ${mail.file}:${mail.line}`)}`,
   );
-  return [style.bold('mails and notifications'), ...lines, `  ${MAIL_ADVICE}`, ''];
+  return [style.bold('notifications'), ...lines, `  ${MAIL_ADVICE}`, ''];
 }
 
 function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly string[] {

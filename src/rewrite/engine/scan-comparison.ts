@@ -6,7 +6,14 @@
  * file and name, since their positions move.
  */
 import type { Analysis } from '../../analysis/analysis.js';
-import { bearsCopies, isMail, isStorable, type Finding, type Stage, type Subscriber } from '../../core/finding.js';
+import {
+  bearsCopies,
+  isNotification,
+  isStorable,
+  type Finding,
+  type Stage,
+  type Subscriber,
+} from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
 import { isWithin } from '../../core/place.js';
 import type { Promised } from './verification.js';
@@ -143,7 +150,7 @@ function isAmong(handler: Named, subjects: readonly Named[]): boolean {
 }
 
 function findingsOf({ result }: Analysis, subject: Named): readonly Finding[] {
-  return result.findings.filter(({ handler, publish }) => isSame(handler, subject) && !isMail(publish));
+  return result.findings.filter(({ handler, publish }) => isSame(handler, subject) && !isNotification(publish));
 }
 
 function findWrongStage(findings: readonly Finding[], stage: Stage): string | null {

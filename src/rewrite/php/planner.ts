@@ -3,7 +3,7 @@
  * A quiet scope, the default, holds only the last write until its message is stored. `planOneTransaction` holds all
  * writes in one transaction. The explicit form spells the transaction out in the handler.
  */
-import { isMail, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
+import { isNotification, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
 import { note } from '../../core/note.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
@@ -89,7 +89,7 @@ function chooseScope(findings: HandlerFindings, to: RewriteStage, context: Codem
   const attempt = (codemod: string, plan: (state: Plan, all: HandlerFindings) => CodemodResult): Planned => ({
     codemod,
     result: guarded(() => {
-      findings.forEach(guardMail);
+      findings.forEach(guardNotification);
       if (to === 'dual-publish') findings.forEach(guardFinding);
       if (to === 'dual-publish' && plan !== planQuietly) findings.forEach(guardOutsideFlush);
       return plan(planFor(findings[0].handler, context), findings);
@@ -153,18 +153,18 @@ function withPlainAlternative(result: CodemodResult): CodemodResult {
   return { ...result, reasons };
 }
 
-const MAIL_IN_DATABASE =
+const NOTIFICATION_IN_DATABASE =
   "Its transport is a table of the same database, so put the write and this call into one 'wrapInTransaction'.";
-const MAIL_TO_BROKER =
+const NOTIFICATION_TO_BROKER =
   "Dispatch a message of your own there, send from its handler, and run this again. Or route it to a 'doctrine://' transport, and put the write and this call into one 'wrapInTransaction'.";
 
-function guardMail({ publish }: Finding): void {
-  if (!isMail(publish)) return;
+function guardNotification({ publish }: Finding): void {
+  if (!isNotification(publish)) return;
   const isInDatabase = publish.transport === 'same-database';
-  const byHand = isInDatabase ? MAIL_IN_DATABASE : MAIL_TO_BROKER;
+  const byHand = isInDatabase ? NOTIFICATION_IN_DATABASE : NOTIFICATION_TO_BROKER;
   refuse(
     'no-codemod',
-    `Symfony's ${publish.bus} builds and dispatches the message at ${publish.file}:${publish.line} itself, and a rewrite stores only what your code dispatches. ${byHand}`,
+    `Symfony's Notifier chooses the channels of the message at ${publish.file}:${publish.line} itself, so a rewrite cannot store it. ${byHand}`,
   );
 }
 

@@ -35,6 +35,10 @@ return static function (?string $project): void {
         'Symfony/Component/Uid',
         'Symfony/Component/Yaml',
     ];
+    $manifest = null === $project ? '' : file_get_contents("$project/composer.json");
+    if (str_contains($manifest, '"symfony/mailer"')) {
+        array_push($packages, 'Symfony/Component/Mailer', 'Symfony/Bundle/TwigBundle');
+    }
     foreach ($packages as $package) {
         require_once "$package/autoload.php";
     }

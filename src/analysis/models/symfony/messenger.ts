@@ -263,5 +263,6 @@ export function sendForLibrary(
   if (destination === undefined) return;
   const queued = classes.filter((each) => asyncDestination([each]) !== undefined);
   const envelope = { message: UNKNOWN, transports: null, isDeferred: false, event: null };
-  frame.nodes.push({ ...send({ state, frame, call, settings, bus, envelope }, queued, destination), bus: library });
+  const sent = send({ state, frame, call, settings, bus, envelope }, queued, destination);
+  frame.nodes.push({ ...sent, bus: library, flushes: isTransactional(settings, bus) });
 }

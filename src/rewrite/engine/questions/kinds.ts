@@ -16,9 +16,9 @@ export interface QuestionKind {
 export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
   Object.entries({
     gap: {
-      choices: ['as-is', 'harmless', 'publish-first', 'close', 'only-reads'],
+      choices: ['as-is', 'harmless', 'publish-first', 'after-flush', 'close', 'only-reads'],
       about:
-        "A call between the last write and the publish reaches outside the process, so the write has to commit before it. 'as-is' keeps that order: a crash during the call loses the event, as today. 'harmless' declares, for the whole project, that nobody can tell whether the write had committed when that function ran; 'only-reads' is another name for it. 'publish-first' moves the publish before the call. 'close' makes one transaction, and asks where each such call belongs.",
+        "A call between the last write and the publish reaches outside the process, so the write has to commit before it. 'as-is' keeps that order: a crash during the call loses the event, as today. 'harmless' declares, for the whole project, that nobody can tell whether the write had committed when that function ran; 'only-reads' is another name for it. 'publish-first' moves the publish before the call. In PHP, 'after-flush' lets a message that precedes its write wait for that write. 'close' makes one transaction, and asks where each such call belongs.",
       example: ['await orders.insert(order);', 'await payments.charge(order);', "await queue.add('placed', order);"],
     },
     external: {
@@ -183,11 +183,6 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
       choices: ['yes'],
       about: 'The code removes a job that a resend may add again afterwards.',
       example: ['await queue.remove(jobId);', "await queue.add('remind', data, { jobId });"],
-    },
-    mail: {
-      choices: ['at-most-once'],
-      about: 'A mail is queued after the inbox record has committed, so a crash between the two loses it.',
-      example: ['$this->entityManager->flush();', '$this->mailer->send($email);'],
     },
     consumer: {
       choices: ['yes'],

@@ -21,6 +21,7 @@ export type DeclarableCall =
   { readonly library: string; readonly name: string } | { readonly file: string; readonly name: string };
 
 export const PUBLISH_FIRST = 'publish-first';
+export const AFTER_FLUSH = 'after-flush';
 
 /** `only-reads` is the earlier name of the answer. */
 export function isHarmless(answer: string | undefined): answer is 'harmless' | 'only-reads' {
@@ -65,10 +66,12 @@ export interface GapFacts {
   readonly declarable: readonly (readonly DeclarableCall[])[];
   /** The move of the publish, or why there is none. */
   readonly move: PublishMove | string;
+  /** In PHP, describes the publishes that precede a write and could wait for it. */
+  readonly delayed?: readonly string[];
 }
 
 /** Asks whether to leave a gap. */
-export function gapQuestion(id: string, { calls, other, lines, declarable, move }: GapFacts): Decision {
+export function gapQuestion(id: string, { calls, other, lines, declarable, move, delayed = [] }: GapFacts): Decision {
   const rest = calls.length - MAX_LISTED_CALLS;
   const listed = `${calls.slice(0, MAX_LISTED_CALLS).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`;
   const before =
@@ -84,6 +87,7 @@ export function gapQuestion(id: string, { calls, other, lines, declarable, move 
         value: 'as-is',
         text: 'A crash in the gap still loses the event.',
       },
+      ...(delayed.length > 0 ? [offerWaiting(delayed)] : []),
       ...(canDeclare ? [offerHarmless(declarable)] : []),
       ...(typeof move === 'string' ? [] : [{ value: PUBLISH_FIRST, text: describeMove(move) }]),
       {
@@ -126,6 +130,13 @@ function offerHarmless(declarable: GapFacts['declarable']): Choice {
   };
 }
 
+function offerWaiting(publishes: readonly string[]): Choice {
+  return {
+    value: AFTER_FLUSH,
+    text: `The message of ${listAlternatives(publishes)} is about the write that follows it. It is stored with the next flush, sent after that has committed, and dropped if it fails. Other messages and calls may overtake it.`,
+  };
+}
+
 function describeMove({ publishes, targets, passesCacheChange }: PublishMove): string {
   const stale = passesCacheChange ? ', and a subscriber could then read a stale cache' : '';
   const verb = publishes.length === 1 ? 'moves' : 'move';
@@ -141,7 +152,7 @@ export function toMoveResult(id: string, move: PublishMove): CodemodResult {
 
 /** No question is shown beside a refusal, so `nothing-to-protect` itself names the answers that would lift it. */
 export function adviseAnswers({ reasons }: Verdict, { id, choices }: Decision): void {
-  const offered = choices.filter(({ value }) => isHarmless(value) || value === PUBLISH_FIRST);
+  const offered = choices.filter(({ value }) => isHarmless(value) || value === PUBLISH_FIRST || value === AFTER_FLUSH);
   const advice = offered.map(({ value, text }) => ` Or --answer ${id}=${value}: ${text}`).join('');
   reasons.forEach((reason, at) => {
     if (reason.code === 'nothing-to-protect') reasons[at] = { ...reason, message: reason.message + advice };

@@ -13,18 +13,6 @@ export function phpEffectText(name: string): string {
   return `'${name}' writes nothing to the service's database, so its effect cannot commit with an inbox record. How should it bear a second delivery?`;
 }
 
-export function mailQuestion(mail: string): Wording {
-  return {
-    text: `${mail} would be queued after the commit, and a redelivery would skip it. May a crash between the two lose the mail?`,
-    choices: [
-      {
-        value: 'at-most-once',
-        text: 'The mail is never queued twice. A crash or a broker outage just after the commit loses it for good.',
-      },
-    ],
-  };
-}
-
 export function sharedMethodQuestion(method: string): Wording {
   return {
     text: `Several classes or services share ${method}, and with it one name in the inbox. Does Messenger itself call each of them, with a runtime newer than 0.8.0? If not, give each a method of its own.`,

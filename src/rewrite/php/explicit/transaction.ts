@@ -98,7 +98,7 @@ function isOldApplication({ code: { context } }: Plan): boolean {
  */
 function guardSteps(plan: ScopePlan): void {
   const { steps } = plan;
-  const sends = steps.filter(({ kind }) => kind === 'publish' || kind === 'mail');
+  const sends = steps.filter(({ kind }) => kind === 'publish');
   const early = sends.find((step) => !isToOwnDatabase(plan, step));
   if (early !== undefined)
     refuse('several-publishes', `${describe(early)} may go to a broker, and would do so before the commit.`);

@@ -11,8 +11,9 @@ import { note } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { isSameSpan } from '../../../core/place.js';
 import { fieldOf } from '../../../frontends/php/syntax.js';
+import { SEND_EMAIL_MESSAGE } from '../../../ir/php.js';
 import { findHookObstacle } from '../../engine/php-hooks.js';
-import { PHP_IDEMPOTENT, PHP_RECORD_AFTER, mailQuestion, phpEffectText } from '../../engine/questions/subscribers.js';
+import { PHP_IDEMPOTENT, PHP_RECORD_AFTER, phpEffectText } from '../../engine/questions/subscribers.js';
 import { rewriteClientCalls } from '../shared/capture/client-edits.js';
 import { blocked, isBlocked, readFunction, toResult, DEPLOY_FIRST } from '../shared/capture/scope.js';
 import { Injector } from '../shared/edits/injection.js';
@@ -26,6 +27,7 @@ import { bodyOf, describe, nameOf, parametersOf, spanOf, type Located } from '..
 import { classAround, declaredClass } from '../shared/source/project.js';
 import { referenceTakers } from '../shared/source/references.js';
 import { toRegion } from '../shared/source/region.js';
+import { reachesBus } from '../shared/trace/external-calls.js';
 import { messageClass } from '../shared/trace/message-class.js';
 import { hasTransactionMiddleware } from '../shared/trace/routing.js';
 import { isWrite, levelsOf, type TraceStep } from '../shared/trace/steps.js';
@@ -65,7 +67,6 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   const message = checkSignature(plan, handler, subscriber);
   if (region === null || message === null) return blocked(plan, SNIPPET);
 
-  checkMails(plan, steps);
   const findings = findingsIn(plan, handler, steps);
   for (const obstacle of findings.map(findHookObstacle))
     if (obstacle?.id === 'publish-in-closure') verdict.refuse(obstacle.id, obstacle.message);
@@ -100,14 +101,6 @@ function askAboutEffect(plan: Plan, canRecord: boolean): string {
     text: phpEffectText(plan.subject.name),
     choices: canRecord ? [PHP_RECORD_AFTER, PHP_IDEMPOTENT] : [PHP_IDEMPOTENT],
   });
-}
-
-/**
- * Asks about a queued mail. It would wait for the commit and is not stored, and a redelivery would no longer repeat it.
- */
-function checkMails(plan: Plan, steps: readonly TraceStep[]): void {
-  const mail = steps.find(({ kind }) => kind === 'mail');
-  if (mail !== undefined) ask(plan, ['mail'], mailQuestion(describe(mail)));
 }
 
 /** Whether each bus that may bring the handler a message runs it in `doctrine_transaction`. */
@@ -159,10 +152,8 @@ function unpairedMessages(plan: ScopePlan, findings: readonly Finding[]): readon
   return plan.steps
     .filter((step) => step.kind === 'publish' && !isKnown(step))
     .flatMap((step) => {
-      const callee = plan.code.resolved(step)?.callee;
-      const isMessenger = callee?.kind === 'external' && callee.module.includes('\\Messenger\\');
-      const type = isMessenger ? messageClass(plan.code, step, 0) : null;
-      if (type !== null && plan.code.project.findClass(type) !== null) return type;
+      const type = reachesBus(plan.code, step) || plan.code.isMail(step) ? messageClass(plan.code, step, 0) : null;
+      if (type === SEND_EMAIL_MESSAGE || (type !== null && plan.code.project.findClass(type) !== null)) return type;
       plan.verdict.refuse(
         'publish-on',
         `${describe(step)} would be lost by a crash after the commit, since the redelivery is skipped. Store it in a 'dualPublish' scope first, by hand.`,

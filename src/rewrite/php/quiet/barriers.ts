@@ -44,6 +44,7 @@ export function findBarriers(plan: ScopePlan, publishes: readonly TraceStep[]): 
   return [
     ...plan.steps.filter((step) => !publishes.includes(step) && (blind.has(step) || isBarrier(plan, step))),
     ...findEmptyTransactions(plan.steps),
+    ...findEmptyBusTransactions(plan.steps, publishes),
     ...findUnheldWrites(plan),
     ...findHiddenReleases(plan),
     ...findMiddlewareCalls(plan, publishes),
@@ -107,6 +108,17 @@ function findEmptyTransactions(steps: readonly TraceStep[]): readonly TraceStep[
   });
 }
 
+/** So it does before the transaction in which a bus runs a handler that only publishes, such as one that sends a mail. */
+function findEmptyBusTransactions(steps: readonly TraceStep[], publishes: readonly TraceStep[]): readonly TraceStep[] {
+  return publishes.flatMap((publish) => {
+    const [opening] = publish.transactions;
+    if (opening === undefined || !/^(?:dispatch|handle|doHandle)$/.test(nameOf(opening.file, opening.node))) return [];
+    const own = steps.filter((step) => isSameUnit(step, publish));
+    if (own.some(changesRows)) return [];
+    return { ...opening, kind: 'connection' as const, index: (own[0] ?? publish).index - 0.5, transactions: [] };
+  });
+}
+
 /** True for `$db->transactional($work)` in a helper, if the closure that its caller passes always writes. */
 function runsGivenWrite(writes: readonly TraceStep[], end: TraceStep): boolean {
   const { caller } = end.frame;
@@ -144,7 +156,6 @@ function isBarrier(plan: ScopePlan, step: TraceStep): boolean {
     case 'external':
       return outsideEffectOf(plan.code, step) !== 'none' && !isDeclaredHarmless(plan, step);
     case 'publish':
-    case 'mail':
       // A message for a table of the same database is an insert in the open transaction.
       return !isToOwnDatabase(plan, step);
     case 'library':
@@ -208,7 +219,8 @@ function findHiddenReleases(plan: ScopePlan): readonly TraceStep[] {
  * the write and the storing of the message.
  */
 function findMiddlewareCalls(plan: ScopePlan, publishes: readonly TraceStep[]): readonly TraceStep[] {
-  const isDispatch = (step: TraceStep): boolean => nameOf(step.file, step.node) === 'dispatch';
+  const isDispatch = (step: TraceStep): boolean =>
+    nameOf(step.file, step.node) === 'dispatch' || plan.code.isMail(step);
   if (findCallsInMiddleware(plan).length === 0) return [];
   return publishes.filter(isDispatch).map((step) => ({ ...step, kind: 'external' as const, index: step.index - 0.5 }));
 }

@@ -4,7 +4,7 @@
  * the new message passes every rule, and the scope gets the options that several messages need.
  */
 import type { Edit } from '../../../core/edit.js';
-import { isStorable } from '../../../core/finding.js';
+import { isStorable, MAILER } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import type { CodemodContext, HandlerFindings, Planned } from '../../engine/codemod.js';
@@ -40,7 +40,9 @@ export function planFurtherEvents(
   );
   const removals = scopes.map((scope) => unwrapScope(scope, handler.node));
   const hasOtherCalls = findOutboxCalls(handler, /^(?:storeOnly|store|publishThrough|publishWith)$/).length > 0;
-  if (!isInScope || hasOtherCalls || !removals.every((edits) => edits !== null)) return null;
+  // Earlier releases left each mail out, also one behind the scope.
+  const hasMail = unlisted.some(({ publish }) => publish.bus === MAILER);
+  if (!(isInScope || hasMail) || hasOtherCalls || !removals.every((edits) => edits !== null)) return null;
   const stampedTransports = findings
     .flatMap(({ stage, publish }) => (stage === 'legacy' ? [] : (publish.messageClasses ?? [])))
     .flatMap((message) => transportsOf(code, message).map(({ name }) => name));

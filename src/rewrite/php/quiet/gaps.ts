@@ -6,7 +6,14 @@
  */
 import { note, type Note } from '../../../core/note.js';
 import type { SourceLine } from '../../../core/outcome.js';
-import { describeUseless, gapQuestion, listLines, type GapFacts } from '../../engine/questions/protection.js';
+import { shortName } from '../../../ir/php.js';
+import {
+  AFTER_FLUSH,
+  describeUseless,
+  gapQuestion,
+  listLines,
+  type GapFacts,
+} from '../../engine/questions/protection.js';
 import type { Decision } from '../../engine/verdict.js';
 import { findDeclarableCall } from '../shared/rules/harmless-calls.js';
 import { isToOwnDatabase, needsOnlyTransaction } from '../shared/rules/own-database.js';
@@ -25,12 +32,22 @@ const ONLY_CLOSE_HELPS = {
   reason: "A message for 'doctrine://' is safe only in the transaction of its write.",
 };
 
+const NEVER_AHEAD =
+  'A message is never stored ahead of its write, so with the gap left as it is nothing would be stored.';
+const WAITING_STORES = {
+  value: AFTER_FLUSH,
+  reason: 'It rolls nothing back. Check that the message is about that write.',
+};
+const CLOSE_STORES = { value: 'close', reason: 'No other answer stores the message.' };
+
 const OBSERVED_FLUSH = 'A listener of FOSElasticaBundle or API Platform tells other systems of each flush.';
 
 interface PlannedScope {
   readonly commits: Commits;
   readonly outcome: SendOutcome | undefined;
   readonly isInTransaction: boolean;
+  readonly messages: readonly string[];
+  readonly beforeFlush: readonly string[];
 }
 
 /** Returns, for each step that forces a commit, the methods that the owner may declare harmless. */
@@ -57,10 +74,11 @@ function listGapLines({ region: { file } }: ScopePlan, messages: readonly Messag
 /** Asks what to do about a gap, and returns the question. */
 export function askAboutGap(
   plan: ScopePlan,
-  scopes: readonly Commits[],
+  planned: readonly PlannedScope[],
   messages: readonly MessageProtection[],
-  remedies: Pick<GapFacts, 'declarable' | 'move'>,
+  remedies: Pick<GapFacts, 'declarable' | 'move' | 'delayed'>,
 ): Decision {
+  const scopes = planned.map(({ commits }) => commits);
   const withGap = messages.filter(({ protection }) => protection === 'gap');
   const calls = [...new Set(withGap.flatMap(({ places }) => places).map(describeWithWay))];
   const question = gapQuestion(idOf(plan, 'gap'), {
@@ -80,7 +98,9 @@ export function askAboutGap(
     pairings.some(
       ({ publish, earlier, position }) =>
         isToOwnDatabase(plan, publish) &&
-        (position === 'behind' || (position === 'between' && obstacle !== undefined)) &&
+        (position === 'behind' ||
+          (position === 'inside' && withGap.some(({ pairing }) => pairing.publish === publish)) ||
+          (position === 'between' && obstacle !== undefined)) &&
         (obstacle !== undefined || !earlier.some((write) => isIn(region, write))),
     ),
   );
@@ -88,24 +108,49 @@ export function askAboutGap(
   const gainsLittle =
     plan.findings.every(needsOnlyTransaction) && scopes.every(({ obstacle }) => obstacle !== undefined);
   const asked = { ...question, text, ...(gainsLittle && { recommended: ONLY_CLOSE_HELPS }) };
-  plan.verdict.decide(gainsNothing ? withoutAsIs(asked) : asked);
-  if (gainsNothing && plan.verdict.answerTo(question.id) === 'as-is')
-    plan.verdict.refuse(
-      'own-outbox',
-      `${describeSubject(plan)} queues its message in the database of its write, so with the gap left as it is there is nothing to rewrite. Answer 'close' to put both into one transaction.`,
+  const keepsGap = plan.verdict.answerTo(question.id) === 'as-is';
+  if (gainsNothing) {
+    plan.verdict.decide(withoutAsIs(asked, ONLY_CLOSE_HELPS.reason, ONLY_CLOSE_HELPS));
+    if (keepsGap)
+      plan.verdict.refuse(
+        'own-outbox',
+        `${describeSubject(plan)} queues its message in the database of its write, so with the gap left as it is there is nothing to rewrite. Answer 'close' to put both into one transaction.`,
+      );
+  } else if (planned.every(storesNothing)) {
+    plan.verdict.decide(
+      withoutAsIs(asked, NEVER_AHEAD, remedies.delayed?.length === 0 ? CLOSE_STORES : WAITING_STORES),
     );
+    if (keepsGap)
+      plan.verdict.refuse(
+        'nothing-to-protect',
+        `${describeSubject(plan)} publishes before its write. ${NEVER_AHEAD} Move the publish behind the write, or put both into one transaction: --answer ${question.id}=close`,
+      );
+  } else plan.verdict.decide(asked);
   return question;
 }
 
+/** In a caller's transaction, a scope also stores the messages that precede their flush. */
+function storesNothing({ messages, beforeFlush, isInTransaction }: PlannedScope): boolean {
+  return !isInTransaction && messages.length > 0 && beforeFlush.length === messages.length;
+}
+
+/** Returns the note on the classes that a scope sends before their write. */
+export function describeUnstored(classes: readonly string[]): readonly Note[] {
+  if (classes.length === 0) return [];
+  const names = classes.map((name) => `'${shortName(name)}'`).join(', ');
+  const text = `Sent as today, without a row in the outbox: ${names}. Such a message may precede its write, and recovery must not announce a write that never followed. If its send fails, your code gets the error.`;
+  return [note('limit', text)];
+}
+
 /** Takes away the choice that would be refused. */
-function withoutAsIs(question: Decision): Decision {
+function withoutAsIs(question: Decision, reason: string, recommended: NonNullable<Decision['recommended']>): Decision {
   const [first = question.choices[0], ...rest] = question.choices.filter(({ value }) => value !== 'as-is');
   return {
     ...question,
     text: question.text.replace(/(?:Keep that gap|Leave it so)\?$/, 'How should that gap be closed?'),
     choices: [first, ...rest],
-    recommended: ONLY_CLOSE_HELPS,
-    notOffered: [{ value: 'as-is', reason: ONLY_CLOSE_HELPS.reason }, ...(question.notOffered ?? [])],
+    recommended,
+    notOffered: [{ value: 'as-is', reason }, ...(question.notOffered ?? [])],
   };
 }
 
@@ -139,6 +184,8 @@ export function refuseUseless(
 ): void {
   const [first] = messages;
   if (first === undefined || messages.some(({ protection }) => protection !== 'gap')) return;
+  // The question about the gap deals with these.
+  if (scopes.every(storesNothing)) return;
   // Only `withdraw`, which drops the stored message when its send fails, has a cause.
   const causes = scopes.map(({ outcome, isInTransaction }) => (isInTransaction ? undefined : outcome?.cause));
   const [cause] = causes;

@@ -2,7 +2,8 @@
  * Finds for each publish the writes that it announces, and the statements that its quiet scope goes around. The scope
  * holds its last write uncommitted until the message is stored.
  */
-import type { Finding, Write } from '../../../core/finding.js';
+import { MAILER, type Finding, type Write } from '../../../core/finding.js';
+import { isSameSpan } from '../../../core/place.js';
 import type { PhpNode } from '../../../frontends/php/syntax.js';
 import { hasStamp } from '../shared/rules/deferred-handlers.js';
 import { alwaysFollows } from '../shared/rules/flushes.js';
@@ -16,10 +17,13 @@ import {
   findAll,
   isCall,
   nameOf,
+  spanOf,
   type Located,
 } from '../shared/source/nodes.js';
 import { findRegion, mergeRegions, type Region } from '../shared/source/region.js';
 import { calleesOf } from '../shared/trace/callees.js';
+import { reachesBus } from '../shared/trace/external-calls.js';
+import { messageClass } from '../shared/trace/message-class.js';
 import { anchorOf, publishAnchors, withOwnTransactions } from '../shared/trace/regions.js';
 import {
   catchAround,
@@ -34,14 +38,15 @@ import {
 } from '../shared/trace/steps.js';
 import { findRowWrites, isUnresolved } from './barriers.js';
 import { isNoticeBefore } from './failure-notices.js';
-import { alwaysPrecedes, leadsTo, liesBetween } from './order.js';
+import { alwaysPrecedes, leadsTo, liesBetween, mustFollow } from './order.js';
 import { isOnOtherBranch } from './other-branches.js';
 
 /**
  * Where a publish stands among its writes.
  * - `behind`: it follows them, as in `flush(); dispatch();`.
  * - `ahead`: it precedes them, as in `dispatch(); flush();`, and will wait for them.
- * - `between`: it may be about a write on either side, or about a failure, so it stays in its place.
+ * - `between`: it may be about a write on either side, or about a failure, so it stays in its place. It is
+ *   not stored, since recovery could then announce a write that never followed. The owner can let it wait instead.
  * - `inside`: a transaction is open, whose commit it will wait for.
  */
 export type Position = 'behind' | 'ahead' | 'between' | 'inside';
@@ -54,6 +59,8 @@ export interface Pairing {
   readonly earlier: readonly TraceStep[];
   /** The writes after it that it may be about. */
   readonly later: readonly TraceStep[];
+  /** Whether its write commits in an earlier scope, whose messages wait for that write. */
+  readonly isApart?: boolean;
 }
 
 /** Returns a pairing for each traced publish of a finding. `plan` has the steps of the whole handler. */
@@ -62,7 +69,10 @@ export function findPairings(plan: ScopePlan, handler: Located): readonly Pairin
   const anchors = new Map(plan.findings.map((each) => [each, publishAnchors(code, handler, each, steps)]));
   const findingsAt = (step: TraceStep): readonly Finding[] =>
     plan.findings.filter((each) => anchors.get(each)?.includes(rootOf(step).node));
-  const found = steps.filter((step) => step.kind === 'publish' && findingsAt(step).length > 0);
+  // A call that dispatches may also send a mail which the scope does not store.
+  const isFound = (step: TraceStep): boolean =>
+    findingsAt(step).some(({ publish }) => publish.bus === MAILER || !code.isMail(step));
+  const found = steps.filter((step) => step.kind === 'publish' && isFound(step));
   const writes = findRowWrites(steps);
   const pairings: Pairing[] = [];
   for (const publish of found) {
@@ -98,7 +108,7 @@ export function sendsInPlace(plan: ScopePlan, { publish, position }: Pairing): b
 function findLaterWrites(writes: readonly TraceStep[], publish: TraceStep): readonly TraceStep[] {
   const all = writes.filter((write) => leadsTo(publish, write));
   // A stamp may postpone the flush of the message's own bus, so the next one counts too.
-  const isPostponed = (write: TraceStep): boolean => write.node === publish.node && hasStamp(publish);
+  const isPostponed = (write: TraceStep): boolean => isPostponedWithFlush(publish, write);
   const last = all.findIndex((write) => write.kind === 'flush' && !isPostponed(write) && alwaysFollows(write, publish));
   return last === -1 ? all : all.slice(0, last + 1).filter((write) => !isPostponed(write));
 }
@@ -127,14 +137,47 @@ export function withClearPositions(
   );
 }
 
-/** Stands for a message whose class is not known, and so may be any. */
-const UNKNOWN_CLASS = '';
+export function isCertainFlush(publish: TraceStep, write: TraceStep): boolean {
+  return (
+    write.kind === 'flush' && (catchAround(write) ?? finallyAround(write)) === undefined && mustFollow(publish, write)
+  );
+}
 
-function mayShareClass({ code }: ScopePlan, one: Pairing, other: Pairing): boolean {
+/** Lets a publish wait for the next write. It then announces none of the earlier ones. */
+export function toWaiting(pairing: Pairing): Pairing {
+  return { ...pairing, position: 'ahead', earlier: [] };
+}
+
+/** Returns the classes that a publish may send. Its findings are those of all publishes below the same call of the
+ * handler, and have none for a message that a callee announces itself. */
+export function listClasses(
+  { code }: ScopePlan,
+  { publish, findings }: Pick<Pairing, 'publish' | 'findings'>,
+): readonly string[] {
+  const exact = findings.filter((each) => isSameSpan(each.publish.span, spanOf(publish)));
+  const type = exact.length === 0 && reachesBus(code, publish) ? messageClass(code, publish, 0) : null;
+  if (type !== null || findings.length === 0) return [type ?? UNKNOWN_CLASS];
+  return (exact.length > 0 ? exact : findings).flatMap((each) => each.publish.messageClasses ?? UNKNOWN_CLASS);
+}
+
+/** Stands for a message whose class is not known, and so may be any. */
+export const UNKNOWN_CLASS = '';
+
+function mayShareClass(plan: ScopePlan, one: Pairing, other: Pairing): boolean {
   const classesOf = ({ findings }: Pairing): readonly string[] =>
     findings.flatMap(({ publish }) => publish.messageClasses ?? UNKNOWN_CLASS);
+  return mayOverlap(plan, classesOf(one), classesOf(other));
+}
+
+/** Whether one message can be an instance of a class in each list. */
+export function mayOverlap({ code }: ScopePlan, some: readonly string[], others: readonly string[]): boolean {
   const isKindOf = (a: string, b: string): boolean => a === UNKNOWN_CLASS || code.project.lineage(a).includes(b);
-  return classesOf(one).some((a) => classesOf(other).some((b) => isKindOf(a, b) || isKindOf(b, a)));
+  return some.some((a) => others.some((b) => isKindOf(a, b) || isKindOf(b, a)));
+}
+
+/** The stamp would postpone the flush of the message's own bus too, until the scope has ended. */
+export function isPostponedWithFlush(publish: TraceStep, write: TraceStep): boolean {
+  return write.node === publish.node && hasStamp(publish);
 }
 
 /** Decides whether a publish is about the writes before it or those after it; `between` if that cannot be told. */
@@ -146,8 +189,7 @@ function positionOf(plan: ScopePlan, pairing: Omit<Pairing, 'position'>): Positi
   const usual = isInside ? 'inside' : 'behind';
   const [next] = later;
   if (next === undefined) return usual;
-  // The stamp would postpone the flush of the message's own bus too, until the scope has ended.
-  if (next.node === publish.node && hasStamp(publish)) return 'between';
+  if (isPostponedWithFlush(publish, next)) return 'between';
   // Messenger sends a postponed message after the handler, so the scan finds even a later write committed by then.
   const committed = findings.flatMap(({ writes }) => writes).filter(({ order }) => order === 'committed');
   const isLater = ({ path, span }: Write): boolean => (path[0]?.span ?? span).start >= rootOf(publish).node.end;
@@ -248,8 +290,13 @@ function findHeldWrites(
   const isPaired = (write: TraceStep): boolean => anchors.includes(rootOf(write).node);
   if (position === 'ahead')
     return later.filter(
-      (write) => write === later[0] || (isPaired(write) && (catchAround(write) ?? finallyAround(write)) === undefined),
+      (write) =>
+        write === later[0] ||
+        isCertainFlush(publish, write) ||
+        (isPaired(write) && (catchAround(write) ?? finallyAround(write)) === undefined),
     );
+  const isUnstored = position === 'between' && !isToOwnDatabase(plan, publish);
+  if (isUnstored || pairing.isApart === true) return [];
   const fn = enclosingFunction(rootOf(publish).node);
   // A barrier commits the write before the publish in any case.
   const isCutOff = (write: TraceStep): boolean =>

@@ -11,7 +11,7 @@ import { isInside, isSameUnit, loopsAround, unitOf, type TraceStep } from '../sh
 import { isIn, repeats, type Commits } from './commits.js';
 import { alwaysPrecedes, leadsTo, liesBetween, runsWith } from './order.js';
 import { findEarlyCommits, isOnOtherBranch } from './other-branches.js';
-import { sendsInPlace, type Pairing } from './pairings.js';
+import { listClasses, mayOverlap, sendsInPlace, type Pairing } from './pairings.js';
 
 export interface Protected {
   readonly protection: Protection;
@@ -35,14 +35,20 @@ export function findProtections(
       .flatMap(({ pairings }) =>
         pairings.filter((pairing) => sendsInPlace(plan, pairing)).map(({ publish }) => publish),
       );
-    const earlyPublishes = barriers.filter((step) => isIn(scope.region, step) && precedesItsFlush(plan, step));
+    const earlyPublishes = findEarlyPublishes(plan, scope.region, barriers);
+    const between = scope.pairings.filter(({ position }) => position === 'between');
     return scope.pairings.map((pairing): MessageProtection => {
       // A transaction that is always open around the handler holds all writes and the message.
       if (plan.isAlwaysInTransaction) return { pairing, protection: 'all-writes', places: [] };
       const own = protectionOf(plan, scope, pairing, { barriers, sends });
-      if (earlyPublishes.length === 0) return { pairing, ...own };
+      // The runtime goes by the class, so it stores no message of a class that is sent before its write.
+      const namesakes = between.filter(
+        (other) => other !== pairing && mayOverlap(plan, listClasses(plan, other), listClasses(plan, pairing)),
+      );
+      const early = [...earlyPublishes, ...namesakes.map(({ publish }) => publish)];
+      if (early.length === 0) return { pairing, ...own };
       const ownGaps = own.protection === 'gap' ? own.places : [];
-      return { pairing, protection: 'gap', places: [...ownGaps, ...earlyPublishes] };
+      return { pairing, protection: 'gap', places: [...ownGaps, ...early] };
     });
   });
 }
@@ -54,8 +60,26 @@ export function findWeakest(all: readonly Protected[]): Protected {
 }
 
 /**
+ * Returns the classes that a scope sends in their place although their write may still follow. They get no row. In a
+ * caller's transaction, which holds both, the runtime stores them all the same.
+ */
+export function listUnstoredClasses(
+  plan: ScopePlan,
+  scope: Commits,
+  barriers: readonly TraceStep[],
+): readonly string[] {
+  const early = findEarlyPublishes(plan, scope.region, barriers).map((publish) => ({ publish, findings: [] }));
+  const between = scope.pairings.filter(({ position }) => position === 'between');
+  return plan.isAlwaysInTransaction ? [] : [...between, ...early].flatMap((each) => listClasses(plan, each));
+}
+
+function findEarlyPublishes(plan: ScopePlan, region: Region, barriers: readonly TraceStep[]): readonly TraceStep[] {
+  return barriers.filter((step) => isIn(region, step) && precedesItsFlush(plan, step));
+}
+
+/**
  * Whether a step is a publish between a change to an entity and the flush of that change. A callee's own message is
- * stored and sent in its place, so it stays ahead of its write.
+ * sent in its place, so it stays ahead of its write.
  */
 function precedesItsFlush({ steps }: ScopePlan, step: TraceStep): boolean {
   if (step.kind !== 'publish' || step.transactions.length > 0) return false;
@@ -75,8 +99,8 @@ function protectionOf(
 ): Protected {
   const { region, obstacle } = scope;
   const { publish, position, earlier } = pairing;
-  // The message may be about a later write, and is sent before it.
-  if (position === 'between') return { protection: 'gap', places: [publish] };
+  // The message may be about a later write, and is sent before it. Or its write commits in another scope.
+  if (position === 'between' || pairing.isApart === true) return { protection: 'gap', places: [publish] };
   const writes = listAnnouncedWrites(region, pairing);
   // The steps that force a commit between a write and the publish. Each is a gap unless a held write follows it.
   const forcedCommits = [...barriers, ...sends].filter(

@@ -91,7 +91,7 @@ function findObjection(plan: ScopePlan, move: Move, moves: readonly Move[]): str
   if (!isAlone) return CANNOT_MOVE.notAlone(describe(publish));
   for (const node of listPassed(move, moves)) {
     const statement = { file, node };
-    if (has(node, /^(?:flush|statement|publish|mail|begin|commit|rollback|clear)$/))
+    if (has(node, /^(?:flush|statement|publish|begin|commit|rollback|clear)$/))
       return CANNOT_MOVE.passesWork(describe(statement));
     const leaves = (each: PhpNode): boolean =>
       /^(?:return_statement|throw_expression|exit_statement|goto_statement|yield_expression)$/.test(each.type) ||

@@ -12,6 +12,7 @@ import { CRASH_LEAVES } from '../../../core/protection.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import {
   adviseAnswers,
+  AFTER_FLUSH,
   harmlessId,
   isHarmless,
   listAlternatives,
@@ -46,7 +47,7 @@ import {
   QUIET_OWN_DATABASE,
 } from '../shared/rules/own-database.js';
 import { describeSubject, idOf, type Plan, type ScopePlan } from '../shared/rules/plan-state.js';
-import { hasScopeDefaults, requireQuietScope } from '../shared/rules/runtime.js';
+import { hasScopeDefaults, requireFeature, requireQuietScope } from '../shared/rules/runtime.js';
 import { checkClosures, checkLaterChange, checkResult } from '../shared/rules/sends.js';
 import { checkGeneratedCode } from '../shared/rules/service.js';
 import { checkMovable, planCaptures, wrapRegion } from '../shared/source/closure.js';
@@ -54,7 +55,8 @@ import { Imports } from '../shared/source/imports.js';
 import { bodyOf, contains, describe, spanOf, type Located } from '../shared/source/nodes.js';
 import { classAround } from '../shared/source/project.js';
 import { referenceTakers } from '../shared/source/references.js';
-import { toRegion } from '../shared/source/region.js';
+import { toRegion, type Region } from '../shared/source/region.js';
+import { reachesBus } from '../shared/trace/external-calls.js';
 import { messageClass } from '../shared/trace/message-class.js';
 import { anchorOf, hasOuterTransaction, isInInbox } from '../shared/trace/regions.js';
 import { isOnFlushingBus } from '../shared/trace/routing.js';
@@ -64,12 +66,28 @@ import { findBarriers } from './barriers.js';
 import { isIn, planCommits, type Commits } from './commits.js';
 import { chooseOutcome } from './failed-sends.js';
 import { checkFailureNotice, explainLoss } from './failure-notices.js';
-import { askAboutGap, describeLimit, listDeclarable, refuseUseless } from './gaps.js';
+import { askAboutGap, describeLimit, describeUnstored, listDeclarable, refuseUseless } from './gaps.js';
 import { withFlushCallers, checkHookProtection, describeHook, findHook, prepareHook, withHeldFlush } from './hooks.js';
-import { findProtections, findWeakest, listLastWrites, type MessageProtection } from './protection.js';
+import {
+  findProtections,
+  findWeakest,
+  listLastWrites,
+  listUnstoredClasses,
+  type MessageProtection,
+} from './protection.js';
 import { planPublishFirst } from './publish-first.js';
-import { findQuietRegions, findPairings, sendsInPlace, withClearPositions, type Pairing } from './pairings.js';
+import {
+  findQuietRegions,
+  findPairings,
+  listClasses,
+  mayOverlap,
+  sendsInPlace,
+  UNKNOWN_CLASS,
+  withClearPositions,
+  type Pairing,
+} from './pairings.js';
 import { renderScopeCall, type ScopeOptions } from './scope-call.js';
+import { listDelayed, planWaiting } from './waiting.js';
 
 /**
  * Puts quiet scopes around the last writes and the publishes of a handler. It traces the handler, chooses the regions
@@ -99,10 +117,19 @@ export function planQuietly(
   );
   const publishes = found.map(({ publish }) => publish);
   const barriers = findBarriers(survey, publishes);
-  const regions =
-    hook?.side === 'last' ? [survey.region] : findQuietRegions(survey, handler, { pairings: found, barriers });
-  if (regions === null) return refuseAsScattered(plan, findings);
-  const pairings = withClearPositions(survey, { pairings: found, barriers }, regions);
+  const findRegions = (pairings: readonly Pairing[]): readonly Region[] | null =>
+    hook?.side === 'last' ? [survey.region] : findQuietRegions(survey, handler, { pairings, barriers });
+  const widest = findRegions(found);
+  const inPlace = widest && withClearPositions(survey, { pairings: found, barriers }, widest);
+  const usual = inPlace && findRegions(inPlace);
+  if (inPlace === null || usual === null) return refuseAsScattered(plan, findings);
+  // With the answer `after-flush`, the messages before a write wait for it.
+  const gapId = idOf(plan, 'gap');
+  const answer = verdict.answerTo(gapId);
+  const waiting = hook === undefined ? planWaiting(survey, { pairings: inPlace, barriers }, findRegions) : null;
+  const waits = waiting !== null && answer === AFTER_FLUSH;
+  const { regions, pairings } = waits ? waiting : { regions: usual, pairings: inPlace };
+  if (waits) verdict.answered[gapId] = AFTER_FLUSH;
   if (hook === undefined) checkFlushingCallers(plan, handler);
   if (hook === undefined && !survey.isAlwaysInTransaction) checkFlushAfterScope(plan, handler);
 
@@ -118,21 +145,19 @@ export function planQuietly(
   const { protection, places } = findWeakest(protections);
   if (hook !== undefined) checkHookProtection(hook, { protection, places });
   const asksAboutGap = protection === 'gap' && method === 'dualPublish';
-  const gapId = idOf(plan, 'gap');
-  const answer = verdict.answerTo(gapId);
   const declarable = asksAboutGap ? listDeclarable(survey, places) : [];
   // Calls that are declared harmless are no barriers, so plan again.
   if (isHarmless(answer) && !isAnswered && declarable.flat().length > 0) {
     for (const call of declarable.flat()) verdict.answered[harmlessId(call)] = answer;
     return planQuietly(plan, findings, method, true);
   }
-  const move = asksAboutGap && !isAnswered ? planPublishFirst(survey, protections) : null;
+  const move = asksAboutGap && !isAnswered && !waits ? planPublishFirst(survey, protections) : null;
   if (answer === PUBLISH_FIRST && move !== null && typeof move !== 'string') return toMoveResult(gapId, move);
 
   // Check each scope, and write its edits.
   const hasDefaults = hasScopeDefaults(plan);
   const scopes = planned.map(({ region, captures, commits: own }) => {
-    const scope = checkQuietScope(survey, handler, own, { ...calls, method, steps: whole.steps });
+    const scope = checkQuietScope(survey, handler, own, { ...calls, method, steps: whole.steps, barriers, waits });
     const points = own.statements.map((statement) => ({ statement, side: 'before' as const }));
     const inScope = protections.filter(({ pairing }) => own.pairings.includes(pairing));
     const stated = inScope.length === 0 ? protection : findWeakest(inScope).protection;
@@ -158,18 +183,22 @@ export function planQuietly(
   ];
 
   // Ask about a gap, and check that the generated code supports these scopes.
-  const question = move === null ? null : askAboutGap(survey, commits, protections, { declarable, move });
+  const remedies = { declarable, delayed: waiting === null ? [] : listDelayed(inPlace, waiting).map(describe) };
+  const question = move === null ? null : askAboutGap(survey, scopes, protections, { ...remedies, move });
   if (asksAboutGap) refuseUseless(survey, scopes, protections);
   if (question !== null) adviseAnswers(verdict, question);
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
   const feature = scopes.some(({ outcome }) => outcome !== undefined) ? 'oneOutcome' : 'quietScope';
-  const isCurrent = hasDefaults || needsCurrentRuntime(survey, pairings);
+  const unstored = [...new Set(scopes.flatMap(({ beforeFlush }) => beforeFlush))];
+  const isCurrent = hasDefaults || unstored.length > 0 || needsCurrentRuntime(survey, pairings);
   if (verdict.reasons.length === 0) requireQuietScope(plan, isCurrent ? 'phpScope' : feature);
+  if (verdict.reasons.length === 0 && unstored.length > 0) requireFeature(plan, 'phpBeforeFlush');
   let result: CodemodResult;
   if (isBlocked(plan)) result = blocked(plan, renderSnippet(findings));
   else
     result = toResult(plan, [...imports.edits(), ...edits], scopes, [
       ...(asksAboutGap ? describeLimit(scopes, protections) : []),
+      ...describeUnstored(unstored),
       ...describeBetterProtected(protections, protection),
       ...new Set(scopes.flatMap(({ outcome }) => outcome?.note ?? [])),
       ...(hook === undefined ? [] : describeHook(survey, hook)),
@@ -269,6 +298,9 @@ interface HandlerCalls extends StoredCalls {
   readonly method: ScopeMethod;
   /** The handler's steps, with those inside the stored calls. */
   readonly steps: readonly TraceStep[];
+  readonly barriers: readonly TraceStep[];
+  /** Whether the answer `after-flush` applies. */
+  readonly waits: boolean;
 }
 
 /** Applies the rules that still hold where nothing is rolled back or moved, and returns the scope's options. */
@@ -285,7 +317,13 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
     portCalls: calls.portCalls.filter((call) => isIn(region, call)),
     clientCalls: calls.clientCalls.filter((call) => isIn(region, call)),
   };
-  const messages = checkMessages(plan, own);
+  const ahead = pairings.filter(({ position }) => position === 'ahead');
+  // A callee's own message can wait only if this scope lists it. The gates of outbox-only have not checked it.
+  const ofCallees = (calls.waits && calls.method === 'dualPublish' ? ahead : [])
+    .filter(({ publish }) => reachesBus(code, publish))
+    .flatMap((pairing) => listClasses(survey, pairing))
+    .filter((name) => name !== UNKNOWN_CLASS);
+  const messages = checkMessages(plan, own, ofCallees);
   checkDeferredHandlers(plan);
   checkMovable(region, verdict);
   checkConnection(plan);
@@ -316,9 +354,10 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
   const ways = senders
     .flatMap((step) => [step, ...calls.steps.filter(({ index }) => index === step.index)])
     .map(levelsOf);
-  const afterFlush = pairings
-    .filter(({ position }) => position === 'ahead')
-    .flatMap((pairing) => pairing.findings.flatMap(({ publish }) => publish.messageClasses ?? messages));
+  const afterFlush = ahead
+    .flatMap((pairing) => listClasses(survey, pairing))
+    .flatMap((name) => (name === UNKNOWN_CLASS ? messages : name));
+  const unstored = listUnstoredClasses(survey, commits, calls.barriers);
   const isInOwn = pairings.some(({ publish }) => publish.transactions.some((opening) => !isIn(region, opening)));
   const isInOther = isInOwn || (hasOuter && hasTransactionBesideBus({ ...plan, steps: survey.steps }, handler));
   // The rollback of a transaction that the analysis has missed would drop a message that reports a failure.
@@ -331,6 +370,7 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
     followsBus: messages.length === 0 || (!isInOther && !mayReportFailure),
     isTogether: commits.isTogether,
     afterFlush: [...new Set(afterFlush)],
+    beforeFlush: messages.filter((name) => mayOverlap(survey, [name], unstored)),
     isInTransaction: hasOuter || isInOwn,
     outcome: calls.method === 'dualPublish' && messages.length > 0 ? chooseOutcome(code, ways) : undefined,
     holds: commits.obstacle === undefined,

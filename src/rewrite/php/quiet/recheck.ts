@@ -3,8 +3,8 @@
  * outside call that a new rewrite would commit before needs its `commitSoFar()`.
  */
 import { analyseState } from '../../../analysis/recent.js';
-import { isStorable, type Finding } from '../../../core/finding.js';
-import { isWithin } from '../../../core/place.js';
+import { isStorable, MAILER, type Finding } from '../../../core/finding.js';
+import { isSameSpan, isWithin } from '../../../core/place.js';
 import { isWeaker } from '../../../core/protection.js';
 import { lineOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
@@ -21,7 +21,7 @@ import { isInside, levelsOf, loopsAround, writesAmong, type TraceStep } from '..
 import { findBarriers } from './barriers.js';
 import { isIn, listOpenWrites, type Commits } from './commits.js';
 import { findHook, withHeldFlush } from './hooks.js';
-import { findPairings, sendsInPlace, type Pairing } from './pairings.js';
+import { findPairings, sendsInPlace, toWaiting, type Pairing } from './pairings.js';
 import { findProtections } from './protection.js';
 import { toHandlerPlan } from './quiet-scope.js';
 import { findWrittenScopes, withoutScopes, type WrittenScope } from './written-scopes.js';
@@ -29,7 +29,7 @@ import { findWrittenScopes, withoutScopes, type WrittenScope } from './written-s
 type PlannedScope = WrittenScope & Commits;
 
 /** The kinds of barrier that reach outside. Before the others, the runtime commits by itself. */
-const OUTSIDE_CALLS = /^(?:external|library|mail|publish|lock|unlock|cache-read)$/;
+const OUTSIDE_CALLS = /^(?:external|library|publish|lock|unlock|cache-read)$/;
 
 /** Returns the faults of the quiet scopes in some files. If they have any, this analyses the project once more. */
 export function recheckPhpScopes(input: RewriteInput, files: readonly string[]): readonly ScopeFault[] {
@@ -46,10 +46,19 @@ export function recheckPhpScopes(input: RewriteInput, files: readonly string[]):
   const all = written.flatMap(({ scopes }) => scopes);
   const scopesOf = ({ handler }: Finding): readonly WrittenScope[] =>
     all.filter(({ closure }) => isWithin(closure, handler.span));
-  const scoped = analysis.result.findings.filter((finding) => isStorable(finding) && scopesOf(finding).length > 0);
+  // Earlier releases left each mail as it was.
+  const left = input.analysis.result.findings.filter((each) => each.stage === 'legacy' && each.publish.bus === MAILER);
+  const scoped = analysis.result.findings.filter(
+    (finding) =>
+      isStorable(finding) && scopesOf(finding).length > 0 && !left.some((each) => isSamePublish(each, finding)),
+  );
   return recheckEach({ ...input, workspace, analysis }, scoped, (findings, context) =>
     recheckHandler(findings, scopesOf(findings[0]), context),
   );
+}
+
+function isSamePublish({ publish: one }: Finding, { publish: other }: Finding): boolean {
+  return isSameSpan(one.span, other.span) && isSameSpan((one.path[0] ?? one).span, (other.path[0] ?? other).span);
 }
 
 function recheckHandler(
@@ -108,7 +117,7 @@ function toPlanned({ file, node }: Located, scope: WrittenScope, all: readonly P
   const region: Region = { start, end: fn.end, file, fn, statements: bodyOf(fn), continues: [], returns: false };
   // The option says that a message waits for its flush, also where the code leaves that open.
   const withWrittenPosition = (pairing: Pairing): Pairing =>
-    pairing.position === 'between' && /\bafterFlush:/.test(scope.options) ? { ...pairing, position: 'ahead' } : pairing;
+    pairing.position === 'between' && /\bafterFlush:/.test(scope.options) ? toWaiting(pairing) : pairing;
   return {
     ...scope,
     region,

@@ -13,6 +13,8 @@ export interface ScopeOptions {
   readonly afterFlush: readonly string[];
   /** Whether those are all of its messages. */
   readonly isAllAhead: boolean;
+  /** The classes of the messages that precede their write and are sent there, without a row. */
+  readonly beforeFlush: readonly string[];
   /** Whether a transaction may be open when the scope begins. */
   readonly isInTransaction: boolean;
   /** Whether the default of `scope()` is right: no transaction but that of a bus is known, and messages may wait. */
@@ -41,6 +43,7 @@ export function renderScopeCall(scope: ScopeCall, outbox: string, imports: Impor
   if (scope.flush !== undefined) options.push(`flush: '${scope.flush}'`);
   if (scope.afterFlush.length > 0 && scope.flush !== 'next')
     options.push(`afterFlush: ${hasDefaults && scope.isAllAhead ? 'true' : listOf(scope.afterFlush)}`);
+  if (scope.beforeFlush.length > 0) options.push(`beforeFlush: ${listOf(scope.beforeFlush)}`);
   if (hasDefaults && !withdraws ? !scope.followsBus : isInTransaction)
     options.push(`inTransaction: ${isInTransaction}`);
   if (outcome !== undefined && (withdraws || !hasDefaults)) options.push(`${outcome.option}: true`);

@@ -1,7 +1,7 @@
 /** Verifies the undo of a PHP rewrite before any file is written, by parsing and scanning the proposed files. */
 import { analyseState } from '../../../analysis/recent.js';
 import type { Config } from '../../../core/config.js';
-import { isMail } from '../../../core/finding.js';
+import { isNotification } from '../../../core/finding.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import { compareUndo, type Scans } from '../../engine/scan-comparison.js';
 import type { UndoPlan } from '../../engine/undo-records.js';
@@ -34,7 +34,7 @@ export function verifyPhpUndo(workspace: Workspace, config: Config, { changes, r
 function findUncapturedHandler({ before, after }: Scans, workspace: Workspace): string | null {
   const known = new Set(
     before.result.findings
-      .filter(({ stage, publish }) => stage === 'legacy' && !isMail(publish))
+      .filter(({ stage, publish }) => stage === 'legacy' && !isNotification(publish))
       .map(({ handler }) => handler.name),
   );
   const left = after.result.findings.find(

@@ -4,7 +4,7 @@
  * stored (client-calls.ts).
  */
 import type { Edit } from '../../../../core/edit.js';
-import type { Finding } from '../../../../core/finding.js';
+import { isOnMessenger, type Finding } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';
 import { note } from '../../../../core/note.js';
 import { isSameSpan } from '../../../../core/place.js';
@@ -219,5 +219,5 @@ export function replaceCallHead({ file, node }: Located, head: string): readonly
 
 /** Whether a publish bypasses Messenger, through a port or through a broker's client. */
 export function isThroughPort({ publish }: Finding): boolean {
-  return publish.bus !== 'messenger';
+  return !isOnMessenger(publish);
 }

@@ -4,7 +4,7 @@
  * another application consumes it.
  */
 import { fieldOf, sourceOf } from '../../../../frontends/php/syntax.js';
-import { shortName } from '../../../../ir/php.js';
+import { SEND_EMAIL_MESSAGE, shortName } from '../../../../ir/php.js';
 import { isInService } from '../../../../workspace/services.js';
 import { consumerQuestion, entityQuestion, eventIdQuestion } from '../../../engine/questions/messages.js';
 import { describeSecrets, describeUnseenFields, isIdName } from '../../../engine/secrets.js';
@@ -15,10 +15,12 @@ import type { PhpCode } from '../trace/code.js';
 import { isEntity } from '../trace/entities.js';
 import { transportsOf } from '../trace/routing.js';
 import type { Plan } from './plan-state.js';
+import { requireFeature } from './runtime.js';
 
 /** Checks that messages of a class can be stored. */
 export function checkMessage(plan: Plan, message: string): void {
   const { code, verdict } = plan;
+  if (message === SEND_EMAIL_MESSAGE) return checkMail(plan);
   const held = familyOf(code, message)
     .flatMap(propertiesOf)
     .flatMap(({ type }) => type ?? [])
@@ -28,6 +30,15 @@ export function checkMessage(plan: Plan, message: string): void {
     verdict.decide({ id: questionId('entity', message), ...entityQuestion(shortName(message), shortName(held.name)) });
   noteFields(plan, message);
   checkEventId(plan, message);
+}
+
+const STORED_MAIL =
+  "The whole mail stays in the outbox until its row is purged, with its attachments, its context and any link or token in it. Symfony's handler skips no copy, so the mail goes out twice if the process dies just after it has queued it.";
+
+/** An earlier runtime does not rebuild the objects in a template's context. */
+function checkMail(plan: Plan): void {
+  requireFeature(plan, 'phpMails');
+  plan.verdict.notes.add(STORED_MAIL);
 }
 
 /** Names the secrets in a message, its subclasses and the objects that they hold, and says what cannot be seen. */

@@ -2,11 +2,12 @@
  * Recognizes the messages for a `doctrine://` transport on the connection of the writes. Sending one is an insert into
  * the same database, so it needs only a transaction, and no outbox. This file also has the notes that say so.
  */
-import type { Finding } from '../../../../core/finding.js';
+import { isOnMessenger, type Finding } from '../../../../core/finding.js';
 import { isSameSpan } from '../../../../core/place.js';
 import { sourceOf } from '../../../../frontends/php/syntax.js';
 import type { MessengerTransport } from '../../../../ir/symfony-settings.js';
 import { spanOf } from '../source/nodes.js';
+import { reachesBus } from '../trace/external-calls.js';
 import { messageClass } from '../trace/message-class.js';
 import { transportsOf } from '../trace/routing.js';
 import { levelsOf, type TraceStep } from '../trace/steps.js';
@@ -27,7 +28,7 @@ export const QUEUED_EARLIER =
 
 /** Whether a finding's message goes to such a transport, and its handler has not been rewritten yet. */
 export function needsOnlyTransaction({ publish, stage }: Finding): boolean {
-  return publish.transport === 'same-database' && publish.bus === 'messenger' && stage === 'legacy';
+  return publish.transport === 'same-database' && isOnMessenger(publish) && stage === 'legacy';
 }
 
 /** Whether Messenger may hold a dispatch of the region back until the current message is handled. */
@@ -46,7 +47,7 @@ export function sendsInTransaction(plan: ScopePlan): boolean {
   return !plan.isSubscriber && (plan.findings.every(needsOnlyTransaction) || !hasDeferredDispatch(plan));
 }
 
-/** Whether a publish or a queued mail is an insert in the open transaction. */
+/** Whether a publish is an insert in the open transaction. */
 export function isToOwnDatabase(plan: ScopePlan, step: TraceStep): boolean {
   const { code, findings } = plan;
   if (!findings.some(needsOnlyTransaction) || !sendsInTransaction(plan)) return false;
@@ -60,11 +61,8 @@ export function isToOwnDatabase(plan: ScopePlan, step: TraceStep): boolean {
     ),
   );
   if (paired.length > 0) return paired.every(needsOnlyTransaction);
-  const callee = code.resolved(step)?.callee;
-  const isDispatch = callee?.kind === 'external' && callee.module.includes('\\Messenger\\');
-  if (step.kind !== 'mail' && !isDispatch) return false;
-  const type =
-    step.kind === 'mail' ? 'Symfony\\Component\\Mailer\\Messenger\\SendEmailMessage' : messageClass(code, step, 0);
+  if (!reachesBus(code, step)) return false;
+  const type = messageClass(code, step, 0);
   const routed = type === null ? [] : transportsOf(code, type);
   if (routed.length > 0) return routed.every(isOwn);
   return [...messenger.transports.values()].every(isOwn);

@@ -2,7 +2,7 @@
  * Tells which features the runtime, outboxify's generated PHP in the service, has. A rewrite must not call a method
  * that is missing there. The code of an earlier release lacks some until `outboxify update` has run.
  */
-import { supports } from '../../../../scaffold/api-level.js';
+import { supports, type Feature } from '../../../../scaffold/api-level.js';
 import { hasSymfonyCode } from '../../../../scaffold/common/php-application.js';
 import { readClass } from '../../../../scaffold/common/php-layout.js';
 import { composerVersion } from '../../../../workspace/composer.js';
@@ -66,10 +66,7 @@ export function requireQuietScope(plan: Plan, feature: 'quietScope' | 'oneOutcom
   const method = feature === 'phpScope' ? 'scope' : 'quiet';
   const lacking = findImplementationWithout(plan, method);
   if (!supports(workspace, service, feature) || (lacking !== undefined && plan.code.isGenerated(lacking)))
-    plan.verdict.refuse(
-      'no-outbox',
-      `The code in '${service.outbox}' lacks what this rewrite calls. ${plan.code.context.advise('update')}`,
-    );
+    refuseAsOutdated(plan);
   else if (lacking !== undefined)
     plan.verdict.refuse(
       'no-outbox',
@@ -91,9 +88,17 @@ export function explainWhyNoClaim(code: PhpCode): string | null {
 export function requireGenerated(plan: Plan, file: string): void {
   const { workspace, service } = plan.code.context;
   const isMissing = readClass(workspace, service, file) === null;
-  if (hasSymfonyCode(workspace, service, 'outbox') && (isMissing || !hasCurrentScopes(plan)))
-    plan.verdict.refuse(
-      'no-outbox',
-      `The code in '${service.outbox}' lacks what this rewrite calls. ${plan.code.context.advise('update')}`,
-    );
+  if (hasSymfonyCode(workspace, service, 'outbox') && (isMissing || !hasCurrentScopes(plan))) refuseAsOutdated(plan);
+}
+
+export function requireFeature(plan: Plan, feature: Feature): void {
+  const { workspace, service } = plan.code.context;
+  if (!supports(workspace, service, feature)) refuseAsOutdated(plan);
+}
+
+function refuseAsOutdated({ code: { context }, verdict }: Plan): void {
+  verdict.refuse(
+    'no-outbox',
+    `The code in '${context.service.outbox}' lacks what this rewrite calls. ${context.advise('update')}`,
+  );
 }

@@ -39,10 +39,10 @@ import { outsideEffectOf } from './outside-effects.js';
 import type { TraceFrame, StepKind } from './steps.js';
 
 /**
- * The kind of a step, or an instruction to the tracer: follow a `call` or a `dispatch`, check whether an assignment
+ * The kind of a step, or an instruction to the tracer: follow a `call`, a `dispatch` or a `mail`, check whether an assignment
  * changes an entity or drops a lock, or add a flush and follow its listeners.
  */
-export type Effect = StepKind | 'call' | 'dispatch' | 'assign' | 'assign-or-unlock' | 'flush-and-listeners';
+export type Effect = StepKind | 'call' | 'dispatch' | 'mail' | 'assign' | 'assign-or-unlock' | 'flush-and-listeners';
 
 /** A node that adds steps to a trace, with what surrounds it among the statements that run. */
 export interface Action {
@@ -160,6 +160,9 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   if (name === 'commitSoFar') return [];
   if (name === 'skipDuplicates' && /inbox/i.test(receiverClass(code, call, resolved) ?? '')) return [];
   if (name === 'afterCommit' && isOnOutbox()) return [];
+  if (isQueuedMail(code, call, resolved)) return ['mail'];
+  // The mailer of a bundle may do anything before it queues its mail, and a route to `sync://` sends it at once.
+  if (code.isMail(call)) return ['external', 'mail'];
   if (resolved?.deliveries !== undefined || code.isPublish(call)) return ['dispatch'];
   if (findCountedEntities(code, call).length > 0) return ['read'];
   const ofBundle = effectsOfBundle(call, resolved);
@@ -171,7 +174,6 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   const control = isDoctrine ? CONTROL.find(([names]) => names.test(name))?.[1] : undefined;
   if (control !== undefined) return [control];
   const read: readonly Effect[] = READS.test(name) && (isDoctrine || isOfRepository(resolved)) ? ['read'] : [];
-  if (isQueuedMail(code, call, resolved)) return [...read, 'mail'];
   if (isExternal(code, call, resolved)) return [...read, 'external'];
   if (outsideEffectOf(code, call) === 'cache-read') return ['cache-read'];
   if (changesEntity(code, call, resolved) && !isOnValue(code, call) && !isOnRequestBag(code, call)) {

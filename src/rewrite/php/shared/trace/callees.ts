@@ -9,6 +9,7 @@ import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/synta
 import { shortName } from '../../../../ir/php.js';
 import {
   argumentValues,
+  bodyOf,
   contains,
   findAll,
   isClosure,
@@ -131,3 +132,28 @@ export function flushListeners(code: PhpCode, event: 'preFlush' | 'onFlush' | 'p
   known.set(event, listeners);
   return listeners;
 }
+
+const MAIL_EVENT = 'Symfony\\Component\\Mailer\\Event\\MessageEvent';
+
+const SKIPS_QUEUED = /^if\s*\((?:true === )?\$\w+->isQueued\(\)(?: === true)?\)\s*\{?\s*return;/;
+
+/**
+ * Returns the project's methods that take the event which the Mailer fires as it queues a mail. One that first of all
+ * returns for a queued mail acts only in the worker.
+ */
+export const mailListeners = oncePerObject((project: PhpProject): readonly Located[] =>
+  project.sourcesMentioning('MessageEvent').flatMap((file) =>
+    findAll([file.root], ({ type }) => type === 'method_declaration')
+      .filter((method) => parametersOf(method).some((node) => declaredClass({ file, node }) === MAIL_EVENT))
+      .filter(
+        (method) =>
+          !SKIPS_QUEUED.test(
+            sourceOf(
+              file,
+              bodyOf(method).find(({ type }) => type !== 'comment'),
+            ),
+          ),
+      )
+      .map((node) => ({ file, node })),
+  ),
+);

@@ -1,6 +1,13 @@
 /** The tracer's and the rules' view of one service: its parsed PHP, its Symfony settings and its resolved calls. */
 import type { Analysis } from '../../../../analysis/analysis.js';
-import { isMail, isStorable, otherPublishes, type Finding, type ResolvedCall } from '../../../../core/finding.js';
+import {
+  isNotification,
+  isStorable,
+  MAILER,
+  otherPublishes,
+  type Finding,
+  type ResolvedCall,
+} from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';
 import { getOrMake, oncePerObject, oncePerPair, oncePerText } from '../../../../core/memo.js';
 import type { Span } from '../../../../core/place.js';
@@ -20,14 +27,14 @@ const sharedBy = oncePerObject((analysis: Analysis) => {
   const { findings } = analysis.result;
   const publishes = findings.filter(isStorable).map(({ publish }) => publish);
   const unpaired = otherPublishes(analysis.result).filter(
-    (each) => !isMail(each) && (each.reason === 'no-write' || each.reason === 'exclusive-branches'),
+    (each) => !isNotification(each) && (each.reason === 'no-write' || each.reason === 'exclusive-branches'),
   );
   const byFile = groupBy([...analysis.calls()], ({ span }) => span.file);
   return {
     calls: oncePerText(
       (file) => new Map(byFile.get(file)?.map((call) => [`${call.span.start}:${call.span.end}`, call])),
     ),
-    publishes: new Set([...publishes, ...unpaired].map(({ span }) => spanKey(span))),
+    buses: new Map([...publishes, ...unpaired].map(({ span, bus }) => [spanKey(span), bus])),
     findings: groupBy(findings, ({ publish }) => spanKey(publish.span)),
     messages: new Set(publishes.flatMap(({ messageClasses = [] }) => messageClasses)),
     services: new Map<string, { readonly project: PhpProject; readonly settings: SymfonySettings }>(),
@@ -63,7 +70,12 @@ export class PhpCode {
 
   /** Whether a call may hand a message to a broker. */
   isPublish(call: Located): boolean {
-    return sharedBy(this.context.analysis).publishes.has(spanKey(spanOf(call)));
+    return sharedBy(this.context.analysis).buses.has(spanKey(spanOf(call)));
+  }
+
+  /** Whether a call may hand a mail to a broker. */
+  isMail(call: Located): boolean {
+    return sharedBy(this.context.analysis).buses.get(spanKey(spanOf(call))) === MAILER;
   }
 
   /** Returns the findings whose publish is this call. */

@@ -30,7 +30,7 @@ const EXTERNAL_FUNCTIONS =
 
 /** Packages that compute in the process, only log and measure, or use the connection that the transaction is on. */
 const LOCAL_PACKAGES =
-  /^(?:Doctrine\\(?!ODM)|DoctrineExtensions\\|Gedmo\\|Psr\\(?:Log|Clock|Container|EventDispatcher|Http\\Message)\\|Monolog\\|Sentry\\|Prometheus\\|OpenTelemetry\\|Twig\\|Ramsey\\|Carbon\\|Cron\\|RRule\\|Recurr\\|League\\Period\\|Safe\\DateTime\w*$|Cake\\Chronos\\|Brick\\|Money\\|Webmozart\\|Assert\\|Faker\\|Pagerfanta\\|Knp\\Component\\Pager\\|League\\(?:CommonMark|HTMLToMarkdown|Uri)\\|JMS\\Serializer\\|Cocur\\|libphonenumber\\|phpseclib\d?\\Crypt\\|Firebase\\JWT\\|Lcobucci\\|Lambdish\\|Hashids\\|Sqids\\|Nette\\Utils\\(?!FileSystem)|Illuminate\\Support\\|PhpAmqpLib\\(?:Message|Wire)\\|EasyCorp\\|Lexik\\Bundle\\JWT|SM\\|SymfonyCasts\\|Symfony\\(?:Bridge\\(?:Doctrine|Twig|Monolog)|Bundle\\(?:FrameworkBundle|SecurityBundle)|Contracts\\(?:EventDispatcher|Translation|Service)|Component\\(?:Asset|Clock|Console|DependencyInjection|EventDispatcher|ExpressionLanguage|Form|HtmlSanitizer|HttpFoundation|HttpKernel|Intl|Messenger|Mime|OptionsResolver|PasswordHasher|Property\w+|Routing|Security|Serializer|Stopwatch|String|Translation|Uid|Validator|Workflow|Yaml))\\)/;
+  /^(?:Doctrine\\(?!ODM)|DoctrineExtensions\\|Gedmo\\|Psr\\(?:Log|Clock|Container|EventDispatcher|Http\\Message)\\|Monolog\\|Sentry\\|Prometheus\\|OpenTelemetry\\|Twig\\|Ramsey\\|Carbon\\|Cron\\|RRule\\|Recurr\\|League\\Period\\|Safe\\DateTime\w*$|Cake\\Chronos\\|Brick\\|Money\\|Webmozart\\|Assert\\|Faker\\|Pagerfanta\\|Knp\\Component\\Pager\\|League\\(?:CommonMark|HTMLToMarkdown|Uri)\\|JMS\\Serializer\\|Cocur\\|libphonenumber\\|phpseclib\d?\\Crypt\\|Firebase\\JWT\\|Lcobucci\\|Lambdish\\|Hashids\\|Sqids\\|Nette\\Utils\\(?!FileSystem)|Illuminate\\Support\\|PhpAmqpLib\\(?:Message|Wire)\\|EasyCorp\\|Lexik\\Bundle\\JWT|SM\\|SymfonyCasts\\|Symfony\\(?:Bridge\\(?:Doctrine|Twig|Monolog)|Bundle\\(?:FrameworkBundle|SecurityBundle)|Contracts\\(?:EventDispatcher|Translation|Service)|Component\\(?:Asset|Clock|Console|DependencyInjection|EventDispatcher|ExpressionLanguage|Form|HtmlSanitizer|HttpFoundation|HttpKernel|Intl|Mailer\\Event|Messenger|Mime|OptionsResolver|PasswordHasher|Property\w+|Routing|Security|Serializer|Stopwatch|String|Translation|Uid|Validator|Workflow|Yaml))\\)/;
 
 /** Services of any package whose name says that they compute. */
 const LOCAL_SERVICES =
@@ -54,7 +54,7 @@ const ENUM_METHODS = /^(?:cases|from|tryFrom)$/;
 
 /** Clients, of which any method but a few may leave the process. */
 const CLIENTS =
-  /Http_?Client|Http\\Client\\|^GuzzleHttp\\Client|Mailer|Notifier\\\w*(?:Notifier|Texter|Chatter)|Mercure\\Hub|Filesystem(?:Operator|Writer|Interface)?$|Process\\Process$|\\Lock\\|Redis|Memcached|Elastic|Algolia|Meilisearch|^(?:Async)?Aws\\.*Client$|^Stripe\\|^Soap|^PDO|^mysqli|^AMQP(?:Exchange|Queue)$|^Doctrine\\ODM\\/i;
+  /Http_?Client|Http\\Client\\|^GuzzleHttp\\Client|Mailer(?!\\(?:Event\\|Envelope$))|Notifier\\\w*(?:Notifier|Texter|Chatter)|Mercure\\Hub|Filesystem(?:Operator|Writer|Interface)?$|Process\\Process$|\\Lock\\|Redis|Memcached|Elastic|Algolia|Meilisearch|^(?:Async)?Aws\\.*Client$|^Stripe\\|^Soap|^PDO|^mysqli|^AMQP(?:Exchange|Queue)$|^Doctrine\\ODM\\/i;
 /** Matches `$log` and `$this->auditLogger`, but neither `$catalog` nor `$login`. */
 const LOGGERS = /(?:(?<![a-z])l|L)og(?:ger)?(?:[A-Z_]\w*)?$/;
 const CACHES = /\\(?:Simple)?Cache\\/;
@@ -261,10 +261,20 @@ function isService({ file, node }: Located): boolean {
   return /^\$this(?:\s*->\w+)+$/.test(sourceOf(file, fieldOf(node, 'object')));
 }
 
-/** Whether a call hands a mail to a transport of Messenger. A scope holds that back until the commit. */
+/** Whether a call puts a message on a bus of Messenger: it is a dispatch, or it queues a mail. */
+export function reachesBus(code: PhpCode, call: Located): boolean {
+  const resolved = code.resolved(call);
+  const isDispatch = resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\Messenger\\');
+  return isDispatch || isQueuedMail(code, call, resolved);
+}
+
+/** Whether a call hands a mail to a transport of Messenger, and does not also send it at once. */
 export function isQueuedMail(code: PhpCode, call: Located, resolved: ResolvedCall | undefined): boolean {
+  if (!isMethodCall(call.node) || nameOf(call.file, call.node) !== 'send') return false;
+  // The analysis resolves the mailer of a bundle to Symfony's, so the declared class counts first.
+  const type = receiverClass(code, call, undefined) ?? receiverClass(code, call, resolved);
   return (
-    receiverClass(code, call, resolved)?.startsWith('Symfony\\Component\\Mailer\\Mailer') === true &&
+    type?.startsWith('Symfony\\Component\\Mailer\\Mailer') === true &&
     code.settings.mail.buses.get(MAILER) !== false &&
     isAsynchronous(code, SEND_EMAIL_MESSAGE)
   );

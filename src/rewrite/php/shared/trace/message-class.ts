@@ -4,8 +4,10 @@
  */
 import { getOrMake } from '../../../../core/memo.js';
 import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { SEND_EMAIL_MESSAGE } from '../../../../ir/php.js';
 import { argumentValues, parameterNames, type Located } from '../source/nodes.js';
 import type { PhpCode } from './code.js';
+import { isQueuedMail } from './external-calls.js';
 import type { Level } from './steps.js';
 import { assignedValues, classOf, parameterOf, withoutEnvelope } from './types.js';
 
@@ -36,7 +38,11 @@ export function messageClass(code: PhpCode, level: Level, index: number): string
   return classes[0] ?? null;
 }
 
-function readSources({ project }: PhpCode, { file, node: call }: Located, index: number): readonly Source[] {
+function readSources(code: PhpCode, place: Located, index: number): readonly Source[] {
+  const { project } = code;
+  const { file, node: call } = place;
+  if (code.isMail(place) || isQueuedMail(code, place, code.resolved(place)))
+    return [{ variable: null, type: SEND_EMAIL_MESSAGE }];
   const argument = argumentValues(call)[index];
   if (argument === undefined) return [];
   return sourcesOf({ file, node: argument }, 0).map((node) => {

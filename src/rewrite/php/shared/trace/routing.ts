@@ -1,5 +1,5 @@
 /** Reads Messenger's configuration: the transports that a message goes to, and the middleware of a bus. */
-import type { Finding, ResolvedCall } from '../../../../core/finding.js';
+import { isOnMessenger, type Finding, type ResolvedCall } from '../../../../core/finding.js';
 import { DEFAULT_STAMPS_PROVIDER } from '../../../../ir/php.js';
 import type { MessengerTransport } from '../../../../ir/symfony-settings.js';
 import type { PhpCode } from './code.js';
@@ -41,7 +41,7 @@ export function handlesInTransaction({ deliveries = [] }: ResolvedCall): boolean
 
 /** Whether the bus of a publish begins a transaction for it, and flushes after the send. */
 export function isOnFlushingBus(code: PhpCode, { publish }: Finding): boolean {
-  return publish.bus === 'messenger' && hasTransactionMiddleware(code, publish.route.client ?? '');
+  return isOnMessenger(publish) && hasTransactionMiddleware(code, publish.route.client ?? '');
 }
 
 /** Whether a bus runs middleware that the relay, which sends straight to the transport, would go past. */

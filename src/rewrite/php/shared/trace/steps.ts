@@ -50,8 +50,6 @@ export type StepKind =
   /** A read of a cache pool. */
   | 'cache-read'
   | 'publish'
-  /** A mail that goes through a transport of Messenger. */
-  | 'mail'
   /** A call that may leave the process. */
   | 'external'
   /** Another call outside the project that may throw. */

@@ -10,7 +10,7 @@ import { refuse } from '../../../engine/refusal.js';
 import { bodyOf, describe, nameOf, type Located } from '../source/nodes.js';
 import { classAround } from '../source/project.js';
 import { actionsIn, type Action, type Effect } from './actions.js';
-import { calleesOf, flushListeners, isHandedDown, isOnThis, listenersOf, locateAll } from './callees.js';
+import { calleesOf, flushListeners, isHandedDown, isOnThis, listenersOf, locateAll, mailListeners } from './callees.js';
 import type { PhpCode } from './code.js';
 import { assignedProperty, mayBeManaged } from './entity-changes.js';
 import { flagsOf, isSwitchedOff } from './flags.js';
@@ -122,6 +122,7 @@ class Tracer {
     const { level } = site;
     if (effect === 'call') return this.enterAll(calleesOf(this.code, level), site, []);
     if (effect === 'dispatch') return this.dispatch(site);
+    if (effect === 'mail') return this.mail(site);
     if (effect === 'flush-and-listeners') return this.flush(site);
     if (effect === 'assign' || effect === 'assign-or-unlock') return this.assign(site, effect !== 'assign');
     this.add(effect, site);
@@ -208,8 +209,18 @@ class Tracer {
     // A bus of the project also carries messages that are handled at once.
     const type = isMessenger ? messageClass(this.code, level, 0) : null;
     if (type !== null && !mayLeave(this.code, type)) return;
+    this.publish(site);
+  }
+
+  /** The Mailer runs the listeners of `MessageEvent` before it dispatches the mail. */
+  private mail(site: Site): void {
+    this.enterAll(mailListeners(this.code.project), site, []);
+    this.publish(site);
+  }
+
+  private publish(site: Site): void {
     this.add('publish', site);
-    if (this.flushesAfterSend(level)) this.flush(site);
+    if (this.flushesAfterSend(site.level)) this.flush(site);
   }
 
   /** Whether `doctrine_transaction` has a change to write. A message for `doctrine://` commits with that anyway. */

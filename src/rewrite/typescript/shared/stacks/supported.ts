@@ -3,7 +3,14 @@
  * rewrite.
  */
 import { adapters } from '../../../../adapters/registry.js';
-import { isMail, OUTBOX, type Finding, type Publish, type Subscriber, type Write } from '../../../../core/finding.js';
+import {
+  isNotification,
+  OUTBOX,
+  type Finding,
+  type Publish,
+  type Subscriber,
+  type Write,
+} from '../../../../core/finding.js';
 import { isJavaScript, isPhp } from '../../../engine/languages.js';
 import { findHookObstacle } from '../../../engine/php-hooks.js';
 import { capturedBuses } from './buses.js';
@@ -42,7 +49,8 @@ export function needsWrapper({ bus, transport, route }: Publish): boolean {
  */
 export function hasCodemod(finding: Finding): boolean {
   const { handler, publish, writes } = finding;
-  if (isPhp(handler.file)) return publish.bus !== OUTBOX && !isMail(publish) && findHookObstacle(finding) === null;
+  if (isPhp(handler.file))
+    return publish.bus !== OUTBOX && !isNotification(publish) && findHookObstacle(finding) === null;
   const isCapturable =
     capturedBuses.has(publish.bus) ||
     repeatedBuses.test(publish.bus) ||
