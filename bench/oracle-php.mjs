@@ -1,5 +1,5 @@
 // Generates PHP handlers, rewrites them, and compares old and new on Doctrine, Messenger and PostgreSQL. See "The oracle" in docs/contributing.md.
-//   npm run build && node bench/oracle-php.mjs [--count 700] [--seed 1] [--by tool|hand] [--form default|closed|explicit] [--symfony 5.4|6.4|7.4] [--shrink 1] [--out <folder>]
+//   npm run build && node bench/oracle-php.mjs [--count 700] [--seed 1] [--by tool|hand] [--form default|closed|explicit] [--shape any|mail|early|released] [--symfony 5.4|6.4|7.4] [--shrink 1] [--out <folder>]
 // `--shrink` is per batch of 100. Each difference is written to a file in `--out`. Exits with 1 if there is one.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { register } from 'node:module';
@@ -13,19 +13,23 @@ const { programsFrom, runBatch } = await import('../test/oracle/php/campaign.ts'
 const { checkPhpRenaming } = await import('../test/oracle/renaming/php.ts');
 const { withHazards } = await import('../test/oracle/php/hazards.ts');
 const { withBuses } = await import('../test/oracle/php/buses.ts');
+const { withMails } = await import('../test/oracle/php/mails.ts');
+const { drawEarlyDispatch, drawReleasedEvents } = await import('../test/oracle/php/indirect.ts');
+const shapes = { any: (each) => each, mail: withMails, early: ({ seed }) => drawEarlyDispatch(seed), released: ({ seed }) => drawReleasedEvents(seed) };
 const batchSize = 100;
 
-const defaults = { count: '700', seed: '1', by: 'tool', form: 'default', symfony: '6.4', shrink: '1', out: path.join(tmpdir(), 'outboxify-oracle') };
+const defaults = { count: '700', seed: '1', by: 'tool', form: 'default', shape: 'any', symfony: '6.4', shrink: '1', out: path.join(tmpdir(), 'outboxify-oracle') };
 const { values } = parseArgs({ options: Object.fromEntries(Object.entries(defaults).map(([name, value]) => [name, { type: 'string', default: value }])) });
 if (!['tool', 'hand'].includes(values.by)) refuse(`--by is '${values.by}'. Give 'tool' or 'hand'.`);
 if (!['default', 'closed', 'explicit'].includes(values.form)) refuse(`--form is '${values.form}'. Give 'default', 'closed' or 'explicit'.`);
+if (!(values.shape in shapes)) refuse(`--shape is '${values.shape}'. Give one of ${Object.keys(shapes).join(', ')}.`);
 if (!['5.4', '6.4', '7.4'].includes(values.symfony)) refuse(`--symfony is '${values.symfony}'. Give 5.4, 6.4 or 7.4.`);
 for (const name of ['count', 'seed', 'shrink']) if (!/^\d+$/.test(values[name])) refuse(`--${name} is '${values[name]}'. Give a whole number.`);
 
 const ask = await startKeeper();
 const isQuiet = values.by === 'tool' && values.form === 'default';
 const setting = { hasOutages: isQuiet, php: await ask(`symfony-${values.symfony}`), serverUrl: await ask('postgres'), by: values.by, form: values.form, shrink: Number(values.shrink) };
-const programs = programsFrom(Number(values.seed), Number(values.count)).map((each) => (isQuiet ? withHazards(withBuses(each)) : each));
+const programs = programsFrom(Number(values.seed), Number(values.count)).map((each) => (isQuiet ? withHazards(withBuses(each)) : each)).map(shapes[values.shape]);
 const reports = [];
 for (let first = 0; first < programs.length; first += batchSize) {
   const report = await runBatch({ ...setting, programs: programs.slice(first, first + batchSize) });

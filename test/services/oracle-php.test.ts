@@ -3,7 +3,8 @@ import { withBuses } from '../oracle/php/buses.js';
 import { programsFrom, runBatch, type Batch } from '../oracle/php/campaign.js';
 import { generate, outsideShapes, type Program, type Statement } from '../oracle/php/grammar.js';
 import { withHazards } from '../oracle/php/hazards.js';
-import { drawHook, drawPublishingHandler } from '../oracle/php/indirect.js';
+import { drawEarlyDispatch, drawHook, drawPublishingHandler, drawReleasedEvents } from '../oracle/php/indirect.js';
+import { withMails } from '../oracle/php/mails.js';
 import { isLong, repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { service } from './service.js';
 
@@ -58,6 +59,35 @@ const caughtFlush: Program = {
   seed: 1001,
   callers: ['plain'],
   body: [...unflushed.body.slice(2), { kind: 'try', id: 's4', ending: 'swallow', body: [{ kind: 'flush', id: 's5' }] }],
+};
+
+/** Its second message precedes its flush, and stays there. */
+const leftAhead: Program = {
+  ...direct,
+  seed: 1007,
+  body: [
+    ...direct.body,
+    ...unflushed.body.slice(2).map((each, at) => ({ ...each, id: `s${5 + at}` })),
+    { kind: 'flush', id: 's7' },
+  ],
+};
+
+/** Its message waits for a flush that the scope cannot hold, because the same helper then calls outside. */
+const unheld: Program = {
+  ...direct,
+  seed: 1008,
+  mayWait: true,
+  body: [
+    ...leftAhead.body.slice(0, -1),
+    {
+      kind: 'call',
+      id: 's9',
+      body: [
+        { kind: 'flush', id: 's7' },
+        { kind: 'external', id: 's8' },
+      ],
+    },
+  ],
 };
 
 const onFlushingBus: Program = { ...undoing, seed: 1005, bus: 'flushingBus' };
@@ -150,6 +180,21 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     );
   });
 
+  it('finds none with queued mails, and with messages before their flush', async () => {
+    const early = Array.from({ length: isLong() ? 16 : 2 }, (_, seed) => drawEarlyDispatch(2000 + seed));
+    const programs = [
+      ...[twoMessages, ...programsFrom(1, isLong() ? 12 : 1)].map(withMails),
+      leftAhead,
+      unheld,
+      ...early,
+    ];
+    const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', programs });
+    expect(failures).toEqual([]);
+    expect(rewrites[0]).toMatchObject({ refusal: null, protections: ['all-writes'] });
+    const answers = rewrites.flatMap(({ refusal, questions }) => (refusal === null ? questions : []));
+    expect(answers).toEqual(expect.arrayContaining(['gap', 'after-flush']));
+  });
+
   it('notices a lost write that is no error', async () => {
     skipRerun();
     const sabotage = (text: string): string => text.replace('$this->loss ??= $cause;', '');
@@ -167,6 +212,13 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
       expect(rewrites[0]).toMatchObject({ refusal: null, codemods: [codemod] });
     },
   );
+
+  it.runIf(isLong())("finds none in the explicit form of a loop over an aggregate's events", async () => {
+    const programs = Array.from({ length: 8 }, (_, seed) => drawReleasedEvents(seed));
+    const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', form: 'explicit', programs });
+    expect(failures).toEqual([]);
+    expect(rewrites.flatMap(({ codemods }) => codemods)).toContain('symfony-explicit');
+  });
 
   it('finds no difference where a gap stays as it is', async () => {
     skipRerun();
@@ -203,6 +255,7 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
       ['a scope that rolls back', 'other-result', '->scope(together: true)', ''],
       ['a bus that commits the held write', 'protection-broken', ' || $this->isDispatching', '', onFlushingBus],
       ['a postponed message that is stored first', 'protection-broken', '&& $mayPrecedeWrite', '&& false', postponed],
+      ['a row ahead of its write', 'stored-ahead', 'beforeFlush: [Changed::class]', 'beforeFlush: []', leftAhead],
       ['an error whose event follows', 'other-result', 'box->scope(', 'box->quiet('],
     ),
     ...withoutRerun<Sabotage>(

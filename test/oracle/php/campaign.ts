@@ -4,6 +4,7 @@ import { breakRules } from './compare-quiet.js';
 import { faultsOf, findBrokenRule, type Rule, type Runs } from './compare.js';
 import { all, generate, simplifications, type Program } from './grammar.js';
 import { createHost, type Case, type Fault, type Host, type Outcome } from './host.js';
+import { withMailer } from './mails.js';
 import { baseFiles, byHand, byTool, withOutbox, withPrograms, type Form, type Rewrite } from './project.js';
 import { folderOf, render, type Files } from './render.js';
 import type { RewriteStage } from '../../../src/rewrite/engine/codemod.js';
@@ -78,7 +79,7 @@ const WEAKEST_FIRST = ['gap', 'last-write'] as const;
 
 /** Rewrites the programs, and runs the old code. No sabotage changes either. */
 async function prepare(host: Host, { programs, by, form = 'default', hasOutages = false }: Batch) {
-  const base = baseFiles();
+  const base = withMailer(baseFiles(), programs);
   // The set-up adds the classes for hooks only to a project that has some.
   const hooks = programs.filter(({ hook }) => hook !== undefined);
   const { files, rewrites } = (by === 'tool' ? byTool : byHand)(withOutbox(withPrograms(base, hooks)), programs, form);
@@ -126,6 +127,7 @@ async function check(host: Host, batch: Batch): Promise<Report> {
         baseline.findIndex(
           (each) => each.program === program && each.caller === expected.caller && each.fault === fault,
         );
+      const patched = ['Handler', 'Controller'].map((name) => files[stage][`${folderOf(program)}/${name}.php`]).join();
       const runs: Runs = {
         ...expected,
         stage,
@@ -135,8 +137,9 @@ async function check(host: Host, batch: Batch): Promise<Report> {
         oldWithFailedSend: baseline[find(expected.fault?.replace(/^outbox/, 'send') ?? null)]?.old,
         isQuiet: rewrite.form !== 'closed' && !rewrite.codemods.includes('symfony-explicit'),
         protection: WEAKEST_FIRST.find((each) => rewrite.protections.includes(each)) ?? 'all-writes',
-        withdraws: ['Handler', 'Controller'].some((name) =>
-          files[stage][`${folderOf(program)}/${name}.php`]?.includes('withdraw: true'),
+        withdraws: patched.includes('withdraw: true'),
+        unstored: (patched.match(/(?<=beforeFlush: \[)[^\]]+/g) ?? []).flatMap(
+          (list) => list.match(/\w+(?=::)/g) ?? [],
         ),
       };
       report(runs, findBrokenRule(runs));

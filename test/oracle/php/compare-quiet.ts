@@ -40,6 +40,11 @@ function isInAbandonedTransaction({ old }: Runs, { step }: Message): boolean {
   return old.openTransactions > 0 && old.sent.some((each) => each.step === step && each.isInTransaction);
 }
 
+/** Whether the patch states a gap, and names the message's class as one that gets no row. */
+function isLeftUnstored({ protection, unstored }: Runs, { content }: Message): boolean {
+  return protection === 'gap' && unstored.some((name) => content.classes.includes(name));
+}
+
 /** Returns the send that the broker has refused to the rewritten handler, and whether its event follows. */
 function refusalOf({ rewritten }: Runs): { readonly message: Message; readonly follows: boolean } | undefined {
   const message = rewritten.sent.find(({ isRefused }) => isRefused);
@@ -209,11 +214,30 @@ export const quietRules = {
       (each) =>
         isCommitted(each, runs.rewritten) &&
         !each.isRolledBack &&
+        !isLeftUnstored(runs, each) &&
         !isInAbandonedTransaction(runs, each) &&
         each.step !== stepOf(runs, 'outbox') &&
         !(each.isRefused && (runs.withdraws || each.isInTransaction)) &&
         !stepsOf(runs.rewritten.relayed).includes(each.step),
     ),
+  // Even with a gap, neither a kill nor a failure leaves a row whose write has not happened.
+  'stored-ahead': ({ stage, undisturbed, rewritten }: Runs) => {
+    const left = { items: rewritten.items, rows: stepsOf(rewritten.relayed) };
+    return [...rewritten.snapshots, ...(stage === 'dual-publish' ? [left] : [])].some(({ items, rows }) =>
+      undisturbed.sent.some(
+        (each) => isCommitted(each, undisturbed) && rows.includes(each.step) && !items.includes(each.about ?? ''),
+      ),
+    );
+  },
+  // The old handler has sent such a message by the time that its write commits, so no kill loses it.
+  'phantom-becomes-loss': ({ undisturbed, rewritten }: Runs) =>
+    undisturbed.sent.some(({ step, about, seen, isInTransaction }) => {
+      const waits = about !== null && !seen.includes(about) && !isInTransaction;
+      const follows = rewritten.sent.every((each) => each.step !== step || each.seen.includes(about ?? ''));
+      return (
+        waits && follows && rewritten.snapshots.some(({ items, rows }) => items.includes(about) && !rows.includes(step))
+      );
+    }),
   'announces-undone-work': ({ rewritten }: Runs) =>
     rewritten.items.some((label) => label.startsWith('undo') && label.endsWith('publish')) &&
     rewritten.sent.some(({ step, isRefused }) => isRefused && stepsOf(rewritten.relayed).includes(step)),

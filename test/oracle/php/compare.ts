@@ -21,6 +21,8 @@ export interface Runs extends Case {
   /** The weakest that the tool has stated. */
   readonly protection: Protection;
   readonly withdraws: boolean;
+  /** The short names of the classes that the patch says it sends before their flush, without a row. */
+  readonly unstored: readonly string[];
 }
 
 export type Rule = keyof typeof rules | keyof typeof quietRules | keyof typeof breakRules;

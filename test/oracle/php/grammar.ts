@@ -4,7 +4,7 @@ export type Block = readonly Statement[];
 
 /** `pending` only persists; `command` dispatches a synchronous message whose handler saves, and `publishing-command` one whose handler persists and publishes. */
 export type WritePath = 'direct' | 'repository' | 'pending' | 'dbal' | 'update' | 'command' | 'publishing-command';
-export type PublishPath = 'direct' | 'port' | 'swallowing-port' | 'helper' | 'listener';
+export type PublishPath = 'direct' | 'port' | 'swallowing-port' | 'helper' | 'listener' | 'mail';
 export type Stamp = 'none' | 'delay' | 'after-current-bus';
 /** How a direct dispatch is written: what else happens to the message, or to the dispatch's result. */
 export type Style = 'inline' | 'variable' | 'changed-before' | 'changed-after' | 'envelope' | 'result-used';
@@ -54,7 +54,12 @@ export type Statement =
       readonly isFromFactory?: boolean;
     }
   /** Saves an entity that has recorded two events, and publishes them. */
-  | { readonly kind: 'aggregate'; readonly id: string; readonly path: 'direct' | 'port' }
+  | {
+      readonly kind: 'aggregate';
+      readonly id: string;
+      readonly path: 'direct' | 'port';
+      readonly flushesItself?: boolean;
+    }
   | { readonly kind: 'variable'; readonly id: string; readonly use: (typeof variableUses)[number] }
   | { readonly kind: 'outside'; readonly id: string; readonly shape: (typeof outsideShapes)[number] }
   | { readonly kind: 'unseen'; readonly id: string; readonly shape: (typeof unseenShapes)[number] }
@@ -95,6 +100,8 @@ export interface Program {
   readonly bus?: 'bus' | 'flushingBus' | 'workerBus';
   /** The event of Doctrine at which a listener announces its new items. */
   readonly hook?: 'prePersist' | 'preFlush' | 'onFlush';
+  /** Whether its owner can truly answer that each message before a write is about that write. */
+  readonly mayWait?: boolean;
   readonly body: Block;
 }
 

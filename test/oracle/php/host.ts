@@ -27,7 +27,7 @@ export interface Message {
   /** The label of the row that it reports. */
   readonly about: string | null;
   /** Its class, other properties, bus and delay. */
-  readonly content: object;
+  readonly content: { readonly classes: readonly string[] };
   readonly id: string | null;
   readonly isInTransaction: boolean;
   /** It was sent in a transaction that was then rolled back. */

@@ -150,7 +150,10 @@ export function rewriteAll(start: Files, to: RewriteStage, rewrites: Rewritten['
       const gap = questionId('gap', finding.handler.file, finding.handler.name);
       const changes =
         round < MAX_ROUNDS
-          ? plan({ input, finding, to, rewrite, choice }, rewrite.form === 'closed' ? { [gap]: 'close' } : {})
+          ? plan(
+              { input, finding, to, rewrite, choice, mayWait: program.mayWait },
+              rewrite.form === 'closed' ? { [gap]: 'close' } : {},
+            )
           : 'still-reported';
       if (typeof changes === 'string') rewrite.refusal = to === 'dual-publish' ? changes : `${changes} (${to})`;
       else Object.assign(files, changes);
@@ -167,6 +170,7 @@ interface Step {
   readonly rewrite: Rewrite;
   /** The position of the choice that each question gets. */
   readonly choice: number;
+  readonly mayWait?: boolean | undefined;
 }
 
 /** What a result may hold besides edits. */
@@ -193,7 +197,9 @@ export function plan(step: Step, answers: Readonly<Record<string, string>>): Fil
     if (to === 'dual-publish' && result.protection !== undefined) rewrite.protections.push(result.protection);
     rewrite.stated = readStated(input.analysis, result);
     rewrite.questions.push(
-      ...Object.entries(answers).map(([id, value]) => (value === 'keep' ? value : id.replace(/:.*/, ''))),
+      ...Object.entries(answers).map(([id, value]) =>
+        value === 'keep' || value === 'after-flush' ? value : id.replace(/:.*/, ''),
+      ),
     );
     if (
       result.followUps
@@ -208,8 +214,9 @@ export function plan(step: Step, answers: Readonly<Record<string, string>>): Fil
   const { reason, reasons = [], questions = [] } = result as Obstacles;
   const unanswered = questions.filter(({ id }) => !(id in answers));
   if (unanswered.length === 0 || reasons.length > 0) return (reasons[0] ?? reason)?.code ?? 'unanswered';
-  return plan(step, {
-    ...answers,
-    ...Object.fromEntries(unanswered.map(({ id, choices }) => [id, choices.at(step.choice)?.value ?? ''])),
-  });
+  const choose = ({ id, choices }: (typeof questions)[number]): string => {
+    if (!id.startsWith('gap:')) return choices.at(step.choice)?.value ?? '';
+    return step.mayWait === true && choices.some(({ value }) => value === 'after-flush') ? 'after-flush' : 'as-is';
+  };
+  return plan(step, { ...answers, ...Object.fromEntries(unanswered.map((each) => [each.id, choose(each)])) });
 }

@@ -99,7 +99,9 @@ function render(statement: Statement, scope: Scope): Lines {
       return [
         `$${id} = new Item(${labelOf(statement, scope)});`,
         `$${id}->place();`,
-        `$this->items->save($${id});`,
+        ...(statement.flushesItself === true
+          ? [`$this->entityManager->persist($${id});`, '$this->entityManager->flush();']
+          : [`$this->items->save($${id});`]),
         ...(statement.path === 'port'
           ? [`$this->publisher->publish(...$${id}->releaseEvents());`]
           : [`foreach ($${id}->releaseEvents() as $event) {`, '    $this->bus->dispatch($event);', '}']),
@@ -316,6 +318,10 @@ function renderPublish(statement: Of<'publish'>, scope: Scope): Lines {
   const className = Number(id.slice(1)) % 3 === 0 ? 'Changed' : 'Placed';
   const message = `${statement.isFromFactory === true ? `${className}::create` : `new ${className}`}(${args.join(', ')})`;
   const stamps = STAMPS[statement.stamp];
+  if (path === 'mail')
+    return [
+      `$this->mailer->send((new TemplatedEmail())->from('a@example.test')->to('b@example.test')->text('.')->context([${message}]));`,
+    ];
   if (path === 'port') return [`$this->publisher->publish(${message});`];
   if (path === 'swallowing-port') return [`$this->publisher->tryToPublish(${message});`];
   if (path === 'listener') return [`$this->dispatcher->dispatch(new Saved(${args.join(', ')}));`];

@@ -14,6 +14,7 @@ const IMPORTS = [
   'Doctrine\\DBAL\\Connection',
   'Doctrine\\ORM\\EntityManagerInterface',
   'Psr\\Log\\LoggerInterface',
+  'Symfony\\Bridge\\Twig\\Mime\\TemplatedEmail',
   'Symfony\\Component\\DependencyInjection\\Attribute\\Autoconfigure',
   'Symfony\\Component\\EventDispatcher\\Attribute\\AsEventListener',
   ...[

@@ -6,6 +6,7 @@ import { loadPhpParser } from '../../../src/frontends/php/parse.js';
 import { defaultConfig } from '../../../src/workspace/config.js';
 import { memoryWorkspace } from '../../../src/workspace/workspace.js';
 import type { Program } from '../php/grammar.js';
+import { withMailer } from '../php/mails.js';
 import { baseFiles, plan, toRewrite, withOutbox, withPrograms } from '../php/project.js';
 import { folderOf, render, type Files } from '../php/render.js';
 import { compareRenamed, toRefused, type Planner, type RenamingDifference } from './judge.js';
@@ -55,7 +56,7 @@ export interface Renamed {
 
 export async function checkPhpRenaming(programs: readonly Program[]): Promise<Renamed[]> {
   await loadPhpParser();
-  const base = withOutbox(baseFiles());
+  const base = withOutbox(withMailer(baseFiles(), programs));
   const renamed = programs.map(renameProgram);
   const planOriginal = createPlanners(withPrograms(base, programs));
   const planRenamed = createPlanners(Object.assign({}, base, ...renamed));

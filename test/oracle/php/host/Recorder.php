@@ -8,6 +8,7 @@ use App\Outbox\EventIdStamp;
 use Doctrine\DBAL\Connection;
 use Doctrine\DBAL\DriverManager;
 use Symfony\Bridge\Doctrine\Messenger\DoctrineTransactionMiddleware;
+use Symfony\Component\Mailer\Messenger\SendEmailMessage;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\TransportException;
 use Symfony\Component\Messenger\Stamp\BusNameStamp;
@@ -61,7 +62,7 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
                     $this->observer->fetchOne('SELECT pg_terminate_backend(?)', [$this->session]);
                 }
             } elseif (null !== $this->snapshots && !preg_match('/^(?:BEGIN|SAVEPOINT|RELEASE|SELECT)/', $sql)) {
-                $rows = $this->observer->fetchFirstColumn("SELECT payload -> 'message' ->> 'step' FROM outbox");
+                $rows = $this->observer->fetchFirstColumn("SELECT step_of(payload::jsonb) FROM outbox");
                 $snapshot = ['items' => $this->visibleItems(), 'rows' => $rows];
                 $this->snapshots[json_encode($snapshot)] = $snapshot;
             }
@@ -108,7 +109,8 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
     public function send(Envelope $envelope): Envelope
     {
         $this->noteFailure();
-        $message = $envelope->getMessage();
+        $sent = $envelope->getMessage();
+        $message = $sent instanceof SendEmailMessage ? $sent->getMessage()->getContext()[0] : $sent;
         $isRefused = $this->fault === "send $message->step";
         $seen = $this->visibleItems();
         $this->observed[] = ['kind' => 'send', 'step' => $message->step, 'seen' => $seen];
@@ -116,6 +118,7 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
             'step' => $message->step,
             'about' => $message->about,
             'content' => [
+                'classes' => array_values(array_map(static fn (string $name): string => basename(strtr($name, '\\', '/')), [$sent::class, ...array_values(class_parents($sent))])),
                 'class' => $message::class,
                 'itemId' => $message->itemId,
                 'note' => $message->note,
@@ -124,7 +127,7 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
                 'delayMinutes' => (int) round(($envelope->last(DelayStamp::class)?->getDelay() ?? 0) / 60000),
             ],
             'id' => $envelope->last(EventIdStamp::class)?->getEventId(),
-            'isInTransaction' => $this->connection->getTransactionNestingLevel() > self::countOwnTransactions($message),
+            'isInTransaction' => $this->connection->getTransactionNestingLevel() > self::countOwnTransactions($sent),
             'isRolledBack' => false,
             'meetsFailedWrite' => false,
             'followsFailure' => $this->isAborted,

@@ -9,6 +9,7 @@ use App\Kernel;
 use Oracle\Runner;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Reference;
+use Symfony\Component\Mailer\MailerInterface;
 use Symfony\Contracts\HttpClient\HttpClientInterface;
 
 require $argv[1].'/vendor/autoload.php';
@@ -20,7 +21,10 @@ require __DIR__.'/Runner.php';
 require __DIR__.'/Client.php';
 require __DIR__.'/Plugin.php';
 class_alias(Oracle\Plugin::class, Oracle\Plugin::TYPE);
-foreach (Oracle\Client::TYPES as $type) {
+// A project that queues mails has the real Mailer.
+$isMailerReal = is_file($argv[1].'/config/packages/mailer.yaml');
+$clients = array_diff(Oracle\Client::TYPES, $isMailerReal ? [MailerInterface::class] : []);
+foreach ($clients as $type) {
     class_alias(Oracle\Client::class, $type);
 }
 
@@ -35,7 +39,7 @@ final class OracleKernel extends Kernel
     {
         $container->register(Oracle\Recorder::class)->setAutowired(true)->addTag('messenger.transport_factory');
         $container->register(HttpClientInterface::class, HttpClientInterface::class)->setFactory([new Reference(Oracle\Recorder::class), 'httpClient']);
-        foreach (Oracle\Client::TYPES as $type) {
+        foreach ($GLOBALS['clients'] as $type) {
             $container->register($type, Oracle\Client::class)->setAutowired(true);
         }
         $container->register(Oracle\Plugin::TYPE, Oracle\Plugin::class)->setAutowired(true);

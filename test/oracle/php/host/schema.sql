@@ -56,9 +56,16 @@ BEGIN
   RETURN NEW;
 END $$;
 
+-- A mail is stored in PHP's own format.
+CREATE FUNCTION step_of(payload jsonb) RETURNS text LANGUAGE sql AS $$
+  SELECT coalesce(payload #>> '{message,step}', substring(
+    encode(decode(coalesce(payload #>> '{message,@serialized}', payload #>> '{message,message,@serialized}'), 'base64'), 'escape')
+    FROM '"step";s:\d+:"([^"]+)'));
+$$;
+
 CREATE FUNCTION fail_outbox() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-  IF current_setting('oracle.fault', true) = 'outbox ' || (NEW.payload -> 'message' ->> 'step') THEN RAISE 'the store fails'; END IF;
+  IF current_setting('oracle.fault', true) = 'outbox ' || step_of(NEW.payload::jsonb) THEN RAISE 'the store fails'; END IF;
   RETURN NEW;
 END $$;
 
