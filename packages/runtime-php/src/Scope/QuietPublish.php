@@ -56,7 +56,7 @@ final class QuietPublish
         return $this->hasAny($isAll ? $scope->messageClasses : ($scope->quiet->afterFlush ?: []));
     }
 
-    /** Sends the messages as the code did without a scope. A row would let recovery announce a write that is missing. */
+    /** Sends the messages as the code did without a scope. With a row, recovery could announce a missing write. */
     public function sendWithoutRow(): void
     {
         if (null !== $this->directSend) {

@@ -22,7 +22,7 @@ final class UnflushedMessages
 
     public function __construct(private EntityManagerInterface $entityManager, private Transactions $transactions) {}
 
-    /** Calls $release after the next flush, or else $undo if the message is dropped. $release is told if no write came. */
+    /** Calls $release after the next flush, or with true if no write follows. Calls $undo for a dropped message. */
     public function add(Scope $scope, HeldTransaction $held, \Closure $release, ?\Closure $undo): void
     {
         $this->entityManager->getEventManager()->addEventListener([Events::postFlush, Events::onClear], $this);
