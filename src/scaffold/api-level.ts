@@ -35,6 +35,8 @@ const FEATURES = {
   storedInstances: 9,
   ownOutputOnly: 10,
   phpConfirms: 10,
+  phpBeforeFlush: 10,
+  phpMails: 10,
 } as const;
 
 export type Feature = keyof typeof FEATURES;
