@@ -2,14 +2,13 @@
 
 declare(strict_types=1);
 
-use App\Outbox\Runtime\Messenger\AmqpTransports;
 use App\Outbox\Runtime\Messenger\OutboxMiddleware;
 use App\Outbox\Runtime\Messenger\OutboxSendersLocator;
-use App\Outbox\Runtime\Messenger\ReceivedBodies;
 use Psr\Container\ContainerInterface;
 use Symfony\Component\DependencyInjection\Loader\Configurator\ContainerConfigurator;
 use Symfony\Component\DependencyInjection\ServiceLocator;
 use Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface;
+use Symfony\Component\Messenger\Transport\TransportFactoryInterface;
 use Symfony\Contracts\Service\ServiceProviderInterface;
 
 use function Symfony\Component\DependencyInjection\Loader\Configurator\service;
@@ -34,18 +33,6 @@ return static function (ContainerConfigurator $container): void {
         ->decorate('messenger.middleware.dispatch_after_current_bus')
         ->arg('$inner', service('outbox.middleware.inner'));
 
-    // Turns on RabbitMQ's confirms, without which a message that it never took is marked as sent.
-    $services->set('outbox.amqp_transports', AmqpTransports::class)
-        ->decorate('messenger.transport_factory')
-        ->autoconfigure(false)
-        ->arg('$inner', service('outbox.amqp_transports.inner'));
-
-    // Lets the inbox compare messages as they were sent.
-    $services->set('outbox.transport_factory', ReceivedBodies::class)
-        ->decorate('messenger.transport_factory')
-        ->autoconfigure(false)
-        ->arg('$inner', service('outbox.transport_factory.inner'));
-
     // The classes in Routes/, which name the messages that the relay may send.
     $services->set('outbox.routes', ServiceLocator::class)
         ->factory('current')
@@ -62,6 +49,7 @@ return static function (ContainerConfigurator $container): void {
 
     $services->alias(ServiceProviderInterface::class.' $outboxRoutes', 'outbox.routes');
     $services->alias(SendersLocatorInterface::class.' $outboxSenders', 'messenger.senders_locator');
+    $services->alias(TransportFactoryInterface::class.' $outboxFactory', 'messenger.transport_factory');
     $services->alias(ContainerInterface::class.' $outboxReceivers', 'messenger.receiver_locator');
     $services->alias(ContainerInterface::class.' $outboxDeduplication', 'outbox.deduplication');
 };

@@ -23,22 +23,6 @@ services:
         arguments:
             $inner: '@outbox.middleware.inner'
 
-    # Turns on RabbitMQ's confirms, without which a message that it never took is marked as sent.
-    outbox.amqp_transports:
-        class: App\Outbox\Runtime\Messenger\AmqpTransports
-        decorates: messenger.transport_factory
-        autoconfigure: false
-        arguments:
-            $inner: '@outbox.amqp_transports.inner'
-
-    # Lets the inbox compare messages as they were sent.
-    outbox.transport_factory:
-        class: App\Outbox\Runtime\Messenger\ReceivedBodies
-        decorates: messenger.transport_factory
-        autoconfigure: false
-        arguments:
-            $inner: '@outbox.transport_factory.inner'
-
     # The classes in Routes/, which name the messages that the relay may send.
     outbox.routes:
         class: Symfony\Component\DependencyInjection\ServiceLocator
@@ -57,5 +41,6 @@ services:
 
     Symfony\Contracts\Service\ServiceProviderInterface $outboxRoutes: '@outbox.routes'
     Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface $outboxSenders: '@messenger.senders_locator'
+    Symfony\Component\Messenger\Transport\TransportFactoryInterface $outboxFactory: '@messenger.transport_factory'
     Psr\Container\ContainerInterface $outboxReceivers: '@messenger.receiver_locator'
     Psr\Container\ContainerInterface $outboxDeduplication: '@outbox.deduplication'

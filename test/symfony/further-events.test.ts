@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { FLUSH, HTTP, open, outcomeOf, SEND } from './rules.js';
+import { edited, FLUSH, HTTP, open, outcomeOf, php, SEND } from './rules.js';
 
 const file = 'src/Service/Subject.php';
 const SECOND = '$this->bus->dispatch(new OrderPlaced(1));';
@@ -41,4 +41,20 @@ it('a scope keeps an option that its owner has added, and so is not planned agai
   edit(shop, '/* later */', SECOND);
 
   expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish'))).toBe('several-publishes');
+});
+
+it.each([
+  ['a transport that has its stamps already', 'async', ''],
+  ['another transport', 'outside', 'consumer?'],
+])('asks about the consumer of a further event on %s', async (_, transport, outcome) => {
+  const routing = `            outside: 'amqp://other'\n        routing:\n            App\\Service\\Insured: ${transport}`;
+  const files = {
+    ...edited('config/packages/messenger.yaml', '        routing:', routing),
+    'src/Service/Insured.php': php('class Insured {}'),
+  };
+  const shop = open({ name: '', outcome, body: bodies.plain, members, files }, 'dual-publish');
+  await shop.rewrite('Subject.run', 'dual-publish');
+  edit(shop, '/* later */', '$this->bus->dispatch(new Insured());');
+
+  expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish'))).toBe(outcome);
 });

@@ -2,16 +2,15 @@
 
 declare(strict_types=1);
 
-use Outboxify\Bundle\Messenger\AmqpTransports;
 use Outboxify\Bundle\Messenger\OutboxMiddleware;
 use Outboxify\Bundle\Messenger\OutboxSendersLocator;
-use Outboxify\Bundle\Messenger\ReceivedBodies;
 use Outboxify\Bundle\Settings;
 use Psr\Container\ContainerInterface;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Loader\Configurator\ContainerConfigurator;
 use Symfony\Component\DependencyInjection\ServiceLocator;
 use Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface;
+use Symfony\Component\Messenger\Transport\TransportFactoryInterface;
 use Symfony\Contracts\Service\ServiceProviderInterface;
 
 use function Symfony\Component\DependencyInjection\Loader\Configurator\service;
@@ -27,7 +26,7 @@ return static function (ContainerConfigurator $container, ContainerBuilder $buil
             'Outbox.php',
             'Command/{Check,Dispatch,Metrics,Purge,RetryFailed}Command.php',
             'Doctrine/FlushTransaction.php',
-            'Messenger/Servers.php',
+            'Messenger/{AmqpTransports,Servers}.php',
             'SelfTest/{Outbox,Relay}Checks.php',
         );
     }
@@ -67,22 +66,6 @@ return static function (ContainerConfigurator $container, ContainerBuilder $buil
         ->decorate('messenger.middleware.dispatch_after_current_bus')
         ->arg('$inner', service('outbox.middleware.inner'));
 
-    if (null !== $config['outbox_table']) {
-        // Turns on RabbitMQ's confirms, without which a message that it never took is marked as sent.
-        $services->set('outbox.amqp_transports', AmqpTransports::class)
-            ->decorate('messenger.transport_factory')
-            ->autoconfigure(false)
-            ->arg('$inner', service('outbox.amqp_transports.inner'));
-    }
-
-    if (null !== $config['inbox_table']) {
-        // Lets the inbox compare messages as they were sent.
-        $services->set('outbox.transport_factory', ReceivedBodies::class)
-            ->decorate('messenger.transport_factory')
-            ->autoconfigure(false)
-            ->arg('$inner', service('outbox.transport_factory.inner'));
-    }
-
     // The classes in Routes/, which name the messages that the relay may send.
     $services->set('outbox.routes', ServiceLocator::class)
         ->factory('current')
@@ -99,6 +82,7 @@ return static function (ContainerConfigurator $container, ContainerBuilder $buil
 
     $services->alias(ServiceProviderInterface::class.' $outboxRoutes', 'outbox.routes');
     $services->alias(SendersLocatorInterface::class.' $outboxSenders', 'messenger.senders_locator');
+    $services->alias(TransportFactoryInterface::class.' $outboxFactory', 'messenger.transport_factory');
     $services->alias(ContainerInterface::class.' $outboxReceivers', 'messenger.receiver_locator');
     $services->alias(ContainerInterface::class.' $outboxDeduplication', 'outbox.deduplication');
 };

@@ -50,6 +50,7 @@ const shared = [
   'Messenger/Redispatches.php',
   'Messenger/ScheduledRuns.php',
   'Messenger/SendError.php',
+  'Messenger/TransportSetup.php',
   'Messenger/Transports.php',
   'Scope/DeferredSend.php',
   'Scope/LegacySends.php',

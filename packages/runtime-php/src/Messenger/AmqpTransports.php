@@ -8,41 +8,25 @@ use Outboxify\Bundle\Outbox;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpTransport;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\Connection;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
-use Symfony\Component\Messenger\Transport\Serialization\SerializerInterface;
-use Symfony\Component\Messenger\Transport\TransportFactoryInterface;
-use Symfony\Component\Messenger\Transport\TransportInterface;
 
 /**
  * @internal makes Messenger's AMQP transports wait for RabbitMQ's confirms. Without them, a send returns once the bytes
- *           are in a socket. Decorates `messenger.transport_factory`, because only that sees the DSN of this
- *           environment, and other transports reject the option.
+ *           are in a socket.
  */
-final class AmqpTransports implements TransportFactoryInterface
+final class AmqpTransports
 {
     public const CONFIRM_TIMEOUT_IN_SECONDS = 5;
 
     /** The extension takes 0 for no limit. */
     private const NO_WAIT_IN_SECONDS = 0.00001;
 
-    public function __construct(private ?TransportFactoryInterface $inner = null) {}
-
-    public function supports(#[\SensitiveParameter] string $dsn, array $options): bool
+    /** Other transports reject the option. The application's own value wins, and an empty one turns confirms off. */
+    public function withConfirms(#[\SensitiveParameter] string $dsn, array $options): array
     {
-        return true === $this->inner?->supports($dsn, $options);
-    }
-
-    public function createTransport(
-        #[\SensitiveParameter] string $dsn,
-        array $options,
-        SerializerInterface $serializer,
-    ): TransportInterface {
         // A copy of the runtime may have only an inbox.
-        if (1 === preg_match('~^amqps?://~', $dsn) && class_exists(Outbox::class)) {
-            // The application's own value wins, here or in the DSN. An empty one turns confirms off.
-            $options += ['confirm_timeout' => self::CONFIRM_TIMEOUT_IN_SECONDS];
-        }
+        $needsConfirms = 1 === preg_match('~^amqps?://~', $dsn) && class_exists(Outbox::class);
 
-        return $this->inner->createTransport($dsn, $options, $serializer);
+        return $needsConfirms ? $options + ['confirm_timeout' => self::CONFIRM_TIMEOUT_IN_SECONDS] : $options;
     }
 
     /** Returns the sender if it is an AMQP transport, or the one that it decorates. */

@@ -15,8 +15,8 @@ use Symfony\Component\Messenger\Event\WorkerRunningEvent;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 
 /**
- * @internal tells deliveries of one id apart: a copy also has the same class, content, queue and handler. The content is
- *           the same if the bodies that were sent are, or the decoded messages: a serializer may add to either.
+ * @internal tells deliveries of one id apart: a copy also has the same class, content, queue and handler. The content
+ *           is the same if the bodies that were sent are, or the decoded messages: a serializer may add to either.
  */
 final class Fingerprints implements EventSubscriberInterface
 {

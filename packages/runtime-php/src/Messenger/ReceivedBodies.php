@@ -9,18 +9,13 @@ use Outboxify\Bundle\Settings;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Serialization\PhpSerializer;
 use Symfony\Component\Messenger\Transport\Serialization\SerializerInterface;
-use Symfony\Component\Messenger\Transport\TransportFactoryInterface;
-use Symfony\Component\Messenger\Transport\TransportInterface;
 
 /**
  * @internal remembers what a message was decoded from. A serializer that calls the message's constructor may give each
- *           copy a new time or id. Decorates `messenger.transport_factory`, which hands each transport its serializer.
+ *           copy a new time or id.
  */
-final class ReceivedBodies implements TransportFactoryInterface
+final class ReceivedBodies
 {
-    /** Messenger's own transports. Another might test the class of its serializer. */
-    private const WATCHED_DSN = '~^(?:amqps?|doctrine|rediss?|valkeys?|sqs|beanstalkd):|^https://sqs\.~';
-
     /** Symfony's serializer adds this stamp from 6.1 on. */
     private const BODY_STAMP = 'Symfony\Component\Messenger\Stamp\SerializedMessageStamp';
 
@@ -29,23 +24,6 @@ final class ReceivedBodies implements TransportFactoryInterface
 
     /** @var \WeakMap<object, array>|null the encoded envelope of each message */
     private static ?\WeakMap $encoded = null;
-
-    public function __construct(private ?TransportFactoryInterface $inner = null) {}
-
-    public function supports(string $dsn, array $options): bool
-    {
-        return true === $this->inner?->supports($dsn, $options);
-    }
-
-    public function createTransport(
-        #[\SensitiveParameter] string $dsn,
-        array $options,
-        SerializerInterface $serializer,
-    ): TransportInterface {
-        $isWatched = !($serializer instanceof PhpSerializer) && 1 === preg_match(self::WATCHED_DSN, $dsn);
-
-        return $this->inner->createTransport($dsn, $options, $isWatched ? self::watch($serializer) : $serializer);
-    }
 
     /** Covers the class, the body, and the headers that a serializer may read into the message. */
     public static function hash(Envelope $envelope): ?string
@@ -90,8 +68,13 @@ final class ReceivedBodies implements TransportFactoryInterface
     }
 
     /** The class has no name, since the container would take a named one for the application's serializer. */
-    private static function watch(SerializerInterface $serializer): SerializerInterface
+    public static function watch(SerializerInterface $serializer): SerializerInterface
     {
+        // It calls no constructor, and its body holds the stamps.
+        if ($serializer instanceof PhpSerializer) {
+            return $serializer;
+        }
+
         return new class ($serializer, (self::$encoded ??= new \WeakMap())) implements SerializerInterface {
             public function __construct(private SerializerInterface $inner, private \WeakMap $encoded) {}
 

@@ -17,7 +17,7 @@ import type { Located } from '../shared/source/nodes.js';
 import { isQuietScope } from '../shared/trace/actions.js';
 import { PhpCode } from '../shared/trace/code.js';
 import { findOutboxCalls } from '../shared/trace/regions.js';
-import { transportsOf } from '../shared/trace/routing.js';
+import { listTransportNames } from '../shared/trace/routing.js';
 
 /** What the owner may have added to a scope. A new plan must not drop it. */
 const OWN_CHOICES = /\b\w+::class|\b(?:withdraw|inTransaction|hold): (?:true|false)/g;
@@ -45,7 +45,7 @@ export function planFurtherEvents(
   if (!(isInScope || hasMail) || hasOtherCalls || !removals.every((edits) => edits !== null)) return null;
   const stampedTransports = findings
     .flatMap(({ stage, publish }) => (stage === 'legacy' ? [] : (publish.messageClasses ?? [])))
-    .flatMap((message) => transportsOf(code, message).map(({ name }) => name));
+    .flatMap((message) => listTransportNames(code, message));
   const planned = planAfterEdits(removals.flat(), findings, { ...context, stampedTransports }, plan);
   if (planned?.result.kind !== 'edits') return planned;
   const text = planned.result.edits[0]?.text ?? '';

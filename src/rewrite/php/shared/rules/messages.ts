@@ -13,7 +13,7 @@ import { describe, enclosingFunction, findAll, ofType, type Located } from '../s
 import { findMethod, propertiesOf, type PhpClass } from '../source/project.js';
 import type { PhpCode } from '../trace/code.js';
 import { isEntity } from '../trace/entities.js';
-import { transportsOf } from '../trace/routing.js';
+import { listTransportNames } from '../trace/routing.js';
 import type { Plan } from './plan-state.js';
 import { requireFeature } from './runtime.js';
 
@@ -128,8 +128,8 @@ export function checkConsumer({ code, verdict }: Plan, message: string): void {
     ({ file, destination }) => isInService(context.service, file) && names.includes(destination ?? ''),
   );
   if (isConsumed) return;
-  const transports = transportsOf(code, message);
-  if (transports.length > 0 && transports.every(({ name }) => context.stampedTransports?.includes(name))) return;
+  const transports = listTransportNames(code, message);
+  if (transports.length > 0 && transports.every((name) => context.stampedTransports?.includes(name))) return;
   // The messages of Symfony and of its bundles have their handlers there.
   if (message.startsWith('Symfony\\')) return;
   if (/Bundle\\/.test(message) && project.findClass(message) === null) return;

@@ -5,14 +5,16 @@ import type { MessengerTransport } from '../../../../ir/symfony-settings.js';
 import type { PhpCode } from './code.js';
 
 /** Returns every transport that the configuration may route a class to. */
-export function transportsOf({ project, settings }: PhpCode, message: string): readonly MessengerTransport[] {
-  const { routing, transports } = settings.messenger;
+export function transportsOf(code: PhpCode, message: string): readonly MessengerTransport[] {
+  return listTransportNames(code, message).flatMap((name) => code.settings.messenger.transports.get(name) ?? []);
+}
+
+export function listTransportNames({ project, settings }: PhpCode, message: string): readonly string[] {
+  const { routing } = settings.messenger;
   const names = project.lineage(message);
   const matches = (key: string): boolean =>
     names.includes(key) || (key.endsWith('*') && message.startsWith(key.slice(0, -1)));
-  return [...routing]
-    .filter(([key]) => matches(key))
-    .flatMap(([, targets]) => targets.flatMap((name) => transports.get(name) ?? []));
+  return [...routing].filter(([key]) => matches(key)).flatMap(([, targets]) => targets);
 }
 
 export function isAsynchronous(code: PhpCode, message: string): boolean {
