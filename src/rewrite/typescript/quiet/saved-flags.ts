@@ -117,7 +117,8 @@ function isTested(code: Code, flag: Flag, change: ts.Node, write: ts.Node): bool
   if (/cache|memo/i.test(flag.path) || /^[^=]*(?:\?\?|\|\|)=/.test(change.getText())) return false;
   const tests = (node: ts.Node, tested: Flag): boolean => {
     const condition = findCondition(node);
-    return condition !== undefined && listReads(code, condition, tested).length > 0;
+    // A condition at the top of a module has run before any request.
+    return condition !== undefined && enclosingFunction(node) !== null && listReads(code, condition, tested).length > 0;
   };
   // As in `if (!channel) channel = await connect()`, the change does not depend on the write.
   const isFirstUse = (host: ts.Node): boolean => host.pos >= write.end && tests(host, flag);
