@@ -5,6 +5,8 @@ import type { ProjectFacts, ServiceFacts } from './facts.js';
 import { distinctRoutes } from './missing-routes.js';
 import type { KeyedProblem } from './ratchet.js';
 
+const PHP_ROUTES = 'Routes, as a class that implements Route';
+
 /** Returns the faults in migrated code that lose an event or repeat its effect. No baseline accepts them. */
 export function deliveryProblems({ services, subscribers }: ProjectFacts): readonly KeyedProblem[] {
   const routes = services.flatMap(({ config, extension = '.ts', missingRoutes }) =>
@@ -20,7 +22,7 @@ export function deliveryProblems({ services, subscribers }: ProjectFacts): reado
       message,
       fix:
         routeFile === undefined
-          ? `Add its route to ${config.outbox}/routes${extension}.`
+          ? `Add its route to ${config.outbox}/${config.orm === 'doctrine' ? PHP_ROUTES : `routes${extension}`}.`
           : `Run '${invocation} relay --service ${shellWord(config.name)} --write'.`,
     })),
   );

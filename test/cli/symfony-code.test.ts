@@ -443,7 +443,9 @@ final class Bill
   test('fails the check unless a route names the message or one of its supertypes', async () => {
     expect(await (await storing('App\\Other')).run('check')).toMatchObject({
       code: 1,
-      stdout: expect.stringMatching(/missing-route\n +'OrderPlaced' is stored at src\/PlaceOrder\.php/),
+      stdout: expect.stringMatching(
+        /missing-route\n +'OrderPlaced' is stored at src\/PlaceOrder\.php.*\n +fix .*Outbox\/Routes,/,
+      ),
     });
     expect(await (await storing('App\\DomainEvent')).run('check')).toMatchObject({ code: 0 });
   });
