@@ -40,7 +40,7 @@ export const WHERE_RECOVERY_RUNS = {
 export const CONFIRMS_ARE_ON = {
   code: 'confirms-on',
   message:
-    "Each transport whose DSN is 'amqp://' or 'amqps://' now waits up to five seconds for RabbitMQ to confirm a message, unless it has its own 'confirm_timeout'. Otherwise a message that RabbitMQ never took would be marked as sent. That holds for every message: a send takes a round trip longer, and throws if it is not confirmed.",
+    "Each transport whose DSN is 'amqp://' or 'amqps://' now waits up to five seconds for RabbitMQ to confirm a message, unless it has its own 'confirm_timeout'. Otherwise a message that RabbitMQ never took would be marked as sent. That applies to every message: a send takes a round trip longer, and throws if it is not confirmed.",
 };
 
 /** Returns what stands against the generated PHP, what wires it in, and what is left to do by hand. */

@@ -12,7 +12,7 @@ interface Outcome {
   readonly rows: readonly string[];
   /** Each once. */
   readonly messages: readonly string[];
-  /** Whether no transaction stayed open, and the outbox has exactly the messages that were sent after a commit. */
+  /** Whether no transaction stayed open, and the outbox has exactly the messages that were sent after their write. */
   readonly isSound: boolean;
 }
 
@@ -41,7 +41,8 @@ export async function runConcurrently(
     try {
       await pair.database.query(SCHEMA);
       const outcomes: Outcome[] = [];
-      for (const program of programs) for (const lead of leads) outcomes.push(await race(pair, program, lead));
+      for (const program of programs)
+        for (const lead of leads) outcomes.push(await race(pair, program, { lead, form }));
       return outcomes;
     } finally {
       await pair.close();
@@ -61,7 +62,11 @@ export async function runConcurrently(
   }));
 }
 
-async function race(pair: Pair, program: ConcurrentProgram, lead: number): Promise<Outcome> {
+async function race(
+  pair: Pair,
+  program: ConcurrentProgram,
+  { lead, form }: { lead: number; form: Form },
+): Promise<Outcome> {
   const column = async (sql: string): Promise<string[]> =>
     (await pair.database.query({ text: sql, rowMode: 'array' })).rows.map(String).sort();
   await pair.database.query(
@@ -70,6 +75,8 @@ async function race(pair: Pair, program: ConcurrentProgram, lead: number): Promi
   const responses = await pair.race(controllerOf(program), lead);
   const sent = responses.flatMap((each) => each.sent);
   const steps = sent.map(({ step }) => step).sort();
+  // A `next` precedes its write, so only one transaction around both may store it.
+  const stored = steps.filter((step) => form === 'closed' || !step.startsWith('next'));
   const queued = await column("SELECT substring(body FROM '(?:both|done) [a-z0-9 ]+') FROM messenger_messages");
   return {
     errors: responses.flatMap(({ error }) => error ?? []),
@@ -80,7 +87,7 @@ async function race(pair: Pair, program: ConcurrentProgram, lead: number): Promi
     isSound:
       responses.every(({ isOpen }) => !isOpen) &&
       sent.every(({ isInTransaction }) => !isInTransaction) &&
-      isDeepStrictEqual(steps, await column("SELECT payload -> 'message' ->> 'step' FROM outbox")),
+      isDeepStrictEqual(stored, await column("SELECT payload -> 'message' ->> 'step' FROM outbox")),
   };
 }
 
