@@ -1,5 +1,6 @@
 // Finds a direct publish that a setting puts in the place of a write to the project's own outbox, as tests do.
 import { OUTBOX } from '../../core/finding.js';
+import { oncePerObject, oncePerPair } from '../../core/memo.js';
 import type { Span } from '../../core/place.js';
 import type { Expression, FunctionFact, Range, Step } from '../../ir/facts.js';
 import { allSteps, dotted, expressionsBelow, hasPart, stepsBelow } from '../../ir/visit.js';
@@ -29,23 +30,30 @@ interface Context {
 const MAX_DEPTH = 6;
 
 export function isShortcutIn(program: Program): IsShortcut {
+  // Many pairs of occurrences part at the same two calls.
+  const isChosenBySetting = oncePerPair((stored: Span, sent: Span): boolean => {
+    const fn = program.facts(sent.file).functions.findLast((each) => encloses(each, sent) && encloses(each, stored));
+    if (fn === undefined) return false;
+    const context = { program, file: sent.file, fn, depth: 0 };
+    return listForks(fn).some(({ test, sides }) => {
+      const [storing, sending] = [findSide(sides, stored), findSide(sides, sent)];
+      if (storing < 0 || sending < 0 || storing === sending) return false;
+      // An outbox that has to be turned on is not there by default.
+      return isSetting(context, test) && decideByDefault(context, test) !== (sending === 0);
+    });
+  });
   return (publish, all) =>
-    all.some((write) => {
-      if (write.effect.bus !== OUTBOX) return false;
+    listOutboxWrites(all).some((write) => {
       const depth = commonStackDepth({ write, publish });
       const stored = write.stack[depth]?.span ?? write.effect.span;
       const sent = publish.stack[depth]?.span ?? publish.effect.span;
-      if (stored.file !== sent.file) return false;
-      const fn = program.facts(sent.file).functions.findLast((each) => encloses(each, sent) && encloses(each, stored));
-      const context = { program, file: sent.file, fn, depth: 0 };
-      return listForks(fn?.body ?? []).some(({ test, sides }) => {
-        const [storing, sending] = [findSide(sides, stored), findSide(sides, sent)];
-        if (storing < 0 || sending < 0 || storing === sending) return false;
-        // An outbox that has to be turned on is not there by default.
-        return isSetting(context, test) && decideByDefault(context, test) !== (sending === 0);
-      });
+      return stored.file === sent.file && isChosenBySetting(stored, sent);
     });
 }
+
+const listOutboxWrites = oncePerObject((all: readonly Occurrence<PublishEffect>[]) =>
+  all.filter(({ effect }) => effect.bus === OUTBOX),
+);
 
 function encloses(outer: Range, inner: Range): boolean {
   return outer.start <= inner.start && inner.end <= outer.end;
@@ -55,7 +63,7 @@ function findSide(sides: Fork['sides'], span: Span): number {
   return sides.findIndex((side) => side.some((e) => encloses(e, span)));
 }
 
-function listForks(body: readonly Step[]): readonly Fork[] {
+const listForks = oncePerObject(({ body }: FunctionFact): readonly Fork[] => {
   const ofSteps = (steps: readonly Step[]): readonly Fork[] =>
     steps.flatMap((step, index) => {
       const below = ofSteps(stepsBelow(step));
@@ -68,7 +76,7 @@ function listForks(body: readonly Step[]): readonly Fork[] {
     e.kind === 'choice' && e.arms.length === 2 ? [{ test: e.first, sides: [e.arms.slice(0, 1), e.arms.slice(1)] }] : [],
   );
   return [...ofSteps(body), ...ternaries];
-}
+});
 
 function isLeft(steps: readonly Step[]): boolean {
   const last = steps.at(-1);

@@ -3,6 +3,7 @@
  * barrier is a step before which it has to commit, because others could notice the open transaction: the request in
  * `$em->flush(); $http->request(…); $bus->dispatch(…);`.
  */
+import { groupBy } from '../../../core/group.js';
 import { sourceOf } from '../../../frontends/php/syntax.js';
 import { findBlindReads } from '../shared/rules/blind-reads.js';
 import { needsOwnTransaction } from '../shared/rules/connection.js';
@@ -201,15 +202,16 @@ function mayBeStale({ code, steps }: ScopePlan, read: TraceStep): boolean {
 function findHiddenReleases(plan: ScopePlan): readonly TraceStep[] {
   const { steps } = plan;
   const inMiddleware = findMiddlewareRelease(plan);
+  const locks = steps.filter(({ kind, frame }) => kind === 'lock' && frame.caller !== null);
+  if (locks.length === 0 && inMiddleware === undefined) return [];
+  const locksByRoot = groupBy(locks, (lock) => rootOf(lock).node);
+  const lastByRoot = new Map(steps.map((step) => [rootOf(step).node, step]));
   return steps.filter(isWrite).flatMap((write) => {
-    const below = steps.filter((step) => rootOf(step).node === rootOf(write).node);
     const root = rootOf(write);
-    const inCallee = below.find(
-      ({ kind, frame, index }) => kind === 'lock' && frame.caller !== null && index < write.index,
-    );
+    const inCallee = locksByRoot.get(root.node)?.find(({ index }) => index < write.index);
     const isLockedByMiddleware = inMiddleware !== undefined && /->dispatch\(/.test(sourceOf(root.file, root.node));
     if (inCallee === undefined && !isLockedByMiddleware) return [];
-    const index = (below.at(-1) ?? write).index + 0.5;
+    const index = (lastByRoot.get(root.node) ?? write).index + 0.5;
     return { ...(inCallee ?? write), kind: 'unlock' as const, index, transactions: [] };
   });
 }
