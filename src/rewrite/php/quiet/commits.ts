@@ -86,17 +86,16 @@ export function listOpenWrites(
   { writes, senders }: { readonly writes: readonly TraceStep[]; readonly senders: readonly Pairing[] },
   barrier: TraceStep,
 ): readonly TraceStep[] {
+  if (barrier.transactions.length > 0) return [];
   // A dispatch that fails in a middleware commits nothing, so one that a `try` guards does not count.
-  const isCommitted = (write: TraceStep): boolean =>
-    senders.some(
-      ({ publish }) =>
-        publish.frame.caller === null &&
-        alwaysFollows(publish, write) &&
-        publish.index < barrier.index &&
-        !triesAround(publish).some((each) => isIn(region, each)),
-    );
-  const held = writes.filter((write) => barrier.transactions.length === 0 && isBefore(region, write, barrier));
-  return held.filter((write) => !isCommitted(write));
+  const committing = senders.filter(
+    ({ publish }) =>
+      publish.frame.caller === null &&
+      publish.index < barrier.index &&
+      !triesAround(publish).some((each) => isIn(region, each)),
+  );
+  const isCommitted = (write: TraceStep): boolean => committing.some(({ publish }) => alwaysFollows(publish, write));
+  return writes.filter((write) => isBefore(region, write, barrier) && !isCommitted(write));
 }
 
 /** Whether a step runs in a region, directly or in a function that the region calls. */

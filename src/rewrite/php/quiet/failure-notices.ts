@@ -6,8 +6,19 @@ import { fieldOf } from '../../../frontends/php/syntax.js';
 import { isToOwnDatabase } from '../shared/rules/own-database.js';
 import type { ScopePlan } from '../shared/rules/plan-state.js';
 import { describe } from '../shared/source/nodes.js';
-import { catchAround, finallyAround, isInside, isWrite, type Level, type TraceStep } from '../shared/trace/steps.js';
+import {
+  catchAround,
+  finallyAround,
+  isInside,
+  isWrite,
+  picking,
+  type Level,
+  type TraceStep,
+} from '../shared/trace/steps.js';
 import { leadsTo, mustFollow } from './order.js';
+
+/** The steps that can end a transaction. */
+const endsAmong = picking('throw', 'rollback', 'commit');
 
 /** Whether a publish that precedes a write may tell of a failure instead of that write. */
 export function isNoticeBefore(steps: readonly TraceStep[], publish: TraceStep, write: TraceStep): boolean {
@@ -22,7 +33,7 @@ export function isNoticeBefore(steps: readonly TraceStep[], publish: TraceStep, 
     mustFollow(publish, step);
   return (
     leadsTo(publish, write) &&
-    (excludesWrite(catchAround(publish)) || excludesWrite(finallyAround(publish)) || steps.some(throwsFirst))
+    (excludesWrite(catchAround(publish)) || excludesWrite(finallyAround(publish)) || endsAmong(steps).some(throwsFirst))
   );
 }
 
@@ -47,7 +58,7 @@ export function checkFailureNotice(plan: ScopePlan, publish: TraceStep, hasOuter
 export function explainLoss(steps: readonly TraceStep[], publish: TraceStep, hasOuter: boolean): string | null {
   const isInTransaction = hasOuter || publish.transactions.length > 0;
   const clause = catchAround(publish);
-  const later = steps.filter((step) => leadsTo(publish, step));
+  const later = endsAmong(steps).filter((step) => leadsTo(publish, step));
   // The step that decides the fate of the stored message: a rollback, a `throw` or a commit.
   const end = later.find((step) => {
     const undoes = step.kind === 'rollback' || (step.kind === 'throw' && isInTransaction);

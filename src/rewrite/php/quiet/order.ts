@@ -2,6 +2,7 @@
  * Answers in which order the steps of a handler (its traced queries, publishes and calls) can or must run. The answers
  * come from the syntax around the steps: branches, loops, `catch` and `return`. A step may be in a callee.
  */
+import { oncePerObject } from '../../../core/memo.js';
 import { fieldOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { isJump, leavesFunction } from '../shared/source/flow.js';
 import { ancestorsOf, contains, findOwn, isClosure, isLoop } from '../shared/source/nodes.js';
@@ -58,11 +59,14 @@ export function mustFollow(first: TraceStep, second: TraceStep): boolean {
       const isBranch = BRANCHES.test(each.type) || isLoop(each) || isClosure(each);
       return isBranch && !(from !== undefined && contains(each, from));
     };
-    const isReturnOnTheWay = (each: PhpNode): boolean =>
-      each.type === 'return_statement' && each.start >= (from?.end ?? 0) && each.end <= node.start;
-    return !ancestorsOf(node, frame.fn).some(isOptional) && findOwn(frame.statements, isReturnOnTheWay).length === 0;
+    const isReturnOnTheWay = (each: PhpNode): boolean => each.start >= (from?.end ?? 0) && each.end <= node.start;
+    return !ancestorsOf(node, frame.fn).some(isOptional) && !listReturns(frame.statements).some(isReturnOnTheWay);
   });
 }
+
+const listReturns = oncePerObject((statements: readonly PhpNode[]) =>
+  findOwn(statements, ({ type }) => type === 'return_statement'),
+);
 
 /** The arms of a branch, of which only one runs. */
 const CHOICES = /^(?:else_if_clause|(?:case|default)_statement|match_(?:conditional|default)_expression)$/;

@@ -3,6 +3,8 @@
  * holds its last write uncommitted until the message is stored.
  */
 import { MAILER, type Finding, type Write } from '../../../core/finding.js';
+import { groupBy } from '../../../core/group.js';
+import { oncePerObject } from '../../../core/memo.js';
 import { isSameSpan } from '../../../core/place.js';
 import type { PhpNode } from '../../../frontends/php/syntax.js';
 import { hasStamp } from '../shared/rules/deferred-handlers.js';
@@ -38,7 +40,7 @@ import {
 } from '../shared/trace/steps.js';
 import { findRowWrites, isUnresolved } from './barriers.js';
 import { isNoticeBefore } from './failure-notices.js';
-import { alwaysPrecedes, leadsTo, liesBetween, mustFollow } from './order.js';
+import { alwaysPrecedes, leadsTo, liesBetween, mustFollow, runsWith } from './order.js';
 import { isOnOtherBranch } from './other-branches.js';
 
 /**
@@ -80,13 +82,14 @@ export function findPairings(plan: ScopePlan, handler: Located): readonly Pairin
     const mayBeAbout = (other: Pairing, write: TraceStep): boolean =>
       other.position === 'ahead' ? other.later.includes(write) : alwaysFollows(other.publish, write);
     // An earlier publish accounts for a write only if this one always has a newer write of its own.
+    const certain = before.filter((next) => runsWith(next, publish)).reverse();
     const announces = (other: Pairing, write: TraceStep): boolean =>
-      mayBeAbout(other, write) &&
-      before.some((next) => leadsTo(write, next) && leadsTo(other.publish, next) && alwaysPrecedes(next, publish));
+      mayBeAbout(other, write) && certain.some((next) => leadsTo(write, next) && leadsTo(other.publish, next));
+    const announcers = pairings.filter((other) => certain.some((next) => leadsTo(other.publish, next))).reverse();
     const pairing = {
       publish,
       findings: findingsAt(publish),
-      earlier: before.filter((write) => !pairings.some((other) => announces(other, write))),
+      earlier: before.filter((write) => !announcers.some((other) => announces(other, write))),
       later: findLaterWrites(writes, publish),
     };
     pairings.push({ ...pairing, position: positionOf(plan, pairing) });
@@ -275,7 +278,7 @@ function findIdReads(
 
 /**
  * Returns the writes that the scope of a pairing has to include. A scope begins after a barrier, unless that runs only now
- * and then and a commit can go before it.
+ * and then and a commit can go before it. Of the earlier writes below one call of the handler, one stands for all.
  */
 function findHeldWrites(
   plan: ScopePlan,
@@ -298,13 +301,14 @@ function findHeldWrites(
   const isUnstored = position === 'between' && !isToOwnDatabase(plan, publish);
   if (isUnstored || pairing.isApart === true) return [];
   const fn = enclosingFunction(rootOf(publish).node);
+  // The nearest come first, since they follow the most steps.
+  const barriersBefore = barriers.filter((barrier) => leadsTo(barrier, publish)).reverse();
   // A barrier commits the write before the publish in any case.
   const isCutOff = (write: TraceStep): boolean =>
-    barriers.some(
+    barriersBefore.some(
       (barrier) =>
         isHeldAt(write, barrier) &&
         leadsTo(write, barrier) &&
-        leadsTo(barrier, publish) &&
         !isOnOtherBranch(barrier, pairing) &&
         (barrier.kind === 'lock' ||
           alwaysPrecedes(barrier, publish) ||
@@ -314,16 +318,19 @@ function findHeldWrites(
   const isCommittedFirst = (write: TraceStep): boolean =>
     position === 'inside' && earlier.some((own) => isSameUnit(own, publish)) && !isSameUnit(write, publish);
   // An earlier message that cannot wait for this one commits the write, in a scope of its own.
-  const senders = pairings
-    .filter((other) => sendsInPlace(plan, other))
-    .map((other) => other.publish)
-    .filter((sender) => barriers.some((barrier) => leadsTo(sender, barrier) && leadsTo(barrier, publish)));
+  const senders = pairings.filter((other) => sendsInPlace(plan, other)).map((other) => other.publish);
+  const cannotWait = oncePerObject((sender: TraceStep) => barriersBefore.some((barrier) => leadsTo(sender, barrier)));
   const candidates = earlier.filter((write) => write === earlier.at(-1) || isPaired(write));
   // On every path to the publish, an earlier send or a later write commits this one.
   const isNeverLast = (write: TraceStep): boolean =>
-    senders.some((sender) => liesBetween(write, sender, publish)) ||
+    senders.some((sender) => liesBetween(write, sender, publish) && cannotWait(sender)) ||
     candidates.some((next) => replacesHeldWrite(plan, write, next, barriers) && liesBetween(write, next, publish));
-  return candidates.filter((write) => !isCutOff(write) && !isCommittedFirst(write) && !isNeverLast(write));
+  const isHeld = (write: TraceStep): boolean => !isCutOff(write) && !isCommittedFirst(write) && !isNeverLast(write);
+  const byRoot = groupBy(candidates, (write) => rootOf(write).node);
+  // The scope includes the call of the publish in any case.
+  return [...byRoot].flatMap(([root, writes]) =>
+    root === rootOf(publish).node ? [] : (writes.findLast(isHeld) ?? []),
+  );
 }
 
 /**

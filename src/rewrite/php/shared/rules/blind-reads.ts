@@ -3,6 +3,7 @@
  * that each insert a booking and then count the bookings would miss each other's row. Today they see it, because each
  * insert commits first. In a scope's transaction they would not.
  */
+import { oncePerText } from '../../../../core/memo.js';
 import { shortName } from '../../../../ir/php.js';
 import { toTableKey } from '../../../engine/shared-transaction.js';
 import { reachOf, tablesReadBy } from '../trace/reads.js';
@@ -10,6 +11,8 @@ import { findRowChanges, type RowChange } from '../trace/row-changes.js';
 import { type TraceStep, isSameUnit, mayPrecede, loopsAround, unitOf } from '../trace/steps.js';
 import { isCommittedBetween } from './partial-commits.js';
 import type { ScopePlan } from './plan-state.js';
+
+const toEntityKey = oncePerText((name) => toTableKey(shortName(name)));
 
 /** Returns the reads that would miss the writes of other calls, unless this call's writes are committed first. */
 export function findBlindReads(plan: ScopePlan): readonly TraceStep[] {
@@ -27,17 +30,17 @@ export function findHiddenChange(
   changes: readonly RowChange[],
   read: TraceStep,
 ): RowChange | undefined {
-  const earlier = changes.filter(({ step }) => step.index < read.index);
-  if (earlier.length === 0) return undefined;
+  if (!changes.some(({ step }) => step.index < read.index)) return undefined;
   const reach = reachOf(read);
   // A read of one row neither counts nor searches.
   if (reach === 'row') return undefined;
   const tables = tablesReadBy(plan.code, read);
-  return earlier.find(
+  return changes.find(
     ({ step, kind, table, entity }) =>
+      step.index < read.index &&
       (reach === 'set' || kind === 'insert') &&
       step.kind !== 'read' &&
-      (tables.has(table) || tables.has(toTableKey(shortName(entity?.name ?? table)))) &&
+      (tables.has(table) || tables.has(toEntityKey(entity?.name ?? table))) &&
       isNewlyJoined(step, read) &&
       !isCommittedBetween(plan.partial?.points ?? [], step, read),
   );

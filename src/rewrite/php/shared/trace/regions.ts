@@ -6,13 +6,14 @@ import {
   type TransactionSite,
   type Write,
 } from '../../../../core/finding.js';
+import { oncePerObject, getOrMake } from '../../../../core/memo.js';
 import { isSameSpan, isWithin, type Span } from '../../../../core/place.js';
 import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { isExclusive } from '../source/flow.js';
 import { ancestorsOf, bodyOf, contains, findAll, isCall, nameOf, spanOf, type Located } from '../source/nodes.js';
 import { findRegion, mergeRegions, type Region } from '../source/region.js';
 import type { PhpCode } from './code.js';
-import { levelsOf, publishesAmong, rootOf, type Level, type TraceStep } from './steps.js';
+import { levelsOf, picking, publishesAmong, rootOf, type Level, type TraceStep } from './steps.js';
 import { traceBody } from './traces.js';
 
 /** Returns the call in the handler that leads to a write or a publish. */
@@ -140,14 +141,15 @@ export function withOwnTransactions(
   const runners = anchors
     .flatMap((anchor) => ancestorsOf(anchor, fn))
     .filter((node) => isCall(node) && /^(?:wrapInTransaction|transactional)$/.test(nameOf(file, node)));
-  const openings = survey
-    .filter((step) => anchors.some((anchor) => contains(anchor, rootOf(step).node)))
-    .flatMap(({ transactions: [outermost] }) => outermost ?? [])
-    .map((opening) => rootOf(opening).node)
+  const openings = [...groupOpenings(survey)]
+    .filter(([root]) => anchors.some((anchor) => contains(anchor, root)))
+    .flatMap(([, nodes]) => [...nodes])
     .filter((node) => !isInboxCall(handler, node));
-  const controls = survey
-    .filter(({ kind }) => kind === 'begin' || kind === 'commit' || kind === 'rollback')
-    .map((step) => ({ kind: step.kind, node: rootOf(step).node, isNested: step.transactions.length > 0 }));
+  const controls = controlsAmong(survey).map((step) => ({
+    kind: step.kind,
+    node: rootOf(step).node,
+    isNested: step.transactions.length > 0,
+  }));
   // The commits and rollbacks of each `beginTransaction()`, up to the next outermost one.
   const ends = openings.flatMap((opening) => {
     // A transaction that a callback runs in has no calls that end it.
@@ -158,6 +160,19 @@ export function withOwnTransactions(
   });
   return [...anchors, ...runners, ...openings, ...ends.map(({ node }) => node)];
 }
+
+const controlsAmong = picking('begin', 'commit', 'rollback');
+
+/** Maps each root to the roots that open the outermost transactions around its steps. */
+const groupOpenings = oncePerObject((survey: readonly TraceStep[]) => {
+  const openings = new Map<PhpNode, Set<PhpNode>>();
+  for (const step of survey) {
+    const [outermost] = step.transactions;
+    if (outermost !== undefined)
+      getOrMake(openings, rootOf(step).node, () => new Set<PhpNode>()).add(rootOf(outermost).node);
+  }
+  return openings;
+});
 
 function isInboxCall({ file }: Located, node: PhpNode): boolean {
   return nameOf(file, node) === 'handleOnce';

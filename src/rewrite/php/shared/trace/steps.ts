@@ -125,10 +125,10 @@ function surroundedBy(test: (node: PhpNode) => boolean): (step: Level) => readon
   return find;
 }
 
-export const loopsAround = surroundedBy(isLoop);
+export const loopsAround = oncePerObject(surroundedBy(isLoop));
 export const closuresAround = surroundedBy(isClosure);
 export const triesAround = surroundedBy(ofType('try_statement'));
-const clausesAround = surroundedBy(ofType('catch_clause', 'finally_clause'));
+const clausesAround = oncePerObject(surroundedBy(ofType('catch_clause', 'finally_clause')));
 
 const outermostLoop = oncePerObject((step: Level) => loopsAround(step).at(-1) ?? null);
 
@@ -142,9 +142,13 @@ export function isInside(step: Level, { frame, node }: Level): boolean {
 /** Whether `first` may have run when `second` does. */
 export function mayPrecede(first: TraceStep, second: TraceStep): boolean {
   if (first === second) return false;
+  if (first.index <= second.index && !areExclusive(first, second)) return true;
   const loop = outermostLoop(first);
-  if (loop !== null && isInside(second, loop)) return true;
-  if (first.index > second.index) return false;
+  return loop !== null && isInside(second, loop);
+}
+
+/** Whether one pass through the code runs at most one of two steps. */
+function areExclusive(first: Level, second: Level): boolean {
   let own: Level = first;
   let other: Level = second;
   // Climb to the frame in which the two call stacks part, and compare their nodes there.
@@ -152,9 +156,9 @@ export function mayPrecede(first: TraceStep, second: TraceStep): boolean {
     if (own.frame.caller !== null && own.frame.depth >= other.frame.depth) own = own.frame.caller;
     else if (other.frame.caller !== null) other = other.frame.caller;
     // They are of different traces.
-    else return !isExclusive(first.node, second.node);
+    else return isExclusive(first.node, second.node);
   }
-  return !isExclusive(own.node, other.node);
+  return isExclusive(own.node, other.node);
 }
 
 /** Returns what commits a step today: the outermost transaction of the code's own, or else the step itself. */
