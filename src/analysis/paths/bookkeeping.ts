@@ -32,7 +32,7 @@ import {
 } from '../heuristics/observers.js';
 import { changesRow } from '../models/bus/relays.js';
 import { isLookupCall } from './lookups.js';
-import { commonStackDepth, isAnyFrom } from './stack-depth.js';
+import { commonStackDepth } from './stack-depth.js';
 
 const lookups = new Map<string, boolean>();
 const rulesFor = (rules: readonly Heuristic<HeuristicId>[]): ((table: string) => readonly HeuristicId[]) =>
@@ -133,12 +133,15 @@ function isByTheWay({ effect, stack }: Occurrence<WriteEffect>, parting: number)
     RENEWED_ON_READ.test(effect.target ?? '')
   )
     return true;
-  return isAnyFrom(
-    stack,
-    parting,
-    (call) => isLookup(call) && (!ROW_LOOKUP.test(nameOf(call)) || RENEWED_ON_READ.test(nameOf(call))),
-  );
+  return findLastUpkeep(stack) >= parting;
 }
+
+/** Returns the depth of the last lookup that may change a row in order to answer; -1 if there is none. */
+const findLastUpkeep = oncePerObject((stack: readonly CallNode[]) =>
+  stack.findLastIndex(
+    (call) => isLookup(call) && (!ROW_LOOKUP.test(nameOf(call)) || RENEWED_ON_READ.test(nameOf(call))),
+  ),
+);
 
 function isLookup(call: CallNode): boolean {
   if (call.result === 'dropped' || call.isGivenChange === true) return false;

@@ -52,7 +52,8 @@ function asideOf(transaction: Transaction): Transaction {
 /** A transaction begins. `isInner`: where one of the same place is open, that goes on behind it. */
 export function begin(state: State, transaction: Transaction, isInner: boolean): State {
   const before = isInner ? setAside(state, transaction) : state;
-  return { ...before, open: new Set(before.open).add(transaction) };
+  const { writes, publishes, doubts, open, ended, unflushed } = before;
+  return { writes, publishes, doubts, open: new Set(open).add(transaction), ended, unflushed };
 }
 
 function setAside(state: State, transaction: Transaction): State {
@@ -87,7 +88,12 @@ export function settle(state: State, transaction: Transaction, commit: Commit | 
       : state.writes.map((status) => (isOfIt(status) ? { kind: 'committed', by: commit } : status));
   const open = new Set(state.open);
   open.delete(transaction);
-  return takenUp({ ...state, writes, open, ended: new Set(state.ended).add(transaction) }, transaction);
+  const ended = state.ended.has(transaction) ? state.ended : new Set(state.ended).add(transaction);
+  const { publishes, doubts, unflushed } = state;
+  return takenUp(
+    { writes, publishes, doubts, open: open.size === 0 ? NOTHING_YET.open : open, ended, unflushed },
+    transaction,
+  );
 }
 
 /** The state behind the commit of a transaction that the code here did not open. */
@@ -112,6 +118,7 @@ export function waitFor(state: State, until: string | null): State {
 
 /** What was done since `before` was only started: the code goes on before it is done. */
 export function notWaitedFor(state: State, { writes: before }: State, until: string | null): State {
+  if (state.writes === before) return withMemories(state, before);
   const writes = state.writes.map((status, write) => {
     const isNew =
       status.kind === 'committed' &&
@@ -126,35 +133,35 @@ const RANK = { committed: 2, pending: 1, started: 0 } as const;
 
 /** The state where paths meet: whatever happened on some path. Null when none gets there. */
 export function merge(ends: readonly (State | null)[]): State | null {
-  const first = ends.find((state) => state !== null);
-  if (first === undefined) return null;
-  const rest = ends.filter((state): state is State => state !== null && state !== first);
-  if (rest.length === 0) return first;
-  return {
-    writes: first.writes.merge(
-      rest.map(({ writes }) => writes),
+  let first: State | null = null;
+  let rest: State[] | undefined;
+  for (const state of ends) {
+    first ??= state;
+    if (state !== null && state !== first) (rest ??= []).push(state);
+  }
+  if (first === null || rest === undefined) return first;
+  let { writes, publishes, doubts, open, ended, unflushed } = first;
+  if (rest.some((other) => other.writes !== writes))
+    writes = writes.merge(
+      rest.map((other) => other.writes),
       isFurther,
-    ),
-    publishes: first.publishes.merge(rest.map(({ publishes }) => publishes)),
-    doubts: first.doubts.merge(rest.map(({ doubts }) => doubts)),
-    open: mergeSets(
-      first.open,
-      rest.map(({ open }) => open),
-    ),
-    ended: mergeSets(
-      first.ended,
-      rest.map(({ ended }) => ended),
-    ),
-    unflushed: first.unflushed ?? rest.find(({ unflushed }) => unflushed !== undefined)?.unflushed,
-  };
+    );
+  if (rest.some((other) => other.publishes !== publishes))
+    publishes = publishes.merge(rest.map((other) => other.publishes));
+  if (rest.some((other) => other.doubts !== doubts)) doubts = doubts.merge(rest.map((other) => other.doubts));
+  for (const other of rest) {
+    if (other.open !== open) open = mergeSets(open, other.open);
+    if (other.ended !== ended) ended = mergeSets(ended, other.ended);
+    unflushed ??= other.unflushed;
+  }
+  return { writes, publishes, doubts, open, ended, unflushed };
 }
 
 function isFurther(status: Status, known: Status): boolean {
   return RANK[status.kind] > RANK[known.kind];
 }
 
-function mergeSets<T>(first: ReadonlySet<T>, rest: readonly ReadonlySet<T>[]): ReadonlySet<T> {
-  return rest.every((other) => other === first || [...other].every((each) => first.has(each)))
-    ? first
-    : new Set([first, ...rest].flatMap((each) => [...each]));
+function mergeSets<T>(first: ReadonlySet<T>, second: ReadonlySet<T>): ReadonlySet<T> {
+  for (const each of second) if (!first.has(each)) return new Set([...first, ...second]);
+  return first;
 }

@@ -131,6 +131,7 @@ class Walker {
   isCut = false;
   /** What the pairs publish. */
   private told = new Set<PublishEffect>();
+  private readonly relayedEffects = new Set<PublishEffect>();
   private visited = 0;
   private readonly ends = new Ends();
   /** What runs after the commit of a transaction, and from where. */
@@ -312,12 +313,11 @@ class Walker {
     const isLast = ({ publish }: Pair): boolean =>
       states.some((left) => left.publishes.has(publish)) &&
       ![end, ...continues].some((state) => state?.publishes.has(publish) === true);
-    const relayed = new Set([...this.relayed].map(({ effect }) => effect));
-    const isKnown = ({ effect }: Occurrence<PublishEffect>): boolean => told.has(effect) || relayed.has(effect);
-    const [written, published] = [new Set(start.writes.keys), new Set(start.publishes.keys)];
+    const isKnown = ({ effect }: Occurrence<PublishEffect>): boolean =>
+      told.has(effect) || this.relayedEffects.has(effect);
     const across = this.pairs.filter(
       ({ write, publish, order }) =>
-        order !== 'after' && written.has(write) && !published.has(publish) && !isKnown(publish),
+        order !== 'after' && !isKnown(publish) && start.writes.has(write) && !start.publishes.has(publish),
     );
     const late = across.filter(isLast);
     if (!hasItems) for (const { publish } of across) this.acrossRounds.add(publish.effect);
@@ -386,6 +386,7 @@ class Walker {
   /** Without a mark in an outbox, it is a loop that changes the rows that it publishes. */
   private noteRelay(publish: Occurrence<PublishEffect>, mark: RelayMark | null): void {
     this.relayed.add(publish);
+    this.relayedEffects.add(publish.effect);
     if (mark !== 'known') this.assumedRelay.set(publish, mark === 'assumed' ? OUTBOX_RELAY.id : STATUS_COLUMN.id);
   }
 

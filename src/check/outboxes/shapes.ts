@@ -65,17 +65,20 @@ export function tablesIn(workspace: Workspace, facts: FileFacts): readonly Decla
   }));
   const models = [...declaredIn(workspace, file, text, facts).map(fromModel), ...collections];
   const steps = text.includes('createTable') ? builderSteps(workspace, { facts, text }, 'postgresql') : [];
+  const variables = models.length === 0 ? [] : listCallResults(facts, text);
+  const variableAt = (line: number): readonly string[] =>
+    variables.filter(({ from, to }) => from <= line && line <= to).map(({ name }) => name);
   return [
-    ...models.map((model) => ({ ...model, aliases: [...model.aliases, ...variableAt(facts, text, model.line)] })),
+    ...models.map((model) => ({ ...model, aliases: [...model.aliases, ...variableAt(model.line)] })),
     ...steps.flatMap(({ line, changes }) => createdBy(changes, text, { file, line })),
   ];
 }
 
-/** Returns `orders` for a line of `export const orders = pgTable(…)`. */
-function variableAt({ top }: FileFacts, text: string, line: number): readonly string[] {
+/** Returns the name and the lines of each variable like `export const orders = pgTable(…)`. */
+function listCallResults({ top }: FileFacts, text: string): readonly { name: string; from: number; to: number }[] {
   return top.flatMap((step) => {
     if (step.kind !== 'declare' || step.binding.kind !== 'name' || step.value?.kind !== 'call') return [];
-    return lineIn(text, step.value.start) <= line && line <= lineIn(text, step.value.end) ? [step.binding.name] : [];
+    return { name: step.binding.name, from: lineIn(text, step.value.start), to: lineIn(text, step.value.end) };
   });
 }
 
