@@ -3,8 +3,8 @@
 import type { ExternalName } from '../../adapters/adapter.js';
 import { byPattern, byWords } from '../../core/heuristic.js';
 
-/** A package or export with a word such as "kafka" or "queue" in its name is a bus. */
-export const BUS_PACKAGE_WORD = byWords('bus-package-word', [
+/** A package or export with a word such as "kafka" or "sqs" in its name is no data structure, as a "queue" may be. */
+export const BROKER_PACKAGE_WORD = byWords('broker-package-word', [
   'kafka',
   'rabbit',
   'rabbitmq',
@@ -30,6 +30,11 @@ export const BUS_PACKAGE_WORD = byWords('bus-package-word', [
   'redpanda',
   'eventhub',
   'eventhubs',
+]);
+
+/** A package or export with a word such as "kafka" or "queue" in its name is a bus. */
+export const BUS_PACKAGE_WORD = byWords('bus-package-word', [
+  ...BROKER_PACKAGE_WORD.words,
   'messaging',
   'producer',
   'publisher',
@@ -90,6 +95,12 @@ export const PACKAGE_PUBLISH_METHOD = byPattern(
 
 /** A method such as `sendInvitation` publishes if its package can only be a bus. */
 export const PACKAGE_SEND_METHOD = byPattern('package-send-method', /^(?:send|notify)[A-Z]/);
+
+/** A method such as `push` or `putMessage` publishes if its package is named for a broker. */
+export const BROKER_PUSH_METHOD = byPattern(
+  'broker-push-method',
+  /^(?:push|put)(?:$|To[A-Z]|(?:All|Batch|Bulk|Message|Event|Job|Record)s?$)/,
+);
 
 /** A name such as `publishEvent` publishes, whatever its package is called. */
 export const PUBLISH_EXPORT = byPattern(

@@ -5,6 +5,8 @@ import { visitSteps } from '../../ir/visit.js';
 import { externalOf, UNKNOWN, type Value } from '../domain/values.js';
 import {
   AGGREGATE_BASE_CLASS,
+  BROKER_PACKAGE_WORD,
+  BROKER_PUSH_METHOD,
   BUS_PACKAGE_PHRASE,
   BUS_PACKAGE_WORD,
   BUS_UPKEEP_METHOD,
@@ -40,6 +42,17 @@ export function isPublishByName(names: readonly string[], call: string): boolean
     (isOnlyBus && PACKAGE_SEND_METHOD.test(call)) ||
     (PACKAGE_PUBLISH_METHOD.test(call) &&
       (isOnlyBus || buses.length > 0 || [...names.slice(1), call].some((name) => PUBLISH_EXPORT.test(name))))
+  );
+}
+
+/** Whether a call pushes to a broker. It has to be on an export or its instance, since a call's result may be an array. */
+export function isPushToBroker([module, exported]: readonly [string, string], call: string): boolean {
+  return (
+    exported !== '' &&
+    BROKER_PUSH_METHOD.test(call) &&
+    wordsOf([module, exported])
+      .split('-')
+      .some((word) => BROKER_PACKAGE_WORD.test(word))
   );
 }
 

@@ -30,7 +30,12 @@ import { allTexts } from '../../interpreter/arguments.js';
 import type { Call } from '../../interpreter/calls.js';
 import { findCompletion } from '../../interpreter/completions.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
-import { mayPublishOnBusExport, isPublishByName, isStoreByName } from '../../interpreter/unknown-packages.js';
+import {
+  isPublishByName,
+  isPushToBroker,
+  isStoreByName,
+  mayPublishOnBusExport,
+} from '../../interpreter/unknown-packages.js';
 import { pushUnreadCall, recordUnreadCall } from '../../interpreter/unread-calls.js';
 import { pushDoubt, pushLeftOut } from '../../interpreter/unresolved-calls.js';
 import type { Program } from '../../symbols/program.js';
@@ -171,6 +176,7 @@ function pushGuess(
 ): boolean {
   const isPublish =
     isPublishByName(names, name) ||
+    isPushToBroker(names, name) ||
     (call.fact.discarded && call.args.length > 0 && mayPublishOnBusExport(names[1], name));
   const isWrite =
     !isPublish &&
