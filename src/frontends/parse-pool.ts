@@ -37,10 +37,15 @@ const CHARACTERS_PER_WORKER = 2_000_000;
 /** Each one holds a parser and a copy of the texts. */
 const MOST_WORKERS = 2;
 
+/** The main thread needs one core, and V8's compiler and collector use another. A worker repeats much of their work. */
+export function countSpareCores(): number {
+  return Math.max(0, availableParallelism() - 2);
+}
+
 /** Returns how many workers are worth starting. */
 export function workersFor(sources: readonly Source[]): number {
   const characters = sources.reduce((sum, { text }) => sum + text.length, 0);
-  return Math.min(MOST_WORKERS, availableParallelism() - 1, Math.floor(characters / CHARACTERS_PER_WORKER));
+  return Math.min(MOST_WORKERS, countSpareCores(), Math.floor(characters / CHARACTERS_PER_WORKER));
 }
 
 /** Parses sources on worker threads. The caller never waits for one, so a worker that is slow or fails costs only time. */

@@ -1,9 +1,10 @@
 /** Plans handlers on worker threads. They work from the end of the list, until they meet the main thread. */
-import { availableParallelism, totalmem } from 'node:os';
+import { totalmem } from 'node:os';
 import { MessageChannel, receiveMessageOnPort, Worker, type MessagePort } from 'node:worker_threads';
 import type { Config } from '../../core/config.js';
 import type { Finding } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
+import { countSpareCores } from '../../frontends/parse-pool.js';
 import type { RewriteVerdict } from '../../plan/checklist.js';
 import { readKeptAnswers } from '../../workspace/answers.js';
 import { defaultConfig } from '../../workspace/config.js';
@@ -54,7 +55,7 @@ const MEMORY_PER_THREAD = 3 * 1024 ** 3;
 export function plannersFor({ caches }: Workspace, handlers: number): number {
   if (caches === undefined) return 0;
   const memory = Math.min(totalmem(), process.constrainedMemory() || Infinity);
-  const threads = Math.min(availableParallelism(), Math.floor(memory / MEMORY_PER_THREAD));
+  const threads = Math.min(1 + countSpareCores(), Math.floor(memory / MEMORY_PER_THREAD));
   return Math.max(0, Math.min(MOST_WORKERS, threads - 1, Math.floor(handlers / HANDLERS_PER_WORKER)));
 }
 
