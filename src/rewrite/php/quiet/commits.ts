@@ -59,11 +59,12 @@ export function planCommits(
       canWait(plan, { region, captures: all.captures }, publish, [...barriers, ...writes]),
     );
   const needed = barriers.flatMap((barrier) => {
-    const open = listOpenWrites(region, { writes, senders }, barrier);
+    const isOpen = toOpenWriteTest(region, senders, barrier);
+    if (!writes.some(isOpen)) return [];
     const statement = statementOf(barrier, region.fn);
     // Whether a `commitSoFar()` before the barrier's statement would commit all of them.
-    const isCommitEnough = statement !== undefined && !open.some((write) => isHeldWithin(statement, write, barrier));
-    if (open.length === 0) return [];
+    const isCommitEnough =
+      statement !== undefined && !writes.some((write) => isHeldWithin(statement, write, barrier) && isOpen(write));
     return { barrier, statement: isCommitEnough ? statement : undefined };
   });
   const obstacle = needed.find(({ statement }) => statement === undefined)?.barrier;
@@ -80,13 +81,13 @@ export function planCommits(
   return { region, pairings, isTogether, statements: statements.filter((each) => !isCovered(each)), commits, obstacle };
 }
 
-/** Returns the writes before a barrier that no publish has committed by then. */
-export function listOpenWrites(
+/** Returns a test for the writes before a barrier that no publish has committed by then. */
+export function toOpenWriteTest(
   region: Region,
-  { writes, senders }: { readonly writes: readonly TraceStep[]; readonly senders: readonly Pairing[] },
+  senders: readonly Pairing[],
   barrier: TraceStep,
-): readonly TraceStep[] {
-  if (barrier.transactions.length > 0) return [];
+): (write: TraceStep) => boolean {
+  if (barrier.transactions.length > 0) return () => false;
   // A dispatch that fails in a middleware commits nothing, so one that a `try` guards does not count.
   const committing = senders.filter(
     ({ publish }) =>
@@ -95,7 +96,7 @@ export function listOpenWrites(
       !triesAround(publish).some((each) => isIn(region, each)),
   );
   const isCommitted = (write: TraceStep): boolean => committing.some(({ publish }) => alwaysFollows(publish, write));
-  return writes.filter((write) => isBefore(region, write, barrier) && !isCommitted(write));
+  return (write) => isBefore(region, write, barrier) && !isCommitted(write);
 }
 
 /** Whether a step runs in a region, directly or in a function that the region calls. */

@@ -300,6 +300,11 @@ function findHeldWrites(
     );
   const isUnstored = position === 'between' && !isToOwnDatabase(plan, publish);
   if (isUnstored || pairing.isApart === true) return [];
+  const candidates = earlier.filter((write) => write === earlier.at(-1) || isPaired(write));
+  const byRoot = new Map(groupBy(candidates, (write) => rootOf(write).node));
+  // The scope includes the call of the publish in any case.
+  byRoot.delete(rootOf(publish).node);
+  if (byRoot.size === 0) return [];
   const fn = enclosingFunction(rootOf(publish).node);
   // The nearest come first, since they follow the most steps.
   const barriersBefore = barriers.filter((barrier) => leadsTo(barrier, publish)).reverse();
@@ -320,17 +325,12 @@ function findHeldWrites(
   // An earlier message that cannot wait for this one commits the write, in a scope of its own.
   const senders = pairings.filter((other) => sendsInPlace(plan, other)).map((other) => other.publish);
   const cannotWait = oncePerObject((sender: TraceStep) => barriersBefore.some((barrier) => leadsTo(sender, barrier)));
-  const candidates = earlier.filter((write) => write === earlier.at(-1) || isPaired(write));
   // On every path to the publish, an earlier send or a later write commits this one.
   const isNeverLast = (write: TraceStep): boolean =>
     senders.some((sender) => liesBetween(write, sender, publish) && cannotWait(sender)) ||
     candidates.some((next) => replacesHeldWrite(plan, write, next, barriers) && liesBetween(write, next, publish));
   const isHeld = (write: TraceStep): boolean => !isCutOff(write) && !isCommittedFirst(write) && !isNeverLast(write);
-  const byRoot = groupBy(candidates, (write) => rootOf(write).node);
-  // The scope includes the call of the publish in any case.
-  return [...byRoot].flatMap(([root, writes]) =>
-    root === rootOf(publish).node ? [] : (writes.findLast(isHeld) ?? []),
-  );
+  return [...byRoot.values()].flatMap((writes) => writes.findLast(isHeld) ?? []);
 }
 
 /**

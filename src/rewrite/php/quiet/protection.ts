@@ -111,14 +111,11 @@ function protectionOf(
       !isOnOtherBranch(step, pairing) &&
       earlier.some((write) => leadsTo(write, step)),
   );
-  const isFollowedByWrite = (step: TraceStep): boolean =>
-    writes.some(
-      (write) =>
-        write.index >= step.index &&
-        isIn(region, write) &&
-        (alwaysPrecedes(write, publish) || (isSameUnit(write, publish) && runsWith(write, publish))),
-    );
   const held = writes.filter((write) => isIn(region, write));
+  const certain = held.filter(
+    (write) => alwaysPrecedes(write, publish) || (isSameUnit(write, publish) && runsWith(write, publish)),
+  );
+  const isFollowedByWrite = (step: TraceStep): boolean => certain.some((write) => write.index >= step.index);
   const isHeldAfter = (step: TraceStep): boolean => held.some((write) => liesBetween(step, write, publish));
   // In a branch, a call with a write after it leaves no gap, provided that the way round the branch has none.
   const precedesLastWrite = (step: TraceStep): boolean =>

@@ -19,7 +19,7 @@ import { PhpCode } from '../shared/trace/code.js';
 import { findOutboxCalls } from '../shared/trace/regions.js';
 import { isInside, levelsOf, loopsAround, writesAmong, type TraceStep } from '../shared/trace/steps.js';
 import { findBarriers } from './barriers.js';
-import { isIn, listOpenWrites, type Commits } from './commits.js';
+import { isIn, toOpenWriteTest, type Commits } from './commits.js';
 import { findHook, withHeldFlush } from './hooks.js';
 import { findPairings, sendsInPlace, toWaiting, type Pairing } from './pairings.js';
 import { findProtections } from './protection.js';
@@ -140,7 +140,7 @@ function isInHold(plan: ScopePlan, scope: PlannedScope, barrier: TraceStep): boo
   if (!OUTSIDE_CALLS.test(barrier.kind) || !isIn(region, barrier) || /\bhold:\s*false/.test(options)) return false;
   const senders = isTogether ? [] : pairings.filter((pairing) => sendsInPlace(plan, pairing));
   const writes = writesAmong(plan.steps).filter((write) => isIn(region, write));
-  return listOpenWrites(region, { writes, senders }, barrier).some((write) => !isCommittedBefore(write, barrier));
+  return writes.filter(toOpenWriteTest(region, senders, barrier)).some((write) => !isCommittedBefore(write, barrier));
 }
 
 /** True if every run from a write to a barrier passes a `commitSoFar()` in a function on the way to that barrier. */

@@ -31,6 +31,8 @@ export interface TraceFrame {
   readonly flags: ReadonlyMap<string, boolean>;
   /** The call that leads here; null for the region itself. */
   readonly caller: Level | null;
+  /** The outermost call that leads here; null for the region itself. */
+  readonly root: Level | null;
   /** The number of calls that lead here. */
   readonly depth: number;
 }
@@ -100,9 +102,7 @@ export const levelsOf: (step: Level) => readonly Level[] = oncePerObject((step) 
 
 /** Returns the node of the region itself that leads to a step. */
 export function rootOf(step: Level): Level {
-  let root = step;
-  while (root.frame.caller !== null) root = root.frame.caller;
-  return root;
+  return step.frame.root ?? step;
 }
 
 /** Names the call of the region that leads to a step, for a message. */
@@ -134,7 +134,8 @@ const outermostLoop = oncePerObject((step: Level) => loopsAround(step).at(-1) ??
 
 /** Whether a step runs inside a node of some frame, directly or through calls. */
 export function isInside(step: Level, { frame, node }: Level): boolean {
-  for (let level: Level | null = step; level !== null; level = level.frame.caller)
+  if (frame.root !== null && frame.root !== step.frame.root) return false;
+  for (let level: Level | null = frame.root === null ? rootOf(step) : step; level !== null; level = level.frame.caller)
     if (level.frame === frame) return contains(node, level.node);
   return false;
 }
@@ -149,8 +150,9 @@ export function mayPrecede(first: TraceStep, second: TraceStep): boolean {
 
 /** Whether one pass through the code runs at most one of two steps. */
 function areExclusive(first: Level, second: Level): boolean {
-  let own: Level = first;
-  let other: Level = second;
+  const partsInRegion = rootOf(first) !== rootOf(second);
+  let own = partsInRegion ? rootOf(first) : first;
+  let other = partsInRegion ? rootOf(second) : second;
   // Climb to the frame in which the two call stacks part, and compare their nodes there.
   while (own.frame !== other.frame) {
     if (own.frame.caller !== null && own.frame.depth >= other.frame.depth) own = own.frame.caller;

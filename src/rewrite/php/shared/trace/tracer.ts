@@ -36,7 +36,7 @@ export interface Trace {
 export function trace(code: PhpCode, { file, fn, statements }: Pick<TraceFrame, 'file' | 'fn' | 'statements'>): Trace {
   const tracer = new Tracer(code);
   const self = classAround({ file, node: fn })?.name ?? null;
-  tracer.run({ file, fn, statements, self, flags: new Map(), caller: null, depth: 0 }, null);
+  tracer.run({ file, fn, statements, self, flags: new Map(), caller: null, root: null, depth: 0 }, null);
   return { steps: tracer.steps, cost: tracer.cost };
 }
 
@@ -262,7 +262,7 @@ class Tracer {
     if (runs.count === 0 && (this.frames += 1) > MAXIMUM_FRAMES) refuseAsTooLarge(rootOf(caller));
     const { writes, unflushed } = this;
     if (around.length > 0) this.transactions = [...this.transactions, ...around];
-    this.run({ file, fn, statements, self, flags, caller, depth: this.stack.length }, site);
+    this.run({ file, fn, statements, self, flags, caller, root: rootOf(caller), depth: this.stack.length }, site);
     if (around.length > 0) this.transactions = this.transactions.filter((each) => !around.includes(each));
     const left: StepKind[] = this.writes > writes ? ['flush'] : [];
     if (this.unflushed !== undefined && this.unflushed !== unflushed) left.push('change');

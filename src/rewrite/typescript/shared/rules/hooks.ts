@@ -5,7 +5,7 @@
  * A hook runs without a call in the source, so the tracer does not see it, and yet it runs inside the transaction of a
  * scope (`withOutbox` or `withInbox`). Hooks are found by name, with a pattern for each ORM.
  */
-import { oncePerPair } from '../../../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, isAssignment, isFunctionNode, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -25,12 +25,15 @@ import type { PlanState } from './plan-state.js';
 const FOR_ANY_MODEL =
   /Subscriber|\$use|\$allOperations|[(=]\s*schema\s*(?:[:,)]|=>)|\bsequelize\.(?:addHook|after|before)/;
 
+const isForAnyModel = oncePerObject(({ text }: Source) => FOR_ANY_MODEL.test(text));
+const mentions = oncePerPair(({ text }: Source, target: string) => text.toLowerCase().includes(target));
+
 /** Returns the entity hooks that the writes of a region may run. */
 export function findHooks({ code, findings, kind }: PlanState, { hooks }: OrmRewriter): readonly FunctionNode[] {
   if (hooks === undefined) return [];
   const targets = findings.flatMap(({ writes }) => writes.map(({ target }) => target?.toLowerCase() ?? ''));
-  const mayConcern = ({ text }: Source): boolean =>
-    kind === 'subscriber' || FOR_ANY_MODEL.test(text) || targets.some((target) => text.toLowerCase().includes(target));
+  const mayConcern = (source: Source): boolean =>
+    kind === 'subscriber' || isForAnyModel(source) || targets.some((target) => mentions(source, target));
   return listHooks(code, hooks, mayConcern);
 }
 
