@@ -237,11 +237,15 @@ export function buildCatalog(adapters: readonly StackAdapter[]): Catalog {
     isListHelper: anyLists(adapters, 'listHelpers'),
     isScheduler: anyLists(adapters, 'schedulers'),
     loadsFolders: anyLists(adapters, 'folderLoaders'),
-    effect: (type, member) =>
-      effects.get(`${type}.${member}`) ?? effects.get(`${type}.${promisified(member)}`) ?? byPrefix(type, member),
+    effect: oncePerMember(
+      (type, member) =>
+        effects.get(`${type}.${member}`) ?? effects.get(`${type}.${promisified(member)}`) ?? byPrefix(type, member),
+    ),
     databaseOf: (name) => databases.get(name),
     jobIn: jobFinder(adapters),
-    transaction: (type, member) => byCall.get(`${type}.${member}`) ?? byCall.get(`${type}.${promisified(member)}`),
+    transaction: oncePerMember(
+      (type, member) => byCall.get(`${type}.${member}`) ?? byCall.get(`${type}.${promisified(member)}`),
+    ),
     opensByCall: (type) => runners.has(type) && types.get(type)?.isShared !== true,
     decorator,
     isHandle: (type) => transactions.some((t) => t.style === 'callback' && t.handle === type),
@@ -279,6 +283,12 @@ export function buildCatalog(adapters: readonly StackAdapter[]): Catalog {
     ...tellingNames(adapters, [...effects.values()]),
     isEffectName: callsToEffects(types, [...effects.keys(), ...byCall.keys()]),
   };
+}
+
+/** Memoizes a lookup that tries several keys, and that the interpreter repeats at every call of a library. */
+function oncePerMember<T>(find: (type: string, member: string) => T | undefined): typeof find {
+  const findIn = oncePerText((type) => oncePerText((member) => find(type, member) ?? null));
+  return (type, member) => findIn(type)(member) ?? undefined;
 }
 
 /** A type whose tables are asked for any name that the project calls, `toString` too. */

@@ -48,5 +48,8 @@ export function lineAt(lineStarts: readonly number[], offset: number): number {
 
 /** Returns the 1-based line of an offset in a text. */
 export function lineIn(text: string, offset: number): number {
-  return text.slice(0, offset).split('\n').length;
+  const before = text.slice(0, offset);
+  let line = 1;
+  for (let at = before.indexOf('\n'); at >= 0; at = before.indexOf('\n', at + 1)) line += 1;
+  return line;
 }

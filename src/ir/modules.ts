@@ -1,9 +1,11 @@
 import { oncePerText } from '../core/memo.js';
 
+const splitPath = oncePerText((path): readonly string[] => path.split('/'));
+
 /** Returns the number of leading segments that two paths share. */
 export function commonFolders(a: string, b: string): number {
-  const left = a.split('/');
-  const right = b.split('/');
+  const left = splitPath(a);
+  const right = splitPath(b);
   let count = 0;
   while (count < left.length && left[count] === right[count]) count += 1;
   return count;

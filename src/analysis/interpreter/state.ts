@@ -73,7 +73,7 @@ interface Heap {
   /** The instances that a class or interface type may hold. */
   readonly instances: Map<string, Value>;
   /** The values of declared types, for each depth. */
-  readonly shapes: Map<string, Value>;
+  readonly shapes: Map<number, Map<string, Value>>;
   /** Module-level variables. */
   readonly variables: Map<string, Value>;
   /** What functions have assigned to module-level variables and fields. */

@@ -1,4 +1,5 @@
 // Turns declared types into abstract values: `Pool` gives a library object, and an interface gives the project's implementations.
+import { getOrMake } from '../../core/memo.js';
 import { ANY_FIELD, type FileFacts, type MemberFact, type TypeFact } from '../../ir/facts.js';
 import {
   alternatives,
@@ -273,11 +274,11 @@ function memoizedType(
   depth: number,
   valueAt: (state: InterpreterState, symbol: TypeSymbol, depth: number) => Value,
 ): Value {
-  const key = `${symbol.file}#${symbol.name}@${depth}`;
-  const known = state.shapes.get(key);
+  const key = symbolKey(symbol);
+  const known = state.shapes.get(depth)?.get(key);
   if (known !== undefined) return known;
   const value = valueAt(state, symbol, depth);
-  state.shapes.set(key, value);
+  getOrMake(state.shapes, depth, () => new Map<string, Value>()).set(key, value);
   return value;
 }
 

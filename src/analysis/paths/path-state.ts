@@ -158,7 +158,7 @@ export function merge(ends: readonly (State | null)[]): State | null {
 }
 
 function isFurther(status: Status, known: Status): boolean {
-  return RANK[status.kind] > RANK[known.kind];
+  return status.kind !== known.kind && RANK[status.kind] > RANK[known.kind];
 }
 
 function mergeSets<T>(first: ReadonlySet<T>, second: ReadonlySet<T>): ReadonlySet<T> {

@@ -236,7 +236,8 @@ class Walker {
             : node.label === undefined
               ? context
               : deriveContext(context, { labels: [...context.labels, { name: node.label, breaks, continues: [] }] });
-        return merge(node.arms.map((arm) => this.run(arm, state, inner)).concat(breaks));
+        const ends = node.arms.map((arm) => this.run(arm, state, inner));
+        return merge(breaks.length === 0 ? ends : [...ends, ...breaks]);
       }
       case 'loop':
         return this.loop(node, state, context);
@@ -392,11 +393,12 @@ class Walker {
 
   private doubt(effect: DoubtEffect, state: State, context: Context): State {
     const occurrence = { effect, stack: context.stack, transaction: null };
-    const others = state.doubts.keys.filter((other) => other.effect.may !== effect.may);
+    const isOther = (other: Occurrence<DoubtEffect>): boolean => other.effect.may !== effect.may;
     if (effect.may === 'write') {
       for (const publish of state.publishes.keys) this.doubted.set(publish, occurrence);
-      for (const other of others) this.unclear.add(other);
-    } else if (effect.isTold || state.writes.keys.length > 0 || others.length > 0) this.unclear.add(occurrence);
+      for (const other of state.doubts.keys) if (isOther(other)) this.unclear.add(other);
+    } else if (effect.isTold || state.writes.keys.length > 0 || state.doubts.keys.some(isOther))
+      this.unclear.add(occurrence);
     return withMemories(state, state.writes, state.doubts.with(occurrence, null));
   }
 

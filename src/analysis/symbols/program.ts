@@ -1,5 +1,5 @@
 import { groupBy } from '../../core/group.js';
-import { getOrMake } from '../../core/memo.js';
+import { getOrMake, oncePerObject } from '../../core/memo.js';
 import type { Span } from '../../core/place.js';
 import {
   EXPORTED,
@@ -16,6 +16,7 @@ import { isDeclaration } from '../../workspace/paths.js';
 import { assignersOf, exportsByName } from './assignments.js';
 import { autoImports } from './auto-imports.js';
 import { declarationOf, specifiersOf } from './declarations.js';
+import { variableKey } from './keys.js';
 
 /** What a name stands for, across files. */
 export type Symbol =
@@ -98,7 +99,7 @@ export class Program {
   }
 
   interfaceFact(file: string, name: string): InterfaceFact | undefined {
-    return this.facts(file).interfaces.find((candidate) => candidate.name === name);
+    return groupInterfaces(this.facts(file)).get(name)?.[0];
   }
 
   /** What a dotted name means at the top level of a file; null for a global or an unknown name. */
@@ -360,6 +361,9 @@ export class Program {
   }
 }
 
+/** Generated files declare thousands. */
+const groupInterfaces = oncePerObject(({ interfaces }: FileFacts) => groupBy(interfaces, ({ name }) => name));
+
 /** `aws-sdk:SNS` → the export of that name. */
 function externalSymbol(name: string): Symbol {
   const colon = name.lastIndexOf(':');
@@ -370,5 +374,5 @@ function externalSymbol(name: string): Symbol {
 export function symbolKey(symbol: Symbol): string {
   if (symbol.kind === 'external') return `${symbol.module}:${symbol.name}`;
   if (symbol.kind === 'namespace') return `${symbol.file}#*`;
-  return 'id' in symbol ? `${symbol.file}#${symbol.kind}${symbol.id}` : `${symbol.file}#${symbol.name}`;
+  return 'id' in symbol ? `${symbol.file}#${symbol.kind}${symbol.id}` : variableKey(symbol.file, symbol.name);
 }

@@ -1,3 +1,4 @@
+import { oncePerText } from '../../core/memo.js';
 import type { CallFact, Expression, PropertyFact } from '../../ir/facts.js';
 import { comparedIn } from './sql-statements.js';
 import { isPayload, snake, type Statement } from './statement.js';
@@ -132,9 +133,12 @@ interface Reading {
   payload: Expression | null;
 }
 
+const isVerb = oncePerText((name) => Object.values(VERBS).some((pattern) => pattern.test(name)));
+
 /** The last word counts: `select(…).from(…)`, but `getRepository(X).delete(…)`. */
 function verbOf(links: readonly Link[]): Statement['verb'] | null {
-  const verbs = (Object.keys(VERBS) as Statement['verb'][]).flatMap((verb) =>
+  const candidates = links.some(({ name }) => isVerb(name)) ? (Object.keys(VERBS) as Statement['verb'][]) : [];
+  const verbs = candidates.flatMap((verb) =>
     links.flatMap(({ name }, index) => (VERBS[verb].test(name) ? [{ verb, index }] : [])),
   );
   const said =
