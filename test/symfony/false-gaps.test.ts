@@ -96,3 +96,10 @@ it.each([
   const { changes } = await open({ name, outcome: '', body }, 'dual-publish').rewrite('Subject.run', 'dual-publish');
   expect(changes.find(({ file }) => file.endsWith('Subject.php'))?.after?.includes('&$')).toBe(needsReference);
 });
+
+it("does not take a helper's scope for a transaction around its caller", async () => {
+  const helper = `function save() { ${INSERT} $this->bus->dispatch(new OrderPlaced(1)); }`;
+  const shop = open({ body: `${SEND} ${HTTP} $this->save();`, members: helper }, 'dual-publish');
+  expect((await shop.rewrite('Subject.save', 'dual-publish')).protection).toBe('all-writes');
+  expect((await shop.rewrite('Subject.run', 'dual-publish')).protection).toBe('gap');
+});

@@ -52,6 +52,11 @@ export function hasOuterTransaction(
     // Whether a write's transaction, at `site`, was opened before the handler started and not on the way to the write.
     const isOuter = (write: Write, site: TransactionSite | null): boolean => {
       if (site === null || isInBody(site)) return false;
+      // The scope of a helper that has been rewritten.
+      const wrapsCall = [...write.path, write].some(
+        ({ span }) => isWithin(span, site.span) && !isSameSpan(span, site.span),
+      );
+      if (wrapsCall && !body.some((each) => isWithin(each, site.span))) return false;
       const isOnTheWay = [...write.path, write].some(({ span }) => isSameSpan(span, site.span));
       if (site.style !== 'ambient') return write.order !== 'committed' && !isOnTheWay && !isBelow(site);
       if (isAroundPublish(site)) return true;
