@@ -127,7 +127,16 @@ describe('below the floor', () => {
     const { rewrite } = (await run('scan')).findings[0];
     const setUp = await run(`${migrate} --write`);
     expect([rewrite.possible, setUp.outcome, setUp.reasons.length]).toEqual([false, 'refused', 1]);
-    for (const each of [rewrite, setUp]) expect(messages(each)).toContain(upgrade);
+    expect(messages(setUp)).toContain(upgrade);
+    expect(rewrite.reasons).toEqual(setUp.reasons);
+  });
+
+  test('scan names only the upgrades, and no edit of the handler', async () => {
+    const files = { 'src/lend.js': `${handler}\nconst dualPublish = 1, withOutbox = 2;\n` };
+    const reasonsOn = async (image: string) =>
+      (await open({}, { ...files, Dockerfile: `FROM ${image}\nCOPY . .\n` }).run('scan')).findings[0].rewrite.reasons;
+    expect(await reasonsOn('node:20')).toMatchObject([{ code: 'name-taken' }]);
+    expect(await reasonsOn('node:10')).toMatchObject([{ message: expect.stringContaining('Node 12.17') }]);
   });
 
   test('an old Bluebird that no ORM runs on is no obstacle', async () => {

@@ -16,6 +16,7 @@ import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 import type { Protections, Reason } from '../../core/outcome.js';
 import type { RewriteInput } from '../../rewrite/engine/context.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
+import { findOldLibraries } from '../../scaffold/node/floor.js';
 import { planEntry } from '../../scaffold/node/entry.js';
 import { tableExports, hasTableCode, missingTableCode } from '../../scaffold/node/table-code.js';
 import { outboxLanguage, extensionOf } from '../../scaffold/common/language.js';
@@ -112,7 +113,9 @@ export async function createPreview(
     const key = isShared ? keyOf(finding) : finding.id;
     const { protections, ...found } = getOrMake(known, key, () => previewOf(finding));
     const protection = found.protection === undefined ? undefined : protections?.[finding.id];
-    return protection === undefined ? found : { ...found, protection };
+    // A helper's message in the same scope is no finding of this handler, but lowers what its patch states.
+    const isLowered = found.protection === 'last-write' && !Object.values(protections ?? {}).includes('last-write');
+    return protection === undefined || isLowered ? found : { ...found, protection };
   };
 }
 
@@ -215,15 +218,16 @@ async function expectSetUp(
     const ofSchema = plan?.refusals.filter(({ code }) => code !== 'file-exists') ?? [];
     return [
       ...findPlatformRefusals({ workspace, config }, service),
+      ...(hasCodeFor(service) ? findOldLibraries(workspace, service) : []),
       ...findTenantRefusals({ workspace, config }, service),
       ...ofSchema,
     ];
   });
 }
 
-/** No rewrite is possible while `migration` refuses the service. */
+/** While `migration` refuses the service, no edit of a handler would help, so its own reasons are left out. */
 function withRefusals(planned: Preview, refusals: readonly Reason[]): Preview {
-  return refusals.length === 0 ? planned : { possible: false, reasons: [...planned.reasons, ...refusals], patch: '' };
+  return refusals.length === 0 ? planned : { possible: false, reasons: refusals, patch: '' };
 }
 
 interface WithCode {
