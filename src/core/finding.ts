@@ -273,7 +273,7 @@ export function bearsCopies({ inbox, idempotent }: Subscriber): boolean {
 export interface StoredEvent extends Place, JobNames {
   /** Message type; null if it is computed. */
   readonly type: string | null;
-  /** The functions from the entry point down to the call. */
+  /** The functions from the entry point down to the call. The first is in the service that needs the route. */
   readonly callers: readonly Span[];
 }
 

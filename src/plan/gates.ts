@@ -114,10 +114,10 @@ function withSubscribersOf(
   return [...new Set([...known, ...reached])];
 }
 
-function routes({ service, findings }: HandlerState, facts: ProjectFacts): readonly Gate[] {
-  const own = (serviceFacts(facts, service)?.missingRoutes ?? []).filter(({ callers }) =>
-    callers.some((caller) => findings.some(({ handler }) => isWithin(caller, handler.span))),
-  );
+function routes({ findings }: HandlerState, facts: ProjectFacts): readonly Gate[] {
+  const own = facts.services
+    .flatMap(({ missingRoutes }) => missingRoutes)
+    .filter(({ callers }) => callers.some((caller) => findings.some(({ handler }) => isWithin(caller, handler.span))));
   const reasons = distinctRoutes(own).map(({ message }) => gateReason('missing-route', message));
   return reasons.length === 0 ? [] : [{ id: 'routes', title: 'a route for each stored type', reasons }];
 }

@@ -26,7 +26,7 @@ import { atDepths, depthsOf, isCallersWrite, meetingDepth } from './depths.js';
 import { whereWritten } from './kept-callbacks.js';
 import type { IsObserved } from './observers.js';
 import { oneOfEach, type Way } from './one-of-several.js';
-import { hasStoredCall, splitPairs, writesApart } from './publisher-writes.js';
+import { hasScope, hasStoredCall, splitPairs, writesApart } from './publisher-writes.js';
 import type { IsShortcut } from './shortcuts.js';
 import { isBehindLookup, isIncidental, isOfUnitOfWork } from './units-of-work.js';
 import { witnessOf, type Source } from './witness.js';
@@ -101,12 +101,14 @@ export function findingGroups(
           const innermost = depths[0] as number;
           // The nearest caller that writes: the functions between it and the helper are wrappers.
           const depth = met.pairs.map(meetingDepth).reduce((a, b) => (b < innermost ? Math.max(a, b) : a), -1);
+          // Outside a scope, a stored call is an ordinary one.
+          const storesCall = ({ publish: { stack } }: Pair): boolean =>
+            hasStoredCall(stack.slice(depth, innermost), scopeCalls) && hasScope(handlerOf(depth), scopeCalls);
           const own = met.pairs.filter(
             (pair) =>
               meetingDepth(pair) === depth &&
               isCallersWrite(pair, innermost) &&
-              (isAboutWrite(pair, depth, innermost) ||
-                hasStoredCall(pair.publish.stack.slice(depth, innermost), scopeCalls)),
+              (isAboutWrite(pair, depth, innermost) || storesCall(pair)),
           );
           if (own.length > 0 && !depths.includes(depth) && !isWithin(handlerOf(innermost), handlerOf(depth)))
             callers.add(add({ depth, pairs: own }));

@@ -50,7 +50,7 @@ function isLogRow(pair: Pair): boolean {
 }
 
 /** A publisher that has been rewritten stays a handler. A decorator ends where its method does. */
-function hasScope(fn: Span, { scopes }: ScopeCalls): boolean {
+export function hasScope(fn: Span, { scopes }: ScopeCalls): boolean {
   return [...scopes.values()].some(({ span }) => isWithin(span, fn) || (span.file === fn.file && span.end === fn.end));
 }
 

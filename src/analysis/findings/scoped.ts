@@ -51,7 +51,10 @@ export function applyScopes(
     const statedProtection = findStatedFor(publish, scope) ?? scope.protection;
     const staged = { ...finding, ...partial, ...(statedProtection !== undefined && { statedProtection }) };
     const place = { file: scope.span.file, line: scope.line };
-    stored.push(...scope.events.map(({ type }) => ({ ...place, type, callers: [handler.span] })));
+    // The routes are in the service whose scope lists them, which may be that of a helper in a shared package.
+    const listing = [...calls.scopes.values()].find(({ events }) => events === scope.events) ?? scope;
+    const callers = listing.span.file === handler.file ? [handler.span] : [listing.span, handler.span];
+    stored.push(...scope.events.map(({ type }) => ({ ...place, type, callers })));
     if (scope.stage === 'outbox-only' && !canLoseEvent(protection)) {
       const { span, file, line } = publish.path[0] ?? publish;
       const own = scope.events.find(({ type }) => type === publish.destination) ?? scope.events[0];
