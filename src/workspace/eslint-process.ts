@@ -87,17 +87,20 @@ async function fixNewLines(file: string, before: string, after: string): Promise
   );
   const identify = (text: string, { ruleId, line }: Problem): string =>
     `${ruleId} ${text.split('\n')[line - 1]?.trim()}`;
-  const earlier = before === '' ? [] : await findProblems(before, file);
-  const known = new Set(earlier.map((problem) => identify(before, problem)));
+  const findKnown = async (): Promise<readonly string[]> =>
+    before === '' ? [] : (await findProblems(before, file)).map((problem) => identify(before, problem));
+  let knownBefore: readonly string[] | undefined;
   let text = after;
   for (let pass = 0; pass < MAX_PASSES; pass += 1) {
     const linted = text;
     const problems = await findProblems(linted, file);
     const unparsed = problems.find(({ fatal }) => fatal === true);
     if (unparsed !== undefined) throw new Error(unparsed.message);
+    if (problems.every(({ fix }) => fix === undefined)) return text;
+    const known = (knownBefore ??= await findKnown());
     // A problem without a rule is an unused directive, which may be that of a rule that is turned off here.
     const fixes = problems
-      .filter((problem) => problem.ruleId !== null && !known.has(identify(linted, problem)))
+      .filter((problem) => problem.ruleId !== null && !known.includes(identify(linted, problem)))
       .flatMap(({ fix }) => fix ?? [])
       .sort((a, b) => b.range[0] - a.range[0]);
     let limit = Infinity;
