@@ -6,7 +6,7 @@ import type { Analyser } from '../generate/project.js';
 
 type Context = Pick<CommandContext, 'workspace' | 'config' | 'out'>;
 
-/** Loads the analyser and analyses the project. A slow analysis shows its progress on a terminal. */
+/** Loads the analyser and analyses the project. A slow analysis shows its progress. */
 export async function analyseProject(context: Context, options: Pick<AnalyseOptions, 'paths'> = {}): Promise<Analysis> {
   const { analyse } = await import('../analysis/analyse.js');
   const { analyseState } = await import('../analysis/recent.js');

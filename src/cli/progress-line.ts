@@ -21,7 +21,7 @@ const labels: Readonly<Record<Phase, string>> = {
   types: 'Checking types',
 };
 
-/** Returns a listener that shows slow work on a terminal, after `prefix`. Any output removes the line, as does `out.progress(null)`. */
+/** Returns a listener that shows slow work after `prefix`. Any output removes the line, as does `out.progress(null)`. */
 export function progressPrinter(
   { workspace, config, out }: Pick<CommandContext, 'workspace' | 'config' | 'out'>,
   prefix = '',

@@ -10,7 +10,7 @@ export interface Ui {
   note(text: string): void;
   /** An error, followed by a line end. */
   error(text: string): void;
-  /** One line that is replaced by the next one; shown on a terminal only. Null takes it away. */
+  /** One line that is replaced by the next one. Null takes it away. A log gets one now and then. */
   progress(text: string | null): void;
   /** Whether a person can be asked: standard input and output are both terminals. */
   readonly isTerminal: boolean;
@@ -34,10 +34,13 @@ const ownSequence = /(\x1b\[(?:[1-4]|2[2-4]|3\d|9\d)m|\x1b\]8;;(?:file:[!-~]*)?\
 /** There is one terminal, so an error or the wizard's next command also removes the line. */
 let hasProgress = false;
 
+/** The CPU time between two lines of progress in a log, in microseconds. A short command prints none, however busy the machine is. */
+const LOG_INTERVAL = 10_000_000;
+
 export function createUi({ quiet = false, color }: UiOptions = {}): Ui {
   const { env, stdout, stderr } = process;
   const usesColor = color !== false && wantsColor(env, stdout.isTTY);
-  const showsProgress = !quiet && stderr.isTTY && env['TERM'] !== 'dumb' && !env['CI'];
+  const canRedraw = stderr.isTTY && env['TERM'] !== 'dumb' && !env['CI'];
   const hasLinks = stdout.isTTY && knowsLinks(env);
   /** Names and code in a report come from files that anyone may have written. */
   const harmless = (text: string): string =>
@@ -50,6 +53,13 @@ export function createUi({ quiet = false, color }: UiOptions = {}): Ui {
   const clearProgress = (): void => {
     if (hasProgress) stderr.write('\r\x1b[2K');
     hasProgress = false;
+  };
+  let loggedAt = process.cpuUsage().user;
+  const logProgress = (text: string): void => {
+    const now = process.cpuUsage().user;
+    if (now - loggedAt < LOG_INTERVAL) return;
+    loggedAt = now;
+    stderr.write(harmless(`${text}\n`));
   };
   const { filter = (text) => text } = getEmbedding();
   return {
@@ -69,7 +79,8 @@ export function createUi({ quiet = false, color }: UiOptions = {}): Ui {
     },
     progress(text) {
       clearProgress();
-      if (text === null || !showsProgress) return;
+      if (text === null || quiet) return;
+      if (!canRedraw) return logProgress(text);
       stderr.write(text.slice(0, Math.max(10, (stderr.columns || 80) - 1)));
       hasProgress = true;
     },

@@ -1,4 +1,4 @@
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 import { orderProject } from './project.js';
@@ -41,9 +41,19 @@ test('the line changes at most ten times a second', async () => {
 test.each([
   ['in the first two seconds', { from: 1_999, step: 0 }, []],
   ['with --quiet', {}, ['--quiet']],
-  ['without a terminal', { isTerminal: false }, []],
+  ['in the log of a short command', { isTerminal: false }, []],
 ])('there is no progress %s', async (_, options, args) => {
   expect(await scan(options, ...args)).toMatchObject({ code: 1, stderr: '' });
+});
+
+test('a log gets a plain line for every ten seconds of work', async () => {
+  const lines = (await scan({})).stderr.split(ERASE).length - 1;
+  let user = 0;
+  vi.spyOn(process, 'cpuUsage').mockImplementation(() => ({ user: (user += 5_000_000), system: 0 }));
+  const { stderr } = await scan({ isTerminal: false });
+  expect(stderr.match(/^[A-Z].* \d+ of \d+.*\n/gm)).toHaveLength(Math.floor(lines / 2));
+  expect(stderr).not.toMatch(/[\r\x1b]/);
+  expect((await scan({ isTerminal: false }, '--quiet')).stderr).toBe('');
 });
 
 test('every other command that analyses or plans shows progress, and erases it', async () => {
@@ -59,7 +69,7 @@ test('every other command that analyses or plans shows progress, and erases it',
     ['--format json', 'Planning rewrites 1 of 1'],
     ['explain OrderService.place', 'Planning and checking'],
     ['inbox --all', 'Parsing files'],
-    ['rewrite --all', 'OrderService.place (1 of 1): '],
+    ['rewrite --all', 'OrderService.place (1 of 1)'],
     ['rewrite OrderService.place --to dual-publish --write', 'OrderService.place: '],
     ['relay', 'Parsing files'],
     ['rewrite Nobody.place --undo', 'checking the undo'],
