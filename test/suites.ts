@@ -3,9 +3,9 @@ import picomatch from 'picomatch';
 
 /** These run many commands, other programs or large scans, so `npm test` leaves them to the service tests. */
 export const endToEnd = [
-  'test/{guest,oracle,release,update,wizard}/*.test.ts',
+  'test/{ecosystem,guest,oracle,release,update,wizard}/*.test.ts',
   'test/cli/{bin,encodings,first-commit,floor,gates,hostile-names,join,later-edits,linked,plan,pool-choice}.test.ts',
-  'test/cli/{proofs,pull-requests,rewrite-projects,symfony-code}.test.ts',
+  'test/cli/{all-at-once,proofs,pull-requests,rewrite-projects,symfony-code}.test.ts',
   'test/codemods/{command,explicit-flow,readable-diffs,risks,small-diffs,standalone,undo}.test.ts',
   'test/codemods/{hidden-effects,inbox-kind,owner-review,publish-side,scope}.test.ts',
   'test/database/{schema-check,shared-library,shared-runtime,status}.test.ts',

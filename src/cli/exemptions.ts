@@ -83,6 +83,31 @@ async function addExemptions(project: Project, given: readonly Change[]): Promis
   return [...changes, ...(await formatNewChanges(workspace, await formatChanges(workspace, settings)))];
 }
 
+/** Returns the changes that take deleted files out of .prettierignore and of our override in biome.json. */
+export async function dropExemptions(project: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
+  const workspace = readingOnce(project);
+  const deleted = changes.filter(({ after }) => after === null).map(({ file }) => file);
+  const ofPrettier = bySettings(deleted, (each) => listPrettierIgnores(workspace, each)).map(([file, gone]) => {
+    const before = workspace.read(file);
+    const rest = (before ?? '').replace(/.+(?:\r?\n|$)/g, (line) => (gone.includes(line.trim()) ? '' : line));
+    return { file, before, after: rest === '' && before !== '' ? null : rest };
+  });
+  const ofBiome = bySettings(deleted, (each) => [findBiomeConfig(workspace, each) ?? []].flat()).map(([file, gone]) => {
+    const before = workspace.read(file) ?? '';
+    const after = ['include', 'includes'].reduce((text, key) => {
+      const { index, present } = findOwnOverride(parseLooseJson(text), key);
+      const rest = present.filter((each) => !gone.includes(each));
+      return rest.length === present.length ? text : editJson(text, ['overrides', index, key], rest);
+    }, before);
+    return { file, before, after };
+  });
+  const { formatChanges } = await import('../editing/format.js');
+  return formatChanges(
+    workspace,
+    [...ofPrettier, ...ofBiome].filter(({ before, after }) => before !== after),
+  );
+}
+
 /** Only a set-up edits the settings of knip and ESLint, so an entry that the team removes stays away. */
 async function withLintIgnores(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
   if (!changes.some(({ file, before }) => before === null && isSettingsFile(file))) return changes;
@@ -105,10 +130,12 @@ function bySettings(paths: readonly string[], settingsOf: (each: string) => read
 }
 
 /** Prettier reads the ignore file of the folder in which it runs. */
+function listPrettierIgnores(workspace: Workspace, file: string): readonly string[] {
+  return prettierFolders(workspace, file).map((folder) => joinPath(folder, '.prettierignore'));
+}
+
 function prettierIgnores(workspace: Workspace, paths: readonly string[]): readonly Change[] {
-  const filesOf = (each: string): readonly string[] =>
-    prettierFolders(workspace, each).map((folder) => joinPath(folder, '.prettierignore'));
-  return bySettings(paths, filesOf).flatMap(([file, wanted]) => {
+  return bySettings(paths, (each) => listPrettierIgnores(workspace, each)).flatMap(([file, wanted]) => {
     const before = workspace.read(file);
     const lines = (before ?? '').split('\n').map((line) => line.trim().replace(/^\/|\/$/g, ''));
     const missing = wanted.filter(
@@ -123,6 +150,16 @@ function prettierIgnores(workspace: Workspace, paths: readonly string[]): readon
 }
 
 /** One override, recognised by its first path, holds all of them. */
+function findOwnOverride(
+  config: unknown,
+  key: string,
+): { readonly index: number; readonly present: readonly string[] } {
+  const { overrides } = toObject(config);
+  const lists = (Array.isArray(overrides) ? overrides : []).map((each) => toStrings(toObject(each)[key]));
+  const index = lists.findIndex(([first]) => first === 'outboxify.json');
+  return { index, present: lists[index] ?? [] };
+}
+
 function biomeOverrides(
   workspace: Workspace,
   paths: readonly string[],
@@ -137,9 +174,7 @@ function biomeOverrides(
     const isFirstMajor = version === null ? before.includes('/schemas/1.') : version[0] < 2;
     const key = isFirstMajor ? 'include' : 'includes';
     const { overrides } = toObject(config);
-    const lists = (Array.isArray(overrides) ? overrides : []).map((each) => toStrings(toObject(each)[key]));
-    const index = lists.findIndex(([first]) => first === 'outboxify.json');
-    const present = lists[index] ?? [];
+    const { index, present } = findOwnOverride(config, key);
     const globs = wanted.map((each) => (isFolder(joinPath(folder, each)) ? `${each}/**` : each));
     const list = [...new Set(['outboxify.json', ...present, ...globs])];
     if (list.length === present.length) return [];

@@ -417,9 +417,9 @@ function change(command: Command): Command {
     .option('--write', 'write the files; without it, print the patch')
     .option(
       '--all',
-      'make every change that is ready, each on its own branch; without --branch or --pr, only list them',
+      'list every change that is ready; --write makes them all, and --branch or --pr one branch for each',
     )
-    .option('--max <n>', 'with --all: make at most this many branches', toCount)
+    .option('--max <n>', 'with --all: make at most this many changes', toCount)
     .option('--service <name>', 'with --all: only this service')
     .option('--undo', 'revert the rewrite, using its record in .outboxify/undo');
 }

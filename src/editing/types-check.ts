@@ -45,11 +45,19 @@ export interface TypesCheck {
 /**
  * Type errors that the changed files have after and had not before, each under the tsconfig that is nearest to it. Null when types
  * can't be had: no tsconfig, or the project's dependencies are not installed. The files on disk are not touched.
+ * `unwritten` are all changes that the disk does not have, if there are more than those to check.
  */
-export function checkTypes(workspace: Workspace, changes: readonly Change[], serviceRoot: string): TypesCheck | null {
-  const files = changes.filter(({ file }) => /\.[cm]?tsx?$/.test(file));
+export function checkTypes(
+  workspace: Workspace,
+  changes: readonly Change[],
+  serviceRoot: string,
+  unwritten = changes,
+): TypesCheck | null {
+  const isTyped = ({ file }: Change): boolean => /\.[cm]?tsx?$/.test(file);
+  const inMemory = [...(workspace.overlaid ?? [])].map(([file, text]) => ({ file, before: text, after: text }));
+  const files = [...inMemory, ...unwritten].filter(isTyped);
   const tsconfigs = new Map<string, Change[]>();
-  for (const change of files) {
+  for (const change of changes.filter(isTyped)) {
     const tsconfig = findTsconfig(workspace, change.file) ?? findTsconfig(workspace, `${serviceRoot}/x.ts`);
     if (tsconfig !== null) tsconfigs.set(tsconfig, [...(tsconfigs.get(tsconfig) ?? []), change]);
   }

@@ -23,10 +23,10 @@ import { contextFor, type RewriteInput, type RewriteWishes } from './engine/cont
 import { INTERNAL_ERROR, toRefusal } from './engine/internal-error.js';
 import { noteGuesses } from './engine/guesses.js';
 import { isPhp } from './engine/languages.js';
-import { changed, toChanges, type Promised } from './engine/verification.js';
+import { changed, toChanges, type Promised, type UnverifiedRewrite } from './engine/verification.js';
 import { PLAIN_TRANSACTION } from './php/planner.js';
 import { breakLongLines as breakLongPhpLines } from './php/shared/source/long-lines.js';
-import { verifyPhp } from './php/verify.js';
+import { checkPhpTexts, verifyPhp } from './php/verify.js';
 import { findingsOfHandler, planInbox, planRewrite } from './planner.js';
 import { dualPublishScope } from './typescript/dual-publish-scope.js';
 import { GAINS_ID } from './typescript/shared/edits/finish.js';
@@ -34,7 +34,7 @@ import { breakLongLines } from './typescript/shared/edits/long-lines.js';
 import { explainOptions } from './typescript/shared/edits/option-comments.js';
 import { hasTests, noteExactAssertions } from './typescript/shared/project-tests/publish-tests.js';
 import { withLessRecovery } from './typescript/shared/recovery/plan-recovery.js';
-import { verifyTypescript } from './typescript/verify.js';
+import { checkScriptTexts, verifyTypescript } from './typescript/verify.js';
 
 /** A rewrite that is verified, or the reasons why there is none. */
 export interface Prepared {
@@ -53,6 +53,8 @@ export interface Prepared {
   readonly followUps: readonly Note[];
   /** Set if the rewrite was planned and then refused, which no preview can tell. */
   readonly failedVerification?: true;
+  /** Set with `defersVerification`: the changes must not be written until a batch has verified this. */
+  readonly unverified?: UnverifiedRewrite | undefined;
   /** Whether types could be checked. */
   readonly typesChecked: boolean;
 }
@@ -232,11 +234,11 @@ async function formatAndVerify(input: RewriteInput, task: RewriteTask): Promise<
   const formatted = isOfPhp
     ? plain.map((change) => breakLongPhpLines(change, { isPhp8: codemod !== PLAIN_TRANSACTION }))
     : await format(input.workspace, plain);
-  const linted = await lintChanges(input.workspace, formatted);
-  const first = await checkChanges(input, task, linted);
+  const linted = input.defersVerification === true ? formatted : await lintChanges(input.workspace, formatted);
+  const first = checkChanges(input, task, linted);
   // A fix of ESLint can break what compiled, and must not cost the rewrite.
   const isRetried = first.reasons.length > 0 && linted !== formatted;
-  const { changes, reasons, typesChecked } = isRetried ? await checkChanges(input, task, formatted) : first;
+  const { changes, reasons, typesChecked, unverified } = isRetried ? checkChanges(input, task, formatted) : first;
   if (isRetried)
     warnOfStyleTool(
       input.workspace,
@@ -254,21 +256,27 @@ async function formatAndVerify(input: RewriteInput, task: RewriteTask): Promise<
     protection: result.protection,
     protections: result.protections,
     followUps: [...result.followUps.map(toNote), ...noteUnresolvedRoute(result.unresolvedRouteIn), ...styleNotes],
+    unverified,
     typesChecked,
   };
 }
 
-async function checkChanges(
-  { workspace, config, analysis: before, onProgress, verifyJointly }: RewriteInput,
+function checkChanges(
+  { workspace, config, analysis: before, onProgress, defersVerification = false }: RewriteInput,
   task: RewriteTask,
   changes: readonly Change[],
-): Promise<Pick<Prepared, 'changes' | 'reasons' | 'typesChecked'>> {
+): Pick<Prepared, 'changes' | 'reasons' | 'typesChecked' | 'unverified'> {
   const { promised, service, subject } = task;
+  if (defersVerification) {
+    const { problems, typesChecked } = (isPhp(subject.file) ? checkPhpTexts : checkScriptTexts)(changes, promised);
+    const isSettledIn = (analysis: Analysis, result: Workspace): boolean =>
+      checkIdempotence(task.replan(analysis, result)).length === 0;
+    return { changes, reasons: problems, typesChecked, unverified: { subject, promised, changes, isSettledIn } };
+  }
   const input = { workspace, config, before, changes, serviceRoot: service.root, promised, onProgress };
-  const joint = await verifyJointly?.(input);
-  const { problems, analysis, typesChecked } = joint ?? (isPhp(subject.file) ? verifyPhp : verifyTypescript)(input);
+  const { problems, analysis, typesChecked } = (isPhp(subject.file) ? verifyPhp : verifyTypescript)(input);
   if (problems.length > 0 || analysis === null) return { changes, reasons: problems, typesChecked };
-  const reasons = checkIdempotence(task.replan(analysis, joint?.workspace ?? changed(workspace, changes)));
+  const reasons = checkIdempotence(task.replan(analysis, changed(workspace, changes)));
   return { changes, reasons, typesChecked };
 }
 

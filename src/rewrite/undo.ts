@@ -40,7 +40,9 @@ const MAX_IMPORTERS = 60;
  * differs only in the undone handler or subscriber.
  */
 export function verifyUndo(workspace: Workspace, config: Config, plan: UndoPlan): UndoVerification {
-  if (isPhp(plan.record.file)) return verifyPhpUndo(workspace, config, plan);
+  const records = [plan.record, ...(plan.further ?? [])];
+  const ofPhp = records.some(({ file }) => isPhp(file)) ? verifyPhpUndo(workspace, config, plan) : null;
+  if (ofPhp !== null && (ofPhp.reasons.length > 0 || records.every(({ file }) => isPhp(file)))) return ofPhp;
   const { changes } = plan;
   const after = changed(workspace, changes);
   for (const { file, after: text } of changes) {
@@ -72,8 +74,8 @@ export function verifyUndo(workspace: Workspace, config: Config, plan: UndoPlan)
     );
   const differs = compareUndo(
     { before: analyseState('current', workspace, config), after: analyseState('proposed', after, config) },
-    plan.record,
-    'stay',
+    records,
+    ofPhp === null ? 'stay' : 'follow',
   );
   if (differs !== null) return toFailure(workspace, 'scan-differs', differs, findOverlappingRewrites(workspace, plan));
   return { reasons: [], typesChecked: types !== null };
@@ -142,11 +144,12 @@ function findLastRewrites(workspace: Workspace, records: readonly UndoRecord[]):
 }
 
 /** The other recorded rewrites that changed a file which this one changed. */
-function findOverlappingRewrites(workspace: Workspace, { record: undone, changes }: UndoPlan): readonly UndoRecord[] {
+function findOverlappingRewrites(workspace: Workspace, { changes }: UndoPlan): readonly UndoRecord[] {
   const files = new Set(changes.map(({ file }) => file));
+  const gone = new Set(changes.filter(({ after }) => after === null).map(({ file }) => file));
   return undoRecords(workspace).filter(
     (record) =>
-      record.path !== undone.path && record.stage !== keptStage && record.files.some(({ file }) => files.has(file)),
+      !gone.has(record.path) && record.stage !== keptStage && record.files.some(({ file }) => files.has(file)),
   );
 }
 

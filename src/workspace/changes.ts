@@ -11,6 +11,11 @@ export function chain(first: readonly Change[], second: readonly Change[]): read
   return [...byFile.values()];
 }
 
+/** Like `chain`, for any number of steps. */
+export function chainAll(steps: readonly (readonly Change[])[]): readonly Change[] {
+  return chain([], steps.flat());
+}
+
 export function withChanges(workspace: Workspace, changes: readonly Change[]): Workspace {
   return overlay(workspace, new Map(changes.map(({ file, after }) => [file, after])));
 }

@@ -29,6 +29,8 @@ export interface Workspace {
   readonly surroundings: Surroundings | null;
   /** Files that were asked for and could not be read as text. */
   skipped(): readonly SkippedFile[];
+  /** The texts that an overlay has in place of those on disk. Null: the file is deleted. */
+  readonly overlaid?: ReadonlyMap<string, string | null>;
   /** The facts of each file, the interpreter's results, the last scan's report and verdicts, and failed rewrites. Undefined: nothing is cached. */
   readonly caches?: {
     readonly facts: Cache;
@@ -73,6 +75,7 @@ export function overlay(workspace: Workspace, changes: ReadonlyMap<string, strin
     links: () => workspace.links(),
     surroundings: workspace.surroundings,
     skipped: () => workspace.skipped(),
+    overlaid: workspace.overlaid === undefined ? changes : new Map([...workspace.overlaid, ...changes]),
     caches: workspace.caches && toOverlayCaches(workspace.caches),
   };
 }
@@ -81,14 +84,14 @@ export function overlay(workspace: Workspace, changes: ReadonlyMap<string, strin
 export function withReadOnlyCaches({ caches, ...workspace }: Workspace): Workspace {
   return {
     ...workspace,
-    caches: caches && toOverlayCaches({ ...caches, proposed: undefined, phpProposed: undefined }),
+    caches: caches && toOverlayCaches({ ...caches, proposed: undefined, phpProposed: undefined, refusals: undefined }),
   };
 }
 
 type Caches = NonNullable<Workspace['caches']>;
 
 /** The next run finds the project with the change or without it, so the analyses of both are kept. */
-function toOverlayCaches({ facts, phpFacts, analysis, phpAnalysis, proposed, phpProposed }: Caches): Caches {
+function toOverlayCaches({ facts, phpFacts, analysis, phpAnalysis, proposed, phpProposed, refusals }: Caches): Caches {
   return {
     facts: readOnly(facts),
     phpFacts: phpFacts && readOnly(phpFacts),
@@ -96,6 +99,7 @@ function toOverlayCaches({ facts, phpFacts, analysis, phpAnalysis, proposed, php
     phpAnalysis: phpAnalysis && readOnly(phpAnalysis, phpProposed),
     proposed,
     phpProposed,
+    refusals,
   };
 }
 

@@ -25,6 +25,8 @@ describe('a service whose ESLint opposes the style of the templates', () => {
 
   it.each([
     'migration outbox --write',
+    'rewrite --all --write',
+    'rewrite --all --undo --write',
     'rewrite pack --to dual-publish --write',
     'migration inbox --write',
     'relay --inside --write',

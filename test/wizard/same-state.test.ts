@@ -102,14 +102,9 @@ test.each([
 ])('the preview of --all verifies the handlers of a %s service together', async (_, setUp) => {
   const cwd = await setUp();
   pretendSlowTerminal();
-  const preview = async (...flags: string[]) => {
-    const { stdout, stderr } = await outboxify(['rewrite', '--all', '--no-cache', ...flags], { cwd });
-    return { stdout, verifications: workIn(stderr).verifications };
-  };
-  const [together, alone] = [await preview(), await preview('--max', '99')];
-  expect(together.stdout).toBe(alone.stdout);
-  expect(together.verifications).toBe(1);
-  expect(alone.verifications).toBeGreaterThan(1);
+  const { stdout, stderr } = await outboxify(['rewrite', '--all', '--no-cache'], { cwd });
+  expect(stdout.match(/ ready /g).length).toBeGreaterThan(1);
+  expect(workIn(stderr).verifications).toBe(1);
 });
 
 test('a command that names only the next step plans no later one', async () => {

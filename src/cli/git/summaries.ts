@@ -172,9 +172,13 @@ export function cutOverSummary(
 export function undoSummary(
   { stage, name }: { readonly stage: string; readonly name: string },
   warnings: readonly string[] = [],
+  further: readonly { readonly stage: string; readonly name: string }[] = [],
 ): Description {
-  return summary(`outbox: undo ${stage} ${name}`, `undo-${stage}-${name}`, (quote) => [
-    `Restores ${quote(name)} as it was before its ${stage} rewrite.`,
+  const title = further.length === 0 ? `${stage} ${name}` : `${further.length + 1} rewrites`;
+  return summary(`outbox: undo ${title}`, `undo-${title.replace(' ', '-')}`, (quote) => [
+    ...[{ stage, name }, ...further].map(
+      (each) => `Restores ${quote(each.name)} as it was before its ${each.stage} rewrite.`,
+    ),
     ...warnings.map((text) => quoteMarkup(text, quote)),
     ...(stage === 'inbox'
       ? ['It no longer drops duplicates. Do not deploy this while a relay repeats its events.']

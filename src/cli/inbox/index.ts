@@ -40,6 +40,8 @@ export async function runInbox(given: InboxOptions): Promise<ExitCode> {
   assertSelection(options, name, { idempotent: options.idempotent });
   const context = await openContext(options);
   const answers = parseAnswers(options.answer);
+  if (options.undo === true && (name !== undefined || options.all === true))
+    return undoChange(context, options, name, [...integrationStages(context.workspace, 'inbox'), 'inbox']);
   if (options.all === true)
     return runAll(context, options, async (service) => {
       const { analysis, facts } = await readProject(context);
@@ -56,17 +58,16 @@ export async function runInbox(given: InboxOptions): Promise<ExitCode> {
         count(each.file);
         return previewInbox({ ...context, analysis }, each).possible;
       });
-      return [...withoutInbox(facts), ...movable].map((each) =>
+      const jobs = [...withoutInbox(facts), ...movable].map((each) =>
         subscriberJob({ context, analysis }, each, { options, answers }),
       );
+      return { analysis, jobs };
     });
   if (name === undefined)
     throw new UsageError("Missing required argument 'subscriber'.", {
       code: 'missing-argument',
       hint: "Name a subscriber as Class.method or file:line, or use '--all'.",
     });
-  if (options.undo === true)
-    return undoChange(context, options, name, [...integrationStages(context.workspace, 'inbox'), 'inbox']);
   if (options.idempotent?.trim() === '')
     throw new UsageError("'--idempotent' needs a reason.", {
       code: 'answer-invalid',
@@ -147,13 +148,17 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
       title !== null
         ? `inbox: ${title}${suffix}`
         : `inbox: ${subscriber.name}${suffix}${destination === null ? '' : ` (${destination})`}`,
-    async prepare(onProgress) {
+    async prepare(onProgress, defersVerification) {
       const match = (transaction: boolean | undefined): Promise<Match> =>
         matchAnswers(answers, options, (all) => {
           accepted = { ...accepted, ...all };
           const wishes = { answers: accepted, transaction, ...(idempotent === undefined ? {} : { idempotent }) };
           const advise = adviserOf(context, { commits: wantsCommit(options) });
-          return prepareInboxOnce({ workspace, config, analysis, onProgress, advise }, target, wishes);
+          return prepareInboxOnce(
+            { workspace, config, analysis, onProgress, advise, defersVerification },
+            target,
+            wishes,
+          );
         });
       const usual = await match(isTransaction);
       // A command that answers the questions of the transaction gets the transaction.

@@ -1,4 +1,4 @@
-import { textsOf, toSentence, type Note } from '../../core/note.js';
+import { listSubjects, textsOf, toSentence, type Note } from '../../core/note.js';
 import { groupBy } from '../../core/group.js';
 import { invocation } from '../../core/invocation.js';
 import type { Protection, Question, Reason, RiskList } from '../../core/outcome.js';
@@ -26,12 +26,12 @@ export interface Row {
   readonly questions?: readonly Question[];
   readonly risks?: RiskList | undefined;
   readonly notes?: readonly Note[];
-  /** Only for the table. */
   readonly protection?: Protection | undefined;
+  /** Set if it fares worse on top of the run's other changes than it would without them. */
+  readonly alone?: { readonly status: 'ready'; readonly protection?: Protection | undefined };
 }
 
 export function toRow(name: string, { outcome, notes, branch, stackedOn, url, protection }: Delivered): Row {
-  if (outcome.outcome === 'dry-run') return { name, status: 'ready', notes, protection };
   if (outcome.outcome !== 'refused')
     return { name, status: stackedOn === undefined ? 'made' : 'stacked', branch, stackedOn, url, notes, protection };
   const reasons = outcome.reasons.filter(({ code }) => code !== 'unanswered');
@@ -55,7 +55,7 @@ interface Results {
 
 export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Results): void {
   if (options.format === 'json') {
-    const results = rows.map((row) => ({ ...row, notes: row.notes?.map(toSentence), protection: undefined }));
+    const results = rows.map((row) => ({ ...row, notes: row.notes?.map(toSentence) }));
     out.print(JSON.stringify({ results, left }, null, 2));
     return;
   }
@@ -81,6 +81,8 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
       ([name, meaning]) =>
         `${name}: ${meaning}.${name === 'conditional' ? " 'outboxify status --db <url>' counts such runs." : ''}`,
     );
+  if (rows.some(({ alone }) => alone !== undefined))
+    legend.push('alone: its result without the other changes of this list, which edit code that it runs.');
   if (legend.length > 0) out.print(`\n${legend.join('\n')}`);
   for (const line of remarkLines(remarks)) out.print(line);
   for (const { name, notes = [] } of rows)
@@ -89,11 +91,29 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
   // Each commit holds what changes in behaviour; these concern the person at the terminal.
   const notes = rows.flatMap((row) => row.notes ?? []);
   if (wantsCommit(options)) for (const text of new Set(textsOf(notes, 'unchecked', 'unsaved'))) out.note(text);
+  const isInWorkTree = options.write === true && !wantsCommit(options);
+  if (isInWorkTree) for (const line of listSharedNotes(rows)) out.note(line);
   if (notes.some(({ kind }) => kind === 'next'))
     out.note(`Next, on each branch: ${invocation} prove -- <your test command>`);
   if (left > 0) out.note(`${left} more to go. Run the command again to continue.`);
-  if (!wantsCommit(options) && rows.some(({ status }) => status !== 'refused'))
-    out.note("Nothing was written. Add '--branch' for one branch each, or '--pr' for one pull request each.");
+  if (!wantsCommit(options) && !isInWorkTree && rows.some(({ status }) => status !== 'refused'))
+    out.note(
+      "Nothing was written. Add '--branch' for one branch each, '--pr' for one pull request each, or '--write' for all at once.",
+    );
+}
+
+/** Without a commit message, the terminal has to say what changes and what is left to do. Each note stands once. */
+function listSharedNotes(rows: readonly Row[]): readonly string[] {
+  const kinds = ['change', 'outage', 'default', 'body-id', 'unrecovered', 'deploy', 'task', 'unchecked'] as const;
+  const entries = kinds.flatMap((kind) =>
+    rows.flatMap(({ name, label, notes = [] }) =>
+      textsOf(notes, kind).map((text) => ({ name: oneLine(label ?? name), text })),
+    ),
+  );
+  const lines = [...groupBy(entries, ({ text }) => text)].map(
+    ([text, own]) => `${listSubjects(own.map(({ name }) => name))}: ${text}`,
+  );
+  return lines.length === 0 ? [] : ['', ...lines, 'The line numbers here are from before each change.'];
 }
 
 function details(row: Row, remarks: readonly Remark[]): string {
@@ -104,6 +124,7 @@ function details(row: Row, remarks: readonly Remark[]): string {
   );
   const parts = [
     row.protection,
+    row.alone && `alone: ${row.alone.protection ?? row.alone.status}`,
     branch,
     stackedOn === undefined ? undefined : `on top of ${stackedOn}`,
     url,

@@ -1,8 +1,15 @@
-import { note } from '../../core/note.js';
+import { note, type Note } from '../../core/note.js';
+import { weakestOf } from '../../core/protection.js';
 import { keepingAnalyses } from '../../analysis/recent.js';
-import { CancelledError, UsageError } from '../../core/errors.js';
+import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import { JointVerification } from '../../rewrite/joint-verification.js';
+import type { Analysis } from '../../analysis/analysis.js';
+import { takeStyleWarnings } from '../../workspace/style-warnings.js';
+import { recordSupportFiles } from '../../generate/update/support-files.js';
+import { recordUndo } from '../../rewrite/engine/undo-records.js';
+import { chainAll } from '../../workspace/changes.js';
+import { diskSink, dryRunSink } from '../../workspace/sink.js';
+import { withExemptions } from '../exemptions.js';
 import { isPushed, rememberCheckout } from '../../workspace/branches.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
@@ -12,10 +19,11 @@ import { assertCanSave } from '../git/save.js';
 import type { ChangeOptions } from '../options.js';
 import { serviceNamed } from '../service.js';
 import { printRows, toRow, type Row } from './all-table.js';
-import { describeUnusedByAll } from './answers.js';
-import { draftOf } from './draft.js';
+import { describeUnusedByAll, keepAnswers } from './answers.js';
+import { listNotes, refusalOf } from './draft.js';
 import type { Job } from './job.js';
-import { branchInFlight, branchOff, saveDraft, tableBranches, withInterrupt } from './stack.js';
+import { prepareSeries, type JobResult } from './series.js';
+import { branchInFlight, branchOff, checkForInterrupt, tableBranches, withInterrupt } from './stack.js';
 import { findPendingBranches, type PendingBranch } from '../git/pending.js';
 
 /** Throws unless the command names one handler or subscriber, or has `--all` and only flags that fit it. */
@@ -27,98 +35,134 @@ export function assertSelection(options: ChangeOptions, name: string | undefined
     throw conflict("'--max' and '--service' work only with '--all'.", "Add '--all', or leave them out.");
   }
   if (name !== undefined) throw conflict(`'--all' cannot be combined with the name '${name}'.`, 'Give one of the two.');
-  if (typeof options.branch === 'string')
+  if (typeof options.branch === 'string' && options.undo !== true)
     throw conflict("'--all' makes several branches and names them itself.", "Use '--branch' without a name.");
-  if (options.write === true && !wantsCommit(options))
-    throw conflict("'--all' makes one branch for each change.", "Use '--branch' or '--pr' instead of '--write'.");
-  const [flag] = Object.entries({ undo: options.undo, ...flagsForOne }).find(([, value]) => value !== undefined) ?? [];
+  if (options.undo === true && options.max !== undefined)
+    throw conflict("'--max' cannot be combined with '--undo'.", 'Leave it out, or undo one name at a time.');
+  const [flag] = Object.entries(flagsForOne).find(([, value]) => value !== undefined) ?? [];
   if (flag !== undefined)
     throw conflict(`'--${flag}' cannot be combined with '--all'.`, 'Run the command for one name at a time.');
 }
 
-/** `--all`: one branch for each job, in their order, or a preview. Ends on the branch where it started. */
+/** `--all`: one branch for each job, in their order, or all changes at once, written or as a preview. Ends on the branch where it started. */
 export async function runAll(
   context: CommandContext,
   options: ChangeOptions,
-  findJobs: (service: string | null) => Promise<readonly Job[]>,
+  findJobs: (service: string | null) => Promise<{ readonly analysis: Analysis; readonly jobs: readonly Job[] }>,
 ): Promise<ExitCode> {
   const { cwd, workspace, config } = context;
   const service =
     options.service === undefined ? null : serviceNamed(workspace, resolveServices(workspace, config), options.service);
   await assertCanSave(cwd, options, []);
-  const jobs = (await findJobs(service?.name ?? null)).filter(
-    (job) => service === null || job.service === service.name,
-  );
+  const found = await findJobs(service?.name ?? null);
+  const jobs = found.jobs
+    .filter((job) => service === null || job.service === service.name)
+    .map((job, at, all) => ({ ...job, position: `${at + 1} of ${all.length}` }));
   const open = await findPendingBranches(cwd);
-  const rows: Row[] = [];
-  const count = (...statuses: readonly Row['status'][]): number =>
-    rows.filter(({ status }) => statuses.includes(status)).length;
-  const print = (): void => printRows(context.out, options, { rows, left: jobs.length - rows.length });
-  const startJob = async (signal: AbortSignal, job: Job, at: number): Promise<Row> => {
-    const row = await rowOf({ context, options, open, signal }, { ...job, position: `${at + 1} of ${jobs.length}` });
-    return job.label === job.name ? row : { ...row, label: job.label };
+  const rows = new Map<Job, Row>();
+  const print = (): void => {
+    const listed = jobs.flatMap((job) => {
+      const row = rows.get(job);
+      return row === undefined || job.label === job.name ? (row ?? []) : { ...row, label: job.label };
+    });
+    printRows(context.out, options, { rows: listed, left: jobs.length - rows.size });
   };
-  const runInTurn = async (signal: AbortSignal): Promise<void> => {
-    for (const [at, job] of jobs.entries()) {
-      if (count('made', 'stacked', 'ready') === options.max) break;
-      rows.push(await startJob(signal, job, at));
-      await checkForInterrupt(signal);
-    }
-  };
-  const previewTogether = async (signal: AbortSignal): Promise<void> => {
-    const joint = new JointVerification();
-    const started: Promise<Row>[] = [];
-    for (const [at, job] of jobs.entries()) {
-      const isPlanned = joint.nextRequest();
-      const row = startJob(signal, { ...job, verifyJointly: joint.request }, at);
-      started.push(row);
-      await Promise.race([row, isPlanned]);
-      await checkForInterrupt(signal);
-    }
-    const [finished] = await Promise.all([Promise.all(started), joint.run()]);
-    await checkForInterrupt(signal);
-    rows.push(...finished);
-  };
+  const run = wantsCommit(options) ? makeBranches : changeTogether;
   try {
-    // Only a job that is redone on another branch needs a further analysis.
-    if (wantsCommit(options)) await keepingAnalyses(() => withInterrupt(runInTurn));
-    else await withInterrupt(options.max === undefined ? previewTogether : runInTurn);
+    await keepingAnalyses(() =>
+      withInterrupt((signal) => run({ context, analysis: found.analysis, options, jobs, open, rows, signal })),
+    );
   } catch (error) {
     // In JSON the error is the one document.
-    if (options.format !== 'json' && rows.length > 0) print();
+    if (options.format !== 'json' && rows.size > 0) print();
     throw error;
   }
   print();
   for (const line of describeUnusedByAll(options)) context.out.note(line);
-  return rows.length > 0 && count('asks', 'refused') === rows.length ? exitCode.findings : exitCode.ok;
-}
-
-/** A preview never waits for anything, and Node delivers a signal only between tasks. */
-async function checkForInterrupt(signal: AbortSignal): Promise<void> {
-  await new Promise((resolve) => setImmediate(resolve));
-  if (signal.aborted) throw new CancelledError();
+  return rows.size > 0 && countRows(rows, 'asks', 'refused') === rows.size ? exitCode.findings : exitCode.ok;
 }
 
 interface Run {
   readonly context: CommandContext;
+  readonly analysis: Analysis;
   readonly options: ChangeOptions;
+  readonly jobs: readonly Job[];
   readonly open: readonly PendingBranch[];
+  /** Filled as the run goes on, so that an error leaves a record of what was done. */
+  readonly rows: Map<Job, Row>;
   readonly signal: AbortSignal;
 }
 
-async function rowOf({ context, options, open, signal }: Run, job: Job): Promise<Row> {
+function countRows(rows: Run['rows'], ...statuses: readonly Row['status'][]): number {
+  return [...rows.values()].filter(({ status }) => statuses.includes(status)).length;
+}
+
+async function findRowInFlight({ context, open }: Run, job: Job): Promise<Row | null> {
   const inFlight = branchInFlight(open, job);
-  if (inFlight !== undefined) {
-    const notes = (await isPushed(context.cwd, inFlight.name)) ? {} : { notes: [note('saved', 'not pushed')] };
-    return { name: job.name, status: 'in-flight', branch: inFlight.name, ...notes };
-  }
-  if (!wantsCommit(options)) {
-    const draft = await draftOf(context, options, job);
-    const [table] = draft.refusal === null ? [] : tableBranches(open, job, draft.refusal);
-    if (table !== undefined) return { name: job.name, status: 'ready', stackedOn: table.name };
-    return toRow(job.name, await saveDraft(context.cwd, options, draft));
-  }
+  if (inFlight === undefined) return null;
+  const notes = (await isPushed(context.cwd, inFlight.name)) ? {} : { notes: [note('saved', 'not pushed')] };
+  return { name: job.name, status: 'in-flight', branch: inFlight.name, ...notes };
+}
+
+/** Each branch can be deployed without the others, so each is verified alone. */
+async function makeBranches(run: Run): Promise<void> {
+  const { context, options, jobs, rows, signal } = run;
   // The analysis holds for every job because each starts from the same files.
   const goBack = await rememberCheckout(context.cwd);
-  return toRow(job.name, await thenGoBack(() => branchOff(context, { ...options, branch: true }, job, signal), goBack));
+  const branch = async (job: Job): Promise<Row> =>
+    toRow(job.name, await thenGoBack(() => branchOff(context, { ...options, branch: true }, job, signal), goBack));
+  for (const job of jobs) {
+    if (countRows(rows, 'made', 'stacked') === options.max) return;
+    rows.set(job, (await findRowInFlight(run, job)) ?? (await branch(job)));
+    await checkForInterrupt(signal);
+  }
+}
+
+async function changeTogether(run: Run): Promise<void> {
+  const { context, analysis, options, rows, signal } = run;
+  for (const job of run.jobs) {
+    const row = await findRowInFlight(run, job);
+    if (row !== null) rows.set(job, row);
+  }
+  const jobs = run.jobs.filter((job) => !rows.has(job));
+  const results = await prepareSeries({ start: { context, analysis }, jobs, max: options.max ?? Infinity, signal });
+  const warnings = takeStyleWarnings();
+  const made = results.filter(({ prepared }) => prepared.reasons.length === 0);
+  const edits = chainAll(made.map(({ prepared }) => prepared.changes));
+  const answers = Object.fromEntries(made.flatMap(({ prepared }) => Object.entries(prepared.answers ?? {})));
+  const changes = await withExemptions(context, [
+    ...edits,
+    ...keepAnswers(context, answers, { isOnBranch: false }),
+    ...recordSupportFiles(context, edits),
+    ...made.map(({ about, prepared }) => recordUndo(context.workspace, about, prepared.changes)),
+  ]);
+  await checkForInterrupt(signal);
+  (options.write === true ? diskSink : dryRunSink)(context.cwd).apply(changes);
+  for (const result of results)
+    rows.set(result.job, { ...describeResult(run, result, warnings), ...compareWithFirstPlan(result) });
+}
+
+function compareWithFirstPlan({ prepared, firstPlan: { reasons, protection } }: JobResult): Pick<Row, 'alone'> {
+  // The first plan was not verified, so it might have failed too.
+  if (reasons.length > 0 || prepared.failedVerification === true) return {};
+  const isWorse = prepared.reasons.length > 0 || weakestOf([prepared.protection, protection]) !== protection;
+  return isWorse ? { alone: { status: 'ready', protection } } : {};
+}
+
+function describeResult(
+  { options, open }: Run,
+  { job, prepared, firstPlan }: JobResult,
+  warnings: readonly Note[],
+): Row {
+  const { name } = job;
+  const { protection } = prepared;
+  if (prepared.reasons.length === 0) {
+    const { followUps } = options.write !== true && firstPlan.protection === protection ? firstPlan : prepared;
+    const notes = [...listNotes(job, { ...prepared, followUps }), ...warnings];
+    return { name, status: options.write === true ? 'made' : 'ready', notes, protection };
+  }
+  const outcome = refusalOf(prepared);
+  const [table] = options.write === true ? [] : tableBranches(open, job, outcome);
+  if (table !== undefined) return { name, status: 'ready', stackedOn: table.name };
+  return toRow(name, { outcome, notes: listNotes(job, prepared) });
 }

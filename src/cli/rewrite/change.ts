@@ -6,9 +6,14 @@ import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { shellWord } from '../../core/invocation.js';
 import { refused } from '../../core/outcome.js';
 import { prepareUndo, verifyUndo } from '../../rewrite/undo.js';
+import { prepareUndoOfAll } from '../../rewrite/undo-all.js';
+import type { UndoPlan } from '../../rewrite/engine/undo-records.js';
+import { resolveServices, serviceOf } from '../../workspace/services.js';
+import { serviceNamed } from '../service.js';
 import { rememberCheckout } from '../../workspace/branches.js';
 import { currentBranch, isRepository } from '../../workspace/git.js';
 import type { CommandContext } from '../context.js';
+import { dropExemptions } from '../exemptions.js';
 import { wantsCommit } from '../git/flags.js';
 import { thenGoBack } from '../git/rejected-commit.js';
 import { applyChanges, startsBranch } from '../git/save.js';
@@ -54,36 +59,46 @@ export function nameAndOptions<T extends ChangeOptions>(name: string | undefined
   return [options.branch, { ...options, branch: true }];
 }
 
-/** Takes the last rewrite of a handler or subscriber back. */
+/** Takes the last rewrite of a handler or subscriber back. Without a name, that of each. */
 export async function undoChange(
   context: CommandContext,
   options: ChangeOptions,
-  wanted: string,
+  wanted: string | undefined,
   stages: readonly string[],
 ): Promise<ExitCode> {
   context.out.progress('Preparing and checking the undo…');
   const [plan, verification] = await keepingAnalyses(() => {
-    const prepared = prepareUndo(context.workspace, context.config, wanted, stages);
+    const prepared =
+      wanted === undefined
+        ? prepareAll(context, options, stages)
+        : prepareUndo(context.workspace, context.config, wanted, stages);
     return [prepared, verifyUndo(context.workspace, context.config, prepared)] as const;
   });
-  const { record } = plan;
+  const { record, further = [] } = plan;
+  const records = [record, ...further];
   context.out.progress(null);
   if (verification.reasons.length > 0)
     return report(context, options, { outcome: refused(verification.reasons), notes: [] });
   const writes = options.write === true || wantsCommit(options);
   const undo = await endUnsafeTrials(context, plan.changes);
-  const changes = [
+  const reverted = [
     ...(await formatUndoRecords(context.workspace, undo.changes)),
     ...(writes ? recordSupportFiles(context, plan.changes) : []),
   ];
+  const changes = [...reverted, ...(await dropExemptions(context.workspace, reverted))];
   const tasks = [...describeRemovedRoutes(context, plan.changes), ...undo.notes];
-  const { outcome, notes: gitNotes } = await applyChanges(context.cwd, options, changes, undoSummary(record, tasks));
+  const { outcome, notes: gitNotes } = await applyChanges(
+    context.cwd,
+    options,
+    changes,
+    undoSummary(record, tasks, further),
+  );
   const notes = typeNotes(verification.typesChecked, changes);
   notes.push(...tasks.map((text) => note('task', text)));
-  if (record.stage === 'inbox')
+  for (const { name, file } of records.filter(({ stage }) => stage === 'inbox'))
     notes.push(
-      note('task', `'${record.name}' no longer drops duplicates. Do not deploy this while a relay repeats its events.`),
-      ...removedConsumerNotes(plan.changes, record.file).map(toNote),
+      note('task', `'${name}' no longer drops duplicates. Do not deploy this while a relay repeats its events.`),
+      ...removedConsumerNotes(plan.changes, file).map(toNote),
     );
   if (plan.kept.length > 0)
     notes.push(
@@ -93,6 +108,20 @@ export async function undoChange(
     );
   notes.push(...(plan.notes ?? []).map(toNote), ...gitNotes);
   return report(context, options, { outcome, notes });
+}
+
+function prepareAll(
+  { workspace, config, out }: CommandContext,
+  options: ChangeOptions,
+  stages: readonly string[],
+): UndoPlan {
+  const services = resolveServices(workspace, config);
+  const service = options.service === undefined ? null : serviceNamed(workspace, services, options.service);
+  return prepareUndoOfAll(workspace, config, {
+    stages,
+    includesFile: (file) => service === null || serviceOf(services, file)?.name === service.name,
+    onUndone: (count, total) => out.progress(`Preparing and checking the undo (${count} of ${total})…`),
+  });
 }
 
 export function report(

@@ -54,30 +54,37 @@ export function branchWords({ about, name, label, branchLabel }: Job): string {
   return `${about.stage}-${about.id === null ? (branchLabel ?? name) : `${label}-${about.id.slice(0, 6)}`}`;
 }
 
-export async function draftOf(context: CommandContext, options: ChangeOptions, job: Job): Promise<Draft> {
-  const { about } = job;
+/** Prepares a job, and shows its progress. */
+export function prepareJob(context: CommandContext, job: Job, defersVerification = false): Promise<Prepared> {
   const label = printable(job.position === undefined ? job.label : `${job.label} (${job.position})`);
   context.out.progress(`Preparing and checking the change of ${label}…`);
   const onProgress = progressPrinter(context, `${label}: `);
-  const prepared = await job.prepare(onProgress, job.verifyJointly).finally(() => context.out.progress(null));
+  return job.prepare(onProgress, defersVerification).finally(() => context.out.progress(null));
+}
+
+/** Returns what the user is told beside a job's changes or questions. */
+export function listNotes(
+  job: Job,
+  { reasons, questions = [], followUps, typesChecked, changes }: Prepared,
+): readonly Note[] {
+  if (reasons.length === 0) return [...followUps, ...typeNotes(typesChecked, changes)];
+  if (questions.length === 0) return [];
+  return [
+    ...observedLines(job.lastProof?.()).map((line) => note('observed', printable(line))),
+    ...followUps.filter(({ kind }) => kind === 'unused'),
+  ];
+}
+
+export async function draftOf(context: CommandContext, options: ChangeOptions, job: Job): Promise<Draft> {
+  const { about } = job;
+  const prepared = await prepareJob(context, job);
+  const notes = listNotes(job, prepared);
   const description: Description = {
     subject: job.subject,
     branch: branchWords(job),
     sections: (quote) => job.sections(prepared, quote).toSpliced(-1, 0, beforeMerge(prepared, quote)),
   };
-  if (prepared.reasons.length > 0)
-    return {
-      refusal: refusalOf(prepared),
-      changes: [],
-      notes:
-        (prepared.questions ?? []).length > 0
-          ? [
-              ...observedLines(job.lastProof?.()).map((line) => note('observed', printable(line))),
-              ...prepared.followUps.filter(({ kind }) => kind === 'unused'),
-            ]
-          : [],
-      description,
-    };
+  if (prepared.reasons.length > 0) return { refusal: refusalOf(prepared), changes: [], notes, description };
   const isOnBranch = options.branch !== undefined || options.pr === true;
   const answers = keepAnswers(context, prepared.answers ?? {}, { isOnBranch });
   const records =
@@ -86,7 +93,6 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
       : [];
   const edited = inReadingOrder([...prepared.changes, ...answers], about.file);
   const changes = await withExemptions(context, [...edited, ...records]);
-  const notes = [...prepared.followUps, ...typeNotes(prepared.typesChecked, prepared.changes)];
   const draft = {
     refusal: null,
     changes,
@@ -124,7 +130,7 @@ async function withProof(context: CommandContext, options: ChangeOptions, job: J
   return { ...draft, description, next: adviseNext(`${prove}${publish}`)[0] };
 }
 
-function refusalOf(prepared: Prepared): ChangeOutcome {
+export function refusalOf(prepared: Prepared): ChangeOutcome {
   const { questions = [], snippet } = prepared;
   return {
     outcome: 'refused',

@@ -41,6 +41,7 @@ export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
   const [handler, options] = nameAndOptions(given.handler, given);
   const { force, event, aggregateType, aggregateId } = options;
   assertSelection(options, handler, { force, event, 'aggregate-type': aggregateType, 'aggregate-id': aggregateId });
+  if (options.undo === true && (handler !== undefined || options.all === true)) return undoRewrite(options, handler);
   if (options.all === true) return rewriteAll(options);
   if (handler === undefined)
     throw new UsageError("Missing required argument 'handler'.", {
@@ -49,21 +50,6 @@ export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
     });
   const context = await openContext(options);
   const { to } = options;
-  if (options.undo === true)
-    return undoChange(
-      context,
-      options,
-      handler,
-      to === 'outbox-only'
-        ? [to]
-        : [
-            ...(to === undefined ? ['outbox-only'] : []),
-            ...integrationStages(context.workspace, 'rewrite'),
-            furtherEventsStage,
-            outcomeStage,
-            'dual-publish',
-          ],
-    );
   const mayHaveProof =
     wantsCommit(options) && options.integrationEvent !== true && readProofs(context.workspace).length > 0;
   const known = mayHaveProof ? await analyseProject(context) : null;
@@ -92,6 +78,19 @@ export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
   return runJob(context, options, handlerJob({ context, analysis }, finding, { options, to, answers }));
 }
 
+async function undoRewrite(options: RewriteOptions, handler: string | undefined): Promise<ExitCode> {
+  const context = await openContext(options);
+  const { to } = options;
+  if (to === 'outbox-only') return undoChange(context, options, handler, [to]);
+  return undoChange(context, options, handler, [
+    ...(to === undefined ? ['outbox-only'] : []),
+    ...integrationStages(context.workspace, 'rewrite'),
+    furtherEventsStage,
+    outcomeStage,
+    'dual-publish',
+  ]);
+}
+
 async function rewriteAll(options: RewriteOptions): Promise<ExitCode> {
   const context = await openContext(options);
   const { to = 'dual-publish' } = options;
@@ -104,12 +103,13 @@ async function rewriteAll(options: RewriteOptions): Promise<ExitCode> {
     const notifying = mailHandlersOf(analysis.result, []).filter(
       ({ file, line }) => !facts.handlers.some((each) => each.file === file && each.line === line),
     );
-    return [...facts.handlers, ...notifying]
+    const jobs = [...facts.handlers, ...notifying]
       .filter(({ stage }) => stage === from)
       .flatMap(({ findings }) => findings.find(({ stage }) => stage === from) ?? [])
       .filter((finding) => from !== 'legacy' || !isOneOff(finding))
       .concat(released)
       .map((finding) => handlerJob({ context, analysis }, finding, { options, to, answers }));
+    return { analysis, jobs };
   });
 }
 
@@ -143,7 +143,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
     service,
     about: { name: handler.name, file: handler.file, destination: null, stage: to, id: name === id ? id : null },
     subject: `outbox: ${findings.every(needsOnlyTransaction) ? 'one transaction in' : to} ${handler.name} (${[...new Set(findings.map(eventLabel))].join(', ')})`,
-    async prepare(onProgress, verifyJointly) {
+    async prepare(onProgress, defersVerification) {
       // Without a codemod the gate does not matter: the rewrite is refused, with what to do by hand.
       const isGated = options.force === undefined && findings.every(hasCodemod);
       const closed = isGated ? await gateReasons(context, options, { analysis, finding, to }) : [];
@@ -153,7 +153,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
         const wishes = { ...options, answers: accepted, gate: [] };
         const advise = adviserOf(context, { commits: wantsCommit(options) });
         return prepareRewriteOnce(
-          { workspace, config, analysis, onProgress, advise, verifyJointly },
+          { workspace, config, analysis, onProgress, advise, defersVerification },
           findings,
           to,
           wishes,

@@ -3,7 +3,6 @@ import type { OnProgress } from '../../core/progress.js';
 import type { ProofState } from '../../plan/proofs.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import type { UndoSubject } from '../../rewrite/engine/undo-records.js';
-import type { VerifyJointly } from '../../rewrite/engine/verification.js';
 import type { CommandContext } from '../context.js';
 import type { Quote, Section } from '../git/description.js';
 
@@ -29,12 +28,10 @@ export interface Job {
   readonly subject: string;
   /** Its place among the jobs of `--all`, such as `2 of 9`. */
   readonly position?: string;
-  /** Set for the preview of `--all`. */
-  readonly verifyJointly?: VerifyJointly;
-  prepare(onProgress: OnProgress, verifyJointly?: VerifyJointly): Promise<Prepared>;
+  prepare(onProgress: OnProgress, defersVerification: boolean): Promise<Prepared>;
   sections(prepared: Prepared, quote: Quote): readonly Section[];
   /** Returns the last result of `prove`. Missing for a subscriber. */
   lastProof?(): ProofState | undefined;
-  /** The same rewrite on another branch; null if its handler or subscriber is not there. */
+  /** The same rewrite on another branch, or after other rewrites; null if its handler or subscriber is not there. */
   again(project: Analysed): Job | null;
 }

@@ -48,11 +48,16 @@ function recordOutcome(
   const { reasons, failedVerification = false } = prepared;
   const mayBeDueToAnswer = Object.keys(answers).length > 0 && reasons.every(({ code }) => code !== 'scan-differs');
   if (failedVerification && !mayBeDueToAnswer) rememberFailure(workspace, subjects, reasons);
-  if (reasons.length === 0) forgetFailure(workspace, subjects);
+  if (reasons.length === 0 && prepared.unverified === undefined) forgetFailure(workspace, subjects);
   return prepared;
 }
 
-async function once({ analysis }: RewriteInput, request: Request, prepare: () => Promise<Prepared>): Promise<Prepared> {
+async function once(
+  { analysis, defersVerification }: RewriteInput,
+  request: Request,
+  prepare: () => Promise<Prepared>,
+): Promise<Prepared> {
+  if (defersVerification === true) return prepare();
   const known = last.get(analysis);
   if (known?.subject === request.subject && known.key === request.key) return known.prepared;
   const prepared = await prepare();

@@ -228,6 +228,12 @@ function withMergeNote(draft: Draft, say: (quote: Quote) => string): Draft {
   };
 }
 
+/** Planning never waits for anything, and Node delivers a signal only between tasks. */
+export async function checkForInterrupt(signal: AbortSignal): Promise<void> {
+  await new Promise((resolve) => setImmediate(resolve));
+  if (signal.aborted) throw new CancelledError();
+}
+
 /** Holds Ctrl-C back while `work` runs, so that it can stop between two steps and leave the repository in order. */
 export async function withInterrupt<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const interrupt = new AbortController();

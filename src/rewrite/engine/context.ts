@@ -10,7 +10,6 @@ import { readKeptAnswers } from '../../workspace/answers.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { CodemodContext, Prerequisite, RewriteForm } from './codemod.js';
-import type { VerifyJointly } from './verification.js';
 import { withHandlerPackages } from './handler-packages.js';
 import { hasOldTypeorm } from '../../scaffold/node/old-typeorm.js';
 
@@ -21,8 +20,8 @@ export interface RewriteInput {
   readonly analysis: Analysis;
   /** Called as a verification advances. */
   readonly onProgress?: OnProgress;
-  /** Set for a preview of several rewrites. A change that is written is always verified alone. */
-  readonly verifyJointly?: VerifyJointly | undefined;
+  /** The caller verifies the rewrite together with others; see `Prepared.unverified`. */
+  readonly defersVerification?: boolean;
   /** Words the command for a prerequisite with the flags that the project and the caller need. */
   readonly advise?: (prerequisite: Prerequisite, service: ServiceConfig) => string;
 }

@@ -14,7 +14,6 @@ import {
   type Stage,
   type Subscriber,
 } from '../../core/finding.js';
-import { groupBy } from '../../core/group.js';
 import { isWithin } from '../../core/place.js';
 import type { Promised } from './verification.js';
 import { rankAmongNamesakes } from './consumer.js';
@@ -40,12 +39,20 @@ interface Named {
 
 /** Returns what a scan after a rewrite shows that was not promised, or null. */
 export function compareRewrite(scans: Scans, promised: Promised, others: Others): string | null {
-  if (promised.kind === 'subscriber') return compareInbox(scans, promised.subscriber, others);
-  const { findings } = promised;
-  const byHandler = [...groupBy(findings, ({ handler }) => `${handler.file} ${handler.name}`).values()];
-  const handlers = byHandler.flatMap(([first]) => first?.handler ?? []);
-  const [ownDifference] = byHandler.flatMap((own) => compareSubject(scans.after, own, promised, others) ?? []);
-  if (ownDifference !== undefined) return ownDifference;
+  return compareSubject(scans, promised, others) ?? compareOthers(scans, [promised], others);
+}
+
+/** Checks the subject of one rewrite. */
+export function compareSubject(scans: Scans, promised: Promised, others: Others): string | null {
+  if (promised.kind === 'subscriber') return compareInbox(scans, promised.subscriber);
+  return compareStage(scans.after, promised, others);
+}
+
+/** Checks all but the subjects of these rewrites, which are either all handlers or all subscribers. */
+export function compareOthers(scans: Scans, promises: readonly Promised[], others: Others): string | null {
+  const subscribers = promises.flatMap((each) => (each.kind === 'subscriber' ? each.subscriber : []));
+  if (subscribers.length > 0) return compareBesideInboxes(scans, subscribers, others);
+  const handlers = promises.flatMap((each) => (each.kind === 'handler' ? (each.findings[0]?.handler ?? []) : []));
   const difference = others === 'stay' ? compareHandlers(scans, handlers) : findWorseHandler(scans, handlers);
   return difference ?? compareSubscribers(scans, () => false);
 }
@@ -56,10 +63,9 @@ export function adviseOnDifference(difference: string): string {
 }
 
 /** Checks that one handler is at `stage`, and has lost no publish. `findings` are its findings before the rewrite. */
-function compareSubject(
+function compareStage(
   after: Analysis,
-  findings: readonly Finding[],
-  { stage, untouched = [] }: Promised & { readonly kind: 'handler' },
+  { findings, stage, untouched = [] }: Promised & { readonly kind: 'handler' },
   others: Others,
 ): string | null {
   const handler = findings[0]?.handler;
@@ -79,53 +85,76 @@ function compareSubject(
   return `'${handler.name}' would no longer be found: ${current.length} of ${findings.length} publishes are left.`;
 }
 
-/** Returns what a scan after an undo shows besides its subject being back where it was, or null. */
-export function compareUndo(scans: Scans, record: UndoRecord, others: Others): string | null {
-  const isInbox = record.stage === 'inbox';
-  // The record of a branch is called `Worker.process#job`.
-  const [name = '', job] = record.name.split(/(?<!\.)#(.*)/);
-  const subject = isInbox ? { ...record, name } : record;
-  const isSubject = (subscriber: Subscriber): boolean => isInbox && isSame(subscriber, subject);
-  const subscribersWithInbox = ({ result }: Analysis): readonly Subscriber[] =>
-    result.subscribers.filter((each) => isSubject(each) && (each.inbox || hasInboxFor(each, job)));
-  const functionsIn = (scan: Analysis): number =>
-    new Set(subscribersWithInbox(scan).map(({ span }) => span.start)).size;
-  const [guarded] = subscribersWithInbox(scans.after);
-  // The callbacks of one function have its name, and the others keep their inboxes.
-  if (guarded !== undefined && functionsIn(scans.after) !== functionsIn(scans.before) - 1)
-    return `'${record.name}' would still be behind its inbox (${guarded.file}:${guarded.line}).`;
-  const staysAtDualPublish = keepsScope(record);
+/** Returns what a scan after an undo shows besides its subjects being back where they were, or null. */
+export function compareUndo(scans: Scans, records: readonly UndoRecord[], others: Others): string | null {
+  const inboxes = records.filter(({ stage }) => stage === 'inbox').map(toUndoneInbox);
+  const handlers = records.filter(({ stage }) => stage !== 'inbox');
+  for (const inbox of inboxes) {
+    const countFunctions = (scan: Analysis): number =>
+      new Set(findGuarded(scan, inbox).map(({ span }) => span.start)).size;
+    const [guarded] = findGuarded(scans.after, inbox);
+    // The callbacks of one function have its name, and the others keep their inboxes.
+    const undoneCount = inboxes.filter((each) => isSame(each, inbox) && each.job === inbox.job).length;
+    if (guarded !== undefined && countFunctions(scans.after) !== countFunctions(scans.before) - undoneCount)
+      return `'${inbox.label}' would still be behind its inbox (${guarded.file}:${guarded.line}).`;
+  }
   // A handler that follows another one's scope keeps that one's stage.
-  const own = isInbox || (others === 'follow' && !staysAtDualPublish) ? [] : findingsOf(scans.after, record);
+  for (const record of handlers.filter((each) => others === 'stay' || keepsScope(each))) {
+    const wrong = findWrongStage(findingsOf(scans.after, record), keepsScope(record) ? 'dual-publish' : 'legacy');
+    if (wrong !== null) return wrong;
+  }
+  const guardedBefore = inboxes.flatMap((inbox) => findGuarded(scans.before, inbox));
   return (
-    findWrongStage(own, staysAtDualPublish ? 'dual-publish' : 'legacy') ??
-    (others === 'stay' ? compareHandlers(scans, [subject], subscribersWithInbox(scans.before)) : null) ??
-    compareSubscribers(scans, isSubject)
+    (others === 'stay' ? compareHandlers(scans, [...handlers, ...inboxes], guardedBefore) : null) ??
+    compareSubscribers(scans, (subscriber) => isAmong(subscriber, inboxes))
   );
+}
+
+interface UndoneInbox extends Named {
+  readonly label: string;
+  readonly job: string | undefined;
+}
+
+/** The record of a branch is called `Worker.process#job`. */
+function toUndoneInbox({ file, name: label }: UndoRecord): UndoneInbox {
+  const [name = '', job] = label.split(/(?<!\.)#(.*)/);
+  return { file, name, label, job };
+}
+
+function findGuarded({ result }: Analysis, inbox: UndoneInbox): readonly Subscriber[] {
+  return result.subscribers.filter((each) => isSame(each, inbox) && (each.inbox || hasInboxFor(each, inbox.job)));
 }
 
 function hasInboxFor({ inboxJobs = [] }: Subscriber, job: string | undefined): boolean {
   return job !== undefined && inboxJobs.includes(job);
 }
 
-function compareInbox(scans: Scans, subscriber: Subscriber, others: Others): string | null {
-  const own = subscriptionsOf(scans, subscriber);
-  const now = scans.after.result.subscribers.filter(own);
+function compareInbox(scans: Scans, subscriber: Subscriber): string | null {
+  const now = scans.after.result.subscribers.filter(subscriptionsOf(scans, subscriber));
   const isCovered = (each: Subscriber): boolean => bearsCopies(each) || hasInboxFor(each, subscriber.onlyJob);
   const [outside] = now.flatMap(({ unguardedWrites = [] }) => unguardedWrites);
   if (now[0] === undefined || !now.every(isCovered))
     return `'${subscriber.name}' would not be found behind its inbox${outside === undefined ? '' : `: the write at ${outside.file}:${outside.line} would be outside it`}.`;
+  return null;
+}
+
+function compareBesideInboxes(scans: Scans, subscribers: readonly Subscriber[], others: Others): string | null {
+  const tests = subscribers.map((subscriber) => subscriptionsOf(scans, subscriber));
+  const isSubject = (subscriber: Subscriber): boolean => tests.some((test) => test(subscriber));
+  const now = scans.after.result.subscribers.filter(isSubject);
   // What the subscriber publishes is stored from now on, and a handler's kind may change when its caller gets a
   // transaction.
-  const keysOf = ({ result }: Analysis, { span }: Subscriber): readonly string[] =>
+  const keysOf = ({ result }: Analysis, subjects: readonly Subscriber[]): readonly string[] =>
     result.findings
-      .filter(({ handler }) => !isWithin(handler.span, span) && !isForwardedTo(handler, now))
+      .filter(
+        ({ handler }) => subjects.every(({ span }) => !isWithin(handler.span, span)) && !isForwardedTo(handler, now),
+      )
       .map(({ handler, stage }) => `${handler.file} ${handler.name} ${stage}`);
   return (
-    compareSubscribers(scans, own) ??
+    compareSubscribers(scans, isSubject) ??
     (others === 'stay'
-      ? describeChange('handler', keysOf(scans.before, subscriber), keysOf(scans.after, now[0]))
-      : findWorseHandler(scans, [subscriber]))
+      ? describeChange('handler', keysOf(scans.before, subscribers), keysOf(scans.after, now))
+      : findWorseHandler(scans, subscribers))
   );
 }
 

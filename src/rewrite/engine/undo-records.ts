@@ -8,7 +8,7 @@ import { createTwoFilesPatch, applyPatch, parsePatch, reversePatch } from 'diff'
 import { ToolError, UsageError } from '../../core/errors.js';
 import type { Change } from '../../workspace/sink.js';
 import { listFolder } from '../../workspace/folder.js';
-import type { Workspace } from '../../workspace/workspace.js';
+import { readingOnce, type Workspace } from '../../workspace/workspace.js';
 import { parseJson, property } from '../../editing/style.js';
 import { lookUp, didYouMean } from '../../core/look-up.js';
 import { isObject } from '../../workspace/json.js';
@@ -181,12 +181,26 @@ export function findRecord(workspace: Workspace, subject: string, stages: readon
 
 /** The rewrites of the project that are recorded. Throws on a record that can't be read. */
 export function undoRecords(workspace: Workspace): readonly UndoRecord[] {
-  return listFolder(workspace.root, folder)
+  const unwritten = [...(workspace.overlaid?.keys() ?? [])].filter((file) => file.startsWith(`${folder}/`));
+  return [...new Set([...listFolder(workspace.root, folder), ...unwritten])]
     .filter((file) => file.endsWith('.json') && workspace.read(file) !== null)
     .map((path) => readRecord(workspace, path));
 }
 
-function readRecord(workspace: Workspace, path: string): UndoRecord {
+/** The last record that was read from each path, and the texts that it rests on. Reading one diffs all its files. */
+const lastRead = new Map<string, { readonly record: UndoRecord; readonly texts: ReadonlyMap<string, string | null> }>();
+
+export function readRecord(workspace: Workspace, path: string): UndoRecord {
+  const known = lastRead.get(path);
+  if (known !== undefined && [...known.texts].every(([file, text]) => workspace.read(file) === text))
+    return known.record;
+  const recorded = readingOnce(workspace);
+  const record = parseRecord(recorded, path);
+  lastRead.set(path, { record, texts: recorded.texts });
+  return record;
+}
+
+function parseRecord(workspace: Workspace, path: string): UndoRecord {
   const record = parseJson(workspace.read(path));
   const [name, file, destination, stage, id, listed] = ['name', 'file', 'destination', 'stage', 'id', 'files'].map(
     (key) => property(record, key),
@@ -235,6 +249,8 @@ export function hash(text: string): string {
 /** The changes that take a rewrite back. */
 export interface UndoPlan {
   readonly record: UndoRecord;
+  /** With `--all`: the other rewrites that these changes take back. */
+  readonly further?: readonly UndoRecord[];
   readonly changes: readonly Change[];
   /** Files in which a part of the rewrite stays, because other code uses it. */
   readonly kept: readonly string[];

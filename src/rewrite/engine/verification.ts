@@ -43,10 +43,7 @@ export function changed(workspace: Workspace, changes: readonly Change[]): Works
   return overlay(workspace, new Map(changes.map(({ file, after }) => [file, after])));
 }
 
-/**
- * What a scan of the result has to show: the findings at `stage`, or the subscriber behind an inbox. The findings may
- * be those of several handlers.
- */
+/** What a scan of the result has to show: one handler's findings at `stage`, or the subscriber behind an inbox. */
 export type Promised =
   | {
       readonly kind: 'handler';
@@ -66,14 +63,14 @@ export interface Verification {
   readonly typesChecked: boolean;
 }
 
-/** The verification of several rewrites together. */
-export interface JointResult extends Verification {
-  /** With the changes of them all. */
-  readonly workspace: Workspace;
+/** A rewrite whose texts have been checked. Its lint, its type check and its scan are left to a batch. */
+export interface UnverifiedRewrite {
+  readonly subject: Finding['handler'] | Subscriber;
+  readonly promised: Promised;
+  readonly changes: readonly Change[];
+  /** Whether planning it again on this result finds nothing left to do. */
+  isSettledIn(analysis: Analysis, workspace: Workspace): boolean;
 }
-
-/** Resolves to null if the rewrite has to be verified alone. */
-export type VerifyJointly = (input: VerificationInput) => Promise<JointResult | null>;
 
 export interface VerificationInput {
   readonly workspace: Workspace;

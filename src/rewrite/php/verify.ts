@@ -19,16 +19,22 @@ export function verifyPhp({
   promised,
   onProgress,
 }: VerificationInput): Verification {
-  const { problem, isLinted } = checkSyntax(changes);
-  const failure = problem ?? findLostCall(changes, promised);
-  if (failure !== null) return { problems: [failure], analysis: null, typesChecked: false };
+  const texts = checkPhpTexts(changes, promised);
+  if (texts.problems.length > 0) return texts;
   const analysis = analyseState('proposed', changed(workspace, changes), config, onProgress);
   const differs = compareRewrite({ before, after: analysis }, promised, 'follow');
   return {
     problems: differs === null ? [] : [reason('scan-differs', adviseOnDifference(differs))],
     analysis,
-    typesChecked: isLinted,
+    typesChecked: texts.typesChecked,
   };
+}
+
+/** The checks that need no scan. */
+export function checkPhpTexts(changes: readonly Change[], promised: Promised): Verification {
+  const { problem, isLinted } = checkSyntax(changes);
+  const failure = problem ?? findLostCall(changes, promised);
+  return { problems: failure === null ? [] : [failure], analysis: null, typesChecked: failure === null && isLinted };
 }
 
 function reason(code: RefusalCode, message: string): Reason {

@@ -19,20 +19,27 @@ import { adviseOnDifference, compareRewrite, subscriptionsOf, type Scans } from 
 /** The rewrites of several handlers add the same generated files. */
 const syntaxErrorsOf = oncePerFileText((text, file) => syntaxErrors(parse(file, text)));
 
-/** Returns the first problem, or none and the analysis of the result. */
-export function verifyTypescript(input: VerificationInput): Verification {
-  for (const { file, after } of input.changes) {
+/** The checks that need neither types nor a scan. */
+export function checkScriptTexts(changes: VerificationInput['changes'], promised: Promised): Verification {
+  for (const { file, after } of changes) {
     const errors = after === null || file.endsWith('/.gitattributes') ? [] : syntaxErrorsOf(file, after);
     if (errors[0] !== undefined) return failed('syntax-error', `'${file}' would not parse: ${errors[0]}.`);
   }
-  const lost = input.changes
+  const lost = changes
     .flatMap((change) => lostCalls(change).filter((name) => !isMergedErrorCallback(name, change)))
-    .find((name) => !mayBeRemoved(name, input.promised));
+    .find((name) => !mayBeRemoved(name, promised));
   if (lost !== undefined)
     return failed(
       'call-lost',
       `A call of '${lost}' would be gone, which is a fault of outboxify. Rewrite this by hand, and please report it.`,
     );
+  return { problems: [], analysis: null, typesChecked: false };
+}
+
+/** Returns the first problem, or none and the analysis of the result. */
+export function verifyTypescript(input: VerificationInput): Verification {
+  const texts = checkScriptTexts(input.changes, input.promised);
+  if (texts.problems.length > 0) return texts;
   const { onProgress } = input;
   onProgress?.({ phase: 'types', count: 1, total: 1, file: input.changes[0]?.file ?? input.serviceRoot });
   const types = checkTypes(input.workspace, input.changes, input.serviceRoot);
@@ -85,7 +92,7 @@ function failed(code: RefusalCode, message: string): Verification {
 }
 
 /** For an explicit inbox, describes a query that would stay outside its transaction. Null if there is none. */
-function findUnjoinedCall(scans: Scans, promised: Promised): string | null {
+export function findUnjoinedCall(scans: Scans, promised: Promised): string | null {
   if (promised.kind === 'handler') return null;
   const subscriber = scans.after.result.subscribers.find(subscriptionsOf(scans, promised.subscriber));
   if (subscriber === undefined) return null;

@@ -65,6 +65,14 @@ export function planEntry(workspace: Workspace, service: ServiceConfig, wanted: 
   return text === before ? [] : [{ file, before, after: withLineEndsOf(before, text) }];
 }
 
+/** Returns the text of an entry with the exports of `version`, which is another version of it. */
+export function mergeExports(text: string, version: string): string {
+  const known = new Set(exportsIn(text).flatMap(({ names }) => names));
+  return exportsIn(version)
+    .filter(({ names }) => names.some((name) => !known.has(name)))
+    .reduce((merged, { specifier, start, end }) => insert(merged, specifier, version.slice(start, end)), text);
+}
+
 /** The place of a line follows from its specifier alone, so two branches that add the same one merge. */
 function insert(given: string, specifier: string, lines: string): string {
   const text = given.endsWith('\n') ? given : `${given}\n`;

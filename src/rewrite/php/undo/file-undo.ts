@@ -105,7 +105,7 @@ function methodsOf(file: PhpFile): readonly (Range & { readonly name: string })[
 }
 
 /** The lines of a file without its imports, each with the method whose body it is in. */
-function bodyOf(file: PhpFile): Body {
+export function bodyOf(file: PhpFile): Body {
   const indexOf = (offset: number): number => lineOf(file, offset) - 1;
   const owners: string[] = [];
   for (const { start, end, name } of methodsOf(file))

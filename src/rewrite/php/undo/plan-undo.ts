@@ -33,9 +33,14 @@ import { findInjected, removeDoubles, unusedDoubles } from './test-undo.js';
 
 /**
  * Returns the changes that take a PHP rewrite back. The injection, the imports and the routes that other rewrites use
- * stay, in a record of their own, and go with the undo that frees them.
+ * stay, in a record of their own, and go with the undo that frees them. `following` are undone right after this one.
  */
-export function planPhpUndo(workspace: Workspace, config: Config, record: UndoRecord): UndoPlan {
+export function planPhpUndo(
+  workspace: Workspace,
+  config: Config,
+  record: UndoRecord,
+  { following = [] }: { readonly following?: readonly UndoRecord[] } = {},
+): UndoPlan {
   const texts = new Map<string, string | null>([[record.path, null]]);
   const current = (): Workspace => overlay(workspace, new Map(texts));
   const records = undoRecords(workspace).filter(({ path, file }) => path !== record.path && isPhp(file));
@@ -48,10 +53,12 @@ export function planPhpUndo(workspace: Workspace, config: Config, record: UndoRe
     before = JSON.stringify([...texts]);
     for (const [each, files] of open) open.set(each, takeRemainder(current(), files, texts));
   }
-  const service = serviceOf(resolveServices(workspace, config), record.file);
+  const services = resolveServices(workspace, config);
+  const service = serviceOf(services, record.file);
   if (service != null) removeDoubles(workspace, service, record.file, texts);
   const unused = new Set<string>();
-  if (service != null)
+  // Finding the unused routes takes an analysis, so it is left to the last undo of the service.
+  if (service != null && !following.some(({ file }) => isPhp(file) && serviceOf(services, file) === service))
     for (const file of [...unusedRoutes(current(), config, service), ...unusedDoubles(current(), service)])
       unused.add(file);
   // Deletes the files that a rewrite created (`before` is null) and nothing uses, and records what is left.

@@ -12,7 +12,11 @@ import { checkSyntax } from '../shared/source/syntax-check.js';
  * Verifies a PHP undo in memory: it parses, and a scan shows the handler where it was and every other subscriber
  * unchanged.
  */
-export function verifyPhpUndo(workspace: Workspace, config: Config, { changes, record }: UndoPlan): UndoVerification {
+export function verifyPhpUndo(
+  workspace: Workspace,
+  config: Config,
+  { changes, record, further = [] }: UndoPlan,
+): UndoVerification {
   const refused = (code: string, message: string): UndoVerification => ({
     reasons: [{ code, message: `${message} Revert it by hand or with git. No file was changed.` }],
     typesChecked: false,
@@ -23,7 +27,8 @@ export function verifyPhpUndo(workspace: Workspace, config: Config, { changes, r
     before: analyseState('current', workspace, config),
     after: analyseState('proposed', changed(workspace, changes), config),
   };
-  const differs = compareUndo(scans, record, 'follow') ?? findUncapturedHandler(scans, changed(workspace, changes));
+  const differs =
+    compareUndo(scans, [record, ...further], 'follow') ?? findUncapturedHandler(scans, changed(workspace, changes));
   return differs === null ? { reasons: [], typesChecked: isLinted } : refused('scan-differs', differs);
 }
 

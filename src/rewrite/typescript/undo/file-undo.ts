@@ -49,7 +49,8 @@ export function toFileUndo(versions: Versions): FileUndo {
   const { file, before, after } = versions;
   const body = bodyOf(file, after);
   const source = parse(file, body.text);
-  const parts = findHunks(body, bodyOf(file, before)).map((hunk): PlacedHunk => {
+  const hunks = findHunks(body, bodyOf(file, before)).map((hunk, at, all) => alignOffers(body, hunk, all[at - 1]));
+  const parts = hunks.map((hunk): PlacedHunk => {
     // The comment above a function of one line belongs to that function.
     const start =
       hunk.start +
@@ -75,6 +76,20 @@ export function toFileUndo(versions: Versions): FileUndo {
     };
   });
   return { ...versions, parts, body };
+}
+
+/**
+ * Calls of `recoverWith` begin with the same lines, so a diff may take the end of an added one and the start of its
+ * neighbour. Moves such a hunk up to the start of its own call, where it no longer needs that neighbour.
+ */
+function alignOffers({ lines }: Body, hunk: Hunk, previous: Hunk | undefined): Hunk {
+  const { length } = hunk.from;
+  const isOffer = (line = ''): boolean => /^\s*recoverWith\(/.test(line);
+  if (hunk.to.length > 0 || isOffer(hunk.from.join(''))) return hunk;
+  const limit = previous === undefined ? 0 : previous.start + previous.from.length;
+  for (let start = hunk.start - 1; start >= limit && lines[start] === lines[start + length]; start -= 1)
+    if (isOffer(lines[start])) return { start, from: lines.slice(start, start + length), to: [] };
+  return hunk;
 }
 
 export function bodyOf(file: string, original: string): Body {

@@ -12,7 +12,7 @@ import { parse } from '../../../editing/edits.js';
 import { requiredModule } from '../../../editing/requires.js';
 
 /** An `import` or a top-level `require` that has its lines to itself. */
-interface Import {
+export interface Import {
   readonly node: ts.Statement;
   readonly module: string;
   /** What it binds. Empty if it only loads the module. */
@@ -24,7 +24,7 @@ interface Import {
   readonly end: number;
 }
 
-function importsOf(source: ts.SourceFile): readonly Import[] {
+export function importsOf(source: ts.SourceFile): readonly Import[] {
   return source.statements.flatMap((node) => {
     const read = ts.isImportDeclaration(node) ? readImport(node) : readRequire(node);
     const start = node.getStart();

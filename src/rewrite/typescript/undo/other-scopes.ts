@@ -81,20 +81,21 @@ export function runsInScope(span: Span, context: CodemodContext): boolean {
 }
 
 /**
- * Returns the publishers, as `placeOf` names them, whose `noteSend` a handler other than the undone one relies on.
+ * Returns the publishers, as `placeOf` names them, whose `noteSend` a handler other than the undone ones relies on.
  * `noteSend(client)` records each successful send on its outbox row.
  */
 export function placesOfNotedSends(
   workspace: Workspace,
   config: Config,
-  undone: UndoRecord,
+  undone: readonly UndoRecord[],
   others: readonly UndoRecord[],
 ): readonly string[] {
   const kept = others.filter(({ stage }) => stage === keptStage);
-  if (![undone, ...kept].flatMap(({ files }) => files).some(({ patch }) => patch.includes('noteSend('))) return [];
+  if (![...undone, ...kept].flatMap(({ files }) => files).some(({ patch }) => patch.includes('noteSend('))) return [];
   const project = projectOf(workspace);
   return analyseState('current', workspace, config).result.findings.flatMap(({ handler, stage, publish }) => {
-    const isOther = stage === 'dual-publish' && (handler.file !== undone.file || handler.name !== undone.name);
+    const isOther =
+      stage === 'dual-publish' && undone.every(({ file, name }) => handler.file !== file || handler.name !== name);
     if (!isOther || publish.path.length === 0) return [];
     const source = project.source(publish.span.file);
     const call = source === null ? null : findCall(source, publish.span);

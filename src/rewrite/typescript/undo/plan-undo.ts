@@ -60,9 +60,14 @@ const SUBJECT_MARKER = new RegExp(
 
 /**
  * Returns the changes that take a rewrite back. What other rewrites use of it stays, in a record of its own, and goes
- * with the undo of the last of them.
+ * with the undo of the last of them. Several undos in a row can share one `neededByOthers`, from `findNeededPlaces`.
  */
-export function planUndo(workspace: Workspace, config: Config, record: UndoRecord): UndoPlan {
+export function planUndo(
+  workspace: Workspace,
+  config: Config,
+  record: UndoRecord,
+  neededByOthers?: ReadonlySet<string>,
+): UndoPlan {
   const texts = new Map<string, string | null>();
   const current = (): Workspace => overlay(workspace, new Map(texts));
   /** Adds an outcome's texts to the plan, and returns what it has left to take back. */
@@ -81,7 +86,7 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
   const keepsItsScope = keepsScope(record);
   const neededPlaces = keepsItsScope
     ? new Set<string>()
-    : findNeededPlaces(workspace, config, { record, others, undos });
+    : (neededByOthers ?? findNeededPlaces(workspace, config, [record]));
   // A capture that stays for another scope still needs its client offered to recovery.
   const keepsCapture = undos.some(({ parts }) =>
     parts.some(({ place, hunk }) => neededPlaces.has(place) && removes(hunk, CAPTURE)),
@@ -121,19 +126,19 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
 }
 
 /** Returns the functions, as `placeOf` names them, whose edits other rewrites rely on. */
-function findNeededPlaces(
+export function findNeededPlaces(
   workspace: Workspace,
   config: Config,
-  {
-    record,
-    others,
-    undos,
-  }: { readonly record: UndoRecord; readonly others: readonly UndoRecord[]; readonly undos: readonly FileUndo[] },
+  undone: readonly UndoRecord[],
 ): ReadonlySet<string> {
+  const others = undoRecords(workspace).filter(
+    ({ path, file }) => !isPhp(file) && undone.every((each) => each.path !== path),
+  );
+  const undos = undone.flatMap(editedFiles);
   return new Set([
     ...placesInScopes(workspace, config, (scope) => removesScopeAt(placeOf(scope), undos)),
-    ...placesOfNotedSends(workspace, config, record, others),
-    ...placesOfWrappers(record, others),
+    ...placesOfNotedSends(workspace, config, undone, others),
+    ...placesOfWrappers(undone, others),
   ]);
 }
 
@@ -141,9 +146,9 @@ function findNeededPlaces(
  * Returns the places that keep their `fromMessage(…)`. The first inbox of a subscriber behind a wrapper function adds
  * that call to the wrapper, and later inboxes rely on it.
  */
-function placesOfWrappers(record: UndoRecord, others: readonly UndoRecord[]): readonly string[] {
+function placesOfWrappers(undone: readonly UndoRecord[], others: readonly UndoRecord[]): readonly string[] {
   if (!others.some(({ stage }) => stage === 'inbox')) return [];
-  return [record, ...others.filter(({ stage }) => stage === keptStage)]
+  return [...undone, ...others.filter(({ stage }) => stage === keptStage)]
     .flatMap(editedFiles)
     .flatMap(({ parts }) => parts.filter(({ hunk }) => removes(hunk, /\bfromMessage\(/g)).map(({ place }) => place));
 }

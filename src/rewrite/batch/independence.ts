@@ -1,0 +1,61 @@
+/** Tells whether the plan of one rewrite still holds once another has been made. */
+import type { Analysis } from '../../analysis/analysis.js';
+import { isWithin, type Span } from '../../core/place.js';
+import type { UnverifiedRewrite } from '../engine/verification.js';
+import { listHunks, type FileHunk } from './merge-file.js';
+
+/** The code that a rewrite has read, and that which it edits. */
+export interface Footprint {
+  readonly rewrite: UnverifiedRewrite;
+  /** Its handler or subscriber, and every function that this may run. */
+  readonly functions: readonly Span[];
+  readonly hunks: readonly FileHunk[];
+}
+
+export function findFootprint(analysis: Analysis, rewrite: UnverifiedRewrite): Footprint {
+  const { subject, promised, changes } = rewrite;
+  const functions = new Map<string, Span>();
+  const add = ({ span }: { readonly span: Span }): unknown => functions.set(`${span.file}:${span.start}`, span);
+  add(subject);
+  // These paths also lead through hooks and listeners, which no call names.
+  const findings = promised.kind === 'handler' ? promised.findings : [];
+  for (const effect of findings.flatMap(({ publish, writes }) => [publish, ...writes]))
+    for (const place of [effect, ...effect.path]) add(analysis.functionAt(place.span) ?? place);
+  for (const span of functions.values())
+    for (const { callee, deliveries = [] } of analysis.callsIn(span)) {
+      const targets = callee.kind === 'project' ? callee.functions : [];
+      // A helper such as `inTransaction(work)` runs the callbacks of all its callers. This one's are in its own code.
+      targets.filter((each) => targets.length === 1 || !isInlineCallback(analysis, each.span)).forEach(add);
+      for (const { listeners } of deliveries) listeners.forEach(add);
+    }
+  return { rewrite, functions: [...functions.values()], hunks: changes.flatMap((change) => listHunks(change)) };
+}
+
+function isInlineCallback(analysis: Analysis, span: Span): boolean {
+  const around = analysis.functionAt({ ...span, start: span.start - 1 });
+  return around !== null && analysis.callsIn(around.span).some((call) => isWithin(span, call.span));
+}
+
+export function runsSubjectOf(caller: Footprint, { rewrite: { subject } }: Footprint): boolean {
+  return caller.functions.some((span) => isWithin(subject.span, span));
+}
+
+/** True if `later` has to be planned again after `earlier`. */
+export function dependsOn(later: Footprint, earlier: Footprint): boolean {
+  if (runsSubjectOf(later, earlier) || runsSubjectOf(earlier, later)) return true;
+  const files = listPrunedFiles(earlier);
+  if (listPrunedFiles(later).some((file) => files.includes(file))) return true;
+  return earlier.hunks
+    .filter(({ key }) => later.hunks.every((own) => own.key !== key))
+    .some(({ span }) => later.functions.some((each) => overlaps(each, span)));
+}
+
+/** The last handler to reach outbox-only also removes the publisher and the client that nothing uses any more. */
+function listPrunedFiles({ rewrite: { promised } }: Footprint): readonly string[] {
+  if (promised.kind !== 'handler' || promised.stage !== 'outbox-only') return [];
+  return promised.findings.flatMap(({ publish }) => [publish, ...publish.path]).map(({ file }) => file);
+}
+
+function overlaps(one: Span, other: Span): boolean {
+  return one.file === other.file && one.start < other.end && other.start < one.end;
+}
