@@ -1,9 +1,8 @@
 #!/usr/bin/env node
 // Times scans as text and as JSON: cold, after an edit, and with nothing changed. It works on a copy of the folder.
-//   npm run build && node bench/scan.mjs <folder> [rounds] [--against <build>] [--cold] [--plans] [--rewrite '<arguments>']
+//   npm run build && node bench/scan.mjs <folder> [rounds] [--against <build>] [--cold] [--rewrite '<arguments>']
 //   --against <build>  a built checkout of another version, whose cold scans are timed in the same run
 //   --cold             only the cold text scan
-//   --plans            only `scan --format json --no-cache`, against the scan within that process, in CPU time. It suits a busy machine.
 //   --rewrite '<arguments>'  also `rewrite <arguments>` and `rewrite --all`, cold and after a scan. The folder needs its outbox table already.
 //                      The copy has no node_modules, so there is no type check.
 // Ratios are to the cold text scan.
@@ -13,31 +12,25 @@ import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { measure, scan, scanWith, temporary } from './scan/measure.mjs';
-import { measurePlans } from './scan/plans.mjs';
 
 function fail(message) {
-  console.error(`${message}\nUsage: node bench/scan.mjs <folder> [rounds] [--against <build>] [--cold] [--plans] [--rewrite '<arguments>']`);
+  console.error(`${message}\nUsage: node bench/scan.mjs <folder> [rounds] [--against <build>] [--cold] [--rewrite '<arguments>']`);
   process.exit(2);
 }
 
 function readArguments() {
   try {
-    return parseArgs({ allowPositionals: true, options: { against: { type: 'string' }, cold: { type: 'boolean' }, plans: { type: 'boolean' }, rewrite: { type: 'string' } } });
+    return parseArgs({ allowPositionals: true, options: { against: { type: 'string' }, cold: { type: 'boolean' }, rewrite: { type: 'string' } } });
   } catch (error) {
     return fail(error.message);
   }
 }
 
-const { values: { against, cold: isColdOnly, plans: isPlansOnly, rewrite }, positionals: [given, rounds = '3'] } = readArguments();
+const { values: { against, cold: isColdOnly, rewrite }, positionals: [given, rounds = '3'] } = readArguments();
 if (given === undefined) fail('Name a folder to scan.');
 if (!existsSync(given)) fail(`The folder '${given}' does not exist.`);
 if (!/^[1-9]\d*$/.test(rounds)) fail(`The number of rounds must be a whole number from 1, not '${rounds}'.`);
 if (against !== undefined && !existsSync(path.join(against, 'dist/src/cli/main.js'))) fail(`'${against}' is not a built checkout of outboxify. Run 'npm ci' there.`);
-
-if (isPlansOnly) {
-  for (let round = 1; round <= Number(rounds); round += 1) console.log(measurePlans(given));
-  process.exit(0);
-}
 
 const folder = path.join(temporary, path.basename(path.resolve(given)));
 cpSync(given, folder, { recursive: true, filter: (file) => !/[\\/](?:node_modules|\.git)$/.test(file) });

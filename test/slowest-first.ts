@@ -6,6 +6,7 @@ const SLOWEST = [
   // These start git some thousand times, which costs a worker more once it has grown.
   'cli/pull-requests',
   'cli/proofs',
+  'ecosystem/ecosystem',
   'services/wizard',
   'services/prove',
   'services/prove-stubs',

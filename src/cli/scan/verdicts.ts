@@ -21,8 +21,6 @@ export function scanAndPlan(context: CommandContext, paths: readonly string[]): 
   return withResultCache(context.workspace, { name: 'plans', inputs }, async (workspace) => {
     const recorded = { ...context, workspace };
     const { result, analysis } = await scanProject(recorded, paths);
-    // bench/scan.mjs compares the plans with the scan before them.
-    performance.mark('scanned', { detail: process.cpuUsage() });
     if (result.findings.length === 0) return { result, verdicts: new Map() };
     return { result, verdicts: await planAll(recorded, paths, await analysis()) };
   });

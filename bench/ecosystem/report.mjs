@@ -1,0 +1,114 @@
+// Turns trials into the table of counts, and into the differences between two builds.
+import { diffLines } from 'diff';
+import { isProtected, predictStatus, quoteReasons } from './judge.mjs';
+
+/** @typedef {import('./trial.mjs').Trial} Trial */
+
+const isMade = ({ status }) => status === 'made';
+const countHandlers = (test) => (trial) => trial.handlers.filter(test).length;
+const COLUMNS = {
+  Handlers: ({ handlers }) => handlers.length,
+  Rewritten: countHandlers(isMade),
+  Protected: countHandlers(({ protection }) => isProtected(protection)),
+  Conditional: countHandlers(({ protection }) => protection === 'conditional'),
+  Gap: countHandlers(({ protection }) => protection === 'gap'),
+  'Better alone': countHandlers(({ alone }) => alone !== undefined),
+  Subscribers: ({ inboxes }) => inboxes.length,
+  Inboxes: ({ inboxes }) => inboxes.filter((row) => isMade(row) && !row.isOnlyMarked).length,
+};
+
+/** @type {(tried: { service: { repository: string, platform: string }, trial: Trial }[]) => string} */
+export function renderCounts(tried) {
+  const toLine = (cells) => `| ${cells.join(' | ')} |\n`;
+  const sum = (group) =>
+    Object.values(COLUMNS).map((count) => group.reduce((total, { trial }) => total + count(trial), 0));
+  const lines = [...new Set(tried.map(({ service }) => service.platform))].flatMap((platform) => {
+    const group = tried.filter(({ service }) => service.platform === platform);
+    const total = [`${platform}, ${group.length} in all`, ...sum(group)].map((cell) => `**${cell}**`);
+    return [...group.map((each) => toLine([each.service.repository, ...sum([each])])), toLine(total)];
+  });
+  const names = Object.keys(COLUMNS);
+  return [toLine(['Service', ...names]), `|---|${'--:|'.repeat(names.length)}\n`, ...lines].join('');
+}
+
+/** @type {(trial: Trial) => number} */
+export const sumCpu = ({ timings }) => timings.reduce((total, { cpu }) => total + cpu, 0);
+
+/** Lists what a trial has found and said, one line each. The steps after the scan count only if both builds got through them. */
+function listFacts(trial, isMigrated) {
+  const rows = isMigrated ? [...trial.handlers, ...trial.inboxes] : [];
+  const nameOf = ({ id, handler }) => `${handler.name} (${id})`;
+  const sentencesOf = (name, { reasons = [], questions = [], notes = [] }) =>
+    [...reasons.map((reason) => quoteReasons([reason])), ...questions.map(({ text }) => text), ...notes].map(
+      (text) => `${name}: ${text}`,
+    );
+  const placeOf = ({ file, line }) => `${file}:${line}`;
+  return {
+    findings: [
+      ...trial.findings.map(
+        (each) =>
+          `${nameOf(each)}: ${each.kind}, ${each.confidence}, ${each.publish.destination} at ${placeOf(each.publish)}, writes at ${each.writes.map(placeOf).join(', ')}`,
+      ),
+      ...trial.subscribers.map((each) => `subscriber ${each.name} at ${placeOf(each)}: ${each.destination}`),
+    ],
+    verdicts: [
+      ...trial.findings.map(
+        (each) =>
+          `scan of ${nameOf(each)}: ${predictStatus(each).replace('made', 'ready')} ${each.rewrite.protection ?? ''}`,
+      ),
+      ...rows.map(({ name, status, protection = '' }) => `${name}: ${status} ${protection}`),
+    ],
+    sentences: [
+      ...trial.findings.flatMap(({ handler, rewrite }) => sentencesOf(handler.name, rewrite)),
+      ...rows.flatMap((row) => sentencesOf(row.name, row)),
+      ...(isMigrated ? trial.sentences : []),
+    ],
+  };
+}
+
+function diffPatches(before, after) {
+  const withoutPlaces = (patch = '') => patch.replace(/^@@.*\n/gm, '');
+  return Object.keys({ ...before, ...after }).flatMap((file) => {
+    const lines = diffLines(withoutPlaces(before[file]), withoutPlaces(after[file]))
+      .filter(({ added, removed }) => added || removed)
+      .flatMap(({ added, value }) =>
+        value
+          .trimEnd()
+          .split('\n')
+          .map((line) => `${added ? '+' : '-'} ${line}`),
+      );
+    return lines.length === 0 ? [] : [file, ...lines];
+  });
+}
+
+/** Returns the lines that say what has changed from `before` to `after`. @type {(before: Trial, after: Trial) => string[]} */
+export function renderDifferences(before, after) {
+  const isMigrated = before.patches !== undefined && after.patches !== undefined;
+  const [old, now] = [before, after].map((trial) => listFacts(trial, isMigrated));
+  const listMissing = (sign, lines, others) =>
+    [...new Set(lines)].filter((line) => !others.includes(line)).map((line) => `${sign} ${line}`);
+  const sections = {
+    ...Object.fromEntries(
+      Object.keys(now).map((name) => [
+        name,
+        [...listMissing('-', old[name], now[name]), ...listMissing('+', now[name], old[name])],
+      ]),
+    ),
+    patches: isMigrated ? diffPatches(before.patches, after.patches) : [],
+    'faults of the other build': before.faults.map(({ kind, text }) => `${kind}: ${text}`),
+  };
+  const lines = Object.entries(sections).flatMap(([name, own]) =>
+    own.length === 0 ? [] : [`${name}:`, ...own.map((line) => `  ${line}`)],
+  );
+  const [[oldScan], [scan]] = [before.timings, after.timings];
+  if (oldScan !== undefined && scan !== undefined)
+    lines.push(
+      `CPU time of the scan: ${renderRatio(oldScan.cpu, scan.cpu)}; memory: ${oldScan.megabytes} to ${scan.megabytes} MB`,
+    );
+  if (isMigrated) lines.push(`CPU time of all commands: ${renderRatio(sumCpu(before), sumCpu(after))}`);
+  return lines;
+}
+
+/** @type {(before: number, after: number) => string} */
+export const renderRatio = (before, after) =>
+  `${before.toFixed(1)} to ${after.toFixed(1)} s (${(after / before).toFixed(2)})`;
