@@ -257,3 +257,24 @@ test('an undo takes the files that it deletes out of the ignore lists', async ()
   expect(read('.prettierignore')).toBe('dist\r\nbuild\r\n');
   expect(JSON.parse(read('biome.json'))).toEqual({ overrides: [{ includes: ['outboxify.json'] }] });
 });
+
+test('a subscriber that only logs a broadcast still does so behind its inbox, so its publisher stays safe', async () => {
+  const head = `const { createClient } = require('redis');
+const redis = createClient();
+const listener = createClient();
+exports.listen = async function listen() {
+  await listener.subscribe('loans', (message) => {
+    console.log(JSON.parse(message));
+  });
+};`;
+  const { cwd, stages, read } = await project(
+    script(head, { lend: "await redis.publish('loans', JSON.stringify({ id }));" }),
+    ['redis'],
+  );
+  await run(cwd, 'migration inbox --write');
+  const [{ id, choices }] = (await run(cwd, 'inbox --all')).results[0].questions;
+  const { results } = await run(cwd, `inbox --all --write --answer ${id}=${choices[0].value}`);
+  expect(results[0].reasons).toBeUndefined();
+  expect(read('src/loans.js')).toContain('skipDuplicates(');
+  expect(await stages()).toEqual([]);
+});

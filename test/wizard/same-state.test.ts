@@ -103,7 +103,7 @@ test.each([
   const cwd = await setUp();
   pretendSlowTerminal();
   const { stdout, stderr } = await outboxify(['rewrite', '--all', '--no-cache'], { cwd });
-  expect(stdout.match(/ ready /g).length).toBeGreaterThan(1);
+  expect(stdout.match(/ ready\b/g).length).toBeGreaterThan(1);
   expect(workIn(stderr).verifications).toBe(1);
 });
 

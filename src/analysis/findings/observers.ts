@@ -18,7 +18,8 @@ import type { InterpreterState } from '../interpreter/state.js';
 import { mayBeSameEmitter } from '../models/bus/emitters.js';
 import { RESOLVER, UNKNOWN_LISTENER, type InProcessListener } from '../models/bus/listeners.js';
 import { busState } from '../models/bus/state.js';
-import { functionKey } from '../symbols/keys.js';
+import { scopeCallsOf } from '../models/libraries/scope-calls.js';
+import { functionKey, spanKey } from '../symbols/keys.js';
 import { listenersOf } from './subscribers.js';
 
 /** Functions that are looked into for one subscriber: one that needs more does more than observe. */
@@ -202,7 +203,10 @@ function isObserver(
   const callObserves = (call: CallFact): boolean => {
     const known = state.calls.get(call);
     if (known === undefined) return isAside(call);
-    const { effects, callee } = known;
+    const { effects, callee, span } = known;
+    // An inbox only runs its callback, which is judged by itself.
+    const { claims, inboxes } = scopeCallsOf(state);
+    if (claims.has(spanKey(span)) || inboxes.has(spanKey(span))) return true;
     if (effects.write || effects.publish || effects.store || effects.transaction) return false;
     if (callee.kind === 'project')
       return callee.functions.every(({ file, span }) => observes(file, state.program.functionAt(span)));
