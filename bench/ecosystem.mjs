@@ -1,7 +1,7 @@
 // Tries outboxify on public services, and runs none of their code. See docs/ecosystem.md, or pass --help.
 // Exits with 1 on a fault, and with 2 if a checkout is missing.
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { Copy } from './ecosystem/copy.mjs';
@@ -59,8 +59,8 @@ async function tryWaiting() {
   }
 }
 
-async function tryService({ checkout, commit, database }, { folder, results }) {
-  const name = [path.basename(checkout), commit?.slice(0, 8), database, isScanOnly && 'scan'].filter(Boolean).join('-');
+async function tryService({ checkout, database }, { folder, results }) {
+  const name = [path.basename(checkout), stampOf(checkout), database, isScanOnly && 'scan'].filter(Boolean).join('-');
   const place = path.join(results, name);
   const kept = options.resume && existsSync(`${place}.json`) ? JSON.parse(readFileSync(`${place}.json`, 'utf8')) : null;
   // These two can be the machine's fault.
@@ -75,6 +75,18 @@ async function tryService({ checkout, commit, database }, { folder, results }) {
   writeFileSync(`${place}.part`, JSON.stringify(trial, null, 2));
   renameSync(`${place}.part`, `${place}.json`);
   return trial;
+}
+
+/** Changes with any edit of a checkout. */
+function stampOf(checkout) {
+  const files = globSync('**', {
+    cwd: checkout,
+    dot: true,
+    followSymbolicLinks: false,
+    ignore: ['.git', '**/node_modules'],
+  });
+  const times = files.sort().map((file) => [file, statSync(path.join(checkout, file)).mtimeMs]);
+  return createHash('sha1').update(times.join()).digest('hex').slice(0, 8);
 }
 
 function stop() {

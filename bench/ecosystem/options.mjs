@@ -1,6 +1,6 @@
 // Reads the command line and the list of services.
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
@@ -67,7 +67,7 @@ export function readOptions() {
   const part = ['quick', 'only', 'scan-only', 'list'].find((name) => values[name]);
   if (values.update && part !== undefined) fail(`--update needs the whole check, so leave out --${part}.`);
   const listed = readList(values.list ?? path.join(import.meta.dirname, 'services.json'));
-  const isNamed = ({ repository }, text) => repository.toLowerCase().includes(text.toLowerCase());
+  const isNamed = ({ repository }, text) => repository.toLowerCase().includes(text.toLowerCase().replace('__', '/'));
   const unknown = values.only?.find((text) => !listed.some((service) => isNamed(service, text)));
   if (unknown !== undefined) fail(`No service of the list has '${unknown}' in its name.`);
   const services = listed
@@ -76,10 +76,12 @@ export function readOptions() {
     )
     .map((service) => ({ ...service, checkout: path.resolve(folder, service.repository.replace('/', '__')) }));
   if (services.length === 0) fail('These flags select no service.');
+  const results = values.results ?? path.join(folder, '.results');
+  attempt(() => mkdirSync(results, { recursive: true }), 'Name another folder with --results: ');
   return {
     ...values,
     services,
-    results: values.results ?? path.join(folder, '.results'),
+    results,
     limit: Number(values.limit),
     jobs: Number(values.jobs),
   };

@@ -5,11 +5,13 @@ import { isProtected, predictStatus, quoteReasons } from './judge.mjs';
 /** @typedef {import('./trial.mjs').Trial} Trial */
 
 const isMade = ({ status }) => status === 'made';
+/** Such a scope only wraps a helper that has one, and the handler's own write commits without the event. */
+const addsNothing = ({ notes = [] }) => notes.some((text) => text.includes('protects nothing more'));
 const countHandlers = (test) => (trial) => trial.handlers.filter(test).length;
 const COLUMNS = {
   Handlers: ({ handlers }) => handlers.length,
   Rewritten: countHandlers(isMade),
-  Protected: countHandlers(({ protection }) => isProtected(protection)),
+  Protected: countHandlers((row) => isProtected(row.protection) && !addsNothing(row)),
   Conditional: countHandlers(({ protection }) => protection === 'conditional'),
   Gap: countHandlers(({ protection }) => protection === 'gap'),
   'Better alone': countHandlers(({ alone }) => alone !== undefined),

@@ -271,7 +271,10 @@ function checkChanges(
     const { problems, typesChecked } = (isPhp(subject.file) ? checkPhpTexts : checkScriptTexts)(changes, promised);
     const isSettledIn = (analysis: Analysis, result: Workspace): boolean =>
       checkIdempotence(task.replan(analysis, result)).length === 0;
-    return { changes, reasons: problems, typesChecked, unverified: { subject, promised, changes, isSettledIn } };
+    const { protection, protections = {} } = task.planned.result.kind === 'edits' ? task.planned.result : {};
+    const hasOnlyGaps = [protection, ...Object.values(protections)].every((each) => each === 'gap');
+    const unverified = { subject, promised, changes, hasOnlyGaps, isSettledIn };
+    return { changes, reasons: problems, typesChecked, unverified };
   }
   const input = { workspace, config, before, changes, serviceRoot: service.root, promised, onProgress };
   const { problems, analysis, typesChecked } = (isPhp(subject.file) ? verifyPhp : verifyTypescript)(input);

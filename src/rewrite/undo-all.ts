@@ -78,7 +78,11 @@ function planNewest(
       return plan(record);
     } catch (error) {
       if (!(error instanceof ToolError) || error.code !== 'changed-since') throw error;
-      firstError ??= error;
+      firstError ??= new ToolError(error.message, {
+        code: 'changed-since',
+        hint: `Revert '${record.name}' by hand or with git, and delete '${record.path}'. Or undo the others by name. No file was changed.`,
+        file: error.file,
+      });
     }
   }
   throw firstError;

@@ -133,6 +133,17 @@ test('handlers that share a file, a constructor and a publisher take one scan an
   ]);
 });
 
+test('handlers that may all call each other take one scan too', async () => {
+  const next = (name) => `if (id > 0) {\n      await this.${name}(id - 1);\n      return;\n    }\n    `;
+  const { cwd } = await createService({
+    Loans: { open: next('renew') + MAIL, renew: next('close') + BILL, close: next('open') + MAIL },
+  });
+  pretendSlowTerminal();
+  const { stdout, stderr } = await outboxify(ALL.split(' '), { cwd });
+  expect(stdout.match(/ made /g)).toHaveLength(3);
+  expect(stderr.match(/: Reading files 1 of/g)).toHaveLength(1);
+});
+
 test('a caller is planned after its helper, and says what that has cost it', async () => {
   const { cwd } = await createService({ Loans: { open: `await this.insert(id);\n    ${SENDS[1]}`, insert: MAIL } });
   const { results } = await run(cwd, ALL);
@@ -205,6 +216,29 @@ test("a stored call in a shared helper does not turn the helper's other callers 
   expect(reasons).toEqual([]);
   expect(read('src/Loans.ts'), notes.join()).toContain('storedCall(');
   expect(await run(cwd, 'rewrite Loans.open --undo')).toMatchObject({ outcome: 'dry-run' });
+});
+
+test.each(['renew open', 'open renew'])(
+  'two clients in one constructor are both undone, in the order %s',
+  async (order) => {
+    const { cwd, rewrite } = await createService({ Loans: { open: MAIL, renew: BILL } });
+    const original = readCode(cwd);
+    for (const name of ['open', 'renew']) await rewrite(`Loans.${name}`);
+    for (const name of order.split(' ')) await run(cwd, `rewrite Loans.${name} --undo --write`);
+    expect(readCode(cwd)).toEqual(original);
+  },
+);
+
+test('--all --undo changes nothing if one rewrite has been edited, and names it', async () => {
+  const { cwd, read, write } = await createService({ Loans: { open: MAIL, renew: BILL } });
+  await run(cwd, ALL);
+  write('src/Loans.ts', read('src/Loans.ts').replace("'due'", "'overdue'"));
+  const edited = readCode(cwd);
+  expect(await run(cwd, 'rewrite --all --undo --write')).toMatchObject({
+    code: 'changed-since',
+    hint: expect.stringContaining("'Loans.renew'"),
+  });
+  expect(readCode(cwd)).toEqual(edited);
 });
 
 test('an undo tells apart the clients that one publisher lends to recovery, in any order', async () => {

@@ -113,7 +113,8 @@ function listSharedNotes(rows: readonly Row[]): readonly string[] {
   const lines = [...groupBy(entries, ({ text }) => text)].map(
     ([text, own]) => `${listSubjects(own.map(({ name }) => name))}: ${text}`,
   );
-  return lines.length === 0 ? [] : ['', ...lines, 'The line numbers here are from before each change.'];
+  if (lines.some((line) => /\.\w+:\d/.test(line))) lines.push('The line numbers here are from before each change.');
+  return lines.length === 0 ? [] : ['', ...lines];
 }
 
 function details(row: Row, remarks: readonly Remark[]): string {

@@ -21,6 +21,7 @@ import { serviceNamed } from '../service.js';
 import { printRows, toRow, type Row } from './all-table.js';
 import { describeUnusedByAll, keepAnswers } from './answers.js';
 import { listNotes, refusalOf } from './draft.js';
+import { printFiles } from './files.js';
 import type { Job } from './job.js';
 import { prepareSeries, type JobResult } from './series.js';
 import { branchInFlight, branchOff, checkForInterrupt, tableBranches, withInterrupt } from './stack.js';
@@ -137,7 +138,8 @@ async function changeTogether(run: Run): Promise<void> {
     ...made.map(({ about, prepared }) => recordUndo(context.workspace, about, prepared.changes)),
   ]);
   await checkForInterrupt(signal);
-  (options.write === true ? diskSink : dryRunSink)(context.cwd).apply(changes);
+  const outcome = (options.write === true ? diskSink : dryRunSink)(context.cwd).apply(changes);
+  if (outcome.outcome === 'written' && options.format !== 'json') printFiles(context, outcome);
   for (const result of results)
     rows.set(result.job, { ...describeResult(run, result, warnings), ...compareWithFirstPlan(result) });
 }

@@ -1,4 +1,5 @@
 /** Makes one batch of the rewrites that were planned from one analysis and do not depend on each other. */
+import { oncePerObject } from '../../core/memo.js';
 import { formatChanges } from '../../editing/format.js';
 import { isSource } from '../../editing/project.js';
 import type { Change } from '../../workspace/sink.js';
@@ -6,7 +7,7 @@ import type { RewriteInput } from '../engine/context.js';
 import { isPhp } from '../engine/languages.js';
 import type { UnverifiedRewrite } from '../engine/verification.js';
 import { breakLongLines } from '../typescript/shared/edits/long-lines.js';
-import { dependsOn, findFootprint, runsSubjectOf, type Footprint } from './independence.js';
+import { dependsOn, findFootprint, runsSubjectOf, waitsFor, type Footprint } from './independence.js';
 import { mergeFile } from './merge-file.js';
 import { copyImportLayout } from './merge-imports.js';
 
@@ -17,19 +18,21 @@ export interface BatchMember {
   readonly changes: readonly Change[];
 }
 
-/** Returns at least one of the rewrites. A caller waits for the handlers that it calls, so that its plan knows their scopes. */
+/** Returns at least one of the rewrites. */
 export async function takeBatch(
   { workspace, analysis }: RewriteInput,
   rewrites: readonly UnverifiedRewrite[],
 ): Promise<readonly BatchMember[]> {
   const footprints = rewrites.map((rewrite) => findFootprint(analysis, rewrite));
-  const innermost = footprints.filter((each) =>
-    footprints.every((other) => !runsSubjectOf(each, other) || runsSubjectOf(other, each)),
+  const free = footprints.filter((each) => !footprints.some((other) => waitsFor(each, other)));
+  const countCallees = oncePerObject(
+    (each: Footprint) => footprints.filter((other) => runsSubjectOf(each, other)).length,
   );
+  const calleesFirst = (free.length > 0 ? free : footprints).toSorted((a, b) => countCallees(a) - countCallees(b));
   const taken: Footprint[] = [];
   const batch: BatchMember[] = [];
   const texts = new Map<string, string | null>();
-  for (const footprint of innermost.length > 0 ? innermost : footprints) {
+  for (const footprint of calleesFirst) {
     const { rewrite } = footprint;
     const isOtherLanguage = taken.some((each) => isPhp(each.rewrite.subject.file) !== isPhp(rewrite.subject.file));
     if (isOtherLanguage || taken.some((each) => dependsOn(footprint, each))) continue;

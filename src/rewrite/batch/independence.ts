@@ -13,14 +13,12 @@ export interface Footprint {
 }
 
 export function findFootprint(analysis: Analysis, rewrite: UnverifiedRewrite): Footprint {
-  const { subject, promised, changes } = rewrite;
+  const { subject, changes } = rewrite;
   const functions = new Map<string, Span>();
   const add = ({ span }: { readonly span: Span }): unknown => functions.set(`${span.file}:${span.start}`, span);
   add(subject);
   // These paths also lead through hooks and listeners, which no call names.
-  const findings = promised.kind === 'handler' ? promised.findings : [];
-  for (const effect of findings.flatMap(({ publish, writes }) => [publish, ...writes]))
-    for (const place of [effect, ...effect.path]) add(analysis.functionAt(place.span) ?? place);
+  for (const place of listPaths(rewrite)) add(analysis.functionAt(place.span) ?? place);
   for (const span of functions.values())
     for (const { callee, deliveries = [] } of analysis.callsIn(span)) {
       const targets = callee.kind === 'project' ? callee.functions : [];
@@ -29,6 +27,12 @@ export function findFootprint(analysis: Analysis, rewrite: UnverifiedRewrite): F
       for (const { listeners } of deliveries) listeners.forEach(add);
     }
   return { rewrite, functions: [...functions.values()], hunks: changes.flatMap((change) => listHunks(change)) };
+}
+
+/** Returns a handler's writes and publishes, with the calls that lead to them. */
+function listPaths({ promised }: UnverifiedRewrite): readonly { readonly span: Span }[] {
+  const findings = promised.kind === 'handler' ? promised.findings : [];
+  return findings.flatMap(({ publish, writes }) => [publish, ...writes]).flatMap((effect) => [effect, ...effect.path]);
 }
 
 function isInlineCallback(analysis: Analysis, span: Span): boolean {
@@ -40,13 +44,26 @@ export function runsSubjectOf(caller: Footprint, { rewrite: { subject } }: Footp
   return caller.functions.some((span) => isWithin(subject.span, span));
 }
 
-/** True if `later` has to be planned again after `earlier`. */
+/** A scope in a function that it calls can lower a caller's protection, so its plan has to know that scope. */
+export function waitsFor(caller: Footprint, callee: Footprint): boolean {
+  if (caller.rewrite.hasOnlyGaps || !runsSubjectOf(caller, callee)) return false;
+  if (!runsSubjectOf(callee, caller)) return true;
+  // In a cycle of the call graph, the paths of the findings give the only order that there is.
+  return leadsThrough(caller, callee) && !leadsThrough(callee, caller);
+}
+
+function leadsThrough(caller: Footprint, { rewrite: { subject } }: Footprint): boolean {
+  return listPaths(caller.rewrite).some(({ span }) => isWithin(span, subject.span));
+}
+
+/** True if `later` has to be planned again, because `earlier` edits shared code in another way. */
 export function dependsOn(later: Footprint, earlier: Footprint): boolean {
-  if (runsSubjectOf(later, earlier) || runsSubjectOf(earlier, later)) return true;
   const files = listPrunedFiles(earlier);
   if (listPrunedFiles(later).some((file) => files.includes(file))) return true;
   return earlier.hunks
-    .filter(({ key }) => later.hunks.every((own) => own.key !== key))
+    .filter(
+      ({ key, span }) => !overlaps(span, earlier.rewrite.subject.span) && later.hunks.every((own) => own.key !== key),
+    )
     .some(({ span }) => later.functions.some((each) => overlaps(each, span)));
 }
 

@@ -68,6 +68,8 @@ export interface UnverifiedRewrite {
   readonly subject: Finding['handler'] | Subscriber;
   readonly promised: Promised;
   readonly changes: readonly Change[];
+  /** True if it states `gap` for each of its messages. */
+  readonly hasOnlyGaps: boolean;
   /** Whether planning it again on this result finds nothing left to do. */
   isSettledIn(analysis: Analysis, workspace: Workspace): boolean;
 }

@@ -93,9 +93,16 @@ export function planUndo(
   );
   const isOfferNeeded = (file: string, hunk: Hunk): boolean =>
     !keepsItsScope && offersClientOfScope(workspace, file, hunk, (scope) => removesScopeAt(placeOf(scope), undos));
-  const choose: PartChoice = (part, { file }) => {
-    if ((keepsCapture || isOfferNeeded(file, part.hunk)) && removes(part.hunk, OFFER) && !subjectPlaces.has(part.place))
-      return null;
+  // A later rewrite may have added its offer to the same constructor. This one then goes once that has.
+  const enclosesOtherOffer = ({ place, hunk }: PlacedHunk, undo: FileUndo): boolean =>
+    locate(undo, workspace.read(undo.file) ?? '', [hunk]) === null &&
+    editedFiles({ files: others.flatMap(({ files }) => files.filter(({ file }) => file === undo.file)) })
+      .flatMap(({ parts }) => parts)
+      .some((other) => other.place === place && removes(other.hunk, OFFER));
+  const choose: PartChoice = (part, undo) => {
+    const { file } = undo;
+    const isOffer = removes(part.hunk, OFFER) && !subjectPlaces.has(part.place);
+    if (isOffer && (keepsCapture || isOfferNeeded(file, part.hunk) || enclosesOtherOffer(part, undo))) return null;
     if (!neededPlaces.has(part.place)) return part.hunk;
     if (!subjectPlaces.has(part.place)) return null;
     return keepingWraps(part.hunk) ?? refuseWraps(file);
