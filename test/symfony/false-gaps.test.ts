@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
 import { FLUSH, HTTP, open, outcomeOf, php, SEND } from './rules.js';
 
 // Each shape that looks like a gap and is none stands beside one that looks the same and is.
@@ -102,4 +103,21 @@ it("does not take a helper's scope for a transaction around its caller", async (
   const shop = open({ body: `${SEND} ${HTTP} $this->save();`, members: helper }, 'dual-publish');
   expect((await shop.rewrite('Subject.save', 'dual-publish')).protection).toBe('all-writes');
   expect((await shop.rewrite('Subject.run', 'dual-publish')).protection).toBe('gap');
+});
+
+it("still sees a caller's transaction beyond a helper's scope", async () => {
+  const helpers = `function save() { ${INSERT} $this->bus->dispatch(new OrderPlaced(1)); }
+    function work() { $this->save(); ${HTTP} ${SEND} }`;
+  const shop = open({ body: '$this->db->transactional(fn () => $this->work());', members: helpers }, 'dual-publish');
+  expect((await shop.rewrite('Subject.save', 'dual-publish')).reasons).toEqual([]);
+  expect((await shop.rewrite('Subject.work', 'dual-publish')).protection).toBe('all-writes');
+});
+
+it("passes check with a helper's scope inside its caller's", async () => {
+  const helper = `function tell(array $rows) { if ($rows) { ${INSERT} $this->bus->dispatch(new OrderPlaced(1)); } else { ${SEND} } }`;
+  const shop = open({ body: `${FLUSH} $this->tell($rows);`, members: helper }, 'dual-publish');
+  for (const name of ['Subject.tell', 'Subject.run'])
+    expect((await shop.rewrite(name, 'dual-publish')).reasons).toEqual([]);
+  const { problems } = JSON.parse((await outboxify(['check', '--format', 'json'], { cwd: shop.folder })).stdout);
+  expect(problems.filter(({ file }) => file?.endsWith('Subject.php'))).toEqual([]);
 });

@@ -53,7 +53,7 @@ export function recheckPhpScopes(input: RewriteInput, files: readonly string[]):
       isStorable(finding) && scopesOf(finding).length > 0 && !left.some((each) => isSamePublish(each, finding)),
   );
   return recheckEach({ ...input, workspace, analysis }, scoped, (findings, context) =>
-    recheckHandler(findings, scopesOf(findings[0]), context),
+    recheckHandler(findings, { written: scopesOf(findings[0]), all }, context),
   );
 }
 
@@ -61,9 +61,10 @@ function isSamePublish({ publish: one }: Finding, { publish: other }: Finding): 
   return isSameSpan(one.span, other.span) && isSameSpan((one.path[0] ?? one).span, (other.path[0] ?? other).span);
 }
 
+/** `written` are the handler's own scopes. Those of its helpers are in `all`. */
 function recheckHandler(
   findings: HandlerFindings,
-  written: readonly WrittenScope[],
+  { written, all }: Readonly<Record<'written' | 'all', readonly WrittenScope[]>>,
   context: CodemodContext,
 ): readonly ScopeFault[] {
   const code = new PhpCode(context);
@@ -72,7 +73,7 @@ function recheckHandler(
   const whole = handler && toHandlerPlan({ code, subject, verdict: new Verdict(context.answers) }, handler, findings);
   if (handler === null || whole === null || whole.isAlwaysInTransaction) return [];
   const isScopeCall = ({ file, node }: TraceStep): boolean =>
-    written.some(({ call }) => call.file === file.path && call.end === node.end && call.start <= node.start);
+    all.some(({ call }) => call.file === file.path && call.end === node.end && call.start <= node.start);
   const traced = { ...whole, steps: whole.steps.filter((step) => !isScopeCall(step)).map(toStoredCall) };
   const hook = findHook(traced, handler);
   const plan = hook?.side === 'last' ? withHeldFlush(traced, hook) : traced;
