@@ -40,16 +40,6 @@ export function hasOuterTransaction(
   // True for a transaction that the handler opens itself, in a function that it calls.
   const isBelow = ({ span }: TransactionSite): boolean =>
     (places ??= placesOf(survey)).some((each) => isSameSpan(each, span));
-  // The scope of a rewritten helper says nothing about what is open around the handler.
-  const isOfHelper = (write: Write, site: TransactionSite | null): boolean =>
-    site?.style === 'ambient' &&
-    !isInBody(site) &&
-    !body.some((each) => isWithin(each, site.span)) &&
-    [...write.path, write].some(({ span }) => isWithin(span, site.span) && !isSameSpan(span, site.span));
-  const listSites = (write: Write): readonly (TransactionSite | null)[] =>
-    transactionsOf(write).filter((site) => !isOfHelper(write, site));
-  const all = findings.flatMap(({ writes }) => writes);
-  if (all.length > 0 && all.flatMap(listSites).length === 0) return false;
   return findings.every(({ publish, writes }) => {
     // A project's `CommandBus::dispatch()` may both start the handler, under the middleware, and be called by it. Its
     // site then lies on the write's own path too, and only the write's order shows that the transaction was open before.
@@ -62,12 +52,17 @@ export function hasOuterTransaction(
     // Whether a write's transaction, at `site`, was opened before the handler started and not on the way to the write.
     const isOuter = (write: Write, site: TransactionSite | null): boolean => {
       if (site === null || isInBody(site)) return false;
+      // The scope of a helper that has been rewritten.
+      const wrapsCall = [...write.path, write].some(
+        ({ span }) => isWithin(span, site.span) && !isSameSpan(span, site.span),
+      );
+      if (wrapsCall && !body.some((each) => isWithin(each, site.span))) return false;
       const isOnTheWay = [...write.path, write].some(({ span }) => isSameSpan(span, site.span));
       if (site.style !== 'ambient') return write.order !== 'committed' && !isOnTheWay && !isBelow(site);
       if (isAroundPublish(site)) return true;
       return !isOnTheWay && !isBelow(site) && write.path.every(({ bus }) => bus !== 'messenger');
     };
-    return writes.every((write) => listSites(write).every((site) => isOuter(write, site)));
+    return writes.every((write) => transactionsOf(write).every((site) => isOuter(write, site)));
   });
 }
 
