@@ -1,6 +1,7 @@
 import type { GivenNote } from './note.js';
 import type { Edit } from './edit.js';
 import type { Span } from './place.js';
+import type { RewriteRecord } from './rewrite-record.js';
 
 /** Why a command changes nothing, or a gate is not met. The code is one of the documented ids. */
 export interface Reason {
@@ -75,6 +76,8 @@ export type CodemodResult =
       readonly untouched?: readonly string[];
       /** The edits only move a publish, and the rewrite has to be planned on their result. */
       readonly isMoveOnly?: true;
+      /** What a rewrite to dual-publish does. */
+      readonly record?: RewriteRecord | undefined;
       /** Set by a rewrite to dual-publish: the weakest of its messages. */
       readonly protection?: Protection;
       readonly protections?: Protections | undefined;

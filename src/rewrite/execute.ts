@@ -11,6 +11,7 @@ import type { ServiceConfig } from '../core/config.js';
 import { brokerFindingOf, isNotification, type Finding, type Subscriber } from '../core/finding.js';
 import { note, toNote, type Note } from '../core/note.js';
 import type { CodemodResult, Protection, Protections, Question, Reason } from '../core/outcome.js';
+import type { RewriteRecord } from '../core/rewrite-record.js';
 import { encodingProblems } from '../editing/encoding.js';
 import { formatChanges, formatNewChanges, lintChanges, takeStyleNotes } from '../editing/format.js';
 import { fitComments, fitLines } from '../editing/line-length.js';
@@ -49,6 +50,7 @@ export interface Prepared {
   /** What a crash can leave after a rewrite to dual-publish. */
   readonly protection?: Protection | undefined;
   readonly protections?: Protections | undefined;
+  readonly record?: RewriteRecord | undefined;
   readonly codemod: string | null;
   readonly followUps: readonly Note[];
   /** Set if the rewrite was planned and then refused, which no preview can tell. */
@@ -255,6 +257,7 @@ async function formatAndVerify(input: RewriteInput, task: RewriteTask): Promise<
     answers: result.answers ?? {},
     protection: result.protection,
     protections: result.protections,
+    record: result.record,
     followUps: [...result.followUps.map(toNote), ...noteUnresolvedRoute(result.unresolvedRouteIn), ...styleNotes],
     unverified,
     typesChecked,

@@ -24,7 +24,7 @@ import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
 import { planOutboxOnly } from './outbox-only.js';
 import { planQuietly } from './quiet/quiet-scope.js';
 import { findPhpScopesWithoutOutcome, planMissingOutcomes } from './quiet/released-scopes.js';
-import { withProtection } from './shared/capture/scope.js';
+import { recordTransaction, withRecord } from './shared/capture/record.js';
 import { needsOnlyTransaction } from './shared/rules/own-database.js';
 import { idOf, type Plan } from './shared/rules/plan-state.js';
 import { canHoldCommits, explainWhyNoClaim } from './shared/rules/runtime.js';
@@ -101,7 +101,7 @@ function chooseScope(findings: HandlerFindings, to: RewriteStage, context: Codem
   const needsNoOutbox = findings.every(needsOnlyTransaction);
   if (context.form === 'explicit') {
     const [id, plan] = needsNoOutbox ? [PLAIN_TRANSACTION, planTransaction] : ['symfony-explicit', planExplicit];
-    return attempt(id, (state, all) => withProtection(plan(state, all), 'all-writes'));
+    return attempt(id, (state, all) => withRecord(state, plan(state, all), recordTransaction(state, all, 'explicit')));
   }
   if (!canHoldCommits(context) || wantsOneTransaction(findings[0].handler, context))
     return attempt(SCOPE_CODEMOD, planWithGapAnswer);

@@ -6,10 +6,12 @@
  */
 import type { Finding } from '../../core/finding.js';
 import type { CodemodResult, Reason } from '../../core/outcome.js';
+import { recordMessage, type RewriteRecord } from '../../core/rewrite-record.js';
 import { ts } from '../../core/typescript.js';
 import { findIn } from '../../editing/ast.js';
 import type { CodemodContext, HandlerFindings, RewriteStage, Planned, HandlerCodemod } from '../engine/codemod.js';
 import { findRefusal, guarded } from '../engine/refusal.js';
+import { listSharedEdits } from '../engine/shared-edits.js';
 import { guardStage } from '../engine/stage-guard.js';
 import { dualPublishScope } from './dual-publish-scope.js';
 import { byTransaction, guardRoute } from './explicit/choose-codemod.js';
@@ -130,5 +132,13 @@ function planExplicit(
     if (findStages(findings, context).length === 0) findings.forEach(guardRoute);
     return chosen.plan(findings, context);
   });
-  return { codemod, result };
+  if (result.kind !== 'edits' || findings.every(({ stage }) => stage !== 'legacy')) return { codemod, result };
+  const record: RewriteRecord = {
+    form: 'explicit',
+    options: [],
+    sharedEdits: listSharedEdits(result.edits, findings[0].handler.file, context),
+    protection: 'all-writes',
+    messages: findings.map((finding) => recordMessage(finding, 'all-writes', 'relay')),
+  };
+  return { codemod, result: { ...result, record } };
 }

@@ -8,8 +8,8 @@
  * The user is asked whether to leave a gap. See docs/rewrites.md.
  */
 import type { Edit } from '../../../core/edit.js';
-import { note, type Note } from '../../../core/note.js';
-import type { Choice, CodemodResult, Protection, SourceLine } from '../../../core/outcome.js';
+import { note } from '../../../core/note.js';
+import type { Choice, CodemodResult, SourceLine } from '../../../core/outcome.js';
 import { questionId, type Decision, type Verdict } from '../verdict.js';
 
 const MAX_LISTED_CALLS = 5;
@@ -183,35 +183,6 @@ export function listAlternatives(writes: readonly string[]): string {
   const all = [...new Set(writes)];
   const rest = all.length - MAX_LISTED_CALLS;
   return [...all.slice(0, MAX_LISTED_CALLS), ...(rest > 0 ? [`one of ${rest} more`] : [])].join(' or ');
-}
-
-/** `place` describes the writes that can be the last one for `last-write`, or the first call in a `gap`. */
-export function describeProtection(protection: Protection, place: string): Note {
-  if (protection === 'conditional') return describeConditions([place], []);
-  const meanings = {
-    'all-writes': 'A crash leaves all writes up to the publish with their event, or none.',
-    'last-write': `The event commits together with the last write that runs before it${place === '' ? '' : `: ${place}`}. If a run has earlier writes, a crash can leave those without the event, as today.`,
-    gap: `A crash between the write and its publish, where ${place} runs, loses the event, as today.`,
-  };
-  return note('protection', `Protection: ${protection}. ${meanings[protection]}`);
-}
-
-/** `calls` are those at which a run may commit early, and `doubts` are sentences about what could not be followed. */
-export function describeConditions(calls: readonly string[], doubts: readonly string[]): Note {
-  const sentences = [
-    'Protection: conditional. The event commits together with the last write before it, unless that write commits early.',
-    ...(calls.length > 0 ? [`That can happen at ${listAlternatives(calls)}.`] : []),
-    ...new Set(doubts),
-    "A run with such a commit has a gap, in which a crash still loses the event, as today. 'outboxify status --db' counts those runs.",
-  ];
-  return note('protection', sentences.join(' '));
-}
-
-/** For a gap that no outside call of the scope makes. `cause` names what does. */
-export function describeOtherGap(cause: string | null): Note {
-  const loss =
-    'Protection: gap. For at least one event, a crash between the write and its publish loses the event, as today.';
-  return note('protection', cause === null ? loss : `${loss} ${cause}`);
 }
 
 /** The first thing to know about a scope with `recover`. */

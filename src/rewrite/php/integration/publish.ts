@@ -73,6 +73,7 @@ function addIntegrationEvents(plan: Plan, findings: HandlerFindings, result: Cod
       ),
       ...verdict.notes,
     ],
+    record: base?.record,
     answers: { ...base?.answers, ...verdict.answered },
     ...protection,
   };

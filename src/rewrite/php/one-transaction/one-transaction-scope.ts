@@ -8,12 +8,12 @@ import type { Edit } from '../../../core/edit.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { rewriteClientCalls } from '../shared/capture/client-edits.js';
+import { recordTransaction, withRecord } from '../shared/capture/record.js';
 import {
   blocked,
   isBlocked,
   readFunction,
   toResult,
-  withProtection,
   type ScopeMethod,
   SENT_AFTER_CALLERS_TRANSACTION,
   renderSnippet,
@@ -30,7 +30,7 @@ import { checkGeneratedCode } from '../shared/rules/service.js';
 import { closureHead, planCaptures, wrapRegion } from '../shared/source/closure.js';
 import { Imports } from '../shared/source/imports.js';
 import { indentableLines, indentAt, indentUnit, insert, replace, startsLine } from '../shared/source/layout.js';
-import { describe, type Located } from '../shared/source/nodes.js';
+import { cite, type Located } from '../shared/source/nodes.js';
 import { classAround } from '../shared/source/project.js';
 import { referenceTakers } from '../shared/source/references.js';
 import { findRegions } from '../shared/trace/regions.js';
@@ -100,8 +100,8 @@ export function planOneTransaction(
   else result = toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(plans, findings));
   // A commit before an outside call leaves the earlier writes without their message if the process dies.
   const cut = plans.flatMap(({ partial }) => partial?.points ?? []).findLast(({ side }) => side === 'before');
-  if (cut === undefined) return withProtection(result, 'all-writes');
-  return withProtection(result, 'last-write', describe({ file: handler.file, node: cut.statement }));
+  const call = cut && cite({ file: handler.file, node: cut.statement });
+  return withRecord(plan, result, recordTransaction(plan, findings, 'one-transaction', call));
 }
 
 /** Returns one plan for each scope that the handler needs, or null if its statements cannot be wrapped. */

@@ -5,22 +5,19 @@
  * and the publish leaves a gap.
  */
 import type { Edit } from '../../../core/edit.js';
-import { groupBy } from '../../../core/group.js';
-import type { CodemodResult, Protection, Protections } from '../../../core/outcome.js';
-import { isSameSpan } from '../../../core/place.js';
-import { CRASH_LEAVES } from '../../../core/protection.js';
+import type { CodemodResult } from '../../../core/outcome.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import {
   adviseAnswers,
   AFTER_FLUSH,
   harmlessId,
   isHarmless,
-  listAlternatives,
   PUBLISH_FIRST,
   toMoveResult,
 } from '../../engine/questions/protection.js';
 import { rewriteClientCalls } from '../shared/capture/client-edits.js';
 import { findStoredCalls, rewritePortCall, type StoredCalls } from '../shared/capture/ports.js';
+import { withRecord } from '../shared/capture/record.js';
 import {
   DEPLOY_FIRST,
   insertCommits,
@@ -31,7 +28,6 @@ import {
   isBlocked,
   readFunction,
   toResult,
-  withProtection,
   withoutPortSteps,
   type ScopeMethod,
 } from '../shared/capture/scope.js';
@@ -52,7 +48,7 @@ import { checkClosures, checkLaterChange, checkResult } from '../shared/rules/se
 import { checkGeneratedCode } from '../shared/rules/service.js';
 import { checkMovable, planCaptures, wrapRegion } from '../shared/source/closure.js';
 import { Imports } from '../shared/source/imports.js';
-import { bodyOf, contains, describe, spanOf, type Located } from '../shared/source/nodes.js';
+import { bodyOf, contains, describe, type Located } from '../shared/source/nodes.js';
 import { classAround } from '../shared/source/project.js';
 import { referenceTakers } from '../shared/source/references.js';
 import { toRegion, type Region } from '../shared/source/region.js';
@@ -86,6 +82,7 @@ import {
   withClearPositions,
   type Pairing,
 } from './pairings.js';
+import { listByFinding, recordMessages, recordOptions } from './record.js';
 import { renderScopeCall, type ScopeOptions } from './scope-call.js';
 import { listDelayed, planWaiting } from './waiting.js';
 
@@ -199,18 +196,13 @@ export function planQuietly(
     result = toResult(plan, [...imports.edits(), ...edits], scopes, [
       ...(asksAboutGap ? describeLimit(scopes, protections) : []),
       ...describeUnstored(unstored),
-      ...describeBetterProtected(protections, protection),
       ...new Set(scopes.flatMap(({ outcome }) => outcome?.note ?? [])),
       ...(hook === undefined ? [] : describeHook(survey, hook)),
       ...describeChange(survey, hook?.side === 'next' ? [] : pairings),
     ]);
-  const place =
-    protection === 'gap'
-      ? places[0] && describe(places[0])
-      : listAlternatives(
-          places.map((step) => (step.index < 0 && hook !== undefined ? hook.flush.operation : describe(step))),
-        );
-  return withProtection(result, protection, place, listByFinding(findings, protections));
+  const messages = recordMessages(survey, protections, unstored, hook?.flush);
+  const record = { form: 'quiet', options: recordOptions(scopes), protection, messages } as const;
+  return withRecord(plan, result, record, listByFinding(findings, protections));
 }
 
 /** An earlier runtime commits the write when a bus begins a transaction, and stores a postponed message before its flush. */
@@ -221,27 +213,6 @@ function needsCurrentRuntime({ code, isAlwaysInTransaction }: ScopePlan, pairing
       ? findings.some((each) => isOnFlushingBus(code, each))
       : position !== 'inside' && hasStamp(publish),
   );
-}
-
-/** Returns the protection of each finding by its id: the weakest among its publishes. */
-function listByFinding(findings: HandlerFindings, messages: readonly MessageProtection[]): Protections {
-  const entries = findings.flatMap((finding) => {
-    const own = messages.filter(({ pairing }) => pairing.findings.includes(finding));
-    // One call of the handler may lead to several publishes.
-    const exact = own.filter(({ pairing }) => isSameSpan(spanOf(pairing.publish), finding.publish.span));
-    if (own.length === 0) return [];
-    return [[finding.id, findWeakest(exact.length > 0 ? exact : own).protection] as const];
-  });
-  return Object.fromEntries(entries);
-}
-
-/** Returns a note for each publish whose protection is better than the `weakest`, which is stated for the handler. */
-function describeBetterProtected(messages: readonly MessageProtection[], weakest: Protection): readonly string[] {
-  return [...groupBy(messages, ({ pairing }) => describe(pairing.publish))].flatMap(([publish, own]) => {
-    const { protection } = findWeakest(own);
-    if (protection === weakest) return [];
-    return `Protection of ${publish}: ${protection}, so ${CRASH_LEAVES[protection]}.`;
-  });
 }
 
 function refuseAsScattered(plan: Plan, findings: HandlerFindings): CodemodResult {

@@ -7,6 +7,7 @@
  */
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
+import { recordMessage } from '../../../core/rewrite-record.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, type FunctionNode } from '../../../editing/ast.js';
 import { readRecovery } from '../../../scaffold/node/recovery.js';
@@ -140,9 +141,15 @@ function planRegions(
   );
   const summary = isTogether ? TOGETHER : ALL_OR_NOTHING;
   const protection = isSplit ? 'last-write' : 'all-writes';
-  const result = finishScopes({ code, findings, verdict, edits }, scopes, summary, protection);
+  const publishes = scopes.flatMap(({ events }) => events.flatMap(({ steps }) => steps));
+  const result = finishScopes({ code, findings, verdict, edits }, scopes, {
+    form: 'one-transaction',
+    options: isSplit ? ['commitSoFar'] : [],
+    protection,
+    recordMessages: (findSender) => findings.map((each) => recordMessage(each, protection, findSender(publishes))),
+  });
   if (result.kind !== 'edits') return result;
-  return { ...result, followUps: [...result.followUps, ...bodyIdNotes(code, findings)] };
+  return { ...result, followUps: [summary, ...result.followUps, ...bodyIdNotes(code, findings)] };
 }
 
 function overlaps(one: Region, other: Region): boolean {

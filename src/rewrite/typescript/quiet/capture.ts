@@ -11,6 +11,7 @@
  */
 import { isOutsideClient } from '../../../adapters/outside-effects.js';
 import { weakestOf } from '../../../core/protection.js';
+import type { RecordedOption } from '../../../core/rewrite-record.js';
 import { quoted } from '../../../editing/style.js';
 import { skippedCatchQuestion } from '../../engine/questions/errors.js';
 import { effectOfCall, findPackage } from '../shared/calls/outside-effects.js';
@@ -50,6 +51,7 @@ import { listCalls, runsHiddenQueries } from './waits.js';
 export interface QuietScope extends Spelling {
   readonly events: readonly ScopeEvent[];
   readonly failedSend: FailedSend;
+  readonly options: readonly RecordedOption[];
 }
 
 /** The outcome of a send that stays inside the user's transaction, where recovery must not take it over. */
@@ -112,7 +114,6 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   if (mayNotHold(part, sendsFirst)) fields.push(`holds: ${quoted(style, 'none')}`);
   if (sendsFirst) fields.push('sendFirst: true');
   if (deferredTypes.length > 0) {
-    state.verdict.notes.add("With 'defer', a send waits until the later events of the same write are stored.");
     const types = `[${deferredTypes.map((type) => quoted(style, type)).join(', ')}]`;
     fields.push(deferredTypes.length === events.length ? 'defer: true' : `defer: ${types}`);
   }
@@ -129,7 +130,12 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
     verdict.notes.add(
       "The send does not wait for a caller's transaction. If that rolls back, the event is sent without its write, as today.",
     );
-  return { events, failedSend, ...spellScope(state, events, fields) };
+  const options: RecordedOption[] = [];
+  if (failedSend.option === 'withdraw: true') options.push('withdraw');
+  if (sendsFirst) options.push('sendFirst');
+  if (deferredTypes.length > 0) options.push('defer');
+  if (commits.points.length > 0) options.push('commitSoFar');
+  return { events, failedSend, options, ...spellScope(state, events, fields) };
 }
 
 /**

@@ -11,6 +11,7 @@ import type { Finding, Write } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
 import type { CodemodResult, Question } from '../../../core/outcome.js';
 import { isWithin, type Place } from '../../../core/place.js';
+import { recordMessage } from '../../../core/rewrite-record.js';
 import { ts } from '../../../core/typescript.js';
 import { isInside, lineOf, type FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
@@ -100,5 +101,13 @@ export function leaveEarlyPublishes(result: CodemodResult, early: readonly Findi
       `The publish at ${file}:${line} comes before its write, so it stays as it is and is not stored. If its message may wait for that write, rewrite with '--answer ${orderId}=commit-first' instead.`,
     );
   });
-  return { ...result, protections, untouched: early.map(({ id }) => id), followUps: [...result.followUps, ...notes] };
+  const unstored = early.map((finding) => recordMessage(finding, 'gap', 'none'));
+  const record = result.record && { ...result.record, messages: [...result.record.messages, ...unstored] };
+  return {
+    ...result,
+    record,
+    protections,
+    untouched: early.map(({ id }) => id),
+    followUps: [...result.followUps, ...notes],
+  };
 }

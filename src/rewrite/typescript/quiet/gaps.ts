@@ -94,5 +94,5 @@ function explainCause(draft: Draft, gap: Level): string | null {
       : 'it precedes every query of the scope';
     return `${describe(gap.node)} has to be sent inside your transaction, as today: ${why}.`;
   }
-  return `${describe(gap.node)} has to be sent before the next message is stored, because the code that follows may depend on whether that send succeeds.`;
+  return `${describe(gap.node)} is sent before the next message is stored.`;
 }

@@ -5,17 +5,13 @@
  * scope (capture.ts), and states the resulting protection.
  */
 import type { Publish } from '../../../core/finding.js';
-import type { CodemodResult, Protection, SourceLine } from '../../../core/outcome.js';
-import { isSameSpan } from '../../../core/place.js';
+import type { CodemodResult, SourceLine } from '../../../core/outcome.js';
 import { weakestOf } from '../../../core/protection.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import {
   adviseAnswers,
   CANNOT_MOVE,
-  describeConditions,
-  describeOtherGap,
-  describeProtection,
   gapQuestion,
   harmlessId,
   isHarmless,
@@ -28,7 +24,7 @@ import { Verdict, type Decision } from '../../engine/verdict.js';
 import { passesThrough } from '../shared/calls/repeated-calls.js';
 import { checkCallers } from '../shared/capture/enclosed-handlers.js';
 import { Code } from '../shared/code/code.js';
-import { describe, fileOf, levelsOf, rangeOf, isStoredCall, type Level } from '../shared/code/steps.js';
+import { describe, fileOf, isStoredCall } from '../shared/code/steps.js';
 import { bodyIdNotes, finishScopes, refuseRegion } from '../shared/edits/finish.js';
 import { ScopeEdits } from '../shared/edits/scope-edits.js';
 import { checkMovable, isThenCallback, noteLateError } from '../shared/edits/wrap.js';
@@ -37,10 +33,11 @@ import { checkReplicaSet } from '../shared/rules/mongodb-rules.js';
 import { checkDatabase } from '../shared/rules/service-rules.js';
 import { writeScope } from './capture.js';
 import { askForOrder, findStoredAhead } from './early-publishes.js';
-import { findCatchNotes, describeLastWrites, describeUnchangedProtection } from './last-writes.js';
+import { findCatchNotes } from './catch-notes.js';
 import { chooseParts } from './parts.js';
 import { planPublishFirst } from './publish-first.js';
 import { findPublisher } from './publishers.js';
+import { listProtections, recordMessages } from './record.js';
 import { endOf, startsOf, type Part } from './regions.js';
 import { refuseUseless } from './useless-scopes.js';
 import { findWriteConcernNotes } from './write-concerns.js';
@@ -109,24 +106,15 @@ export function planQuietly(
   if (verdict.reasons.length === 0) for (const note of bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
   for (const note of findWriteConcernNotes(code)) verdict.notes.add(note);
   if (protection !== 'gap') for (const note of findCatchNotes(parts)) verdict.notes.add(note);
-  verdict.notes.add(() => describeUnchangedProtection(parts));
-  const place = protection === 'gap' ? gapCalls[0] : describeLastWrites(weakestParts);
-  let statement = describeOtherGap(cause);
-  if (protection === 'conditional') statement = describeConditions(listWaits(weakestParts), listDoubts(weakestParts));
-  else if (place !== undefined) statement = describeProtection(protection, place);
-  const result = finishScopes({ code, findings, verdict, edits }, scopes, statement, protection);
+  const result = finishScopes({ code, findings, verdict, edits }, scopes, {
+    form: 'quiet',
+    options: scopes.flatMap(({ options }) => options),
+    protection,
+    recordMessages: (findSender) => parts.flatMap((part) => recordMessages(part, findSender)),
+  });
   const hasProtection = result.kind === 'edits' || result.kind === 'blocked';
   if (!hasProtection) return result;
   return { ...result, protections: Object.fromEntries(parts.flatMap(listProtections)) };
-}
-
-function listWaits(parts: readonly Part[]): readonly string[] {
-  return parts.flatMap(({ gaps }) => gaps.map(({ node }) => describe(node)));
-}
-
-function listDoubts(parts: readonly Part[]): readonly string[] {
-  const causes = parts.flatMap(({ gaps }) => gaps.flatMap(({ cause }) => cause ?? []));
-  return [...causes.slice(0, 1), ...parts.flatMap(({ draft }) => draft.doubt ?? [])];
 }
 
 /** Adds to the handler's answer `harmless` one for each function, which serves the whole project. */
@@ -142,22 +130,6 @@ function listGapLines(code: Code, fn: FunctionNode, parts: readonly Part[]): rea
   const starts = findings.flatMap((finding) => startsOf(code, fn, [finding]).slice(0, 1));
   const start = Math.max(fn.getStart(), Math.min(...starts, ...ends));
   return listLines(fileOf(fn), fn.getSourceFile().text, start, Math.max(...ends));
-}
-
-/** Returns the protection of each finding, by its id. */
-function listProtections({ findings, protection, protections }: Part): readonly (readonly [string, Protection])[] {
-  return findings.map(({ id, publish }) => {
-    const ofSameCall = [...protections].filter(
-      ([step]) =>
-        isSameSpan(publish.span, rangeOf(step.call)) || (isStoredCall(step) && passesThrough(publish, step.call)),
-    );
-    // A shared publisher has one step for each of its callers, so prefer the step on the finding's own call path.
-    const isOnPath = (step: Level): boolean =>
-      publish.path.every(({ span }) => levelsOf(step).some(({ node }) => isSameSpan(rangeOf(node), span)));
-    const onPath = ofSameCall.filter(([step]) => isOnPath(step));
-    const matches = onPath.length > 0 ? onPath : ofSameCall;
-    return [id, weakestOf(matches.map(([, each]) => each)) ?? protection];
-  });
 }
 
 /**

@@ -6,13 +6,12 @@ import { findSymfonyObstacle } from '../../../../scaffold/common/php-application
 import type { Edit } from '../../../../core/edit.js';
 import type { Finding } from '../../../../core/finding.js';
 import type { GivenNote } from '../../../../core/note.js';
-import type { CodemodResult, Protection, Protections } from '../../../../core/outcome.js';
+import type { CodemodResult } from '../../../../core/outcome.js';
 import { lineOf } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
 import { renderClientRoutes } from '../../../../scaffold/symfony/client-route.js';
 import { symfonyRuntimeChanges } from '../../../../scaffold/symfony/whitelist.js';
 import type { HandlerFindings } from '../../../engine/codemod.js';
-import { describeProtection } from '../../../engine/questions/protection.js';
 import type { Injector } from '../edits/injection.js';
 import { renderDoubles } from '../project-tests/doubles.js';
 import { noteHashedValues } from '../rules/hashed-values.js';
@@ -124,23 +123,6 @@ export function blocked({ verdict: { reasons, questions, answered }, code }: Pla
   // The snippet calls generated code, which an old application cannot have.
   const hasSnippet = reasons.length > 0 && findSymfonyObstacle(code.context.workspace, code.context.service) === null;
   return { kind: 'blocked', reasons, questions, answers: answered, snippet: hasSnippet ? snippet : null };
-}
-
-/** Adds the protection to a result that has edits or only questions. Edits also get a note that explains it. */
-export function withProtection(
-  result: CodemodResult,
-  protection: Protection,
-  place = '',
-  protections?: Protections,
-): CodemodResult {
-  if (result.kind === 'edits')
-    return {
-      ...result,
-      protection,
-      protections,
-      followUps: [describeProtection(protection, place), ...result.followUps],
-    };
-  return result.kind === 'blocked' && result.reasons.length === 0 ? { ...result, protection, protections } : result;
 }
 
 /** Completes edits with the whitelist entries for what the scopes store. */

@@ -1,4 +1,5 @@
 /** Tests and searches on the syntax tree of a PHP file. */
+import { citeCode, formatCode, type CitedCode } from '../../../../core/cited-code.js';
 import { oncePerObject } from '../../../../core/memo.js';
 import type { Span } from '../../../../core/place.js';
 import {
@@ -145,8 +146,10 @@ export function spanOf({ file, node }: Located): Span {
 }
 
 /** A piece of code and its place, for a message. */
-export function describe({ file, node }: Located): string {
-  const text = sourceOf(file, node).replace(/\s*\n\s*/g, ' ');
-  const short = text.length > 60 ? `${text.slice(0, 59)}…` : text;
-  return `'${short}' (${file.path}:${lineOf(file, node.start)})`;
+export function describe(code: Located): string {
+  return formatCode(cite(code));
+}
+
+export function cite({ file, node }: Located): CitedCode {
+  return citeCode(sourceOf(file, node).replace(/\s*\n\s*/g, ' '), file.path, lineOf(file, node.start));
 }

@@ -5,6 +5,7 @@
  * `throw`s of the region and of every project function that it calls. Each step has a frame, and the chain of a frame's
  * parents is the call stack that leads to the step.
  */
+import { citeCode, formatCode, type CitedCode } from '../../../../core/cited-code.js';
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import type { Span } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -267,8 +268,12 @@ export const rangeOf = oncePerObject((node: ts.Node): Span => ({
 }));
 
 /** Formats a node for a message: its text on one line, with file and line number. */
-export const describe = oncePerObject((node: ts.Node): string => {
-  const text = node.getText().replace(/\s+/g, ' ').replaceAll(' .', '.');
-  const excerpt = text.length > 60 ? `${text.slice(0, 59)}…` : text;
-  return `'${excerpt}' (${fileOf(node)}:${lineOf(node)})`;
+export const describe = oncePerObject((node: ts.Node): string => formatCode(cite(node)));
+
+/** Cites code as the user wrote it, without the `capture` of an earlier rewrite. */
+export const cite = oncePerObject((node: ts.Node): CitedCode => {
+  const source = node.getText().replace(/\s+/g, ' ').replaceAll(' .', '.').replace(CAPTURED_CLIENT, '$1');
+  return citeCode(source, fileOf(node), lineOf(node));
 });
+
+const CAPTURED_CLIENT = /\bcapture\( ?\w+Bus, ((?:[^(),]|\([^()]*\))+?),? ?\)/g;

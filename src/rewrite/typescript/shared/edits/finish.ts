@@ -5,14 +5,17 @@
  * A region has statements (`'list' in region`), or the body of an arrow function without braces.
  */
 import type { Finding } from '../../../../core/finding.js';
-import { note, type GivenNote, type Note } from '../../../../core/note.js';
-import type { CodemodResult, NewFile, Protection } from '../../../../core/outcome.js';
+import { note, type Note } from '../../../../core/note.js';
+import type { CodemodResult, NewFile } from '../../../../core/outcome.js';
+import type { MessageRecord, RewriteRecord, Sender } from '../../../../core/rewrite-record.js';
 import { codeFile, findCodeFile } from '../../../../scaffold/common/language.js';
-import { readRecovery } from '../../../../scaffold/node/recovery.js';
+import { isRecovered, readRecovery } from '../../../../scaffold/node/recovery.js';
 import type { HandlerFindings } from '../../../engine/codemod.js';
+import { describeRecord } from '../../../engine/record-notes.js';
+import { listSharedEdits } from '../../../engine/shared-edits.js';
 import type { Verdict } from '../../../engine/verdict.js';
 import type { Code } from '../code/code.js';
-import { describe } from '../code/steps.js';
+import { describe, type PublishStep } from '../code/steps.js';
 import { writeOffers, type Offer } from '../recovery/offer.js';
 import { planRecovery } from '../recovery/plan-recovery.js';
 import type { StatementRegion } from '../region/region.js';
@@ -40,6 +43,13 @@ export interface FinishedScope {
   readonly renderOptions: (isDecorator: boolean) => string;
 }
 
+export type FindSender = (publishes: readonly PublishStep[]) => Sender;
+
+/** The part of a rewrite's record that is known before its routes are written. */
+interface PlannedRecord extends Pick<RewriteRecord, 'form' | 'options' | 'protection'> {
+  readonly recordMessages: (findSender: FindSender) => readonly MessageRecord[];
+}
+
 type Rewrite = Pick<ScopeState, 'code' | 'verdict' | 'edits'> & { readonly findings: HandlerFindings };
 
 export function refuseRegion([{ handler }]: HandlerFindings, verdict: Verdict): void {
@@ -49,12 +59,11 @@ export function refuseRegion([{ handler }]: HandlerFindings, verdict: Verdict): 
   );
 }
 
-/** Writes the scopes, unless a refusal or a question blocks them. `summary` is the first thing that the owner is told. */
+/** Writes the scopes, unless a refusal or a question blocks them. */
 export function finishScopes(
   { code, findings, verdict, edits }: Rewrite,
   scopes: readonly FinishedScope[],
-  summary: GivenNote,
-  protection: Protection,
+  { form, options, protection, recordMessages }: PlannedRecord,
 ): CodemodResult {
   const { context } = code;
   const placed = scopes.map((scope) => {
@@ -73,7 +82,8 @@ export function finishScopes(
   const routes = new Map(
     scopes.flatMap(({ events }) => events.flatMap(({ file }) => (file === null ? [] : [[file.file, file] as const]))),
   );
-  if (readRecovery(context.workspace, context.service) !== null) addToRecovery(scopes, routes);
+  const hasRecovery = readRecovery(context.workspace, context.service) !== null;
+  const unrecovered = hasRecovery ? addToRecovery(scopes, routes) : [];
   if (findCodeFile(context.workspace, context.service, 'relay/relay') !== null && routes.size > 0)
     verdict.notes.add(note('task', "Run 'outboxify relay --write' to add the new route to the relay's whitelist."));
   for (const { region, callee, renderOptions, onError, isDecorated, bluebird } of placed) {
@@ -90,11 +100,22 @@ export function finishScopes(
       wrapRegion(edits.set, wrapped, toCall, edits.isQuiet && !edits.isWrapped(region.fn, 'async'));
     }
   }
+  const finished = edits.finish();
+  const record: RewriteRecord = {
+    form,
+    options: [...new Set(options)],
+    sharedEdits: listSharedEdits(finished, findings[0].handler.file, context),
+    protection,
+    messages: recordMessages((steps) =>
+      hasRecovery && !steps.some((step) => unrecovered.includes(step)) ? 'recovery' : 'relay',
+    ),
+  };
   return {
     kind: 'edits',
-    edits: edits.finish(),
+    edits: finished,
+    record,
     newFiles: [...routes.values(), ...edits.supportFiles()],
-    followUps: [summary, ...verdict.notes, ...payloadNotes(code, findings)],
+    followUps: [...(form === 'quiet' ? describeRecord(record) : []), ...verdict.notes, ...payloadNotes(code, findings)],
     answers,
     protection,
   };
@@ -102,9 +123,10 @@ export function finishScopes(
 
 /**
  * Tells recovery how to get each route's client. Updates the new files in `routes`, and edits existing route files that
- * lack this.
+ * lack this. Returns the publishes whose route recovery cannot serve.
  */
-function addToRecovery(scopes: readonly FinishedScope[], routes: Map<string, NewFile>): void {
+function addToRecovery(scopes: readonly FinishedScope[], routes: Map<string, NewFile>): readonly PublishStep[] {
+  const unrecovered: PublishStep[] = [];
   const texts = new Map([...routes.values()].map(({ file, content }) => [file, content]));
   const offers: Offer[] = [];
   for (const { state, events } of scopes) {
@@ -114,11 +136,13 @@ function addToRecovery(scopes: readonly FinishedScope[], routes: Map<string, New
       const before = texts.get(file) ?? workspace.read(file) ?? '';
       const content = planRecovery(state, { route, file: { file, content: before }, publishes: steps }, offers);
       texts.set(file, content);
+      if (!isRecovered(content)) unrecovered.push(...steps);
       if (routes.has(file)) routes.set(file, { file, content });
       else if (content !== before) state.edits.set.replace(file, { start: 0, end: before.length }, content);
     }
   }
   writeOffers(offers);
+  return unrecovered;
 }
 
 export const GAINS_ID = note(

@@ -1,0 +1,60 @@
+/** What a rewrite to dual-publish does. The planners produce it, and every description of the rewrite is rendered from it. */
+import type { CitedCode } from './cited-code.js';
+import { busLabel, findEventName, type Finding } from './finding.js';
+import type { Protection } from './outcome.js';
+
+export interface RewriteRecord {
+  readonly form: 'quiet' | 'one-transaction' | 'explicit';
+  readonly options: readonly RecordedOption[];
+  /** The project's own files that it edits besides the handler's. */
+  readonly sharedEdits: readonly string[];
+  /** The weakest protection that its scopes state. */
+  readonly protection: Protection;
+  readonly messages: readonly MessageRecord[];
+}
+
+/**
+ * `withdraw`: the row of a failed send is deleted. `sendFirst`: a send begins before its row is stored. `defer`: a send
+ * waits until later messages are stored. `commitSoFar`: the patch commits before some call.
+ */
+export type RecordedOption = 'withdraw' | 'sendFirst' | 'defer' | 'commitSoFar';
+
+/** Who sends a message that the handler has not. `same-database`: its queue commits with the write. `none`: it gets no row. */
+export type Sender = 'recovery' | 'relay' | 'same-database' | 'none';
+
+export interface MessageRecord {
+  /** The name of the job or event. Null if only the runtime knows it. */
+  readonly name: string | null;
+  readonly bus: string;
+  /** Set for a job. */
+  readonly queue?: string | null;
+  /** The handler's line that leads to the publish, before the rewrite. */
+  readonly line: number;
+  /** The writes that it can commit with. Empty if they were not traced. */
+  readonly writes: readonly CitedCode[];
+  readonly protection: Protection;
+  /** Why the protection is no higher: the calls at which the write commits, and other facts as sentences. */
+  readonly cause: { readonly calls: readonly CitedCode[]; readonly facts: readonly string[] };
+  readonly sender: Sender;
+  /** The call of a helper that already stores it with a write of its own. */
+  readonly storedBy?: CitedCode | undefined;
+}
+
+/** Returns what a scan knows of a message. A planner adds the writes and the cause. */
+export function recordMessage({ publish }: Finding, protection: Protection, sender: Sender): MessageRecord {
+  const event = findEventName(publish);
+  return {
+    ...(publish.bus === 'bullmq' ? { name: publish.job ?? null, queue: event } : { name: event }),
+    bus: busLabel(publish),
+    line: (publish.path[0] ?? publish).line,
+    writes: [],
+    protection,
+    cause: { calls: [], facts: [] },
+    sender,
+  };
+}
+
+/** Whether helpers store all messages already, so that a crash leaves what it left before. */
+export function protectsNothingMore({ messages }: RewriteRecord): boolean {
+  return messages.length > 0 && messages.every(({ storedBy }) => storedBy !== undefined);
+}
