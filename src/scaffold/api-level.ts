@@ -33,6 +33,7 @@ const FEATURES = {
   newestClients: 9,
   phpOpenTransactions: 9,
   storedInstances: 9,
+  nestedScopes: 10,
   ownOutputOnly: 10,
   phpConfirms: 10,
   phpBeforeFlush: 10,

@@ -66,7 +66,7 @@ function open<T>(options: LevelOptions, work: () => Promise<T>): Promise<T> {
 function openQuiet<T>(parent: Frame | null, options: LevelOptions, work: () => Promise<T>): Promise<T> {
   if (options.quiet !== true || options.isOff === true) return leaveQuiet(() => open(options, work));
   const scope = parent?.scope ?? createQuietScope(options);
-  const frame: Frame = { scope, options, parent, queue: { last: Promise.resolve() } };
+  const frame: Frame = { scope, options, parent, level: { caller: parent }, queue: { last: Promise.resolve() } };
   return runLevel(frame, () => runIn(frame, work));
 }
 

@@ -17,6 +17,8 @@ import type { SendMode } from '../state/options.js';
 import { nameOf } from '../state/scope.js';
 import type { Frame, Quiet, QuietMessage } from '../state/scope.js';
 import { PendingCall } from './pending-call.js';
+import { applyOuterLevels, defers } from './outer-levels.js';
+import { modeOf } from './read-rows.js';
 import type { Call, ReadRows, Send } from './read-rows.js';
 import { addAhead } from './store-ahead.js';
 
@@ -56,7 +58,9 @@ export function publishQuietly(publish: Publish): unknown {
     return send(call.args);
   }
   const prepared = prepare(publish, mock !== null);
-  const { rows, mode, args, liveArgs, result } = prepared;
+  const { rows, args, liveArgs, result } = prepared;
+  const deciding = applyOuterLevels(frame, bus.transport, rows[0]);
+  const mode = deciding === frame ? prepared.mode : modeOf(deciding.options, '');
   const { publisherCall } = frame;
   if (publisherCall?.send?.isRepeatedBy(rows, publisherCall) === true) {
     prepared.answerCallback();
@@ -64,11 +68,11 @@ export function publishQuietly(publish: Publish): unknown {
   }
   const reportsSend = mock === null && call.notesSend === true && reportsResult(call.method, args);
   const isBlock = call.isBlock === true;
-  const message = { rows, mode, frame, reportsSend, isBlock, isDeferred: false, isAlwaysSent: mock !== null };
+  const message = { rows, mode, frame: deciding, reportsSend, isBlock, isDeferred: false, isAlwaysSent: mock !== null };
   const isSynchronous = prepared.callback === null && bus.forward === undefined && !hasMethod(result, 'then');
   // After the scope's end, nothing would wait for a synchronous send before it closes the client.
   const isLate = isSynchronous && !frame.scope.isOpen && frame.options.stage === 'dual-publish';
-  const isFirst = sendsFirst(frame) && !quiet.isInTransaction(frame) && !rows.some(dropsSend);
+  const isFirst = sendsFirst(frame) && !quiet.isInTransaction(deciding) && !rows.some(dropsSend);
   if (mock === 'mock' || isLate || (isFirst && isSynchronous))
     return sendFirst(quiet, message, result, (onSent) => send(liveArgs, onSent));
   const inContext = new AsyncResource('OutboxSend');
@@ -81,7 +85,7 @@ export function publishQuietly(publish: Publish): unknown {
       { ...publish, send: sendLater },
       false,
     );
-  const isDeferred = frame.scope.isOpen && (defers(frame, rows[0]?.type) || quiet.isInTransaction(frame));
+  const isDeferred = frame.scope.isOpen && (defers(deciding.options, rows[0]?.type) || quiet.isInTransaction(deciding));
   if (!isDeferred && !isSynchronous)
     return sendInPlace(quiet, message, prepared, { ...publish, send: sendLater }, isFirst);
   const settle = (sent: unknown): unknown => (call.isBlock === true ? sent : (bus.settle?.(sent) ?? sent));
@@ -92,10 +96,6 @@ export function publishQuietly(publish: Publish): unknown {
 
 function sendsFirst({ options }: Frame): boolean {
   return options.sendFirst === true && options.stage === 'dual-publish';
-}
-
-function defers({ options: { defer } }: Frame, type: string | undefined): boolean {
-  return defer === true || (type !== undefined && defer?.includes(type) === true);
 }
 
 /** A call that cannot be stored has no rows, and is sent as it is written. So is that of a mock, which may have rows. */

@@ -47,13 +47,16 @@ export function newId(): string {
 }
 
 /** A message that no route allows is stored anyway. The relay then marks it as failed, and it can be retried. */
-function routeOf(routes: readonly CapturedRoute[], { destination, name }: Delivery): CapturedRoute | undefined {
+export function routeOf(routes: readonly CapturedRoute[], { destination, name }: Delivery): CapturedRoute | undefined {
   const allowing = routes.filter((route) => allows(route, destination));
-  // A type has a suffix if its event's name has another route.
   const named = (wanted: string | undefined): CapturedRoute | undefined =>
-    allowing.find(({ type }) => type === wanted) ??
-    allowing.find(({ type }) => type.replace(/\.[^.]*$/, '') === wanted);
+    allowing.find(({ type }) => type === wanted) ?? allowing.find(({ type }) => isNamed(type, wanted));
   return named(name) ?? named(destination) ?? allowing[0];
+}
+
+/** A type has a suffix if its event's name has another route. */
+export function isNamed(type: string, name: string | undefined): boolean {
+  return type === name || type.replace(/\.[^.]*$/, '') === name;
 }
 
 export function modeOf({ send = 'awaited' }: SendOptions, type: string): SendMode {

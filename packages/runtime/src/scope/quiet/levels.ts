@@ -9,7 +9,7 @@ import type { Frame, ScopeWithLevels } from '../state/scope.js';
  * Runs one level. An error of its commit or of a deferred send replaces the work's error, because the original code
  * would have thrown it first.
  */
-export async function runLevel<T>({ scope, options, parent }: Frame, work: () => Promise<T>): Promise<T> {
+export async function runLevel<T>({ scope, options, parent, level }: Frame, work: () => Promise<T>): Promise<T> {
   const { quiet, pending } = scope as ScopeWithLevels;
   quiet.running.push(options.idleMs);
   try {
@@ -22,14 +22,14 @@ export async function runLevel<T>({ scope, options, parent }: Frame, work: () =>
       await Promise.race([Promise.allSettled(Array.from(pending)), quietScope.nextCommit()]);
     quiet.running.splice(quiet.running.indexOf(options.idleMs), 1);
     quiet.hasReturned ||= parent === null;
-    await leave(scope as ScopeWithLevels);
+    await leave(scope as ScopeWithLevels, level);
   }
 }
 
-function leave(scope: ScopeWithLevels): Promise<void> | undefined {
+function leave(scope: ScopeWithLevels, level?: Frame['level']): Promise<void> | undefined {
   const { running, hasReturned } = scope.quiet;
   if (running.length === 0 && scope.pending.size === 0) scope.isOpen = false;
-  return findQuiet(scope)?.endLevel(hasReturned);
+  return findQuiet(scope)?.endLevel(hasReturned, level);
 }
 
 /** Keeps the scope open until a promise has settled. Returns a new one, so that a rejection which nobody handles is still reported. */

@@ -500,8 +500,10 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     }
   }
 
-  async endLevel(mustCommit: boolean): Promise<void> {
-    if (!mustCommit && this.waiting.isEmpty) return this.settle().then(() => this.sends.throwFailure());
+  async endLevel(mustCommit: boolean, level?: Frame['level']): Promise<void> {
+    const isLeftToCaller = !mustCommit && mayHoldWrite(level?.caller ?? null, this.messageCount);
+    if (isLeftToCaller && this.waiting.isEmpty) return this.settle().then(() => this.sends.throwFailure());
+    if (isLeftToCaller && !this.waiting.isDueAt(level)) return;
     if (this.own?.holder === null && this.turns.isFree) this.onFree();
     // The caller does not wait for a statement that the work has not awaited.
     if (this.isUncommitted) await this.commitInTurn(this.waiting.isEmpty ? 'scope-end' : 'earlier-message');

@@ -1,4 +1,4 @@
-import type { QuietMessage } from '../state/scope.js';
+import type { Frame, QuietMessage } from '../state/scope.js';
 
 /** The messages that the next commit of a quiet scope stores, and the code that waits for that commit. */
 export class WaitingMessages {
@@ -9,6 +9,13 @@ export class WaitingMessages {
 
   get isEmpty(): boolean {
     return this.messages.length === 0;
+  }
+
+  /** True if a level must not end before the commit. A call of `afterCommit` waits with the messages around it. */
+  isDueAt(level: Frame['level']): boolean {
+    const sends = this.messages.filter(({ isCall }) => isCall !== true);
+    const deciding = sends.length > 0 ? sends : this.messages.filter(({ mode }) => mode !== 'unawaited');
+    return deciding.some(({ frame }) => frame.level === level);
   }
 
   add(...messages: QuietMessage[]): void {

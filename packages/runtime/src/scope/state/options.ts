@@ -53,7 +53,7 @@ export interface QuietOptions {
   readonly holdsOnly?: string;
   /** At `dual-publish`: sends each message before it is stored, so that no later call overtakes it. */
   readonly sendFirst?: boolean;
-  /** The types whose sends wait for the next send or commit, so that their rows are stored together. `true` means all types. */
+  /** The types whose sends wait for the next send or commit, so that their rows are stored together. `true` means all routes of this scope. It also applies inside a helper's scope, unless that has `withdraw`. */
   readonly defer?: true | readonly string[];
   /** If a send fails, deletes its row and does not leave it to recovery. Use it if your code undoes the write after that error. */
   readonly withdraw?: boolean;

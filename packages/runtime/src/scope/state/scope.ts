@@ -104,6 +104,8 @@ export interface Frame {
   readonly scope: Scope;
   readonly options: LevelOptions;
   readonly parent: Frame | null;
+  /** In a quiet scope: one object for each call of `dualPublish`, with the frame in which that was made. */
+  readonly level?: { readonly caller: Frame | null } | undefined;
   /** The queries of a level take turns on the one connection. */
   readonly queue: Queue;
   /** For work that nothing awaits in a quiet scope: how many messages there were when it began. */
@@ -249,8 +251,8 @@ export interface Quiet {
   flush?(): Promise<void>;
   /** Waits while work that the handler has not awaited only reads, since it may be about to publish. Scopes of older releases lack it. */
   linger?(): Promise<void>;
-  /** Like `commitSoFar`. Unless `mustCommit`, writes without a message stay open for the level around. */
-  endLevel(mustCommit: boolean): Promise<void>;
+  /** Like `commitSoFar`. Unless `mustCommit`, the level around decides when to commit, if no message waits for this level's end. */
+  endLevel(mustCommit: boolean, level?: Frame['level']): Promise<void>;
 }
 
 /** The state of a quiet scope that needs no pool. */
