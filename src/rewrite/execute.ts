@@ -14,7 +14,7 @@ import type { CodemodResult, Protection, Protections, Question, Reason } from '.
 import type { RewriteRecord } from '../core/rewrite-record.js';
 import { encodingProblems } from '../editing/encoding.js';
 import { formatChanges, formatNewChanges, lintChanges, takeStyleNotes } from '../editing/format.js';
-import { fitComments, fitLines } from '../editing/line-length.js';
+import { fitLines } from '../editing/line-length.js';
 import { warnOfStyleTool } from '../workspace/style-warnings.js';
 import { toPatch } from '../workspace/patch.js';
 import type { Change } from '../workspace/sink.js';
@@ -32,7 +32,6 @@ import { findingsOfHandler, planInbox, planRewrite } from './planner.js';
 import { dualPublishScope } from './typescript/dual-publish-scope.js';
 import { GAINS_ID } from './typescript/shared/edits/finish.js';
 import { breakLongLines } from './typescript/shared/edits/long-lines.js';
-import { explainOptions } from './typescript/shared/edits/option-comments.js';
 import { hasTests, noteExactAssertions } from './typescript/shared/project-tests/publish-tests.js';
 import { withLessRecovery } from './typescript/shared/recovery/plan-recovery.js';
 import { checkScriptTexts, verifyTypescript } from './typescript/verify.js';
@@ -289,12 +288,7 @@ function checkChanges(
 async function format(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
   // Only where no formatter has run: Prettier would keep an object expanded that it can fit in a line.
   const broken = await formatChanges(workspace, changes, (change) => breakLongLines(workspace, change));
-  return formatNewChanges(
-    workspace,
-    broken.map((change) =>
-      change.before === null ? change : fitComments(workspace, explainOptions(workspace, change)),
-    ),
-  );
+  return formatNewChanges(workspace, broken);
 }
 
 function noteUnresolvedRoute(file: string | undefined): readonly Note[] {
@@ -386,9 +380,7 @@ function preview(
   if (result.kind !== 'edits') return { possible: false, reasons: [result.reason], patch: '' };
   try {
     const plain = toChanges(workspace, result.edits, result.newFiles);
-    const changes = (hasPatch ? plain : []).map((each) =>
-      explainOptions(workspace, fitLines(workspace, breakLongLines(workspace, each))),
-    );
+    const changes = (hasPatch ? plain : []).map((each) => fitLines(workspace, breakLongLines(workspace, each)));
     return { possible: true, reasons: [], protection: result.protection, patch: toPatch(changes) };
   } catch (error) {
     return { possible: false, reasons: [toRefusal(error, subject)], patch: '' };

@@ -18,7 +18,6 @@ import { Code } from './shared/code/code.js';
 import { findScopeDecorator } from './shared/code/scope-syntax.js';
 import { describe, fileOf, isWrite } from './shared/code/steps.js';
 import { breakLongLines } from './shared/edits/long-lines.js';
-import { explainOptions } from './shared/edits/option-comments.js';
 import { ScopeEdits } from './shared/edits/scope-edits.js';
 import { recordMend } from './undo/mended-records.js';
 import { traceScope, workOf } from './undo/other-scopes.js';
@@ -114,8 +113,7 @@ async function render(code: Code, mends: readonly Mend[]): Promise<readonly Chan
   const edits = new ScopeEdits(code, new Verdict({}), true);
   writeMends(edits, mends);
   const plain = toChanges(workspace, edits.finish());
-  const formatted = await formatChanges(workspace, plain, (change) => breakLongLines(workspace, change));
-  return formatted.map((change) => explainOptions(workspace, change));
+  return formatChanges(workspace, plain, (change) => breakLongLines(workspace, change));
 }
 
 function toReason({ call, findings, lateCalls, commits, options, cause }: HandlerMend): Reason {

@@ -26,7 +26,7 @@ import { findAddedJobs } from './job-names.js';
 import { jobTransaction } from './jobs.js';
 import { mayRecordEvents, takeRecordedEvents } from './recorded-events.js';
 import { noteRelayed } from './relays.js';
-import { usesOutcome, isReadOnlyRequest, returnsReplyPromise } from './replies.js';
+import { usesOutcome, isReadOnlyRequest, registersReply, returnsReplyPromise } from './replies.js';
 import { isNamedRetry, isReceivedBody, isRenamed } from './retries.js';
 import { hasFixedSettings } from './schedules.js';
 
@@ -132,6 +132,7 @@ export function pushPublish(
       (expectsReply && (!isReplyIgnored || isUnsent)) ||
       goesToReplyAddress(frame, matcher, call) ||
       hasReplyAddress ||
+      registersReply(state, frame, call) ||
       usesOutcome(state, frame, matcher, call),
     isCommand: expectsReply && isReplyIgnored && !isUnsent,
     ...(expectsReply && matcher.isCall !== true && call.fact.returned === true ? { givesReply: true, isCold } : {}),

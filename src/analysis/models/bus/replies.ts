@@ -2,7 +2,7 @@
 import type { PublishMatcher } from '../../../adapters/adapter.js';
 import { applies, type DisabledHeuristics } from '../../../core/heuristic.js';
 import type { Expression, Range, Step } from '../../../ir/facts.js';
-import { allSteps, expressionsBelow, visitSteps } from '../../../ir/visit.js';
+import { allSteps, expressionsBelow, visitExpression, visitSteps } from '../../../ir/visit.js';
 import type { CallNode, PublishEffect } from '../../domain/effects.js';
 import { READ_ONLY_REQUEST } from '../../heuristics/buses.js';
 import type { Call } from '../../interpreter/calls.js';
@@ -79,6 +79,44 @@ export function usesOutcome(
       answeredBy.includes(e.callee.name) &&
       isCallResult(e.callee.object),
   );
+}
+
+/** Whether a function makes an id, sends it, and keeps a promise's `resolve` under it for the reply: `waiting.set(id, resolve)`. */
+export function registersReply({ program }: InterpreterState, { file }: Frame, { fact }: Call): boolean {
+  const { functions } = program.facts(file);
+  const around = functions.filter(({ start, end }) => start <= fact.start && end >= fact.end);
+  const own = around.at(-1);
+  if (own === undefined) return false;
+  const keys = functions
+    .filter(({ start, end }) => start >= own.start && end <= own.end)
+    .flatMap(({ body }) => expressionsBelow(body).flatMap((e) => findReplyKey(e) ?? []));
+  if (keys.length === 0) return false;
+  const variables = new Map<string, Expression>();
+  for (const step of around.flatMap(({ body }) => allSteps(body)))
+    if (step.kind === 'declare' && step.binding.kind === 'name' && step.value !== null)
+      variables.set(step.binding.name, step.value);
+  const sent = new Set(fact.args);
+  for (const value of sent)
+    visitExpression(value, (e) => {
+      if (e.kind === 'name') sent.add(variables.get(e.name) ?? value);
+    });
+  // An id that is read from somewhere is that of a row, whose event others may need too.
+  const isMade = ({ kind }: Expression): boolean => !['await', 'member', 'index', 'name'].includes(kind);
+  return keys.flatMap((key) => variables.get(key) ?? []).some((id) => sent.has(id) && isMade(id));
+}
+
+/** Returns `id` for `table.set(id, resolve)` and `table[id] = { resolve }`. */
+function findReplyKey(e: Expression): string | null {
+  let entry: readonly Expression[] = [];
+  if (e.kind === 'call' && e.callee.kind === 'member' && e.callee.name === 'set') entry = e.args;
+  if (e.kind === 'assign' && e.target.kind === 'index') entry = [e.target.index, e.value];
+  const [key, value] = entry;
+  if (key?.kind !== 'name' || value === undefined) return null;
+  const names: string[] = [];
+  visitExpression(value, (each) => {
+    if (each.kind === 'name' || each.kind === 'member') names.push(each.name);
+  });
+  return names.includes('resolve') ? key.name : null;
 }
 
 /** Whether an enclosing function returns a promise of the reply, which its callers may use or discard: `return new Promise((resolve) => waiting.set(id, resolve))`. */

@@ -14,6 +14,7 @@ import { weakestOf } from '../../../core/protection.js';
 import type { RecordedOption } from '../../../core/rewrite-record.js';
 import { quoted } from '../../../editing/style.js';
 import { skippedCatchQuestion } from '../../engine/questions/errors.js';
+import { Verdict } from '../../engine/verdict.js';
 import { effectOfCall, findPackage } from '../shared/calls/outside-effects.js';
 import { isPlainFunction } from '../shared/calls/package-publish.js';
 import { checkCapturable, checkFound, writeCaptures } from '../shared/capture/publish-rules.js';
@@ -22,7 +23,16 @@ import { planEvents, planRoutes } from '../shared/capture/routes.js';
 import { checkCallback } from '../shared/capture/send-callbacks.js';
 import { separateModes } from '../shared/capture/send-modes.js';
 import type { Code } from '../shared/code/code.js';
-import { describe, fileOf, isUnder, isStoredCall, type ExternalStep, type TraceStep } from '../shared/code/steps.js';
+import {
+  describe,
+  fileOf,
+  isUnder,
+  isStoredCall,
+  type ExternalStep,
+  type TraceStep,
+  type PublishStep,
+} from '../shared/code/steps.js';
+import { useOf } from '../shared/code/uses.js';
 import type { ScopeEvent, ScopeState } from '../shared/edits/scope-edits.js';
 import { askAboutCompensation } from '../shared/rules/compensating-catches.js';
 import { defer, isDeferrable } from '../shared/rules/deferral.js';
@@ -34,8 +44,11 @@ import { indexOf } from '../shared/trace/step-index.js';
 import { replacesCallback, writeStoreAhead } from './after-commit.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import { isPrivate } from './commit-places.js';
+import { findReaction } from './compensation.js';
 import type { Draft } from './draft.js';
 import { planFailedSends, type FailedSend } from './failed-sends.js';
+import { listHookSends } from './hook-sends.js';
+import { isInSeparateScope } from './inner-scopes.js';
 import { writeLateCalls } from './late-calls.js';
 import { writeMarkers } from './markers.js';
 import { mayNotHold } from './obstacles.js';
@@ -44,6 +57,7 @@ import { writeProbe } from './outer-transactions.js';
 import { writeParallelCall } from './parallel-sends.js';
 import type { Part } from './regions.js';
 import type { Send } from './sends.js';
+import { callBusRewriter } from '../shared/stacks/buses.js';
 import { spellScope, type Spelling } from './spelling.js';
 import { writeStoredCall, hasFallback } from './stored-call-edits.js';
 import { listCalls, runsHiddenQueries } from './waits.js';
@@ -81,15 +95,19 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   for (const send of sends) checkSend(state, send);
   if (sendsInTransaction) checkExpectations(state);
 
-  // The sends that this scope lists in `events`. A helper's own scope stores the others.
-  const listedSends = sends.filter(({ isScoped }) => !isScoped);
+  // The sends that this scope lists in `events`. They include those of a helper's scope, whose rewrite may be undone.
+  const listedSends = sends.filter(({ step }) => !isInSeparateScope(state.code, step));
   // A mode says whether the runtime throws or logs the error of a send that is made later. A send that stays in its
   // place needs none, since the code gets the real error, so it takes the mode of the others.
   const usualMode = listedSends.find(getsStandIn)?.mode ?? 'awaited';
   const blocks = new Map(sends.map(({ step, block }) => [step, block]));
+  const hookSends = writeHookSends(state, sends);
   const modes = separateModes(
     state,
-    new Map(listedSends.map((send) => [send.step, getsStandIn(send) ? send.mode : usualMode])),
+    new Map([
+      ...listedSends.map((send) => [send.step, getsStandIn(send) ? send.mode : usualMode] as const),
+      ...hookSends.map((step) => [step, usualMode] as const),
+    ]),
     (step) => blocks.get(step) !== null || isPlainFunction(step),
   );
   const keepsPhantoms = sends.some(({ isPhantom }) => isPhantom);
@@ -136,6 +154,26 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   if (deferredTypes.length > 0) options.push('defer');
   if (commits.points.length > 0) options.push('commitSoFar');
   return { events, failedSend, options, ...spellScope(state, events, fields) };
+}
+
+/** Captures the plain sends of hooks. Returns those that the scope will store, which need routes to be recovered. */
+function writeHookSends(state: ScopeState, sends: readonly Send[]): readonly PublishStep[] {
+  const isCaptured = (step: PublishStep): boolean =>
+    step.isCaptured || sends.some((send) => send.step.call === step.call);
+  const stored = listHookSends(state).filter((step) => isCaptured(step) || isPlainSend(state, step));
+  writeCaptures(state, new Map(stored.filter((step) => !isCaptured(step)).map((step) => [step, null])));
+  return stored;
+}
+
+/** True if no code could tell a placeholder from the client's answer. */
+function isPlainSend(state: ScopeState, step: PublishStep): boolean {
+  const { code, edits } = state;
+  if (!step.bus.isAsync || step.bus === callBusRewriter || !edits.canImportInto(step.call)) return false;
+  const verdict = new Verdict({});
+  checkCapturable({ ...state, verdict }, step, null);
+  const { reader } = flowOf(step, true);
+  const isRead = reader !== null && (reader.frame.parent !== null || useOf(reader.node).kind !== 'returned');
+  return verdict.reasons.length + verdict.questions.length === 0 && !isRead && findReaction(code, step) === null;
 }
 
 /**

@@ -34,6 +34,7 @@ import { findExpectation } from '../shared/rules/expected-messages.js';
 import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
 import { findWaitForJob } from './awaited-jobs.js';
 import { catchesAround, isLogOnly, type Catch } from './catches.js';
+import { isAnswerOfHelper, isSentByHelper } from './inner-scopes.js';
 import { isInLoop, isRepeatedWith, leavesLoop, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { isSeenByLaterCode } from './publishers.js';
 import { mayOvertake } from './races.js';
@@ -216,8 +217,9 @@ function dropsListenersResult(call: ts.Node): boolean {
 /** True if no code needs the broker's answer, or counts on the message being there. */
 function canDoWithoutAnswer(state: ScopeState, send: Send, deferred: readonly Send[]): boolean {
   const { code } = state;
-  const { step, flow, block, isScoped, isInTransaction, lostWork } = send;
-  if (isScoped || isInTransaction || callbackOf(step) !== undefined) return false;
+  const { step, flow, block, isInTransaction, lostWork } = send;
+  if (isInTransaction || callbackOf(step) !== undefined) return false;
+  if (isSentByHelper(code, step) || isAnswerOfHelper(state, step)) return false;
   if (readsStoredResult(code, send) || isSeenByLaterCode(state, step)) return false;
   // A promise that cannot be followed may have a reader, unless it only ends in an `emit(…)` statement.
   if (flow.lost !== null && (lostWork !== null || !dropsListenersResult(flow.lost.node))) return false;

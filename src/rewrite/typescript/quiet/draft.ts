@@ -14,7 +14,7 @@ import { Refusal } from '../../../editing/refusal.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import type { Code } from '../shared/code/code.js';
-import { Budget, checkHeldSteps, resetComparisons } from '../shared/code/limits.js';
+import { Budget, checkHeldSteps, resetComparisons, isTooLarge } from '../shared/code/limits.js';
 import { isUnder, rangeOf, type ExternalStep, type Level, type TraceStep } from '../shared/code/steps.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
 import { checkMovable, isThenCallback } from '../shared/edits/wrap.js';
@@ -108,6 +108,17 @@ export function draftScope(code: Code, fn: FunctionNode, findings: HandlerFindin
       : toDraft(traceOnce(code, fn, wider, findings), findings);
   if (around?.obstacle === null && around.sends.every(({ isInTransaction }) => isInTransaction)) return around;
   return { ...draft, doubt: draft.doubt ?? MISSED_TRANSACTION };
+}
+
+/** Drafts a scope around a function's whole body. Returns null if that is too large. */
+export function draftMethod(code: Code, fn: FunctionNode, findings: HandlerFindings): Draft | null {
+  const region = fn.body !== undefined && ts.isBlock(fn.body) ? findRegion(code, fn, fn.body.statements) : null;
+  try {
+    return region && toDraft(traceOnce(code, fn, region, findings), findings);
+  } catch (error) {
+    if (isTooLarge(error)) return null;
+    throw error;
+  }
 }
 
 function holdsWrites(findings: HandlerFindings): boolean {

@@ -10,7 +10,6 @@ import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import type { Code } from '../shared/code/code.js';
-import { findScopeDecorator } from '../shared/code/scope-syntax.js';
 import { isInSources } from '../shared/code/sources.js';
 import { isInFailurePath, isQuery, isUnder, levelsOf, type Level, type QueryStep } from '../shared/code/steps.js';
 import { alwaysFails, hasExit } from '../shared/code/uses.js';
@@ -21,6 +20,7 @@ import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
 import { calleeFunctions } from '../shared/values/origins.js';
 import { catchesAround, findErrorName, statementsOf, type Catch } from './catches.js';
 import { classifyCall, findCleanUp, type Hold } from './holds.js';
+import { isInSeparateScope } from './inner-scopes.js';
 import { listCalls } from './waits.js';
 
 /** Returns a held write whose failed commit would miss the handling that its own error gets. */
@@ -35,13 +35,9 @@ export function findHandledWrite({ state, writes }: Pick<Hold, 'state' | 'writes
   };
   return writes.find(
     (write) =>
-      !isInFailurePath(write) && !isInInnerScope(write) && listEnds(write).some((end) => isHandled(state, end)),
-  );
-}
-
-function isInInnerScope(write: Level): boolean {
-  return levelsOf(write).some(
-    ({ frame }) => frame.kind === 'scope' || (frame.parent !== null && findScopeDecorator(frame.fn) !== null),
+      !isInFailurePath(write) &&
+      !isInSeparateScope(state.code, write) &&
+      listEnds(write).some((end) => isHandled(state, end)),
   );
 }
 

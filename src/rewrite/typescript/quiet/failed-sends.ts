@@ -70,7 +70,8 @@ export function planFailedSends(state: ScopeState, sends: readonly Send[]): Fail
   }
   const wrap = (node: ts.Node, outcome: string): void =>
     edits.wrap(node, 'sendAs', `${quoted(edits.set.open(fileOf(node)).style, outcome)}, () => `);
-  for (const node of (separation?.recovered ?? sends).flatMap((send) => stops.get(send) ?? [])) wrap(node, 'recovered');
+  for (const node of (separation?.recovered ?? sends).flatMap((send) => stops.get(send) ?? []))
+    if (state.code.generatedName(node) !== 'sendAs') wrap(node, 'recovered');
   if (separation !== null) {
     for (const call of separation.calls) wrap(call, 'withdrawn');
     const calls = separation.calls.map((call) => describe(call)).join(' and ');

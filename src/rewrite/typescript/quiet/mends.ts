@@ -8,7 +8,6 @@ import { ts } from '../../../core/typescript.js';
 import { quoted } from '../../../editing/style.js';
 import type { Code } from '../shared/code/code.js';
 import { describe, fileOf, rangeOf } from '../shared/code/steps.js';
-import { findOptionComment } from '../shared/edits/option-comments.js';
 import type { ScopeEdits } from '../shared/edits/scope-edits.js';
 import { withPoolLibrary } from '../shared/rules/service-rules.js';
 import { keyOf } from '../shared/values/origins.js';
@@ -82,6 +81,27 @@ export function writeMends(edits: ScopeEdits, mends: readonly Mend[]): void {
   for (const mend of mends) writeOptions(edits, mend);
 }
 
+/** What earlier releases wrote above the options that a mend changes. */
+const RELEASED_COMMENTS: Readonly<Record<string, readonly string[]>> = {
+  protection: [
+    'A crash before the event is stored still loses it.',
+    "A crash can still lose the events with 'gap'.",
+    'The last write commits with the event, unless the run waits for an outside call.',
+    'Only the last write commits together with the event.',
+  ],
+  holds: ['Writes after the first send commit by themselves.'],
+};
+
+/** Returns the lines of such a comment, which would be untrue after the mend. */
+function findReleasedComment(name: string, option: ts.Node): { readonly start: number; readonly end: number } | null {
+  const words = RELEASED_COMMENTS[name]?.join('|').replaceAll(' ', String.raw`\s+(?:// )?`);
+  if (words === undefined) return null;
+  const { text } = option.getSourceFile();
+  const above = text.slice(0, text.lastIndexOf('\n', option.getStart()) + 1);
+  const match = new RegExp(String.raw`[ \t]*// (?:${words})\r?\n(?=(?:[ \t]*//.*\r?\n)*$)`).exec(above);
+  return match && { start: match.index, end: match.index + match[0].length };
+}
+
 function writeOptions({ set }: ScopeEdits, { call, options }: Mend): void {
   const file = fileOf(call);
   const { style } = set.open(file);
@@ -92,7 +112,7 @@ function writeOptions({ set }: ScopeEdits, { call, options }: Mend): void {
     const present = literal?.properties.find((each) => keyOf(each) === name);
     if (present === undefined) added.push(text);
     if (present === undefined || present.getText() === text) continue;
-    const comment = findOptionComment(call, present);
+    const comment = findReleasedComment(name, present);
     if (comment !== null) set.replace(file, comment, '');
     set.replace(file, rangeOf(present), text);
   }

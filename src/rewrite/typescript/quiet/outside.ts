@@ -13,7 +13,7 @@ import { mayGuess } from '../../engine/guesses.js';
 import { effectsOf, isCallOnLocalValue } from '../shared/calls/outside-effects.js';
 import { findChain, isInvocation } from '../shared/code/chains.js';
 import type { Code } from '../shared/code/code.js';
-import { isQuietScope, findScopeDecorator } from '../shared/code/scope-syntax.js';
+import { isQuietScope, findFrameScope } from '../shared/code/scope-syntax.js';
 import { findInSources, oncePerService } from '../shared/code/sources.js';
 import {
   isPublish,
@@ -173,10 +173,9 @@ function endsFirst(step: TraceStep, level: Level): boolean {
 }
 
 /** True for a scope inside the region that is not quiet. */
-function isNonQuietScope({ kind, fn, site, parent }: TraceFrame): boolean {
-  const isScopeCall = kind === 'scope' && site !== null && ts.isCallExpression(site);
-  const scope = isScopeCall ? site : findScopeDecorator(fn);
-  return parent !== null && scope !== null && !isQuietScope(scope);
+function isNonQuietScope(frame: TraceFrame): boolean {
+  const scope = findFrameScope(frame);
+  return scope !== null && !isQuietScope(scope);
 }
 
 /**

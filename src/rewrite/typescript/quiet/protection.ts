@@ -6,7 +6,7 @@
  * - `conditional`: the same, but some runs may commit that write before the message is stored.
  * - `gap`: the last write commits before the message is stored, so a crash in between loses the event.
  *
- * A gap needs a barrier that is certain to commit, on every path from the last write to the publish.
+ * A gap needs an earlier send that cannot wait, a hook that commits, or a barrier that is certain to commit, on every path from the last write to the publish.
  */
 import { oncePerObject } from '../../../core/memo.js';
 import type { Protection } from '../../../core/outcome.js';
@@ -22,12 +22,11 @@ import {
 } from '../shared/code/steps.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { isUndoneWith } from '../shared/rules/own-transactions.js';
-import { commonFrameOf } from '../shared/trace/branches.js';
 import { indexOf } from '../shared/trace/step-index.js';
 import type { Commits } from './commits.js';
 import { findCommitBetween } from './deferral.js';
-import { isRetryLoop } from './failed-sends.js';
 import { isAfterHook, listHookWrites, type HookEffect } from './hook-effects.js';
+import { listHookCommits } from './hook-sends.js';
 import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { findProbe } from './outer-transactions.js';
 import { listLogWrites } from './publishers.js';
@@ -76,9 +75,15 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
     );
   };
   const messages = listRegularSends(sends).map((send): MessageCoverage => {
-    const { gaps, certainGaps } = findGaps(state, sends, send, commits);
+    const lastWrites = listLastWrites(state, writes, send);
+    const inHooks = send.isInTransaction ? [] : listHookCommits(state, lastWrites);
+    const found = findGaps(state, sends, send, commits);
+    const [gaps, certainGaps] = [
+      [...found.gaps, ...inHooks],
+      [...found.certainGaps, ...inHooks],
+    ];
     const hasLastWrite = send.isInTransaction || followsWrite(send);
-    const message = { send, gaps, certainGaps, hasLastWrite, lastWrites: listLastWrites(state, writes, send) };
+    const message = { send, gaps, certainGaps, hasLastWrite, lastWrites };
     if (gaps.length > 0) return { ...message, protection: certainGaps.length > 0 ? 'gap' : 'conditional' };
     return { ...message, protection: followsCommit(send) ? 'last-write' : 'all-writes' };
   });
@@ -177,10 +182,11 @@ export function findGaps(
   const lastWrites = listLastWrites(state, writes, send).filter((write) => !isInFailurePath(write));
   const all = [...between, ...earlierSends];
   const commitsOf = (each: TraceStep): readonly Level[] =>
-    lastWrites.some((write) => precedes(steps, each, write)) ? [] : (barriers.get(each) ?? [toUsualCall(each, step)]);
+    lastWrites.some((write) => precedes(steps, each, write)) ? [] : (barriers.get(each) ?? [each]);
   const commits = all.flatMap(commitsOf);
+  // A condition around an earlier send usually holds.
   const isOnEveryPath = (commit: Level): boolean =>
-    commit === step ||
+    earlierSends.some((each) => each === commit && (each === step || !isInFailurePath(each))) ||
     runsWith(commit, step, commits) ||
     (lastWrites.length > 0 && lastWrites.every((write) => runsWith(commit, write, commits)));
   const levels = all.map((each) => (each.kind === 'publish' ? (levelsOf(each).at(-1) ?? each) : each));
@@ -188,15 +194,6 @@ export function findGaps(
     gaps: [...levels, send.lostWork ?? []].flat(),
     certainGaps: levels.filter((_, at) => commitsOf(all[at] ?? step).some(isOnEveryPath)),
   };
-}
-
-/**
- * Returns the code around a send that usually makes it: the loop that retries it, or the call of a publisher through
- * which the later send gets out too.
- */
-function toUsualCall(send: TraceStep, later: TraceStep): Level {
-  if (send !== later && send.node === later.node) return commonFrameOf(send, later)?.[0] ?? send;
-  return loopsAround(send).find(({ node }) => levelsOf(send).some((level) => isRetryLoop(level, node))) ?? send;
 }
 
 /** True if a send is over before any write of its run begins, so it has nothing to commit. */

@@ -40,6 +40,7 @@ import { findPublisher } from './publishers.js';
 import { listProtections, recordMessages } from './record.js';
 import { endOf, startsOf, type Part } from './regions.js';
 import { refuseUseless } from './useless-scopes.js';
+import { widenToMethod } from './whole-method.js';
 import { findWriteConcernNotes } from './write-concerns.js';
 
 /**
@@ -54,7 +55,7 @@ export function planQuietly(
 ): CodemodResult {
   const verdict = new Verdict(code.context.answers);
   const edits = new ScopeEdits(code, verdict, true);
-  const parts = chooseParts(code, fn, findings) ?? [];
+  const parts = widenToMethod(code, fn, chooseParts(code, fn, findings) ?? []);
   if (parts.length === 0) refuseRegion(findings, verdict);
   const [early] = parts.flatMap(({ draft }) => findStoredAhead(draft.state, findings, draft.sends) ?? []);
   if (early !== undefined)

@@ -33,6 +33,7 @@ import { followsUsualSend } from './commits-first.js';
 import { followsSend, isAwaited, isBarrier } from './commits.js';
 import { findCommitBetween } from './deferral.js';
 import { classifyCall, listHeldWrites, listOutsideCalls, type Hold } from './holds.js';
+import { isSentByHelper, listInnerScopes } from './inner-scopes.js';
 import { listDroppedWork } from './late-calls.js';
 import { mayPrecede, precedes } from './order.js';
 import { findGaps, followsOneWrite, listLastWrites, listRegularSends } from './protection.js';
@@ -149,8 +150,20 @@ function findEarlyCommits({ scope, state, sends, writes, calls }: Traced): reado
     return [
       ...barriers.filter((step) => gaps.includes(step) && !isBehind(step)),
       ...lastWrites.filter((write) => unmarked.includes(write)),
+      ...(stated === 'conditional' ? [] : listHelperSendsBefore(state, sends, send)),
     ].map((step) => toFault(scope, { cause: causes.get(step) ?? 'early-commit', stated }, toCulprit(step)));
   });
+}
+
+/** Returns the sends by which the scope of a helper commits the last write before a message of its caller. */
+function listHelperSendsBefore(state: ScopeState, sends: readonly Send[], later: Send): readonly TraceStep[] {
+  const shared = listInnerScopes(later.step);
+  return sends
+    .filter(
+      ({ step }) => isSentByHelper(state.code, step) && listInnerScopes(step).some((each) => !shared.includes(each)),
+    )
+    .filter((send) => state.region.isInTransaction !== true && findCommitBetween(state, sends, send, later) !== null)
+    .map(({ step }) => step);
 }
 
 /** Tells whether the scope commits at a call. Null if the code does not wait for it. */

@@ -12,10 +12,11 @@
  */
 import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isInside, statementOf, walk } from '../../../editing/ast.js';
+import { enclosingFunction, findIn, isInside, statementOf, walk, isInTry } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { isSettledForLog } from '../shared/calls/settled-outcomes.js';
 import type { Code } from '../shared/code/code.js';
+import { findFrameScope } from '../shared/code/scope-syntax.js';
 import {
   ancestorsOf,
   isPublish,
@@ -253,7 +254,7 @@ function reachesSameCatches(
     return itsCatches.length === catches.length && itsCatches.every((each, at) => isSameCatch(each, catches[at]));
   };
   const flushes = (other: TraceStep): boolean => {
-    if (isPublish(other)) return !deferred.some((each) => each.step === other);
+    if (isPublish(other)) return !deferred.some((each) => each.step === other && !mayGetFlush(state, each, deferred));
     return hasEffect(state, other) && !sends.some(({ parts }) => parts.has(other));
   };
   const isInCatch = (other: TraceStep): boolean =>
@@ -262,6 +263,13 @@ function reachesSameCatches(
   return steps
     .filter((other) => flushes(other) && !isInCatch(other) && mayPrecede(steps, step, other))
     .every((other) => isCaughtAlike(other) && !isUnawaited(other));
+}
+
+/** True for a deferred send whose `catch` needs its error. The commit in that `try` also throws the errors of earlier sends. */
+function mayGetFlush(state: ScopeState, send: Send, deferred: readonly Send[]): boolean {
+  const [innermost] = findHandlingCatches(state, send.step);
+  if (innermost === undefined || send.flow.isUnawaited || isOnlyReported(state, send, deferred)) return false;
+  return !isLogOnly(state.code, innermost) || !skipsOnlyLogs(state.code, send.step, innermost);
 }
 
 /** Two calls of one wrapper share its `catch`, unless that lets the handler go on. */
@@ -273,7 +281,9 @@ function isSameCatch(one: Catch, other: Catch | undefined): boolean {
 function changesOuterState({ region }: ScopeState, step: PublishStep): boolean {
   return levelsOf(step).some((level) => {
     const { frame, node } = level;
-    const roots = frame.statements ?? [frame.fn];
+    // The error also ends the function around a helper's scope, unless that catches it.
+    const endsHelper = frame.site !== null && findFrameScope(frame) === frame.site && !isInTry(frame.site);
+    const roots = frame.statements ?? [(endsHelper ? frame.parent?.fn : undefined) ?? frame.fn];
     const loop = ancestorsOf(level).findLast((each) => ts.isIterationStatement(each, false));
     const outlasts = ({ node: each, target, isCollection }: StateChange): boolean => {
       const isLater = each.pos >= node.end || (isInside(each, loop) && !isInside(node, each));

@@ -20,7 +20,6 @@ import { blockOfCall, type SendBlock } from '../shared/capture/send-block.js';
 import { callbackOf } from '../shared/capture/send-callbacks.js';
 import { chooseBlock, flowOfSend, isPartOfSend } from '../shared/capture/send-extent.js';
 import type { Code } from '../shared/code/code.js';
-import { findScopeDecorator } from '../shared/code/scope-syntax.js';
 import {
   isInFrame,
   isQuery,
@@ -43,6 +42,7 @@ import type { Detached, Flow } from '../shared/trace/flow.js';
 import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
 import { calleeFunctions } from '../shared/values/origins.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
+import { listInnerScopes } from './inner-scopes.js';
 import { isRepeatedWith, precedes } from './order.js';
 import { isObservable } from './outside.js';
 
@@ -114,7 +114,7 @@ export function readSend(
     parts,
     flow,
     mode: modeOf(flow),
-    isScoped: levels.some(({ frame }) => frame.kind === 'scope' || findScopeDecorator(frame.fn) !== null),
+    isScoped: listInnerScopes(step).length > 0,
     isInTransaction,
     isPhantom: isUncommitted && keepsPhantoms,
     ahead,

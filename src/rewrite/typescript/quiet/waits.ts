@@ -28,6 +28,7 @@ export function listCalls(step: ExternalStep): readonly ExternalStep[] {
 
 export function classifyWait(state: PlanState, call: ExternalStep): Wait {
   if (call.wait !== undefined) return call.wait;
+  if (call.isRequest === true) return 'certain';
   // A further write commits the held one, whoever waits for it.
   if (runsHiddenQueries(state, call)) return 'possible';
   const module = findPackage(state.code, call.node) ?? '';

@@ -14,6 +14,7 @@ import { fileOf, isInFailurePath, levelsOf, type Level } from '../shared/code/st
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { isPrivate } from './commit-places.js';
 import { findCompensation } from './compensation.js';
+import { isSentByHelper } from './inner-scopes.js';
 import { mayPrecede } from './order.js';
 import type { Send } from './sends.js';
 
@@ -31,7 +32,9 @@ export function separatePaths(state: ScopeState, sends: readonly Send[], needing
     needing.every(
       (other) => other.step !== step && !mayPrecede(steps, step, other.step) && !mayPrecede(steps, other.step, step),
     );
-  const recovered = sends.filter((send) => !isInFailurePath(send.step) && !send.isScoped && isApart(send));
+  const recovered = sends.filter(
+    (send) => !isInFailurePath(send.step) && !isSentByHelper(state.code, send.step) && isApart(send),
+  );
   if (recovered.length === 0) return null;
   const taken = new Set(recovered.flatMap(({ step }) => levelsOf(step).map(({ node }) => node)));
   const calls = sends.filter((send) => !recovered.includes(send)).map((send) => findOwnCall(state, send, taken));

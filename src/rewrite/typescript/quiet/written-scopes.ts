@@ -5,7 +5,7 @@ import { callsIn, isFunctionNode, type FunctionNode } from '../../../editing/ast
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import type { Code } from '../shared/code/code.js';
-import { findScopeDecorator, isQuietScope, isScopeCall } from '../shared/code/scope-syntax.js';
+import { findScopeDecorator, isQuietScope, isScopeCall, findScopeOption } from '../shared/code/scope-syntax.js';
 import {
   isPublish,
   isStoredCall,
@@ -20,7 +20,6 @@ import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
 import { withoutHarmlessCalls } from '../shared/rules/harmless-calls.js';
 import { flowOf } from '../shared/trace/flow.js';
 import { Tracer } from '../shared/trace/tracer.js';
-import { keyOf } from '../shared/values/origins.js';
 import { withNamedQueriesInPlace } from './named-queries.js';
 import { isObservable, withSharedState } from './outside.js';
 import { listCalls } from './waits.js';
@@ -49,10 +48,7 @@ export function findWrittenScopes(fn: FunctionNode, all: HandlerFindings): reado
 
 /** Returns the text of an option without its quotes, or null if the scope does not have it. */
 export function readOption({ call }: WrittenScope, name: string): string | null {
-  const options = call.arguments.filter(ts.isObjectLiteralExpression);
-  const option = options.flatMap(({ properties }) => [...properties]).find((each) => keyOf(each) === name);
-  if (option === undefined || !ts.isPropertyAssignment(option)) return null;
-  return ts.isStringLiteralLike(option.initializer) ? option.initializer.text : option.initializer.getText();
+  return findScopeOption(call, name);
 }
 
 /**

@@ -5,11 +5,12 @@
  *     queue.add('placed', order);
  *     capture(bullmqBus, queue).add('placed', order);
  */
+import { isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, unwrap } from '../../../../editing/ast.js';
 import { mayGuess } from '../../../engine/guesses.js';
 import type { Code } from '../code/code.js';
-import type { TraceFrame, PublishStep, TraceStep } from '../code/steps.js';
+import { type TraceFrame, type PublishStep, rangeOf } from '../code/steps.js';
 import { findBusRewriter } from '../stacks/buses.js';
 
 /**
@@ -21,7 +22,7 @@ export function findClientPublish(
   call: ts.CallExpression,
   node: ts.CallExpression,
   frame: TraceFrame,
-): TraceStep | null {
+): PublishStep | null {
   const resolved = code.resolved(call);
   const callee = unwrap(call.expression);
   if (resolved?.callee.kind !== 'external') return null;
@@ -33,6 +34,17 @@ export function findClientPublish(
   const client = bareClient(code, callee.expression);
   const isCaptured = node !== call || code.generatedName(unwrap(callee.expression)) === 'capture';
   return { kind: 'publish', node, call, client, method, bus, isCaptured, frame };
+}
+
+/** True for a request that is not captured. Nobody would wait for the reply to a recovered one, so it is an outside call. */
+export function isPlainRequest({ context }: Code, { call, isCaptured }: PublishStep): boolean {
+  const { safe, findings } = context.analysis.result;
+  const range = rangeOf(call);
+  return (
+    !isCaptured &&
+    safe.some(({ reason, span }) => reason === 'request-reply' && isSameSpan(span, range)) &&
+    !findings.some(({ publish }) => isSameSpan(publish.span, range))
+  );
 }
 
 /** Returns a client without the `capture` and `noteSend` that earlier rewrites have put around it. */

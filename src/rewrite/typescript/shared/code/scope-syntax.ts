@@ -7,6 +7,8 @@
 import { findImpliedStage, SCOPE_NAMES } from '../../../../core/scope-names.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, isFunctionNode } from '../../../../editing/ast.js';
+import { keyOf } from '../values/origins.js';
+import type { TraceFrame } from './steps.js';
 
 /** True for a call that opens a scope. A project may have a `dualPublish` of its own, which takes no callback. */
 export function isScopeCall(node: ts.Node): boolean {
@@ -18,6 +20,20 @@ export function isScopeCall(node: ts.Node): boolean {
 /** Returns the call in a method's decorator that runs its body in a scope. Null if it has none. */
 export function findScopeDecorator(node: ts.Node): ts.CallExpression | null {
   return decoratorsOf(node).flatMap((each) => readDecorator(each) ?? [])[0] ?? null;
+}
+
+/** Returns the call or the decorator of the scope whose work a frame runs. Null if there is none, and for the root. */
+export function findFrameScope({ fn, site }: TraceFrame): ts.CallExpression | null {
+  if (site === null) return null;
+  return ts.isCallExpression(site) && fn.parent === site && isScopeCall(site) ? site : findScopeDecorator(fn);
+}
+
+/** Returns the text of a scope's option without its quotes, or null if the scope does not have it. */
+export function findScopeOption(scope: ts.CallExpression, name: string): string | null {
+  const options = scope.arguments.filter(ts.isObjectLiteralExpression);
+  const option = options.flatMap(({ properties }) => [...properties]).find((each) => keyOf(each) === name);
+  if (option === undefined || !ts.isPropertyAssignment(option)) return null;
+  return ts.isStringLiteralLike(option.initializer) ? option.initializer.text : option.initializer.getText();
 }
 
 /** Returns the decorators of a function that open no scope. */

@@ -55,7 +55,7 @@ export type FrameKind =
   | 'retry'
   /** A function that runs in a transaction which the code opens. */
   | 'transaction'
-  /** The callback of a nested `withOutbox`. */
+  /** The callback of a nested scope. For a default scope inside another, it is a `call`. */
   | 'scope'
   /** A listener of an in-process event. */
   | 'listener'
@@ -126,6 +126,8 @@ export interface ExternalStep extends Level {
   readonly wait?: 'certain' | 'possible' | 'none';
   /** For such a step: it releases a lock. */
   readonly isRelease?: boolean;
+  /** It is a broker's request, whose reply the code waits for. */
+  readonly isRequest?: boolean;
 }
 
 /** A `throw` or an `await`, recorded for its position among the other steps. */

@@ -1,12 +1,19 @@
 /**
- * Writes a scope as a decorator, such as `@DualPublish(…)`, on a Nest method, if it would hold the method's whole body anyway.
+ * Writes a scope as a decorator, such as `@DualPublish(…)`, on a Nest method, if it holds the method's whole body.
  *
  * That keeps the patch small, since the body is not indented. It is done only where both forms are certain to behave
  * alike.
  */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
-import { decoratorNames, decoratorsOf, findIn, hasEffect, isAsync } from '../../../../editing/ast.js';
+import {
+  decoratorNames,
+  decoratorsOf,
+  findIn,
+  hasEffect,
+  isAsync,
+  type FunctionNode,
+} from '../../../../editing/ast.js';
 import { findDirectives } from '../../../../editing/directives.js';
 import type { EditSet } from '../../../../editing/edits.js';
 import { moduleNames } from '../../../../editing/scope.js';
@@ -22,18 +29,22 @@ import { hasHarmlessMetadata } from './type-metadata.js';
 
 /** Whether the decorator `name` on the region's function is certain to do what a call around the region does. */
 export function canDecorate(code: Code, region: StatementRegion, name: string): boolean {
+  return isWholeBody(region) && canTakeDecorator(code, region.fn, name);
+}
+
+/** The decorator also evaluates the parameters inside the scope, so they must have no effects. */
+export function canTakeDecorator(code: Code, fn: FunctionNode, name: string): boolean {
   const { workspace, service } = code.context;
-  const { fn } = region;
   return (
     layoutOf(service).hasEntry &&
     ts.isMethodDeclaration(fn) &&
-    isWholeBody(region) &&
+    fn.parameters.every((each) => isInert(each.name) && isInert(each.initializer ?? each.name)) &&
     isNestMethod(code, fn) &&
     outboxLanguage(workspace, service) === 'ts' &&
     hasRoomAbove(fn) &&
     isNameFree(code, fn.getSourceFile(), name) &&
     !mayGetInbox(code, fn) &&
-    hasHarmlessMetadata(code.project, fn)
+    hasHarmlessMetadata(code, fn)
   );
 }
 
@@ -44,22 +55,20 @@ export function decorate(edits: EditSet, method: ts.Node, call: string): void {
   edits.insert(file, start, `@${call}${style.eol}${indentAt(text, start)}`);
 }
 
-/**
- * True if the region is all of the body, apart from leading constants without effects and a trailing `return`. The
- * decorator also evaluates the parameters inside the scope, so they must have no effects either.
- */
-function isWholeBody(region: StatementRegion): boolean {
+function isInert(node: ts.Node): boolean {
+  return findIn(node, (each) => ts.isExpression(each) && hasEffect(each)) === undefined;
+}
+
+/** True if the region is all of the body, apart from leading constants without effects and a trailing `return`. */
+export function isWholeBody(region: StatementRegion): boolean {
   const { fn, list, statements, exits } = region;
-  const isInert = (node: ts.Node): boolean =>
-    findIn(node, (each) => ts.isExpression(each) && hasEffect(each)) === undefined;
   const isLeadingConstant = (each: ts.Statement): boolean =>
     each.end <= statements[0].pos && each.getText().startsWith('const ') && isInert(each);
   const last = findTrailingReturn(region);
   return (
     list === fn.body &&
     exits === undefined &&
-    list.statements.every((each) => covers(region, each) || each === last || isLeadingConstant(each)) &&
-    fn.parameters.every(({ name, initializer }) => isInert(name) && isInert(initializer ?? name))
+    list.statements.every((each) => covers(region, each) || each === last || isLeadingConstant(each))
   );
 }
 

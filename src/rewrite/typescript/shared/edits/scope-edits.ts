@@ -184,7 +184,7 @@ export class ScopeEdits implements RegionEdits {
    * transaction and must not be committed early.
    */
   commitBefore(statement: ts.Node, isShared = false): void {
-    if (!this.isNew(statement, 'commitSoFar')) return;
+    if (!this.isNew(statement, 'commitSoFar') || this.hasCommitBeside(statement, -1)) return;
     this.allowAwait(enclosingFunction(statement));
     this.insertBefore(statement, [`await commitSoFar(${isShared ? '{ ifQuiet: true }' : ''})`]);
     this.needFunction(statement, 'commitSoFar');
@@ -210,7 +210,7 @@ export class ScopeEdits implements RegionEdits {
   }
 
   commitAfter(statement: ts.Node): void {
-    if (!this.isNew(statement, 'commitAfter')) return;
+    if (!this.isNew(statement, 'commitAfter') || this.hasCommitBeside(statement, 1)) return;
     this.allowAwait(enclosingFunction(statement));
     const file = fileOf(statement);
     const { text, style } = this.set.open(file);
@@ -224,6 +224,14 @@ export class ScopeEdits implements RegionEdits {
       this.set.insert(file, end, `${separator}await commitSoFar();`);
     }
     this.needFunction(statement, 'commitSoFar');
+  }
+
+  /** True if another rewrite has put a commit that serves this scope at a statement, or directly before or after it. */
+  private hasCommitBeside(statement: ts.Node, offset: -1 | 1): boolean {
+    const statements: readonly ts.Node[] = statementOf(statement)?.list.statements ?? [];
+    const at = statements.indexOf(statement);
+    const commit = this.isQuiet ? 'await commitSoFar(' : 'await commitSoFar()';
+    return at >= 0 && [statement, statements[at + offset]].some((each) => each?.getText().startsWith(commit));
   }
 
   allowAwait(fn: FunctionNode | null): void {

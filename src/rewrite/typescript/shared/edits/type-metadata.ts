@@ -2,28 +2,31 @@
  * Decides whether a method can safely get its first decorator, `@WithOutbox`.
  *
  * With `emitDecoratorMetadata`, a decorator makes TypeScript emit the types of the signature as values:
- * `place(order: OrderDto)` then reads `OrderDto` when the class is defined, and its import is no longer erased. That
- * can fail to compile, read a class before its declaration, or close an import cycle.
- */
+ * `place(order: OrderDto)` then reads `OrderDto` when the class is defined, and its import path from 'node:path';
+import { findTsconfig } from '../../../../scaffold/node/compiler-settings.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, hasEffect } from '../../../../editing/ast.js';
 import type { Project } from '../../../../editing/project.js';
 import { moduleNames } from '../../../../editing/scope.js';
+import type { Code } from '../code/code.js';
 import { fileOf } from '../code/steps.js';
+import is no longer erased. That
+ * can fail to compile, read a class before its declaration, or close an import cycle.
+ */
 
 /** Packages that a DTO's file may import, because loading them early does no harm. */
-const DECLARING_PACKAGE = /^(?:@nestjs\/(?:common|swagger|mapped-types)|class-validator|class-transformer)$/;
+const DECLARING_PACKAGE = /^(?:@nestjs\/(?:common|swagger|mapped-types)|class-validator|class-transformer|zod)$/;
 const MAX_DEPTH = 3;
 
 /** True if none of that can happen, or if the method has a decorator, and so its metadata, already. */
-export function hasHarmlessMetadata(project: Project, method: ts.MethodDeclaration): boolean {
+export function hasHarmlessMetadata(code: Code, method: ts.MethodDeclaration): boolean {
   if ([method, ...method.parameters].some((each) => decoratorsOf(each).length > 0)) return true;
   const isHarmless = (type: ts.TypeNode | undefined): boolean => {
     if (type === undefined) return true;
     if (ts.isUnionTypeNode(type) || ts.isIntersectionTypeNode(type)) return type.types.every(isHarmless);
     if (ts.isParenthesizedTypeNode(type)) return isHarmless(type.type);
     if (!ts.isTypeReferenceNode(type)) return !ts.isConditionalTypeNode(type);
-    return ts.isIdentifier(type.typeName) && isHarmlessName(project, type.typeName);
+    return ts.isIdentifier(type.typeName) && isHarmlessName(code, type.typeName);
   };
   return (
     isHarmless(method.type) &&
@@ -31,7 +34,8 @@ export function hasHarmlessMetadata(project: Project, method: ts.MethodDeclarati
   );
 }
 
-function isHarmlessName(project: Project, name: ts.Identifier): boolean {
+function isHarmlessName(code: Code, name: ts.Identifier): boolean {
+  const { project } = code;
   const source = name.getSourceFile();
   const file = fileOf(name);
   if (source.statements.some((each) => declaresOnlyType(each, name.text))) return true;
@@ -40,11 +44,42 @@ function isHarmlessName(project: Project, name: ts.Identifier): boolean {
     return /^(?:Promise|Date|Buffer|Array|Map|Set|Record|Partial|Required|Pick|Omit|Readonly(?:Array)?)$/.test(
       name.text,
     );
+  if (isReadByDecorators(name)) return true;
+  if (isImportedType(project, name)) return erasesImportedTypes(code, file);
   const declared = project.findType(file, name.text);
-  // Under `isolatedModules`, an imported interface would need `import type`.
   if (declared === null || !ts.isClassDeclaration(declared.node)) return false;
   if (declared.file === file) return declared.node.end <= name.pos;
   return onlyDeclares(project, project.moduleOf(file, name.text) ?? '', file, 0);
+}
+
+/** True if a class reads a name already when it is defined, as in `@InjectRepository(Order)`. */
+function isReadByDecorators(name: ts.Identifier): boolean {
+  const members = ts.findAncestor(name, ts.isClassDeclaration)?.members ?? [];
+  const isGiven = ({ expression }: ts.Decorator): boolean =>
+    ts.isCallExpression(expression) && expression.arguments.some((each) => each.getText().split('.')[0] === name.text);
+  return [...members]
+    .filter(ts.isConstructorDeclaration)
+    .flatMap(({ parameters }) => [...parameters])
+    .some((each) => each.type?.getText() === name.text || decoratorsOf(each).some(isGiven));
+}
+
+/** True for an interface or a type alias from a file that also exists at run time. */
+function isImportedType(project: Project, name: ts.Identifier): boolean {
+  const from = fileOf(name);
+  const file =
+    project.findType(from, name.text)?.file ?? project.resolve(project.moduleOf(from, name.text) ?? '', from);
+  const source = file === null ? null : project.source(file);
+  if (source === null || source.isDeclarationFile) return false;
+  const declaresValue = new RegExp(String.raw`\b(?:const|class|function|namespace) ${name.text}\b`).test(source.text);
+  return !declaresValue && source.statements.some((each) => declaresOnlyType(each, name.text));
+}
+
+/** A compiler that reads one file at a time needs `import type`, or keeps the import. */
+function erasesImportedTypes({ project, context: { workspace, service } }: Code, file: string): boolean {
+  const tsconfig = findTsconfig(workspace, path.posix.dirname(file));
+  if (tsconfig?.isComplete !== true) return false;
+  const isIsolated = ['isolatedModules', 'verbatimModuleSyntax'].some((name) => tsconfig.options[name] === true);
+  return !isIsolated && ['@swc/cli', '@babel/cli'].every((name) => project.dependency(service.root, name) === null);
 }
 
 function declaresOnlyType(statement: ts.Statement, name: string): boolean {

@@ -18,7 +18,7 @@ import { findVariable } from '../../../../editing/scope.js';
 import { mayGuess } from '../../../engine/guesses.js';
 import { callbackQuestion } from '../../../engine/questions/calls.js';
 import { questionId, Verdict } from '../../../engine/verdict.js';
-import { findClientPublish } from '../calls/client-publish.js';
+import { findClientPublish, isPlainRequest } from '../calls/client-publish.js';
 import { resolvesCallerPromise, isSetUp } from '../calls/external-calls.js';
 import { listOwnLimiterWork } from '../calls/limiters.js';
 import { asyncOptionOf, listenerKind } from '../calls/listeners.js';
@@ -32,6 +32,7 @@ import { argumentsOf, findChain, isInvocation, type Chain } from '../code/chains
 import { Code } from '../code/code.js';
 import { checkActionCount, MAX_HELPER_ACTIONS, type Budget } from '../code/limits.js';
 import { methodOf } from '../code/method-name.js';
+import { isQuietScope } from '../code/scope-syntax.js';
 import {
   describe,
   fileOf,
@@ -445,7 +446,8 @@ export class Tracer {
     if (name === 'commitSoFar' && this.listsCommits) this.steps.push({ kind: 'external', role: 'other', node, frame });
     if (name === 'afterCommit' || name === 'commitSoFar') return;
     for (const argument of node.arguments) this.visit(argument, frame);
-    if (OUTBOX_SCOPE_NAMES.includes(name) && callback !== undefined) this.enter(callback, node, frame, 'scope');
+    if (OUTBOX_SCOPE_NAMES.includes(name) && callback !== undefined)
+      this.enter(callback, node, frame, this.isForQuietScope && isQuietScope(node) ? 'call' : 'scope');
     if (/^(?:sendAs|holdWrites|harmless)$/.test(name) && callback !== undefined)
       this.enter(callback, node, frame, 'call');
     if (name === 'captureCall' && callback !== undefined)
@@ -476,8 +478,10 @@ export class Tracer {
       return true;
     }
     const step = findClientPublish(this.code, call, node, frame);
-    if (step !== null) this.steps.push(step);
-    return step !== null;
+    if (step === null) return false;
+    const isRequest = this.isForQuietScope && isPlainRequest(this.code, step);
+    this.steps.push(isRequest ? { kind: 'external', role: 'other', node, frame, isRequest } : step);
+    return true;
   }
 
   /** Traces a call of the project's own code. `refs` are the functions that the analysis says it may run. */
