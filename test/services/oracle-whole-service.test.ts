@@ -92,6 +92,8 @@ it.skipIf(!redis.available || !database.available).each(seeds)(
     const firstOffers = new Map();
     for (const name of names) firstOffers.set(name, await listOffers(name));
     const offered = names.filter((name) => firstOffers.get(name)[0] !== undefined);
+    for (const obstacles of Object.values(await app.obstacles()))
+      expect(obstacles).toMatch(/^(?:nothing-to-protect)? ?(?:gap)?$/);
     const [stated, history] = [new Map(), []];
     const describe = () =>
       `after ${history.join(', ')}\n${names.map((name) => /^(?:@|export class)[^]*?^\}/m.exec(app.read(`src/${name}.ts`))[0]).join('\n')}`;

@@ -100,8 +100,9 @@ export function registersReply({ program }: InterpreterState, { file }: Frame, {
     visitExpression(value, (e) => {
       if (e.kind === 'name') sent.add(variables.get(e.name) ?? value);
     });
-  // An id that is read from somewhere is that of a row, whose event others may need too.
-  const isMade = ({ kind }: Expression): boolean => !['await', 'member', 'index', 'name'].includes(kind);
+  // Unlike a counter, an id that is read from somewhere is that of a row, whose event others may need too.
+  const isMade = (id: Expression): boolean =>
+    id.kind === 'member' ? id.object.kind === 'this' : !['await', 'index', 'name'].includes(id.kind);
   return keys.flatMap((key) => variables.get(key) ?? []).some((id) => sent.has(id) && isMade(id));
 }
 

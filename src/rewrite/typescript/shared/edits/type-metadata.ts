@@ -2,17 +2,17 @@
  * Decides whether a method can safely get its first decorator, `@WithOutbox`.
  *
  * With `emitDecoratorMetadata`, a decorator makes TypeScript emit the types of the signature as values:
- * `place(order: OrderDto)` then reads `OrderDto` when the class is defined, and its import path from 'node:path';
-import { findTsconfig } from '../../../../scaffold/node/compiler-settings.js';
+ * `place(order: OrderDto)` then reads `OrderDto` when the class is defined, and its import is no longer erased. That
+ * can fail to compile, read a class before its declaration, or close an import cycle.
+ */
+import path from 'node:path';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, hasEffect } from '../../../../editing/ast.js';
 import type { Project } from '../../../../editing/project.js';
 import { moduleNames } from '../../../../editing/scope.js';
+import { findTsconfig } from '../../../../scaffold/node/compiler-settings.js';
 import type { Code } from '../code/code.js';
 import { fileOf } from '../code/steps.js';
-import is no longer erased. That
- * can fail to compile, read a class before its declaration, or close an import cycle.
- */
 
 /** Packages that a DTO's file may import, because loading them early does no harm. */
 const DECLARING_PACKAGE = /^(?:@nestjs\/(?:common|swagger|mapped-types)|class-validator|class-transformer|zod)$/;
