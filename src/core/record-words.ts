@@ -1,6 +1,8 @@
 /** The words for a record's messages that the terminal, the commit and the checklist share. */
+import { groupBy } from './group.js';
 import { listSubjects } from './note.js';
-import type { MessageRecord } from './rewrite-record.js';
+import { CRASH_LEAVES } from './protection.js';
+import type { MessageRecord, RewriteRecord } from './rewrite-record.js';
 
 type Quote = (text: string) => string;
 
@@ -19,4 +21,24 @@ function nameMessage({ name, bus, queue }: MessageRecord, quote: Quote): string 
   if (queue === undefined) return name === null ? `its ${bus} message` : `the event ${quote(name)}`;
   const job = name === null ? 'a job' : `the job ${quote(name)}`;
   return queue === null || queue === name ? job : `${job} (queue ${quote(queue)})`;
+}
+
+/** Says who sends the stored events that the handler has not sent. */
+export function describeSenders({ messages, options }: RewriteRecord, quote: Quote): readonly string[] {
+  const byRelay = messages.filter(({ sender }) => sender === 'relay');
+  if (!messages.some(({ sender }) => sender === 'recovery'))
+    return byRelay.length === 0 ? [] : ['Only a relay sends stored events.'];
+  const missed = options.includes('withdraw') ? 'a crash leaves unsent' : 'stay unsent';
+  const exception = byRelay.length === 0 ? '' : `, except ${listMessages(byRelay, quote, messages)}`;
+  return [`Recovery sends stored events that ${missed}${exception}.`];
+}
+
+/** Names the messages whose protection differs from the handler's. */
+export function describeOtherProtections(
+  { protection, messages }: Pick<RewriteRecord, 'protection' | 'messages'>,
+  quote: Quote,
+): readonly string[] {
+  return [...groupBy(messages, (each) => each.protection)]
+    .filter(([own]) => own !== protection)
+    .map(([own, group]) => `Protection of ${listMessages(group, quote, messages)}: ${own}, so ${CRASH_LEAVES[own]}.`);
 }

@@ -49,6 +49,18 @@ export function toCommitFigures(groups: readonly NoteGroup[]): { readonly commit
   return commits.length === 0 ? {} : { commits };
 }
 
+/** Returns counts as the text that a record of figures keeps: on each line the count, the type and the note, between tabs. */
+export function formatCommitCounts(commits: readonly CommitCount[]): string {
+  return commits.map(({ count, type, ...note }) => [count, type, JSON.stringify(note)].join('\t')).join('\n');
+}
+
+export function parseCommitCounts(text: string): readonly CommitCount[] {
+  return text.split('\n').flatMap((line) => {
+    const [count = '', type = '', note] = line.split('\t');
+    return Number(count) > 0 ? parseGroup({ count, type, note }) : [];
+  });
+}
+
 function parseGroup({ type, note, count }: NoteGroup): readonly CommitCount[] {
   const toText = (value: unknown): string | null => (typeof value === 'string' ? value : null);
   try {

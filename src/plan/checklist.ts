@@ -3,6 +3,8 @@ import { invocation, shellWord } from '../core/invocation.js';
 import type { Protection, Question, Reason } from '../core/outcome.js';
 import { CRASH_LEAVES } from '../core/protection.js';
 import { bearsCopies, type Finding, type Subscriber } from '../core/finding.js';
+import { describeOtherProtections } from '../core/record-words.js';
+import { recordMessage } from '../core/rewrite-record.js';
 import { subscriberSubject } from '../core/subject.js';
 import { canRepeat, isRepeated, listServiceCopies } from './copies.js';
 import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
@@ -22,6 +24,7 @@ import { findProtection, OUTAGE_ONLY, putGapsLast } from './gaps.js';
 import type { HandlerState } from './handlers.js';
 import { MAIL_ADVICE } from './mails.js';
 import { code, text } from './markdown.js';
+import { describeMeasured, lowerToMeasured, measureProtection } from './measured.js';
 import { canRelayInside, storedSubscribers } from './next.js';
 import { proofSentence } from './proof-text.js';
 import { gateReason } from './reasons.js';
@@ -246,8 +249,6 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
   ];
   const first = handler.stage === 'legacy' ? verdictOf(handler, rewriteOf) : null;
   const questions = handler.stage === 'legacy' && first === null ? questionsOf(handler, rewriteOf) : [];
-  const protection = findProtection(handler, rewriteOf);
-  const limit = protection === 'gap' && first === null ? ` With that gap, it is ${OUTAGE_ONLY}.` : '';
   const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
   const outboxOnly = rewriteLines(handler, 'outbox-only', {
     verdict: handler.stage === 'dual-publish' ? verdictOf(handler, rewriteOf) : null,
@@ -267,10 +268,30 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
     }),
     ...secondHalf,
     ...(isAtRest(handler, facts) ? ['', 'Recovery sends its unconfirmed events, so outbox-only is optional.'] : []),
-    ...(protection === undefined ? [] : ['', `Protection: ${code(protection)}, ${CRASH_LEAVES[protection]}.${limit}`]),
+    ...protectionLines(handler, { facts, rewriteOf }, first === null).flatMap((each) => ['', each]),
     ...(proof === undefined ? [] : ['', `Proof: ${proofSentence(proof, code)}`]),
   ];
   return { key, lines: around(outboxOnly), folded: around([]) };
+}
+
+/** A measurement outranks what the scope states. */
+function protectionLines(
+  handler: HandlerState,
+  { facts, rewriteOf }: Pick<ChecklistInput, 'facts' | 'rewriteOf'>,
+  isRewritable: boolean,
+): readonly string[] {
+  const stated = findProtection(handler, rewriteOf);
+  if (stated === undefined) return [];
+  const measured = measureProtection(facts).byHandler.get(handler);
+  if (measured !== undefined) {
+    const verdict = lowerToMeasured(stated, measured) === stated ? 'Its scope states' : 'That contradicts the stated';
+    return [`Protection: ${text(describeMeasured(measured))}. ${verdict} ${code(stated)}.`];
+  }
+  const sender = isProtected(handler, facts) ? 'recovery' : 'relay';
+  const messages = handler.findings.map((each) => recordMessage(each, each.protection ?? stated, sender));
+  const better = describeOtherProtections({ protection: stated, messages }, code);
+  const limit = stated === 'gap' && isRewritable && better.length === 0 ? ` With that gap, it is ${OUTAGE_ONLY}.` : '';
+  return [[`Protection: ${code(stated)}, ${CRASH_LEAVES[stated]}.${limit}`, ...better].join(' ')];
 }
 
 /** The first thing that stands against a rewrite besides the missing table, which has a line of its own. */

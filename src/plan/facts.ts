@@ -6,6 +6,7 @@ import { withMigrations } from '../generate/migrations/detect.js';
 import { createsTable, migrationsIn } from '../generate/migrations/existing.js';
 import { createsCollection } from '../generate/migrations/mongodb.js';
 import type { MigrationSource } from '../generate/migrations/tool.js';
+import { parseCommitCounts, type CommitCount } from '../ops/commit-notes.js';
 import type { TableRole } from '../sql/tables.js';
 import { extensionOf, outboxLanguage } from '../scaffold/common/language.js';
 import { readRecovery } from '../scaffold/node/recovery.js';
@@ -262,6 +263,15 @@ export function outboxFigures(
 export function hasRelayed(facts: ProjectFacts, service: string, type: string): boolean {
   if (facts.figures.get(service)?.outbox?.relayedTypes.includes(type) === true) return true;
   return listRecordedTypes(facts, service, 'relayedTypes').includes(type);
+}
+
+/** Returns the rows' commit notes by service: as they are now, or else as they were last recorded within a week. */
+export function listCommitCounts(facts: ProjectFacts): ReadonlyMap<string, readonly CommitCount[]> {
+  const recorded = facts.evidence
+    .filter((record) => record.kind === 'outbox-figures' && isRecent(facts, record) && !facts.figures.has(''))
+    .map(({ service, details }) => [service, parseCommitCounts(String(details['commits'] ?? ''))] as const);
+  const live = [...facts.figures].map(([service, { outbox }]) => [service, outbox?.commits ?? []] as const);
+  return new Map([...recorded, ...live]);
 }
 
 /** Returns the types that the records of the last week list in a field. */

@@ -1,7 +1,10 @@
 // Assigns the rows' commit notes to the handlers, and says what share of each one's events committed with a write.
 import { groupBy } from '../core/group.js';
+import { oncePerObject } from '../core/memo.js';
+import type { Protection } from '../core/outcome.js';
+import { weakestOf } from '../core/protection.js';
 import type { CommitCount } from '../ops/commit-notes.js';
-import type { ProjectFacts } from './facts.js';
+import { listCommitCounts, type ProjectFacts } from './facts.js';
 import type { HandlerState } from './handlers.js';
 
 export interface Measured {
@@ -22,17 +25,38 @@ export interface Measurements {
   readonly unassigned: readonly (Measured & { readonly scope: string })[];
 }
 
-export function measureProtection({ figures, handlers }: Pick<ProjectFacts, 'figures' | 'handlers'>): Measurements {
+export const measureProtection = oncePerObject((facts: ProjectFacts): Measurements => {
+  const { handlers } = facts;
   const owners = new Map<CommitCount, HandlerState | null>();
-  for (const [service, { outbox }] of figures) {
+  for (const [service, commits] of listCommitCounts(facts)) {
     const own = handlers.filter((handler) => isRewritten(handler) && (service === '' || handler.service === service));
-    for (const each of outbox?.commits ?? []) owners.set(each, findHandler(each, own));
+    for (const each of commits) owners.set(each, findHandler(each, own));
   }
   const groups = [...groupBy([...owners.keys()], (each) => owners.get(each) ?? each.scope)];
   return {
     byHandler: new Map(groups.flatMap(([key, counts]) => (typeof key === 'string' ? [] : [[key, sumUp(counts)]]))),
     unassigned: groups.flatMap(([key, counts]) => (typeof key === 'string' ? { scope: key, ...sumUp(counts) } : [])),
   };
+});
+
+/** Returns the stated protection, lowered to what the rows show. They never raise it: another run may take another path. */
+export function lowerToMeasured(
+  stated: Protection | undefined,
+  measured: Measured | undefined,
+): Protection | undefined {
+  if (stated === undefined || measured === undefined) return stated;
+  if (measured.withWrite === 0) return 'gap';
+  return measured.earlyCommits.length > 0 ? weakestOf([stated, 'conditional']) : stated;
+}
+
+export function findActualProtection(handler: HandlerState, facts: ProjectFacts): Protection | undefined {
+  return lowerToMeasured(handler.protection, measureProtection(facts).byHandler.get(handler));
+}
+
+/** Returns null unless the rows show less than the handler states. */
+export function describeContradiction({ label, protection }: HandlerState, measured: Measured): string | null {
+  if (protection === undefined || lowerToMeasured(protection, measured) === protection) return null;
+  return `'${label}' states the protection ${protection}, but ${describeMeasured(measured)}.`;
 }
 
 function isRewritten({ stage, protection }: HandlerState): boolean {
@@ -93,10 +117,6 @@ export function describeMeasured({ rows, withWrite, noWrite, earlyCommits: [usua
     const cause = usual.at === null ? `for the reason '${usual.reason}'` : `at ${usual.at} (${usual.reason})`;
     parts.push(`${rows - withWrite - noWrite} after an early commit, most often ${cause}`);
   }
-  if (noWrite === rows)
-    parts.push(
-      'the scope saw no write: the handler makes none in it, its last one fails, or it uses a pool that is not passed to joinPool',
-    );
-  else if (noWrite > 0) parts.push(`for ${noWrite} the scope saw no write, or its last one failed`);
+  if (noWrite > 0) parts.push(`for ${noWrite} the scope saw no write that succeeded`);
   return parts.join('; ');
 }

@@ -7,6 +7,7 @@ import { canRepeat, isRepeated, listServiceCopies } from './copies.js';
 import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
 import { cutOver, gateFor, inboxes, outboxTable, relayStable, relaySubscribers, repeatsAll } from './gates.js';
 import { subscribersOfStored, type HandlerState } from './handlers.js';
+import { findActualProtection } from './measured.js';
 import { isSecondHalfOptional, lacksRecovery, SECOND_HALF } from './recovery.js';
 import { repeatGate } from './repeat-gate.js';
 import { withSubscriberArgs } from './subscriber-args.js';
@@ -66,9 +67,10 @@ export interface Progress {
 export const noStep = `No automatic step is left: the rest needs a change by hand or waits for an earlier step. For both, see: ${invocation} plan`;
 
 /** Said where the rewritten handlers wait for no relay. */
-export function describeRest({ handlers, figures }: ProjectFacts): string {
+export function describeRest(facts: ProjectFacts): string {
+  const { handlers, figures } = facts;
   const describe = (wanted: Protection, rest: string): readonly string[] => {
-    const { length } = handlers.filter(({ protection }) => protection === wanted);
+    const { length } = handlers.filter((handler) => findActualProtection(handler, facts) === wanted);
     return length === 0 ? [] : [`${length === 1 ? '1 handler has' : `${length} handlers have`} ${rest}`];
   };
   const advice = figures.size > 0 ? '' : ` '${invocation} status --db <url>' counts those runs.`;

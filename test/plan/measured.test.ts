@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { toCommitFigures } from '../../src/ops/commit-notes.js';
-import { describeMeasured, measureProtection } from '../../src/plan/measured.js';
+import { describeMeasured, lowerToMeasured, measureProtection } from '../../src/plan/measured.js';
 
 const handlers = [
   ['Orders.place', 'shop/src/orders/index.ts', 10],
@@ -10,7 +10,11 @@ const handlers = [
 
 function measure(...notes) {
   const groups = notes.map(({ count = 1, ...note }) => ({ type: 'jobs', count, note: JSON.stringify(note) }));
-  return measureProtection({ handlers, figures: new Map([['shop', { outbox: toCommitFigures(groups) }]]) });
+  return measureProtection({
+    handlers,
+    evidence: [],
+    figures: new Map([['shop', { outbox: toCommitFigures(groups) }]]),
+  });
 }
 
 describe('measured protection', () => {
@@ -26,6 +30,17 @@ describe('measured protection', () => {
     expect([[...byHandler.keys()][0]?.name, unassigned[0]?.scope]).toEqual([name, name ? undefined : scope]);
   });
 
+  it.each([
+    ['all-writes', [null, 'no-write'], 'all-writes'],
+    ['last-write', [null, 'output'], 'conditional'],
+    ['conditional', ['output'], 'gap'],
+    ['all-writes', ['no-write'], 'gap'],
+    ['gap', [null], 'gap'],
+  ])('takes %s with the rows %j for %s', (stated, reasons, expected) => {
+    const { byHandler } = measure(...reasons.map((reason) => ({ scope: 'src/users/index.ts:12', caller: '', reason })));
+    expect(lowerToMeasured(stated, [...byHandler.values()][0])).toBe(expected);
+  });
+
   it('names the line that most often ends a hold, never rounds up, and skips a damaged note', () => {
     const own = { scope: 'src/users/index.ts:12', caller: '' };
     const { byHandler } = measure(
@@ -36,7 +51,7 @@ describe('measured protection', () => {
       { scope: 7 },
     );
     expect([...byHandler.values()].map(describeMeasured)).toEqual([
-      '996 of 1000 events (99%) committed with a write; 3 after an early commit, most often at b.ts:2 (output); for 1 the scope saw no write, or its last one failed',
+      '996 of 1000 events (99%) committed with a write; 3 after an early commit, most often at b.ts:2 (output); for 1 the scope saw no write that succeeded',
     ]);
   });
 });

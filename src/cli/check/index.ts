@@ -11,6 +11,7 @@ import type { OutboxQuery } from '../../check/outboxes/queries.js';
 import { outboxRules } from '../../check/outboxes/rules.js';
 import { codeRules, newDualWrite } from '../../check/code-rules.js';
 import { deliveryProblems } from '../../plan/delivery-problems.js';
+import type { ProjectFacts } from '../../plan/facts.js';
 import { joinProblems } from '../../plan/join-problems.js';
 import { filesNotRead, notReadProblems } from '../../plan/not-read.js';
 import {
@@ -36,6 +37,7 @@ import { templateFile } from '../ci/gitlab.js';
 import { baselineSummary } from '../git/summaries.js';
 import { withoutSubscriberFiles } from '../subscribers.js';
 import type { CheckOptions } from '../options.js';
+import { findMeasuredProblems } from './measured.js';
 import { renderProblems } from './render.js';
 import { checkTables } from './tables.js';
 import { findRuntimeProblems } from './runtime.js';
@@ -51,6 +53,7 @@ export interface Part {
   readonly notRead?: readonly string[];
   /** The hand-written outboxes that the code uses. */
   readonly outboxes?: readonly OutboxQuery[];
+  readonly facts?: ProjectFacts;
 }
 
 /** `outboxify check`: the ratchet over the code, and with `--db` the tables. With `--db` it needs no project. */
@@ -81,7 +84,12 @@ export async function runCheck(options: CheckOptions): Promise<ExitCode> {
     parts.push(await checkCode(context, options));
   if (options.db !== undefined) parts.push(await checkTables(context, { ...options, db: options.db }));
   else if (hasProject || hasOnlyTables) parts.push(await checkHistory(context, options.base, parts[0]?.outboxes ?? []));
-  const problems = parts.flatMap((part) => part.problems);
+  const [code, tables] = parts;
+  const canMeasure =
+    options.db !== undefined && tables?.problems.every(({ severity }) => severity !== 'error') === true;
+  const measured =
+    canMeasure && code?.facts !== undefined ? await findMeasuredProblems(context, options, code.facts) : [];
+  const problems = [...parts.flatMap((part) => part.problems), ...measured];
   const checked = [...new Set(parts.flatMap((part) => part.checked))];
   const notRead = parts[0]?.notRead ?? listNotRead({ otherLanguages: findOtherLanguages(context.workspace.files()) });
   // SQL that makes no table of ours is no reason to call the folder clean.
@@ -123,6 +131,7 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
       ],
       checked,
       notRead: listNotRead(result),
+      facts,
       outboxes: findOutboxQueries(analysis, context.workspace),
     };
   }

@@ -4,7 +4,7 @@ import type { Reason } from '../../core/outcome.js';
 import { bearsStoredCopies, describeSubscriber, gateFor, repeatsAll, uncountedNote } from '../../plan/gates.js';
 import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
 import type { HandlerState } from '../../plan/handlers.js';
-import { describeMeasured, measureProtection } from '../../plan/measured.js';
+import { describeContradiction, describeMeasured, measureProtection } from '../../plan/measured.js';
 import { findUnusedRoutes } from '../../plan/unused-drivers.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { printable } from '../../report/text.js';
@@ -48,6 +48,8 @@ export async function gateReasons(
 /** The share closes no gate, because a handler has the same one at both stages. */
 function describeProtection(handler: HandlerState, facts: ProjectFacts): readonly string[] {
   const measured = measureProtection(facts).byHandler.get(handler);
+  const contradiction = measured === undefined ? null : describeContradiction(handler, measured);
+  if (contradiction !== null) return [`Warning: ${contradiction} Outbox-only does not change that.`];
   if (measured !== undefined) return [`Measured protection of '${handler.label}': ${describeMeasured(measured)}.`];
   if (handler.protection !== 'conditional') return [];
   const cause =

@@ -1,4 +1,5 @@
 import { UsageError } from '../../core/errors.js';
+import { formatCommitCounts } from '../../ops/commit-notes.js';
 import { displayName } from '../../sql/identifiers.js';
 import type { Figures, OutboxFigures } from '../../ops/figures.js';
 import { listStoredTypes } from '../../plan/unused-drivers.js';
@@ -66,7 +67,7 @@ export async function recordFigures(
 }
 
 function outboxDetails(figures: OutboxFigures): EvidenceRecord['details'] {
-  const { pending, failed, sent, oldestPendingSeconds, lastSentAt, relayedTypes } = figures;
+  const { pending, failed, sent, oldestPendingSeconds, lastSentAt, relayedTypes, commits } = figures;
   const storedTypes = listStoredTypes(figures);
   return {
     pending: pending.count,
@@ -75,6 +76,7 @@ function outboxDetails(figures: OutboxFigures): EvidenceRecord['details'] {
     ...(oldestPendingSeconds === null ? {} : { oldestPendingSeconds: Math.round(oldestPendingSeconds) }),
     ...(lastSentAt === null ? {} : { lastSentAt }),
     ...(relayedTypes.length === 0 ? {} : { relayedTypes: relayedTypes.join('\n') }),
+    ...(commits === undefined ? {} : { commits: formatCommitCounts(commits) }),
     ...(storedTypes.length === 0 ? {} : { storedTypes: storedTypes.join('\n') }),
   };
 }

@@ -17,7 +17,12 @@ import { checkRepeated } from '../../plan/repeat-gate.js';
 import { nextGates, uncountedNote } from '../../plan/gates.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { countMails, MAIL_ADVICE } from '../../plan/mails.js';
-import { describeMeasured, measureProtection } from '../../plan/measured.js';
+import {
+  describeContradiction,
+  describeMeasured,
+  findActualProtection,
+  measureProtection,
+} from '../../plan/measured.js';
 import { describeMissingId } from '../../plan/missing-ids.js';
 import { noStep, nextLine, nextSteps, describeRest, unmetAfterRecording, type Progress } from '../../plan/next.js';
 import { proofSentence } from '../../plan/proof-text.js';
@@ -123,7 +128,8 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
     ...[...distinctRoutes(service.missingRoutes), ...service.unconfirmedRoutes].map(({ message }) =>
       line('warning', printable(message)),
     ),
-    ...protectionLines(service.handlers).map((text) => line('stated', printable(text))),
+    ...listContradictions(service.handlers, facts).map((text) => line('warning', printable(text))),
+    ...protectionLines(service.handlers, facts).map((text) => line('stated', printable(text))),
     ...(service.handlers.some(({ protection }) => protection !== undefined)
       ? [line('', "'outboxify check' tests whether that is still true")]
       : []),
@@ -268,17 +274,18 @@ function line(label: string, value: string): string {
   return `  ${label.padEnd(11)}${value}`;
 }
 
-function handlerLines({ handlers, ...facts }: ProjectFacts, style: TextStyle): readonly string[] {
+function handlerLines(facts: ProjectFacts, style: TextStyle): readonly string[] {
+  const { handlers } = facts;
   if (handlers.length === 0) return [];
   const width = Math.max(...handlers.map(({ label }) => label.length));
   const lines = handlers.map((handler) => {
-    const open = nextGates(handler, { handlers, ...facts }).filter(({ reasons }) => reasons.length > 0);
+    const open = nextGates(handler, facts).filter(({ reasons }) => reasons.length > 0);
     const waiting = open.length === 0 ? '' : style.dim(`  waiting for: ${open.map(({ title }) => title).join(', ')}`);
     const protection =
-      findRecoveryProblem({ handlers, ...facts }, handler.service) === null
-        ? style.dim(`  protected by recovery${describeException(handler)}`)
+      findRecoveryProblem(facts, handler.service) === null
+        ? style.dim(`  protected by recovery${describeException(findActualProtection(handler, facts))}`)
         : '';
-    const gate = isAtRest(handler, { handlers, ...facts }) ? protection : waiting;
+    const gate = isAtRest(handler, facts) ? protection : waiting;
     const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
     const below = proof === undefined ? '' : `\n${' '.repeat(18)}proof: ${proofSentence(proof, printable)}`;
     return `  ${pad(stageLabel(handler.stage), 13)} ${pad(printable(handler.label), width)}  ${printable(listMessages(handler))}${gate}${below}`;
@@ -286,7 +293,7 @@ function handlerLines({ handlers, ...facts }: ProjectFacts, style: TextStyle): r
   return [style.bold('handlers'), ...lines, ''];
 }
 
-function describeException({ protection }: HandlerState): string {
+function describeException(protection: HandlerState['protection']): string {
   if (protection === 'conditional') return ', except in a run that commits early';
   return protection === 'gap' ? ', except in its gap' : '';
 }
@@ -389,6 +396,7 @@ export function toJsonStatus(progress: Progress): object {
       events: handler.events,
       protection: handler.protection,
       measured: byHandler.get(handler),
+      ...(findActualProtection(handler, facts) === handler.protection ? {} : { contradicted: true }),
       ...(isProtected(handler, facts) ? { recovered: true } : {}),
       ...(handler.partialCommits.length === 0 ? {} : { partialCommits: handler.partialCommits }),
       proof: handler.stage === 'legacy' ? undefined : toJsonProof(facts.proofs?.get(handler)),
@@ -409,10 +417,16 @@ function toJsonProof(proof: ProofState | undefined): object | undefined {
   return { verdict, outdated: isOutdated, summary, observed, command, recordedAt };
 }
 
-/** Returns the protections that the scopes state. A later edit may have made one untrue. */
-function protectionLines(handlers: readonly HandlerState[]): readonly string[] {
+function listContradictions(handlers: readonly HandlerState[], facts: ProjectFacts): readonly string[] {
+  return [...measureProtection(facts).byHandler]
+    .filter(([handler]) => handlers.includes(handler))
+    .flatMap(([handler, measured]) => describeContradiction(handler, measured) ?? []);
+}
+
+/** Returns the protections that the scopes state, and no measurement contradicts. */
+function protectionLines(handlers: readonly HandlerState[], facts: ProjectFacts): readonly string[] {
   return Object.entries(CRASH_LEAVES).flatMap(([name, meaning]) => {
-    const own = handlers.filter(({ protection }) => protection === name);
+    const own = handlers.filter((each) => each.protection === name && findActualProtection(each, facts) === name);
     const named =
       name === 'all-writes' ? `${own.length} of ${handlers.length} handlers` : own.map(({ label }) => label).join(', ');
     return own.length === 0 ? [] : `${name}: ${named} (${meaning})`;
