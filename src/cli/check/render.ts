@@ -1,4 +1,6 @@
 import { createHash } from 'node:crypto';
+import { groupBy } from '../../core/group.js';
+import { invocation } from '../../core/invocation.js';
 import { notReadSentence } from '../../core/not-read.js';
 import type { Problem } from '../../core/problem.js';
 import { outboxRules } from '../../check/outboxes/rules.js';
@@ -101,13 +103,30 @@ function rulesOf(checked: readonly string[]): readonly RuleText[] {
   ];
 }
 
-function toText({ problems, checked, notRead = [], next }: CheckResult, style: TextStyle): string {
-  const blocks = problems.map(({ rule, severity, file, line, object, message, fix }) => {
+const MAX_MESSAGES = 3;
+
+/** Makes one warning of those that a single command fixes. A fix in words is an edit at each place. */
+function mergeWarnings(problems: readonly Problem[]): readonly (Problem & { readonly others: readonly string[] })[] {
+  const isCommand = (fix: string): boolean => fix.startsWith(invocation) || fix.startsWith("Run '");
+  const groups = groupBy(problems, (each) =>
+    each.severity === 'warning' && isCommand(each.fix) ? `${each.rule} ${each.fix}` : each,
+  );
+  return [...groups.values()].flatMap((group) => {
+    const others = group.slice(1, MAX_MESSAGES).map(({ message }) => message);
+    if (group.length > MAX_MESSAGES)
+      others.push(`And ${group.length - MAX_MESSAGES} more, which '--format json' lists.`);
+    return group.slice(0, 1).map((first) => ({ ...first, others }));
+  });
+}
+
+function toText({ problems: all, checked, notRead = [], next }: CheckResult, style: TextStyle): string {
+  const problems = mergeWarnings(all);
+  const blocks = problems.map(({ rule, severity, file, line, object, message, others, fix }) => {
     const mark = severity === 'error' ? style.red('error') : style.yellow('warning');
     const place = file === '' ? object : `${file}:${line}`;
     return [
       `${mark}  ${style.bold(printable(place))}  ${rule}`,
-      `  ${printable(message)}`,
+      ...[message, ...others].map((each) => `  ${printable(each)}`),
       ...fix.split('\n').map((part) => `  ${style.dim('fix')}  ${printable(part)}`),
       '',
     ].join('\n');
