@@ -2,6 +2,12 @@
 export interface Note {
   readonly kind: NoteKind;
   readonly text: string;
+  /** For a warning about the tools on this machine, which no commit keeps. */
+  readonly isLocal?: true;
+  /** What the text advises: for each alternative, the arguments to add to the command. */
+  readonly advice?: readonly (readonly string[])[];
+  /** Set if the same can be said of other code: the text is `around`, joined by the list of `subjects`. */
+  readonly about?: { readonly subjects: readonly string[]; readonly around: readonly string[] };
   /** For the kind `default`: the question whose answer would change it. */
   readonly questionId?: string;
   /** For the kind `answer`: the question and the choice in words, without ids. `meaning` says what follows from a yes or a no. */
@@ -59,6 +65,24 @@ export function toNote(given: GivenNote): Note {
 
 export function note(kind: NoteKind, text: string): Note {
   return { kind, text };
+}
+
+/** Returns a note that ends with the flags for some answers to a question. */
+export function adviseAnswer(kind: NoteKind, text: string, id: string, ...values: readonly string[]): Note {
+  const advice = values.map((value) => ['--answer', `${id}=${value}`]);
+  return { kind, text: `${text}: ${advice.map((args) => args.join(' ')).join(' or ')}`, advice };
+}
+
+/** Returns a note that `mergeNotes` can merge with those that say the same of other subjects. */
+export function noteAbout(subjects: readonly string[], say: (subjects: string) => GivenNote): Note {
+  const around = toNote(say('\0')).text.split('\0');
+  return { ...toNote(say(listSubjects(subjects))), about: { subjects, around } };
+}
+
+/** Returns the text of notes that differ at most in their subjects. */
+export function mergeNotes(notes: readonly Note[]): string {
+  const subjects = new Set(notes.flatMap(({ about }) => about?.subjects ?? []));
+  return notes[0]?.about?.around.join(listSubjects([...subjects])) ?? notes[0]?.text ?? '';
 }
 
 export function textsOf(notes: readonly Note[], ...kinds: readonly NoteKind[]): readonly string[] {

@@ -76,7 +76,7 @@ export type CodemodResult =
       readonly untouched?: readonly string[];
       /** The edits only move a publish, and the rewrite has to be planned on their result. */
       readonly isMoveOnly?: true;
-      /** What a rewrite to dual-publish does. */
+      /** Set if a handler goes to another stage. */
       readonly record?: RewriteRecord | undefined;
       /** Set by a rewrite to dual-publish: the weakest of its messages. */
       readonly protection?: Protection;

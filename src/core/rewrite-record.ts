@@ -1,7 +1,8 @@
-/** What a rewrite to dual-publish does. The planners produce it, and every description of the rewrite is rendered from it. */
+/** What the rewrite of a handler does. The planners produce it, and every description of the rewrite is rendered from it. */
 import type { CitedCode } from './cited-code.js';
 import { busLabel, findEventName, type Finding } from './finding.js';
 import type { Protection } from './outcome.js';
+import { weakestOf } from './protection.js';
 
 export interface RewriteRecord {
   readonly form: 'quiet' | 'one-transaction' | 'explicit';
@@ -52,6 +53,16 @@ export function recordMessage({ publish }: Finding, protection: Protection, send
     cause: { calls: [], facts: [] },
     sender,
   };
+}
+
+/** The step to outbox-only changes only the sender. */
+export function recordOutboxOnly(findings: readonly Finding[], hasScope: boolean): RewriteRecord {
+  const messages = findings.map((each) =>
+    recordMessage(each, each.protection ?? (each.partialCommits === undefined ? 'all-writes' : 'last-write'), 'relay'),
+  );
+  const scope = findings.some((each) => each.protection !== undefined) ? 'quiet' : 'one-transaction';
+  const protection = weakestOf(messages.map((each) => each.protection)) ?? 'gap';
+  return { form: hasScope ? scope : 'explicit', options: [], sharedEdits: [], protection, messages };
 }
 
 /** Whether helpers store all messages already, so that a crash leaves what it left before. */

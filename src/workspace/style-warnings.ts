@@ -3,7 +3,7 @@
  * generated, so they wait here until the command reports its changes.
  */
 import { stripVTControlCharacters } from 'node:util';
-import { listSubjects, note, type Note } from '../core/note.js';
+import { listSubjects, type Note } from '../core/note.js';
 import type { Workspace } from './workspace.js';
 
 const COMMANDS = { ESLint: 'eslint --fix', Prettier: 'prettier --write', Biome: 'biome check --write' };
@@ -15,7 +15,7 @@ const pending = new Map<string, { readonly tool: StyleTool; readonly cause: stri
 
 export function warnOfStyleTool({ root }: Workspace, tool: StyleTool, file: string, error: unknown): void {
   const message = error instanceof Error ? error.message : String(error);
-  // The text may go into a commit message, where a local path has no place.
+  // The text may go into a pull request, where a local path has no place.
   const cause = stripVTControlCharacters(message)
     .replace(/\n(?:Require stack|\s+at |[> ]+\d+ \|)[^]*/, '')
     .replaceAll(root, '.')
@@ -32,10 +32,9 @@ export function warnOfStyleTool({ root }: Workspace, tool: StyleTool, file: stri
 export function takeStyleWarnings(): readonly Note[] {
   const failures = [...pending.values()];
   pending.clear();
-  return failures.map(({ tool, cause, files }) =>
-    note(
-      'warning',
-      `${tool} was not applied to ${listSubjects([...files])}: ${cause}. Run '${COMMANDS[tool]}' on the changed files, and review the result.`,
-    ),
-  );
+  return failures.map(({ tool, cause, files }) => ({
+    kind: 'warning',
+    isLocal: true,
+    text: `${tool} was not applied to ${listSubjects([...files])}: ${cause}. Run '${COMMANDS[tool]}' on the changed files, and review the result.`,
+  }));
 }

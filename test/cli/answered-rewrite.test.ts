@@ -49,11 +49,12 @@ test('the commit and the pull request say each answer in words, once', async () 
   const message = git('log', '-1', '--format=%b');
   for (const answer of answers) expect(message).not.toContain(answer);
   expect(message.replace(/\s+/g, ' ')).toMatch(
-    /^Why:.*stores the job placed \(queue mail\).*stock\.example.*It runs before the commit.*bank\.example/,
+    /^Why:.*Stores the job placed \(queue mail\).*stock\.example.*It runs before the commit.*bank\.example/,
   );
   expect(message.split('\n').length).toBeLessThan(60);
   const description = valueOf(calls().at(-1), '--body');
   expect(description.match(/It runs before the commit/g)).toHaveLength(1);
+  expect(description).toMatch(/## Not checked\n\n- .*no type check/);
   expect(description).toMatch(/stock\.example[^]*bank\.example/);
   expect(readFileSync(path.join(cwd, 'src/store.js'), 'utf8')).toMatch(/\/\/ .*caught.*\n.*savepoints: true/);
 });

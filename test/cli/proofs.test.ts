@@ -129,7 +129,6 @@ describe.skipIf(process.platform === 'win32')('the result of prove', () => {
     expect(calls()[0]?.slice(0, 7)).toEqual(['gh', 'pr', 'create', '--head', branch, '--base', 'main']);
     expect(valueOf(calls()[0], '--body')).toMatch(/^## Why[^]*## Proof\n\n- `place`: proved[^]*--undo/);
     expect(valueOf(calls()[0], '--body')).not.toContain('no proof');
-    expect(valueOf(calls()[0], '--body')).toMatch(/## Before you merge\n\n- .*no type check/);
     expect(git('status', '--porcelain')).toBe('');
     git('switch', 'main');
     await run('rewrite', 'pay', '--to', 'dual-publish', '--branch');

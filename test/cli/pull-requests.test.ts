@@ -48,7 +48,9 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
     expect(JSON.parse(stdout)).toMatchObject({ outcome: 'written' });
     expect(calls()[0]?.slice(0, 7)).toEqual(['gh', 'pr', 'create', '--head', placeBranch, '--base', 'main']);
     for (const text of [valueOf(calls()[0], '--body'), git('log', '-1', '--format=%b', `origin/${placeBranch}`)])
-      expect(text).toMatch(/^(?:## )?Why[^]*order\.service\.ts:11[^]*What changes[^]*create-outbox[^]*--undo --commit/);
+      expect(text).toMatch(
+        /^(?:## )?Why[^]*What changes[^]*Stores the event `?order\.placed[^]*create-outbox[^]*--undo --commit/,
+      );
     expect(git('log', '-1', '--format=%B', `origin/${placeBranch}`).split('\n').length).toBeLessThan(36);
     expect(git('branch', '--show-current')).toBe('main');
     expect((await run(...place, '--pr')).stderr).toContain(`'${placeBranch}' already has this change`);

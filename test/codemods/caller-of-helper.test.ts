@@ -11,6 +11,9 @@ it('rewrites the caller of a helper that has its scope already', async () => {
   const rewrite = async (handler) =>
     (await outboxify(['rewrite', handler, '--to', 'dual-publish', '--write', '--format', 'json'], { cwd })).stdout;
   expect(await rewrite('sendOnErrand')).not.toContain('protects nothing more');
+  const table = (await outboxify(['rewrite', '--all'], { cwd })).stdout;
+  expect(table).toMatch(/orderSuit +ready +protects nothing more/);
+  expect(table).not.toContain('last-write');
   expect(await rewrite('orderSuit')).toContain('this scope protects nothing more');
 
   const { stdout } = await outboxify(['scan', '--format', 'json'], { cwd });

@@ -236,7 +236,7 @@ it('recovers a failed send whatever a caller does with an error, since that gets
   const { run } = await project(script(`${head}\n${caller}`, { lend: add }), packages);
   const { patch, notes } = await run('rewrite', 'lend', '--to', 'dual-publish');
   expect(patch).toMatch(/^\+.*dualPublish\(\w+, async/m);
-  expect(notes.join()).toContain('the handler goes on, and recovery sends the event later');
+  expect(notes.join()).toContain('Recovery sends stored events that stay unsent');
 });
 
 it('keeps an answer about a gap for its handler alone', async () => {

@@ -97,8 +97,8 @@ async function getChannel() { opened ??= await (await amqp.connect('')).createCh
   const handlers = { moves: publish, stays: `${publish}\n  await db('log').insert({ id });\n  return channel;` };
   const { run } = await project(script(head, handlers), ['amqplib']);
   const notesOf = async (name) => (await run('rewrite', name, '--to', 'dual-publish')).notes.join();
-  expect(await notesOf('moves')).toContain('An outage of the broker does not fail this request');
+  expect(await notesOf('moves')).toContain('in an outage does not fail the handler');
   expect(await notesOf('stays')).toMatch(
-    /^(?!.*does not fail this request).*'getChannel\(\)' \S+ runs before the message is stored/,
+    /^(?!.*does not fail the handler).*'getChannel\(\)' \S+ runs before the message is stored/,
   );
 });

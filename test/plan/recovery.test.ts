@@ -3,6 +3,7 @@ import { relayGate } from '../../src/cli/relay/gate.js';
 import { handlerSections } from '../../src/cli/rewrite/sections.js';
 import { statusText } from '../../src/cli/status/text.js';
 import type { Subscriber } from '../../src/core/finding.js';
+import { recordMessage, recordOutboxOnly } from '../../src/core/rewrite-record.js';
 import type { ProjectFacts } from '../../src/plan/facts.js';
 import { gateFor } from '../../src/plan/gates.js';
 import { nextSteps } from '../../src/plan/next.js';
@@ -106,43 +107,34 @@ test('a forced outbox-only names the subscribers that would process a duplicate'
       ...{ name: 'Orders.place', findings: [placed], to: 'outbox-only', service: 'orders', table: undefined },
       ...{ subscribers: [subscriber('Mails.onPlaced', 'order.placed')], force: 'urgent', hasRelay: true },
     },
-    { changes: [], reasons: [], codemod: null, followUps: [], typesChecked: false },
+    { followUps: [], record: recordOutboxOnly([placed], true) },
     (text) => text,
   );
   expect(sections.at(-1)?.lines[0]).toMatch(/Without an inbox, these process both: Mails\.onPlaced\.$/);
 });
 
-test.each([
-  ['quiet: true', /If that fails or the process dies, recovery sends/],
-  ['quiet: true, sendFirst: true', /after it has begun to send\.[^]*If that fails, recovery sends/],
-  [
-    'quiet: true, withdraw: true',
-    /If that fails, the stored event is deleted[^]*If the process dies before the send, recovery/,
-  ],
-])('the pull request of a scope with %s says what a failed publish leads to', (options, expected) => {
-  const changes = [{ file: 'orders.ts', before: '', after: `withOutbox({ ${options} }, work);` }];
-  const sections = handlerSections(
-    {
-      ...{ name: 'Orders.place', findings: [placed], to: 'dual-publish', service: 'orders', table: undefined },
-      ...{ subscribers: [], force: undefined, hasRelay: false, recovery: project({}).services[0]?.recovery },
-    },
-    { changes, reasons: [], codemod: null, followUps: [], typesChecked: true },
-    (text) => text,
-  );
-  expect(sections.find(({ title }) => title === 'What changes')?.lines.join()).toMatch(expected);
-});
+const message = (protection, sender, more = {}) => ({ ...recordMessage(placed, protection, sender), ...more });
 
-test('a pull request says which of two messages a crash can still lose', () => {
-  const findings = ['kept', 'open'].map((job, line) => ({
-    ...placed,
-    id: job,
-    publish: { ...placed.publish, bus: 'bullmq', job, line, path: [] },
-  }));
+test.each([
+  [[], [message('all-writes', 'recovery')], /Recovery sends stored events that stay unsent\./],
+  [['sendFirst'], [message('gap', 'recovery')], /can still lose[^]*begins a send before its row is stored/],
+  [['withdraw'], [message('all-writes', 'recovery')], /that a crash leaves unsent[^]*deletes the row of a failed send/],
+  [[], [message('all-writes', 'relay')], /^(?![^]*Recovery)[^]*Only a relay sends/],
+  [
+    [],
+    [message('all-writes', 'recovery'), message('gap', 'none', { name: 'early' })],
+    /Does not store the event early/,
+  ],
+  [
+    [],
+    [message('last-write', 'recovery', { line: 1 }), message('gap', 'relay', { line: 2 })],
+    /line 1 in one transaction.*\n.*line 2 apart from the write.*\nRecovery .* except .* line 2/,
+  ],
+])('a pull request says what its record does (%#)', (options, messages, expected) => {
   const sections = handlerSections(
-    { name: 'Orders.place', findings, to: 'dual-publish', service: 'orders', subscribers: [] },
-    { changes: [], followUps: [], protection: 'gap', protections: { kept: 'last-write', open: 'gap' } },
+    { name: 'Orders.place', findings: [placed], to: 'dual-publish', service: 'orders', subscribers: [] },
+    { followUps: [], record: { form: 'quiet', options, messages, sharedEdits: [] } },
     (text) => text,
   );
-  const [loss] = sections.find(({ title }) => title === 'What can still be lost').lines;
-  expect(loss).toMatch(/still lose the job open .*line 1\. .*before the job kept .*commits together/);
+  expect(sections.flatMap(({ lines }) => lines).join('\n')).toMatch(expected);
 });

@@ -5,7 +5,7 @@ export type Quote = (text: string) => string;
 
 export interface Section {
   readonly title: string;
-  /** One statement each. A section without any is left out. */
+  /** One statement each. An empty section is left out. */
   readonly lines: readonly string[];
   /** Preformatted lines below them, not quoted. */
   readonly block?: readonly string[];
@@ -74,13 +74,13 @@ export function pullRequestBody({ sections }: Description): string {
     .flatMap(({ title, lines, block = [] }) => {
       const fence = backticksFor(block.join(' '), 3);
       const code = block.length === 0 ? [] : [[`${fence}text`, ...block.map(oneLine), fence].join('\n')];
-      return [`## ${title}`, lines.map((line) => `- ${line}`).join('\n'), ...code];
+      return [`## ${title}`, lines.map((line) => `- ${line}`).join('\n'), ...code].filter((part) => part !== '');
     })
     .join('\n\n');
 }
 
 function filled(sections: readonly Section[]): readonly Section[] {
-  return sections.filter(({ lines }) => lines.length > 0);
+  return sections.filter(({ lines, block = [] }) => lines.length + block.length > 0);
 }
 
 function codeSpan(text: string): string {

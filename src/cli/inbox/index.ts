@@ -7,6 +7,7 @@ import { isAt, isSameFunction, onePerFunction, subscriberSubject } from '../../c
 import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
 import { describeMissingId, findMissingIds } from '../../plan/missing-ids.js';
 import { rankAmongNamesakes } from '../../rewrite/engine/consumer.js';
+import { isAnsweredIdempotent } from '../../rewrite/engine/inbox-kind.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 import { previewInbox } from '../../rewrite/execute.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
@@ -165,12 +166,7 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
       const other = isTransaction === undefined && countUnused(usual) > 0 ? await match(true) : usual;
       if (countUnused(other) < countUnused(usual)) isTransaction = true;
       const prepared = checkMatch(isTransaction === true ? other : usual, options);
-      if (
-        prepared.changes.length === 0 ||
-        idempotent !== undefined ||
-        Object.values(prepared.answers ?? {}).includes('idempotent')
-      )
-        return prepared;
+      if (prepared.changes.length === 0 || idempotent !== undefined || isAnsweredIdempotent(prepared)) return prepared;
       const missing = findMissingIds(
         { workspace, config },
         analysis.result,

@@ -1,8 +1,9 @@
-import { listSubjects, textsOf, toSentence, type Note } from '../../core/note.js';
+import { listSubjects, mergeNotes, textsOf, toSentence, type Note, type NoteKind } from '../../core/note.js';
 import { groupBy } from '../../core/group.js';
 import { invocation } from '../../core/invocation.js';
 import type { Protection, Question, Reason, RiskList } from '../../core/outcome.js';
 import { CRASH_LEAVES } from '../../core/protection.js';
+import { protectsNothingMore, type RewriteRecord } from '../../core/rewrite-record.js';
 import { oneLine } from '../git/description.js';
 import { wantsCommit } from '../git/flags.js';
 import type { ChangeOptions } from '../options.js';
@@ -10,6 +11,7 @@ import type { Ui } from '../ui.js';
 import { listRisks } from '../../rewrite/engine/risks.js';
 import { collectRemarks, remarkLines, type Remark } from './all-remarks.js';
 import { IF_NONE_FITS } from './question-lines.js';
+import { FOR_REVIEW } from './sections.js';
 import type { Delivered } from './stack.js';
 
 /** What `--all` did with one handler or subscriber. `ready` is what a preview says instead of `made`. */
@@ -27,13 +29,23 @@ export interface Row {
   readonly risks?: RiskList | undefined;
   readonly notes?: readonly Note[];
   readonly protection?: Protection | undefined;
+  readonly record?: RewriteRecord | undefined;
   /** Set if it fares worse on top of the run's other changes than it would without them. */
   readonly alone?: { readonly status: 'ready'; readonly protection?: Protection | undefined };
 }
 
-export function toRow(name: string, { outcome, notes, branch, stackedOn, url, protection }: Delivered): Row {
+export function toRow(name: string, { outcome, notes, branch, stackedOn, url, protection, record }: Delivered): Row {
   if (outcome.outcome !== 'refused')
-    return { name, status: stackedOn === undefined ? 'made' : 'stacked', branch, stackedOn, url, notes, protection };
+    return {
+      name,
+      status: stackedOn === undefined ? 'made' : 'stacked',
+      branch,
+      stackedOn,
+      url,
+      notes,
+      protection,
+      record,
+    };
   const reasons = outcome.reasons.filter(({ code }) => code !== 'unanswered');
   return reasons.length === 0
     ? {
@@ -55,7 +67,7 @@ interface Results {
 
 export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Results): void {
   if (options.format === 'json') {
-    const results = rows.map((row) => ({ ...row, notes: row.notes?.map(toSentence) }));
+    const results = rows.map(({ record: _, ...row }) => ({ ...row, notes: row.notes?.map(toSentence) }));
     out.print(JSON.stringify({ results, left }, null, 2));
     return;
   }
@@ -76,7 +88,7 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
   for (const [name = '', status = '', more = ''] of cells)
     out.print(`${name.padEnd(width)}  ${status.padEnd(9)}  ${oneLine(more)}`.trimEnd());
   const legend = Object.entries(CRASH_LEAVES)
-    .filter(([name]) => rows.some(({ protection }) => protection === name))
+    .filter(([name]) => rows.some((row) => describeProtection(row) === name))
     .map(
       ([name, meaning]) =>
         `${name}: ${meaning}.${name === 'conditional' ? " 'outboxify status --db <url>' counts such runs." : ''}`,
@@ -92,7 +104,8 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
   const notes = rows.flatMap((row) => row.notes ?? []);
   if (wantsCommit(options)) for (const text of new Set(textsOf(notes, 'unchecked', 'unsaved'))) out.note(text);
   const isInWorkTree = options.write === true && !wantsCommit(options);
-  if (isInWorkTree) for (const line of listSharedNotes(rows)) out.note(line);
+  if (isInWorkTree || wantsCommit(options))
+    for (const line of listSharedNotes(rows, isInWorkTree ? WITHOUT_COMMIT : FOR_REVIEW)) out.note(line);
   if (notes.some(({ kind }) => kind === 'next'))
     out.note(`Next, on each branch: ${invocation} prove -- <your test command>`);
   if (left > 0) out.note(`${left} more to go. Run the command again to continue.`);
@@ -102,19 +115,34 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
     );
 }
 
-/** Without a commit message, the terminal has to say what changes and what is left to do. Each note stands once. */
-function listSharedNotes(rows: readonly Row[]): readonly string[] {
-  const kinds = ['change', 'outage', 'default', 'body-id', 'unrecovered', 'deploy', 'task', 'unchecked'] as const;
+/** Without a commit message, the terminal has to say what changes too. */
+const WITHOUT_COMMIT = [
+  'change',
+  'outage',
+  'default',
+  'body-id',
+  'unrecovered',
+  'deploy',
+  'task',
+  'unchecked',
+] as const;
+
+/** Says each note once, for all rows and subjects that have it. */
+function listSharedNotes(rows: readonly Row[], kinds: readonly NoteKind[]): readonly string[] {
   const entries = kinds.flatMap((kind) =>
     rows.flatMap(({ name, label, notes = [] }) =>
-      textsOf(notes, kind).map((text) => ({ name: oneLine(label ?? name), text })),
+      notes.filter((each) => each.kind === kind).map((each) => ({ ...each, name: oneLine(label ?? name) })),
     ),
   );
-  const lines = [...groupBy(entries, ({ text }) => text)].map(
-    ([text, own]) => `${listSubjects(own.map(({ name }) => name))}: ${text}`,
+  const lines = [...groupBy(entries, ({ about, text }) => about?.around.join() ?? text).values()].map(
+    (own) => `${listSubjects([...new Set(own.map(({ name }) => name))])}: ${mergeNotes(own)}`,
   );
   if (lines.some((line) => /\.\w+:\d/.test(line))) lines.push('The line numbers here are from before each change.');
   return lines.length === 0 ? [] : ['', ...lines];
+}
+
+function describeProtection({ record, protection }: Row): string | undefined {
+  return record !== undefined && protectsNothingMore(record) ? 'protects nothing more' : protection;
 }
 
 function details(row: Row, remarks: readonly Remark[]): string {
@@ -124,7 +152,7 @@ function details(row: Row, remarks: readonly Remark[]): string {
     ([noun, each]) => `${noun}${each.length > 1 ? 's' : ''} ${each.map(({ number }) => number).join(' ')}`,
   );
   const parts = [
-    row.protection,
+    describeProtection(row),
     row.alone && `alone: ${row.alone.protection ?? row.alone.status}`,
     branch,
     stackedOn === undefined ? undefined : `on top of ${stackedOn}`,

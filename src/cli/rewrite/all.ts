@@ -161,7 +161,7 @@ function describeResult(
   if (prepared.reasons.length === 0) {
     const { followUps } = options.write !== true && firstPlan.protection === protection ? firstPlan : prepared;
     const notes = [...listNotes(job, { ...prepared, followUps }), ...warnings];
-    return { name, status: options.write === true ? 'made' : 'ready', notes, protection };
+    return { name, status: options.write === true ? 'made' : 'ready', notes, protection, record: prepared.record };
   }
   const outcome = refusalOf(prepared);
   const [table] = options.write === true ? [] : tableBranches(open, job, outcome);

@@ -5,14 +5,16 @@ import type { Prepared } from '../../rewrite/execute.js';
 
 /** The answers that choose the kind of scope, and so have no note. */
 const MEANINGS: ReadonlyMap<string, string> = new Map([
-  ['as-is', 'The calls between the write and the publish stay where they are.'],
   ['close', 'All writes and messages may share one transaction, which an error rolls back.'],
   ['commit-first', 'The message may wait for the commit, although the code publishes it before it writes.'],
 ]);
 
 export function describeAnswers({ answers = {}, followUps }: Prepared): readonly string[] {
   const noted = followUps.flatMap(({ answer }) => answer ?? []);
-  const others = Object.entries(answers).filter(([id]) => !noted.some((each) => each.id === id));
+  // The stated protection says what a gap that is kept means.
+  const others = Object.entries(answers).filter(
+    ([id, value]) => value !== 'as-is' && !noted.some((each) => each.id === id),
+  );
   const lines = [...groupBy(noted, ({ choice }) => choice)].flatMap(([choice, group]) =>
     group.map(({ question }, at) => `${question} ${at === 0 || choice.length < SAME.length ? choice : SAME}`.trim()),
   );

@@ -40,9 +40,11 @@ const MAY_BE_SETTLED =
 const usedBy = oncePerObject((_: AnswerFlags) => new Set<string>());
 
 /** Returns the prepared rewrite. Throws for a flag that cannot be right, and adds a note for one that was not used. */
-export function checkMatch({ prepared, given, unmatched, unaccepted }: Match, flags: AnswerFlags): Prepared {
+export function checkMatch({ prepared, given, unaccepted, ...match }: Match, flags: AnswerFlags): Prepared {
   const { all = false, accept = [] } = flags;
   assertAnswersFit(given, prepared, all);
+  const isIgnored = (id: string): boolean => !isGapSettled(id, given[id], prepared);
+  const unmatched = match.unmatched.filter(isIgnored);
   if (all) {
     const used = [...Object.keys(given), ...accept].filter((id) => ![...unmatched, ...unaccepted].includes(id));
     for (const id of used) usedBy(flags).add(id).add(kindOf(id));
@@ -57,13 +59,16 @@ export function checkMatch({ prepared, given, unmatched, unaccepted }: Match, fl
   const unused =
     prepared.changes.length > 0 ? Object.keys(given).filter((id) => prepared.answers?.[id] === undefined) : unmatched;
   const notes = [
-    ...unused.map(
-      (id) =>
-        `Answer ${id}=${given[id] ?? ''} was not used: this rewrite has no such question, or does not offer that choice for it.`,
-    ),
+    ...unused.filter(isIgnored).map((id) => `Answer ${id}=${given[id] ?? ''} was not used.`),
     ...unaccepted.map((id) => `--accept ${id} was not used: this rewrite has no open risks.`),
   ];
   return { ...prepared, followUps: [...prepared.followUps, ...notes.map((text) => note('unused', text))] };
+}
+
+/** `as-is` asks for no edit, so it holds without a gap too. `harmless` is kept under the ids of the calls. */
+function isGapSettled(id: string, value: string | undefined, { answers = {}, questions = [] }: Prepared): boolean {
+  if (kindOf(id) !== 'gap' || questions.some((each) => kindOf(each.id) === 'gap')) return false;
+  return value === 'as-is' || (isHarmless(value) && Object.values(answers).some(isHarmless));
 }
 
 /** Names the answers that no rewrite of `--all` has had a question for. */

@@ -132,6 +132,7 @@ export function report(
   const { out } = context;
   const code = outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
   if (options.format === 'json') {
+    const advice = notes.flatMap((each) => each.advice ?? []);
     out.print(
       JSON.stringify(
         {
@@ -143,6 +144,7 @@ export function report(
           files: outcome.files,
           patch: outcome.patch,
           notes: notes.length > 0 ? notes.map(toSentence) : undefined,
+          advice: advice.length > 0 ? advice : undefined,
         },
         null,
         2,

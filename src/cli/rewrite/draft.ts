@@ -34,6 +34,7 @@ export interface Draft {
   readonly notes: readonly Note[];
   readonly answers?: Prepared['answers'];
   readonly protection?: Prepared['protection'];
+  readonly record?: Prepared['record'];
   readonly description: Description;
   /** The files of its proof, which are committed with it. */
   readonly attached?: readonly string[];
@@ -41,13 +42,11 @@ export interface Draft {
   readonly next?: string;
 }
 
-const uncheckedTypes =
-  'Types were not checked: the dependencies are not installed, or there is no tsconfig.json. Compile before you merge.';
+const uncheckedTypes = 'Types were not checked. Compile before you merge.';
 
 const untyped = 'The changed files are JavaScript, so there was no type check. Run your tests before you merge.';
 
-const unlinted =
-  "The result was parsed, but not checked by 'php -l': no PHP that accepts these files is on the PATH. Run 'bin/console lint:container' before you merge.";
+const unlinted = "The result was parsed, but not checked by 'php -l'. Run 'bin/console lint:container'.";
 
 export function branchWords({ about, name, label, branchLabel }: Job): string {
   // A label need not be unique.
@@ -82,7 +81,7 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
   const description: Description = {
     subject: job.subject,
     branch: branchWords(job),
-    sections: (quote) => job.sections(prepared, quote).toSpliced(-1, 0, beforeMerge(prepared, quote)),
+    sections: (quote) => job.sections(prepared, quote).toSpliced(-1, 0, ...beforeMerge(prepared, quote)),
   };
   if (prepared.reasons.length > 0) return { refusal: refusalOf(prepared), changes: [], notes, description };
   const isOnBranch = options.branch !== undefined || options.pr === true;
@@ -100,10 +99,9 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
     description,
     answers: prepared.answers,
     protection: prepared.protection,
+    record: prepared.record,
   };
-  return job.lastProof !== undefined && isProvable(prepared.changes, about.stage)
-    ? withProof(context, options, job, draft)
-    : draft;
+  return job.lastProof !== undefined && isProvable(prepared.record) ? withProof(context, options, job, draft) : draft;
 }
 
 /** Adds the result of `prove` for the rewritten code, or says how to get one. */
@@ -149,9 +147,14 @@ function inReadingOrder(changes: readonly Change[], handlerFile: string): readon
 }
 
 /** What a reviewer must not miss. */
-function beforeMerge({ followUps, typesChecked, changes }: Prepared, quote: Quote): Section {
-  const notes = [...followUps.filter(({ kind }) => kind === 'warning'), ...typeNotes(typesChecked, changes)];
-  return { title: BEFORE_MERGE_TITLE, lines: notes.map((each) => quoteMarkup(toSentence(each), quote)) };
+function beforeMerge({ followUps, typesChecked, changes }: Prepared, quote: Quote): readonly Section[] {
+  const warnings = followUps.filter(({ kind, isLocal }) => kind === 'warning' && isLocal !== true);
+  const skipped = [...followUps.filter(({ isLocal }) => isLocal), ...typeNotes(typesChecked, changes)];
+  const toLine = (each: Note): string => quoteMarkup(toSentence(each), quote);
+  return [
+    { title: BEFORE_MERGE_TITLE, lines: warnings.map(toLine) },
+    { title: 'Not checked', lines: skipped.map(toLine), isForReview: true },
+  ];
 }
 
 export function typeNotes(isChecked: boolean, changes: readonly Change[]): Note[] {

@@ -2,6 +2,7 @@
 import type { Handler } from '../../core/finding.js';
 import type { Place } from '../../core/place.js';
 import { invocation, shellWord } from '../../core/invocation.js';
+import type { RewriteRecord } from '../../core/rewrite-record.js';
 import type { ProofState } from '../../plan/proofs.js';
 import { observedLines, proofSentence, proveCommand } from '../../plan/proof-text.js';
 import { git } from '../../workspace/git.js';
@@ -15,14 +16,10 @@ import type { Analysed } from './job.js';
 
 export const PROOF_TITLE = 'Proof';
 
-/** Whether a rewrite brings a scope to this stage. `prove` switches scopes off, and the explicit form has none. */
-export function isProvable(changes: readonly Change[], stage: string): boolean {
-  const scope =
-    stage === 'dual-publish'
-      ? /stage: ['"]dual-publish|\b[dD]ualPublish\(/g
-      : /stage: ['"]outbox-only|\b[sS]toreOnly\(/g;
-  const countIn = (text: string | null): number => text?.match(scope)?.length ?? 0;
-  return changes.some(({ before, after }) => before !== null && countIn(after) > countIn(before));
+/** Whether a rewrite brings a scope to a stage. `prove` switches scopes off, and the explicit form has none. */
+export function isProvable(record: RewriteRecord | undefined): boolean {
+  if (record === undefined || record.form === 'explicit') return false;
+  return record.messages.some(({ sender }) => sender !== 'same-database');
 }
 
 /** Returns how a handler is named after its rewrite. At outbox-only it has no finding, and so no id. */

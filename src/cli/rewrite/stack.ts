@@ -29,6 +29,7 @@ export interface Delivered extends Saved {
   /** The answers that the rewrite rests on. */
   readonly answers?: Draft['answers'];
   readonly protection?: Draft['protection'];
+  readonly record?: Draft['record'];
 }
 
 /** An unmerged branch that a rewrite has to follow. */
@@ -65,6 +66,7 @@ export async function saveDraft(
     ...saved,
     answers: draft.answers,
     protection: draft.protection,
+    record: draft.record,
     notes: [...draft.notes, ...saved.notes, ...next],
   };
 }

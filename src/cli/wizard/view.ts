@@ -83,7 +83,7 @@ export async function readView(context: CommandContext, plansAll = false): Promi
         ...toProposal(subject.file, prepared),
         needs: needsOf(facts, subject, prepared),
         nameToProve:
-          step !== 'inbox' && isProvable(prepared.changes, step) ? subjectAfter(target.name, step, subject) : undefined,
+          step !== 'inbox' && isProvable(prepared.record) ? subjectAfter(target.name, step, subject) : undefined,
         observed: 'findings' in subject ? observedLines(facts.proofs?.get(subject)) : [],
       };
     },

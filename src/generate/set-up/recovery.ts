@@ -13,13 +13,14 @@ import { hasSymfonyCode } from '../../scaffold/common/php-application.js';
 export const NOTICE =
   'The service will itself send an event that was stored but not sent within 30 s; a subscriber can get a duplicate, as when the process died just after a send, or a send failed that had arrived.';
 
-/** Says what to alert on. On Symfony, a command prints the gauge. */
+/** Says what to alert on, and what holds for all later rewrites. On Symfony, a command prints the gauge. */
 export function describeAlert({ orm }: Pick<ServiceConfig, 'orm'>): string {
   const sign =
     orm === 'doctrine'
       ? "'outbox_pending_seconds' of 'bin/console app:outbox:metrics' is above 120"
       : "the metric 'outbox_pending_seconds' stays above 30 for a minute";
-  return `Events can wait in the outbox while no request fails, so alert when ${sign}.`;
+  const queuing = orm === 'doctrine' ? '' : ' A client that queues its sends in an outage still makes requests wait.';
+  return `Events can wait in the outbox while no request fails, so alert when ${sign}.${queuing} A row keeps its whole message, by default for 14 days after its send.`;
 }
 
 const INBOX_DAYS = 30;

@@ -4,6 +4,7 @@
  * A claim commits before the work, and leaves the work as it is. A record in the work's transaction makes the writes
  * happen exactly once, but holds a connection and rolls back after an error, so it suits only plain work.
  */
+import { note } from '../../core/note.js';
 import type { CodemodContext, Planned } from './codemod.js';
 
 /** The id of the codemod that writes a claim. */
@@ -22,6 +23,17 @@ export function chooseInbox(kinds: InboxKinds, { transaction, idempotent }: Code
   if (transaction === true || idempotent !== null) return kinds.transaction();
   const planned = transaction === undefined && kinds.isPlain() ? kinds.transaction() : null;
   return planned !== null && isUnconditional(planned) ? planned : kinds.claim();
+}
+
+/** Whether the user has answered that the subscriber needs no inbox. It then gets only a comment. */
+export function isAnsweredIdempotent({ answers = {} }: { readonly answers?: CodemodContext['answers'] }): boolean {
+  return Object.values(answers).includes('idempotent');
+}
+
+/** A service that cannot claim gets the transaction, and a warning that says why. */
+export function inPlaceOfClaim({ codemod, result }: Planned, warning: string): Planned {
+  if (result.kind !== 'edits' || isAnsweredIdempotent(result)) return { codemod, result };
+  return { codemod, result: { ...result, followUps: [...result.followUps, note('warning', warning)] } };
 }
 
 /** Whether a plan has simple edits that rest on no answer, default or warning. */

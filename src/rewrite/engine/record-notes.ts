@@ -1,10 +1,8 @@
 /** Renders a rewrite's record as notes, for the terminal and JSON. */
 import { formatCode } from '../../core/cited-code.js';
-import { groupBy } from '../../core/group.js';
 import { note, type Note } from '../../core/note.js';
 import type { Protection } from '../../core/outcome.js';
-import { CRASH_LEAVES } from '../../core/protection.js';
-import { listMessages } from '../../core/record-words.js';
+import { describeOtherProtections, describeSenders } from '../../core/record-words.js';
 import { protectsNothingMore, type MessageRecord, type RewriteRecord } from '../../core/rewrite-record.js';
 import { listAlternatives } from './questions/protection.js';
 
@@ -15,15 +13,16 @@ export function describeRecord(record: RewriteRecord): readonly Note[] {
     const text = `${formatCode(helper)} already stores the event with a write of its own, so this scope protects nothing more.`;
     return [note('protection', text)];
   }
-  const groups = groupBy(messages, (each) => each.protection);
-  const others = [...groups]
-    .filter(([own]) => own !== protection)
-    .map(
-      ([own, group]) =>
-        `Protection of ${listMessages(group, (name) => `'${name}'`, messages)}: ${own}, so ${CRASH_LEAVES[own]}.`,
-    );
-  const weakest = [`Protection: ${protection}.`, ...explain(protection, groups.get(protection) ?? [])].join(' ');
-  return [weakest, ...others].map((text) => note('protection', text));
+  const weakest = messages.filter((each) => each.protection === protection);
+  return [
+    [`Protection: ${protection}.`, ...explain(protection, weakest)].join(' '),
+    ...describeOtherProtections(record, quote),
+    ...describeSenders(record, quote),
+  ].map((text) => note('protection', text));
+}
+
+function quote(name: string): string {
+  return `'${name}'`;
 }
 
 function explain(protection: Protection, messages: readonly MessageRecord[]): readonly string[] {

@@ -52,6 +52,6 @@ export function describeHashedValues(message: string, values: readonly string[])
   );
 }
 
-export function describeUnseenFields(values: string): string {
-  return `The fields of ${values} cannot be seen by outboxify, so check them for secrets. The outbox stores the whole message in plain text.`;
+export function describeUnseenFields(values: string): Note {
+  return note('task', `The fields of ${values} cannot be seen by outboxify, so check them for secrets.`);
 }

@@ -3,7 +3,7 @@
  * reports to it and goes on, so that the user sees all obstacles in one run. The plan is blocked if a refusal or an
  * unanswered question remains.
  */
-import { listSubjects, note, toNote, type GivenNote, type Note } from '../../core/note.js';
+import { adviseAnswer, note, noteAbout, toNote, type GivenNote, type Note } from '../../core/note.js';
 import { getOrMake } from '../../core/memo.js';
 import type { Choice, Question, Reason } from '../../core/outcome.js';
 import { kindOf } from './questions/kinds.js';
@@ -22,7 +22,7 @@ class Notes {
   /** Adds one note for all subjects of which the same is said. `say` is given their list. */
   addAbout(subject: string, say: (subjects: string) => GivenNote): void {
     const subjects = getOrMake(this.subjects, toNote(say('')).text, () => new Set<string>());
-    if (subjects.size === 0) this.add(() => say(listSubjects([...subjects])));
+    if (subjects.size === 0) this.add(() => noteAbout([...subjects], say));
     subjects.add(subject);
   }
 
@@ -152,9 +152,13 @@ export class Verdict {
   assume(question: Decision, value: string, effect: string | null): string {
     const { id, choices } = question;
     if (this.answers[id] !== undefined || !this.options.takesDefaults) return this.decide(question);
-    const others = choices.filter((each) => each.value !== value).map((each) => `--answer ${id}=${each.value}`);
-    const change = others.length === 0 ? '' : ` To change that: ${others.join(' or ')}`;
-    if (effect !== null) this.notes.add({ ...note('default', `${effect}${change}`), questionId: id });
+    if (effect === null) return value;
+    const others = choices.map((each) => each.value).filter((each) => each !== value);
+    const told =
+      others.length === 0
+        ? note('default', effect)
+        : adviseAnswer('default', `${effect} To change that`, id, ...others);
+    this.notes.add({ ...told, questionId: id });
     return value;
   }
 

@@ -8,6 +8,7 @@
 import type { Edit } from '../../core/edit.js';
 import type { Finding } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
+import { recordOutboxOnly } from '../../core/rewrite-record.js';
 import { classNameOf } from '../../frontends/php/names.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
 import { shortName } from '../../ir/php.js';
@@ -89,7 +90,8 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
   if (unusedImport !== null) edits.push(unusedImport);
   const [bus] = [...dispatches.keys()].flatMap((node) => fieldOf(node, 'object') ?? []);
   const cleanup = bus === undefined ? [] : removeBus(plan, { file, node: bus }, removed);
-  return { kind: 'edits', edits: [...edits, ...cleanup], followUps: [...followUps, ...plan.verdict.notes] };
+  const record = recordOutboxOnly(findings, scopes.length > 0);
+  return { kind: 'edits', edits: [...edits, ...cleanup], record, followUps: [...followUps, ...plan.verdict.notes] };
 }
 
 /** Whether a scope lists only messages of these findings, whose subscribers the gate has checked. */

@@ -4,10 +4,9 @@
  * writes in one transaction. The explicit form spells the transaction out in the handler.
  */
 import { isNotification, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
-import { note } from '../../core/note.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
-import { chooseInbox, INBOX_CLAIM } from '../engine/inbox-kind.js';
+import { chooseInbox, inPlaceOfClaim, INBOX_CLAIM } from '../engine/inbox-kind.js';
 import { explainHook, findHookObstacle, findOutsideFlush } from '../engine/php-hooks.js';
 import { PHP_ONE_TRANSACTION, PHP_ROLL_BACK } from '../engine/questions/errors.js';
 import { guardOwnOutbox } from '../engine/own-outbox.js';
@@ -67,17 +66,11 @@ export function planPhpInbox(subscriber: Subscriber, context: CodemodContext): P
   });
   const claim = (): Planned => {
     const obstacle = explainWhyNoClaim(code);
-    if (obstacle !== null) return inPlaceOfClaim(transaction(), obstacle);
+    if (obstacle !== null)
+      return inPlaceOfClaim(transaction(), `This inbox is one transaction around all of the work. ${obstacle}`);
     return { codemod: INBOX_CLAIM, result: guarded(() => planInboxClaim(code, subscriber)) };
   };
   return chooseInbox({ transaction, claim, isPlain: () => isPlainWork(code, subscriber) }, context);
-}
-
-/** A service that cannot claim gets the transaction, as it did from earlier releases, and is told why. */
-function inPlaceOfClaim({ codemod, result }: Planned, obstacle: string): Planned {
-  if (result.kind !== 'edits') return { codemod, result };
-  const warning = note('warning', `This inbox is one transaction around all of the work. ${obstacle}`);
-  return { codemod, result: { ...result, followUps: [...result.followUps, warning] } };
 }
 
 function planFor(subject: Plan['subject'], context: CodemodContext): Plan {

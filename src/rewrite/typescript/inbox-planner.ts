@@ -1,12 +1,11 @@
 /** Plans a subscriber's inbox in TypeScript and JavaScript: as a claim, or as a transaction in either form. */
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
-import { note } from '../../core/note.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import { subscriberSubject } from '../../core/subject.js';
 import { supports } from '../../scaffold/api-level.js';
 import type { CodemodContext, Planned, SubscriberCodemod } from '../engine/codemod.js';
-import { chooseInbox } from '../engine/inbox-kind.js';
+import { chooseInbox, inPlaceOfClaim } from '../engine/inbox-kind.js';
 import { isJavaScript } from '../engine/languages.js';
 import { findRefusal, guarded, refuse } from '../engine/refusal.js';
 import { inboxAmqpConsume } from './explicit/inbox-amqp-consume.js';
@@ -36,7 +35,7 @@ export function planNodeInbox(subscriber: Subscriber, context: CodemodContext): 
     const obstacle = explainWhyNoClaim(code);
     if (obstacle === null)
       return { codemod: inboxClaim.id, result: planCapturedInbox(inboxClaim, subscriber, context) };
-    return isPlain() ? transaction() : withWarning(transaction(), `${HOLDS_CONNECTION} ${obstacle}`);
+    return isPlain() ? transaction() : inPlaceOfClaim(transaction(), `${HOLDS_CONNECTION} ${obstacle}`);
   };
   return context.form === 'explicit' ? transaction() : chooseInbox({ transaction, isPlain, claim }, context);
 }
@@ -49,11 +48,6 @@ function explainWhyNoClaim({ context: { workspace, service, advise }, isJoined }
   if (!isJoined) return 'A claim would leave the work as it is, but needs a joined pool.';
   if (supports(workspace, service, 'claims')) return null;
   return `A claim would leave the work as it is, but needs a newer runtime. ${advise('update')}`;
-}
-
-function withWarning({ codemod, result }: Planned, text: string): Planned {
-  if (result.kind !== 'edits') return { codemod, result };
-  return { codemod, result: { ...result, followUps: [...result.followUps, note('warning', text)] } };
 }
 
 /** What keeps a whole worker from one transaction may concern only one of its branches. */

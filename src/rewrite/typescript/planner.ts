@@ -6,7 +6,7 @@
  */
 import type { Finding } from '../../core/finding.js';
 import type { CodemodResult, Reason } from '../../core/outcome.js';
-import { recordMessage, type RewriteRecord } from '../../core/rewrite-record.js';
+import { recordMessage, recordOutboxOnly, type RewriteRecord } from '../../core/rewrite-record.js';
 import { ts } from '../../core/typescript.js';
 import { findIn } from '../../editing/ast.js';
 import type { CodemodContext, HandlerFindings, RewriteStage, Planned, HandlerCodemod } from '../engine/codemod.js';
@@ -132,7 +132,12 @@ function planExplicit(
     if (findStages(findings, context).length === 0) findings.forEach(guardRoute);
     return chosen.plan(findings, context);
   });
-  if (result.kind !== 'edits' || findings.every(({ stage }) => stage !== 'legacy')) return { codemod, result };
+  if (result.kind !== 'edits') return { codemod, result };
+  if (findings.every(({ stage }) => stage !== 'legacy'))
+    return {
+      codemod,
+      result: { ...result, record: recordOutboxOnly(findings, findStages(findings, context).length > 0) },
+    };
   const record: RewriteRecord = {
     form: 'explicit',
     options: [],

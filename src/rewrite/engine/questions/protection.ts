@@ -185,8 +185,5 @@ export function listAlternatives(writes: readonly string[]): string {
   return [...all.slice(0, MAX_LISTED_CALLS), ...(rest > 0 ? [`one of ${rest} more`] : [])].join(' or ');
 }
 
-/** The first thing to know about a scope with `recover`. */
-export const OUTAGE_FAILS_NO_REQUEST = note(
-  'outage',
-  'An outage of the broker does not fail this request or job: the error is logged, the handler goes on, and recovery sends the event later. It can come twice if the failed send arrives after all.',
-);
+/** What `recover` changes for a handler. The set-up says how recovery behaves in general. */
+export const OUTAGE_FAILS_NO_REQUEST = note('outage', 'A send that fails in an outage does not fail the handler.');

@@ -1,5 +1,5 @@
 /** The wording of the question whether the call of a publisher may be stored and repeated. */
-import { note, type Note } from '../../../core/note.js';
+import { adviseAnswer, type Note } from '../../../core/note.js';
 import type { CodemodResult, Question, SourceLine } from '../../../core/outcome.js';
 import type { Decision } from '../verdict.js';
 import { PUBLISH_FIRST } from './protection.js';
@@ -67,8 +67,8 @@ export function withMoveOf(stored: CodemodResult, usual: CodemodResult, gapId: s
 
 /** Names the answer for a conditional protection, about which nothing is asked. */
 export function describeOffer(id: string, call: string): Note {
-  const text = `To lose less in a crash, store the call ${call}, if it may run twice and late: --answer ${id}=yes`;
-  return { ...note('task', text), questionId: id };
+  const text = `To lose less in a crash, store the call ${call}, if it may run twice and late`;
+  return { ...adviseAnswer('task', text, id, 'yes'), questionId: id };
 }
 
 function listCalls(calls: readonly string[]): string {

@@ -5,6 +5,7 @@
  * `commitSoFar()`, `deferrals` move into `afterCommit()`, and `keeps` commits the work despite an error.
  */
 import type { Edit } from '../../../core/edit.js';
+import type { GivenNote } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { rewriteClientCalls } from '../shared/capture/client-edits.js';
@@ -140,7 +141,7 @@ function deferStatements({ region: { file, start }, partial }: ScopePlan, inject
 }
 
 /** Returns the notes that tell the user what behaves differently after the rewrite. */
-function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings): readonly string[] {
+function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings): readonly GivenNote[] {
   const change = ({ isInFlush, isAlwaysInTransaction, partial }: ScopePlan): string => {
     if (isInFlush === true) return BEFORE_COMMIT;
     if (partial !== undefined && (partial.keeps || partial.points.length > 0) && !isAlwaysInTransaction)

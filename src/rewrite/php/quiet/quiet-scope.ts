@@ -5,6 +5,7 @@
  * and the publish leaves a gap.
  */
 import type { Edit } from '../../../core/edit.js';
+import type { GivenNote } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import {
@@ -358,7 +359,7 @@ function hasTransactionBesideBus(plan: ScopePlan, handler: Located): boolean {
 }
 
 /** Returns the notes that tell the user what behaves differently after the rewrite. */
-function describeChange(plan: ScopePlan, pairings: readonly Pairing[]): readonly string[] {
+function describeChange(plan: ScopePlan, pairings: readonly Pairing[]): readonly GivenNote[] {
   const { findings } = plan;
   if (findings.every(needsOnlyTransaction))
     return [QUIET_OWN_DATABASE, ...(hasDeferredDispatch(plan) && !plan.isAlwaysInTransaction ? [QUEUED_EARLIER] : [])];
@@ -369,9 +370,7 @@ function describeChange(plan: ScopePlan, pairings: readonly Pairing[]): readonly
   const hasPhantom = pairings.some(({ position }) => position === 'ahead' || position === 'inside');
   const notes: string[] = [];
   if (hasPhantom || outer.length > 0)
-    notes.push(
-      'A message that was sent before its write had committed now follows the commit, and is dropped if the write fails. If its send fails, that is logged and recovery sends it.',
-    );
+    notes.push('A message that preceded the commit now follows it, and is dropped if the write fails.');
   if (outer.some(({ style }) => isHook || style !== 'ambient')) notes.push(SENT_AFTER_CALLERS_TRANSACTION);
   if (findings.some(needsOnlyTransaction)) notes.push(QUIET_OWN_DATABASE);
   return [...notes, DEPLOY_FIRST];

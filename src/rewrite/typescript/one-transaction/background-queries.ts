@@ -6,6 +6,7 @@
  * after the commit. Otherwise the transaction has to wait for it.
  */
 import { findEventName } from '../../../core/finding.js';
+import { adviseAnswer } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
 import {
   type ExternalStep,
@@ -49,7 +50,7 @@ export function withBackgroundQueries(state: PlanState): readonly TraceStep[] {
       return [step];
     });
     if (findUndeferrable({ ...state, steps: moved }).includes(node)) continue;
-    verdict.notes.add(`To commit ${describe(node)} with the event instead: --answer ${id}=wait`);
+    verdict.notes.add(adviseAnswer('change', `To commit ${describe(node)} with the event instead`, id, 'wait'));
     steps = moved;
   }
   return steps;

@@ -12,7 +12,7 @@ import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, type FunctionNode } from '../../../editing/ast.js';
 import { readRecovery } from '../../../scaffold/node/recovery.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
-import { describeOutage } from '../shared/recovery/outage-note.js';
+import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
 import { isRefused } from '../../engine/results.js';
 import { Verdict } from '../../engine/verdict.js';
 import { checkCallers } from '../shared/capture/enclosed-handlers.js';
@@ -171,7 +171,7 @@ function planScope(state: ScopeState, isKept: boolean): PlannedScope {
   const events = planEvents(state, modes);
   const { style } = state.edits.set.open(fileOf(state.region.fn));
   const recovers = canRecover(state);
-  if (recovers) state.verdict.notes.add(describeOutage(state.code, [...modes.keys()]));
+  if (recovers) state.verdict.notes.add(OUTAGE_FAILS_NO_REQUEST);
   return {
     events,
     needs,

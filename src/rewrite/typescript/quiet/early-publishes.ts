@@ -8,7 +8,7 @@
  * An early publish stays outside the quiet scopes. If it cannot, the handler needs one transaction and its owner's word.
  */
 import type { Finding, Write } from '../../../core/finding.js';
-import { note } from '../../../core/note.js';
+import { adviseAnswer } from '../../../core/note.js';
 import type { CodemodResult, Question } from '../../../core/outcome.js';
 import { isWithin, type Place } from '../../../core/place.js';
 import { recordMessage } from '../../../core/rewrite-record.js';
@@ -96,9 +96,11 @@ export function leaveEarlyPublishes(result: CodemodResult, early: readonly Findi
   if (result.kind === 'blocked') return { ...result, protections };
   const notes = early.map(({ publish }) => {
     const { file, line } = publish.path[0] ?? publish;
-    return note(
+    return adviseAnswer(
       'task',
-      `The publish at ${file}:${line} comes before its write, so it stays as it is and is not stored. If its message may wait for that write, rewrite with '--answer ${orderId}=commit-first' instead.`,
+      `The publish at ${file}:${line} comes before its write, so it stays as it is and is not stored. If its message may wait for that write`,
+      orderId,
+      'commit-first',
     );
   });
   const unstored = early.map((finding) => recordMessage(finding, 'gap', 'none'));

@@ -16,7 +16,7 @@ import { findVariable } from '../../../editing/scope.js';
 import { quoted } from '../../../editing/style.js';
 import { readRecovery } from '../../../scaffold/node/recovery.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
-import { describeOutage } from '../shared/recovery/outage-note.js';
+import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
 import { findResultUses } from '../shared/capture/result-rules.js';
 import { fitsInCallback } from '../shared/capture/send-modes.js';
 import type { Code } from '../shared/code/code.js';
@@ -28,7 +28,6 @@ import {
   levelsOf,
   isStoredCall,
   type Level,
-  type PublishStep,
   type TraceStep,
 } from '../shared/code/steps.js';
 import { isTail, useOf } from '../shared/code/uses.js';
@@ -79,20 +78,9 @@ export function planFailedSends(state: ScopeState, sends: readonly Send[]): Fail
       `The row of a failed send of ${calls} is deleted, and your code gets its error, as today: ${cause ?? ''}`,
     );
   }
-  const outage =
-    describeEarlyConnect(state, sends) ??
-    describeFallbacks(state, sends) ??
-    describeOutage(
-      state.code,
-      sends.flatMap(({ step }) => listClientCalls(state.code, step)),
-    );
+  const outage = describeEarlyConnect(state, sends) ?? describeFallbacks(state, sends) ?? OUTAGE_FAILS_NO_REQUEST;
   verdict.notes.add(hasRecovery(state) ? outage : WITHOUT_RECOVERY);
   return { option: 'recover: true' };
-}
-
-function listClientCalls(code: Code, step: PublishStep): readonly PublishStep[] {
-  const inner = isStoredCall(step) ? (findPublisher(code, step.call)?.sends ?? []) : [];
-  return inner.length > 0 ? inner : [step];
 }
 
 function hasRecovery({ code: { context } }: ScopeState): boolean {

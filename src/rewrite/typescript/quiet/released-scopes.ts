@@ -9,7 +9,7 @@ import { ts } from '../../../core/typescript.js';
 import { supports } from '../../../scaffold/api-level.js';
 import { readRecovery } from '../../../scaffold/node/recovery.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
-import { OUTAGE_OF_ANY_CLIENT } from '../shared/recovery/outage-note.js';
+import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
 import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
 import { Code } from '../shared/code/code.js';
@@ -65,7 +65,7 @@ export function planReleasedScopes(
     const separator = /\r?\n[ \t]*$/.exec(last.getFullText().slice(0, last.getLeadingTriviaWidth()))?.[0] ?? ' ';
     edits.set.insert(fileOf(options), last.end, `,${separator}${option ?? 'recover: true'}`);
   }
-  const followUps = state === null ? [OUTAGE_OF_ANY_CLIENT] : [...verdict.notes];
+  const followUps = state === null ? [OUTAGE_FAILS_NO_REQUEST] : [...verdict.notes];
   return { kind: 'edits', edits: edits.finish(), newFiles: [], followUps };
 }
 

@@ -5,7 +5,7 @@
 import { findSymfonyObstacle } from '../../../../scaffold/common/php-application.js';
 import type { Edit } from '../../../../core/edit.js';
 import type { Finding } from '../../../../core/finding.js';
-import type { GivenNote } from '../../../../core/note.js';
+import { note, type GivenNote } from '../../../../core/note.js';
 import type { CodemodResult } from '../../../../core/outcome.js';
 import { lineOf } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
@@ -150,8 +150,7 @@ export function toResult(
   };
 }
 
-export const DEPLOY_FIRST =
-  "Before this goes live, run the outbox's migration and restart all workers with the generated code: messages now carry its EventIdStamp.";
+export const DEPLOY_FIRST = note('deploy', 'Restart all workers first: they need EventIdStamp.');
 
 /** Returns the edits that put a `commitSoFar()` at each commit point. */
 export function insertCommits(
@@ -200,4 +199,4 @@ export function renderSnippet(findings: HandlerFindings): string {
 }
 
 export const SENT_AFTER_CALLERS_TRANSACTION =
-  "Doctrine does not report the commit of a caller's transaction. Messages stored in one are sent at the next dispatch outside a transaction, or when the request, message or command ends. A long command keeps them in memory until then, unless a scope is put around its transaction. If it is killed, they wait in the outbox.";
+  "In a caller's transaction, messages wait until the next dispatch outside one, or until the request, message or command ends.";

@@ -45,7 +45,7 @@ function checkMail(plan: Plan): void {
 function noteFields(plan: Plan, message: string): void {
   const { code, verdict } = plan;
   const subject = `'${shortName(message)}'`;
-  if (code.project.findClass(message) === null) return verdict.notes.add(describeUnseenFields(subject));
+  if (code.project.findClass(message) === null) return verdict.notes.addAbout(subject, describeUnseenFields);
   const [names, unseen] = [new Set<string>(), new Set<string>()];
   // The loop also visits the classes that it adds.
   const owners = new Set([...familyOf(code, message), ...code.project.descendants(message)]);
@@ -63,7 +63,8 @@ function noteFields(plan: Plan, message: string): void {
     }
   }
   verdict.notes.add(() => describeSecrets(subject, [...names]));
-  if (unseen.size > 0) verdict.notes.add(describeUnseenFields(`${[...unseen].slice(0, 5).join(', ')} in ${subject}`));
+  if (unseen.size > 0)
+    verdict.notes.addAbout(`${[...unseen].slice(0, 5).join(', ')} in ${subject}`, describeUnseenFields);
 }
 
 /** Types that cannot hide fields of their own: scalars, dates and UUIDs. */

@@ -151,7 +151,9 @@ export class ScopeEdits implements RegionEdits {
   /** Only `emitAsync` returns the promises of the listeners. */
   private emitAsync({ expression }: ts.CallExpression): void {
     this.set.replace(fileOf(expression), { start: expression.end - 'emit'.length, end: expression.end }, 'emitAsync');
-    this.verdict.notes.add(`${describe(expression)} becomes 'emitAsync', so a mock of the emitter needs that method.`);
+    this.verdict.notes.addAbout(describe(expression), (calls) =>
+      note('task', `A mock of the emitter needs 'emitAsync', which replaces ${calls}.`),
+    );
   }
 
   defer(node: ts.Node, mode: SendMode): void {

@@ -5,7 +5,7 @@
  * database reorders JSON keys, which breaks a hash or signature over the message's exact bytes.
  */
 import { findEventName, type Finding, type Publish } from '../../../../core/finding.js';
-import { listSubjects, note, type GivenNote, type Note } from '../../../../core/note.js';
+import { note, noteAbout, type GivenNote, type Note } from '../../../../core/note.js';
 import { isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, findNode, isInside, unwrap } from '../../../../editing/ast.js';
@@ -33,7 +33,7 @@ export function payloadNotes(code: Code, findings: readonly Finding[], form: For
   const withoutModel = new Set(records.flatMap(({ node, model }) => (model === null ? describe(node) : [])));
   return [
     ...new Map(warnings.map((each) => [each.text, each])).values(),
-    ...(withoutModel.size === 0 ? [] : [describeUnseenFields(listSubjects([...withoutModel]))]),
+    ...(withoutModel.size === 0 ? [] : [noteAbout([...withoutModel], describeUnseenFields)]),
     ...hashingNotes(code, findings, form),
     ...(form === 'captured' ? unkeptNotes(code, findings) : []),
   ];
