@@ -20,6 +20,7 @@ import { Verdict } from '../../engine/verdict.js';
 import { Code } from '../shared/code/code.js';
 import { findScopeDecorator, isScopeCall } from '../shared/code/scope-syntax.js';
 import { fileOf, levelsOf, rangeOf, type TraceStep } from '../shared/code/steps.js';
+import { offersForOthers } from '../shared/recovery/injected-offers.js';
 import { Tracer } from '../shared/trace/tracer.js';
 import { placeOf } from './places.js';
 
@@ -59,8 +60,11 @@ export function offersClientOfScope(
       ...(project.text(file) ?? '').matchAll(/^recoverRoute\(\s*([\w$]+),[^]*?\bclient: ['"]([^'"]+)/gm),
     ])
     .flatMap(([, route = '', client]) => (clients.includes(client) ? route : []));
+  const isBorrowed = offersForOthers(project, hunkFile);
   const hasOwnOffer = (scope: ts.Node): boolean =>
-    fileOf(scope) !== hunkFile && clients.every((client) => listOffered(scope.getSourceFile().text).includes(client));
+    !isBorrowed &&
+    fileOf(scope) !== hunkFile &&
+    clients.every((client) => listOffered(scope.getSourceFile().text).includes(client));
   return findScopes(workspace).some(
     (scope) =>
       !isUndone(scope) &&

@@ -18,6 +18,7 @@ import { indentAt, quoted, type TextStyle } from '../../../../editing/style.js';
 import type { Code } from '../code/code.js';
 import { findInSources, oncePerService } from '../code/sources.js';
 import { fileOf, levelsOf, type Level } from '../code/steps.js';
+import { isOfferedElsewhere } from './injected-offers.js';
 import { usesThis, type Recipe } from './recipe.js';
 
 /** What recovery needs of the edits of a rewrite. */
@@ -134,6 +135,7 @@ export function runsInRequest(home: Home, publish: Level): boolean {
 }
 
 export interface Offer {
+  readonly code: Code;
   readonly edits: RecoveryEdits;
   /** The client's name. */
   readonly name: string;
@@ -147,7 +149,7 @@ export interface Offer {
 export function writeOffers(offers: readonly Offer[]): void {
   const byPlace = new Map<unknown, { readonly first: Offer; readonly calls: string[] }>();
   for (const offer of offers) {
-    const { edits, name, recipe, home } = offer;
+    const { code, edits, name, recipe, home } = offer;
     const container = containerOf(home);
     const self = 'self' in home ? home.self : null;
     const call = renderCall(name, recipe, self, edits.set.open(fileOf(container)).style);
@@ -163,6 +165,7 @@ export function writeOffers(offers: readonly Offer[]): void {
         each.expression.getText() === 'recoverWith' &&
         (withoutFormatting(each.getText()) === withoutFormatting(call) || coversOffer(each.getText())),
     );
+    if (!('self' in home) && isOfferedElsewhere(code, home, call)) continue;
     if (isThere || !edits.isNew(container, call)) continue;
     const key = 'statics' in home ? home.statics.members : home;
     const place = byPlace.get(key) ?? { first: offer, calls: [] };

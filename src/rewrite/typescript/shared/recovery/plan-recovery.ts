@@ -154,7 +154,7 @@ function offerClients(
   const way = throughClient(route, offers[0].step.bus);
   if (way === null || offers.length < publishes.length) return null;
   for (const { recipe, home } of offers) {
-    offered.push({ edits, name: clientName(route), recipe, home });
+    offered.push({ code, edits, name: clientName(route), recipe, home });
     if (mayBeMadeLate(code, home))
       verdict.notes.add(
         note(
