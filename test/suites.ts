@@ -5,7 +5,7 @@ import picomatch from 'picomatch';
 export const endToEnd = [
   'test/{ecosystem,guest,oracle,release,update,wizard}/*.test.ts',
   'test/cli/{bin,encodings,first-commit,floor,gates,hostile-names,join,later-edits,linked,plan,pool-choice}.test.ts',
-  'test/cli/{all-at-once,proofs,pull-requests,rewrite-projects,symfony-code}.test.ts',
+  'test/cli/{all-at-once,proofs,pull-requests,rewrite-projects,shared-edits,symfony-code}.test.ts',
   'test/codemods/{command,explicit-flow,readable-diffs,risks,small-diffs,standalone,undo}.test.ts',
   'test/codemods/{hidden-effects,inbox-kind,owner-review,publish-side,scope}.test.ts',
   'test/database/{schema-check,shared-library,shared-runtime,status}.test.ts',

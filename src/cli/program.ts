@@ -417,7 +417,7 @@ function change(command: Command): Command {
     .option('--write', 'write the files; without it, print the patch')
     .option(
       '--all',
-      'list every change that is ready; --write makes them all, and --branch or --pr one branch for each',
+      'list every change that is ready; --write makes them all, --branch or --pr a branch for each, and --branch <name> one for all',
     )
     .option('--max <n>', 'with --all: make at most this many changes', toCount)
     .option('--service <name>', 'with --all: only this service')

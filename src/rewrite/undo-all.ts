@@ -9,6 +9,7 @@ import { isPhp } from './engine/languages.js';
 import { isLeftAs, keptStage, readRecord, undoRecords, type UndoPlan, type UndoRecord } from './engine/undo-records.js';
 import { planPhpUndo } from './php/undo/plan-undo.js';
 import { findNeededPlaces, planUndo } from './typescript/undo/plan-undo.js';
+import { planWithShared } from './undo-shared.js';
 
 interface Selection {
   /** Of a subject's records, the first of these stages is undone. */
@@ -35,9 +36,11 @@ export function prepareUndoOfAll(project: Workspace, config: Config, selection: 
     const state = withChanges(workspace, changes);
     const candidates = [...waiting].map((path) => readRecord(state, path));
     const plan = planNewest(state, candidates, (each) =>
-      isPhp(each.file)
-        ? planPhpUndo(state, config, each, { following: candidates.filter((other) => other !== each) })
-        : planUndo(state, config, each, neededPlaces),
+      planWithShared(state, each, (released) =>
+        isPhp(each.file)
+          ? planPhpUndo(released, config, each, { following: candidates.filter((other) => other !== each) })
+          : planUndo(released, config, each, neededPlaces),
+      ),
     );
     changes = chain(changes, plan.changes).filter(({ before, after }) => before !== after);
     notes.push(...(plan.notes ?? []));

@@ -23,6 +23,7 @@ import {
   isLeftAs,
   keptStage,
   outcomeStage,
+  sharedStage,
   undoRecords,
   type UndoRecord,
   type UndoPlan,
@@ -31,6 +32,7 @@ import { leftover } from './typescript/undo/undo-leftovers.js';
 import { isPhp } from './engine/languages.js';
 import { changed, type UndoVerification } from './engine/verification.js';
 import { compareUndo } from './engine/scan-comparison.js';
+import { planWithShared } from './undo-shared.js';
 
 /** How many files that import a changed file are type-checked with it. */
 const MAX_IMPORTERS = 60;
@@ -92,14 +94,15 @@ export function prepareUndo(
 ): UndoPlan {
   const record = findRecord(workspace, subject, stages);
   try {
-    return (isPhp(record.file) ? planPhpUndo : planUndo)(workspace, config, record);
+    const plan = isPhp(record.file) ? planPhpUndo : planUndo;
+    return planWithShared(workspace, record, (state) => plan(state, config, record));
   } catch (error) {
     if (!(error instanceof ToolError) || error.code !== 'changed-since' || error.file === undefined) throw error;
     const now = workspace.read(error.file) ?? '';
     const last = undoRecords(workspace).find(
       (other) =>
         other.path !== record.path &&
-        other.stage !== keptStage &&
+        hasSubject(other) &&
         other.files.some((each) => each.file === error.file && isLeftAs(each, now)),
     );
     if (last === undefined) throw error;
@@ -109,6 +112,10 @@ export function prepareUndo(
       file: error.file,
     });
   }
+}
+
+function hasSubject({ stage }: UndoRecord): boolean {
+  return stage !== keptStage && stage !== sharedStage;
 }
 
 function undoCommand(workspace: Workspace, { name: short, file, stage, id }: UndoRecord): string {
@@ -148,8 +155,7 @@ function findOverlappingRewrites(workspace: Workspace, { changes }: UndoPlan): r
   const files = new Set(changes.map(({ file }) => file));
   const gone = new Set(changes.filter(({ after }) => after === null).map(({ file }) => file));
   return undoRecords(workspace).filter(
-    (record) =>
-      !gone.has(record.path) && record.stage !== keptStage && record.files.some(({ file }) => files.has(file)),
+    (record) => !gone.has(record.path) && hasSubject(record) && record.files.some(({ file }) => files.has(file)),
   );
 }
 

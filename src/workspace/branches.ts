@@ -101,7 +101,7 @@ export async function openBranches(cwd: string): Promise<readonly OpenBranch[]> 
     for (const line of (await git(cwd, ['for-each-ref', ...flags, folder])).split('\n')) {
       const [, ref = '', subject = ''] = /^(\S+) (.*)$/.exec(line) ?? [];
       const name = ref.slice(folder.length);
-      const isOurs = name.startsWith(branchPrefix) || /^(?:outbox|inbox): /.test(subject);
+      const isOurs = name.startsWith(branchPrefix) || /^(?:(?:out|in)box|fix\((?:out|in)box\)): /.test(subject);
       if (isOurs && name !== 'HEAD' && !found.has(name) && !(await isMainBranch(cwd, name)))
         found.set(name, { name, ref, subject });
     }

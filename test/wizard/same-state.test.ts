@@ -92,8 +92,8 @@ test('--all analyses the branch with the table once for all handlers', async () 
   git('switch', 'main');
   pretendSlowTerminal();
   const { stderr } = await outboxify(['rewrite', '--all', '--branch', '--max', '2'], { cwd, env });
-  expect(stderr).toMatch(/\(2 of \d\): Parsing files/);
-  expect(workIn(stderr)).toMatchObject({ analyses: 2, verifications: 2 });
+  expect(git('branch').match(/outboxify\/dual-publish/g)).toHaveLength(2);
+  expect(workIn(stderr)).toMatchObject({ analyses: 2, verifications: 1 });
 });
 
 test.each([

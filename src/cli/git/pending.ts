@@ -1,3 +1,4 @@
+import { sharedStage } from '../../rewrite/engine/undo-records.js';
 import { openBranches, type OpenBranch } from '../../workspace/branches.js';
 import { fileAt, git, isRepository } from '../../workspace/git.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
@@ -30,6 +31,13 @@ export async function findPendingBranches(cwd: string): Promise<readonly Pending
     pending.push({ ...branch, rewrites: rewrites.filter((each) => each !== null) });
   }
   return pending;
+}
+
+/** Returns the topmost branch that has only the shared edits of `--all`. */
+export function findPreparingBranch(open: readonly PendingBranch[]): PendingBranch | undefined {
+  return open
+    .filter(({ rewrites }) => rewrites.length > 0 && rewrites.every(({ stage }) => stage === sharedStage))
+    .sort((a, b) => b.rewrites.length - a.rewrites.length)[0];
 }
 
 async function addedRecords(cwd: string, range: string): Promise<readonly string[]> {

@@ -1,5 +1,4 @@
 import { note, type Note } from '../../core/note.js';
-import { weakestOf } from '../../core/protection.js';
 import { keepingAnalyses } from '../../analysis/recent.js';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
@@ -7,14 +6,14 @@ import type { Analysis } from '../../analysis/analysis.js';
 import { takeStyleWarnings } from '../../workspace/style-warnings.js';
 import { recordSupportFiles } from '../../generate/update/support-files.js';
 import { recordUndo } from '../../rewrite/engine/undo-records.js';
+import { recordSharedEdits } from '../../rewrite/undo-shared.js';
 import { chainAll } from '../../workspace/changes.js';
 import { diskSink, dryRunSink } from '../../workspace/sink.js';
 import { withExemptions } from '../exemptions.js';
-import { isPushed, rememberCheckout } from '../../workspace/branches.js';
+import { isPushed } from '../../workspace/branches.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
 import { wantsCommit } from '../git/flags.js';
-import { thenGoBack } from '../git/rejected-commit.js';
 import { assertCanSave } from '../git/save.js';
 import type { ChangeOptions } from '../options.js';
 import { serviceNamed } from '../service.js';
@@ -23,9 +22,12 @@ import { describeUnusedByAll, keepAnswers } from './answers.js';
 import { listNotes, refusalOf } from './draft.js';
 import { printFiles } from './files.js';
 import type { Job } from './job.js';
-import { prepareSeries, type JobResult } from './series.js';
-import { branchInFlight, branchOff, checkForInterrupt, tableBranches, withInterrupt } from './stack.js';
-import { findPendingBranches, type PendingBranch } from '../git/pending.js';
+import { makeBranches, makeOneBranch } from './branches.js';
+import { prepareShared, withoutPreparation } from './preparation.js';
+import { compareWithFirstPlan, countRows, listWaiting, type Run } from './run.js';
+import { planJobs, prepareSeries, type JobResult } from './series.js';
+import { branchInFlight, checkForInterrupt, tableBranches, withInterrupt } from './stack.js';
+import { findPendingBranches } from '../git/pending.js';
 
 /** Throws unless the command names one handler or subscriber, or has `--all` and only flags that fit it. */
 export function assertSelection(options: ChangeOptions, name: string | undefined, flagsForOne: object): void {
@@ -36,8 +38,6 @@ export function assertSelection(options: ChangeOptions, name: string | undefined
     throw conflict("'--max' and '--service' work only with '--all'.", "Add '--all', or leave them out.");
   }
   if (name !== undefined) throw conflict(`'--all' cannot be combined with the name '${name}'.`, 'Give one of the two.');
-  if (typeof options.branch === 'string' && options.undo !== true)
-    throw conflict("'--all' makes several branches and names them itself.", "Use '--branch' without a name.");
   if (options.undo === true && options.max !== undefined)
     throw conflict("'--max' cannot be combined with '--undo'.", 'Leave it out, or undo one name at a time.');
   const [flag] = Object.entries(flagsForOne).find(([, value]) => value !== undefined) ?? [];
@@ -45,10 +45,10 @@ export function assertSelection(options: ChangeOptions, name: string | undefined
     throw conflict(`'--${flag}' cannot be combined with '--all'.`, 'Run the command for one name at a time.');
 }
 
-/** `--all`: one branch for each job, in their order, or all changes at once, written or as a preview. Ends on the branch where it started. */
+/** `--all`: a commit for each job, or all changes at once, written or as a preview. */
 export async function runAll(
   context: CommandContext,
-  options: ChangeOptions,
+  options: ChangeOptions & { readonly integrationEvent?: boolean },
   findJobs: (service: string | null) => Promise<{ readonly analysis: Analysis; readonly jobs: readonly Job[] }>,
 ): Promise<ExitCode> {
   const { cwd, workspace, config } = context;
@@ -68,10 +68,18 @@ export async function runAll(
     });
     printRows(context.out, options, { rows: listed, left: jobs.length - rows.size });
   };
-  const run = wantsCommit(options) ? makeBranches : changeTogether;
+  for (const job of jobs) {
+    const row = await findRowInFlight({ context, open }, job);
+    if (row !== null) rows.set(job, row);
+  }
+  const commit = typeof options.branch === 'string' ? makeOneBranch : makeBranches;
+  const run = wantsCommit(options) ? commit : changeTogether;
+  const mayShare = options.integrationEvent !== true;
   try {
     await keepingAnalyses(() =>
-      withInterrupt((signal) => run({ context, analysis: found.analysis, options, jobs, open, rows, signal })),
+      withInterrupt((signal) =>
+        run({ context, analysis: found.analysis, options, jobs, open, mayShare, rows, signal }),
+      ),
     );
   } catch (error) {
     // In JSON the error is the one document.
@@ -83,72 +91,41 @@ export async function runAll(
   return rows.size > 0 && countRows(rows, 'asks', 'refused') === rows.size ? exitCode.findings : exitCode.ok;
 }
 
-interface Run {
-  readonly context: CommandContext;
-  readonly analysis: Analysis;
-  readonly options: ChangeOptions;
-  readonly jobs: readonly Job[];
-  readonly open: readonly PendingBranch[];
-  /** Filled as the run goes on, so that an error leaves a record of what was done. */
-  readonly rows: Map<Job, Row>;
-  readonly signal: AbortSignal;
-}
-
-function countRows(rows: Run['rows'], ...statuses: readonly Row['status'][]): number {
-  return [...rows.values()].filter(({ status }) => statuses.includes(status)).length;
-}
-
-async function findRowInFlight({ context, open }: Run, job: Job): Promise<Row | null> {
+async function findRowInFlight({ context, open }: Pick<Run, 'context' | 'open'>, job: Job): Promise<Row | null> {
   const inFlight = branchInFlight(open, job);
   if (inFlight === undefined) return null;
   const notes = (await isPushed(context.cwd, inFlight.name)) ? {} : { notes: [note('saved', 'not pushed')] };
   return { name: job.name, status: 'in-flight', branch: inFlight.name, ...notes };
 }
 
-/** Each branch can be deployed without the others, so each is verified alone. */
-async function makeBranches(run: Run): Promise<void> {
-  const { context, options, jobs, rows, signal } = run;
-  // The analysis holds for every job because each starts from the same files.
-  const goBack = await rememberCheckout(context.cwd);
-  const branch = async (job: Job): Promise<Row> =>
-    toRow(job.name, await thenGoBack(() => branchOff(context, { ...options, branch: true }, job, signal), goBack));
-  for (const job of jobs) {
-    if (countRows(rows, 'made', 'stacked') === options.max) return;
-    rows.set(job, (await findRowInFlight(run, job)) ?? (await branch(job)));
-    await checkForInterrupt(signal);
-  }
-}
-
 async function changeTogether(run: Run): Promise<void> {
-  const { context, analysis, options, rows, signal } = run;
-  for (const job of run.jobs) {
-    const row = await findRowInFlight(run, job);
-    if (row !== null) rows.set(job, row);
-  }
-  const jobs = run.jobs.filter((job) => !rows.has(job));
-  const results = await prepareSeries({ start: { context, analysis }, jobs, max: options.max ?? Infinity, signal });
+  const { context, options, rows, signal } = run;
+  const first = await planJobs(run, listWaiting(run), signal, { isStart: true });
+  const shares = run.mayShare && options.write === true && options.max === undefined;
+  const preparation = shares
+    ? await prepareShared(first, { signal, isOnlyForOffers: true })
+    : withoutPreparation(first);
+  const results = await prepareSeries({ ...preparation, max: options.max ?? Infinity, signal });
   const warnings = takeStyleWarnings();
   const made = results.filter(({ prepared }) => prepared.reasons.length === 0);
-  const edits = chainAll(made.map(({ prepared }) => prepared.changes));
-  const answers = Object.fromEntries(made.flatMap(({ prepared }) => Object.entries(prepared.answers ?? {})));
+  const shared = made.length > 0 ? preparation : withoutPreparation(first);
+  const steps = [shared, ...made.map(({ prepared }) => prepared)];
+  const edits = chainAll(steps.map((step) => step.changes));
+  const answers = Object.fromEntries(steps.flatMap((step) => Object.entries(step.answers ?? {})));
   const changes = await withExemptions(context, [
     ...edits,
     ...keepAnswers(context, answers, { isOnBranch: false }),
     ...recordSupportFiles(context, edits),
+    ...recordSharedEdits(context.workspace, shared.changes),
     ...made.map(({ about, prepared }) => recordUndo(context.workspace, about, prepared.changes)),
   ]);
   await checkForInterrupt(signal);
   const outcome = (options.write === true ? diskSink : dryRunSink)(context.cwd).apply(changes);
   if (outcome.outcome === 'written' && options.format !== 'json') printFiles(context, outcome);
-  for (const result of results)
-    rows.set(result.job, { ...describeResult(run, result, warnings), ...compareWithFirstPlan(result) });
-}
-
-function compareWithFirstPlan({ prepared, firstPlan: { reasons, protection } }: JobResult): Pick<Row, 'alone'> {
-  // The first plan was not verified, so it might have failed too.
-  if (reasons.length > 0 || prepared.failedVerification === true) return {};
-  const isWorse = prepared.reasons.length > 0 || weakestOf([prepared.protection, protection]) !== protection;
-  return isWorse ? { alone: { status: 'ready', protection } } : {};
+  for (const result of results) {
+    const row = describeResult(run, result, [...(shared.notes.get(result.job) ?? []), ...warnings]);
+    rows.set(result.job, { ...row, ...compareWithFirstPlan(first, result) });
+  }
 }
 
 function describeResult(

@@ -7,6 +7,7 @@ import { shellWord } from '../../core/invocation.js';
 import { refused } from '../../core/outcome.js';
 import { prepareUndo, verifyUndo } from '../../rewrite/undo.js';
 import { prepareUndoOfAll } from '../../rewrite/undo-all.js';
+import { hideSharedEdits } from '../../rewrite/undo-shared.js';
 import type { UndoPlan } from '../../rewrite/engine/undo-records.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { serviceNamed } from '../service.js';
@@ -67,11 +68,15 @@ export async function undoChange(
   stages: readonly string[],
 ): Promise<ExitCode> {
   context.out.progress('Preparing and checking the undo…');
+  const pending = (await findPendingBranches(context.cwd)).flatMap(({ rewrites }) => rewrites);
+  // An unmerged handler would still merge without the shared edits, and then store nothing.
+  const isAwaited = pending.some(({ stage }) => stage === 'dual-publish');
+  const workspace = isAwaited ? hideSharedEdits(context.workspace) : context.workspace;
   const [plan, verification] = await keepingAnalyses(() => {
     const prepared =
       wanted === undefined
-        ? prepareAll(context, options, stages)
-        : prepareUndo(context.workspace, context.config, wanted, stages);
+        ? prepareAll({ ...context, workspace }, options, stages)
+        : prepareUndo(workspace, context.config, wanted, stages);
     return [prepared, verifyUndo(context.workspace, context.config, prepared)] as const;
   });
   const { record, further = [] } = plan;

@@ -23,19 +23,53 @@ import { checkForInterrupt } from './stack.js';
 
 export interface JobResult {
   readonly job: Job;
+  /** The job in the state that it was planned for; null if the scan does not find it there. */
+  readonly current: Job | null;
   readonly about: UndoSubject;
   /** Its changes are on top of those of the results before it. */
   readonly prepared: Prepared;
-  /** Its plan for the files on disk, whose line numbers a preview has to name. */
+  /** Its plan for the start of the series, whose line numbers a preview has to name. */
   readonly firstPlan: Prepared;
 }
 
-interface Request {
-  readonly start: Analysed;
-  readonly jobs: readonly Job[];
+/** Jobs that are each planned alone for one state of the project, and not verified. */
+export interface Planning {
+  readonly state: Analysed;
+  readonly plans: readonly JobResult[];
+}
+
+interface Request extends Planning {
   /** The most changes to make. */
   readonly max: number;
   readonly signal: AbortSignal;
+}
+
+/** `isStart`: the jobs were made for this state. */
+export async function planJobs(
+  state: Analysed,
+  jobs: readonly Job[],
+  signal: AbortSignal,
+  { isStart = false } = {},
+): Promise<Planning> {
+  const plans: JobResult[] = [];
+  for (const job of jobs) {
+    await checkForInterrupt(signal);
+    plans.push(await planJob(state, job, isStart ? job : job.again(state), true));
+  }
+  return { state, plans };
+}
+
+async function planJob(
+  { context }: Analysed,
+  job: Job,
+  current: Job | null,
+  defersVerification: boolean,
+): Promise<JobResult> {
+  const prepared =
+    current === null
+      ? refusedBy([NOT_FOUND])
+      : await prepareJob(context, { ...current, position: job.position }, defersVerification);
+  return { job, current, about: (current ?? job).about, prepared, firstPlan: prepared };
 }
 
 /** Returns the results in the order of their changes. `alone` are the jobs to keep out of any batch. */
@@ -44,10 +78,10 @@ export async function prepareSeries(request: Request, alone: readonly Job[] = []
   await series.run();
   const { results } = series;
   if (results.every(({ prepared }) => prepared.unverified === undefined)) return results;
-  const input = toInput(request.start);
+  const input = toInput(request.state);
   const { workspace, config, onProgress } = input;
   const plain = results.map(({ prepared }) => prepared.changes);
-  request.start.context.out.progress('Linting the changes…');
+  request.state.context.out.progress('Linting the changes…');
   let changes = await lintSeries(workspace, plain);
   let types = checkSeriesTypes(input, changes);
   if (changes !== plain) {
@@ -61,7 +95,10 @@ export async function prepareSeries(request: Request, alone: readonly Job[] = []
   }
   if (types.failing.size > 0) {
     const suspects = results.filter(({ prepared }) => prepared.changes.some(({ file }) => types.failing.has(file)));
-    return prepareSeries(request, alone.length > 0 ? request.jobs : suspects.map(({ job }) => job));
+    return prepareSeries(
+      request,
+      (alone.length > 0 ? request.plans : suspects).map(({ job }) => job),
+    );
   }
   return results.map(({ prepared, ...result }, at) => {
     const isChecked = prepared.changes.some(({ file }) => file === result.about.file && types.checked.has(file));
@@ -70,7 +107,7 @@ export async function prepareSeries(request: Request, alone: readonly Job[] = []
   });
 }
 
-function toInput({ context, analysis }: Analysed): RewriteInput {
+export function toInput({ context, analysis }: Analysed): RewriteInput {
   const { workspace, config } = context;
   return { workspace, config, analysis, onProgress: progressPrinter(context, 'Verifying: ') };
 }
@@ -82,14 +119,13 @@ class Series {
   /** The project with the changes of `results`. */
   state: Analysed;
   private readonly waiting: Set<Job>;
-  private readonly firstPlans = new Map<Job, Prepared>();
 
   constructor(
     private readonly request: Request,
     private readonly alone: Set<Job>,
   ) {
-    this.state = request.start;
-    this.waiting = new Set(request.jobs);
+    this.state = request.state;
+    this.waiting = new Set(request.plans.map(({ job }) => job));
   }
 
   async run(): Promise<void> {
@@ -147,14 +183,10 @@ class Series {
 
   private async prepare(job: Job, defersVerification: boolean): Promise<JobResult> {
     await checkForInterrupt(this.request.signal);
-    const current = this.state === this.request.start ? job : job.again(this.state);
-    const prepared =
-      current === null
-        ? refusedBy([NOT_FOUND])
-        : await prepareJob(this.state.context, { ...current, position: job.position }, defersVerification);
-    const firstPlan = this.firstPlans.get(job) ?? prepared;
-    this.firstPlans.set(job, firstPlan);
-    return { job, about: (current ?? job).about, prepared, firstPlan };
+    const first = this.request.plans.find((each) => each.job === job);
+    if (first !== undefined && defersVerification && this.state === this.request.state) return first;
+    const result = await planJob(this.state, job, (first?.current ?? job).again(this.state), defersVerification);
+    return { ...result, firstPlan: (first ?? result).prepared };
   }
 
   private add(result: JobResult): void {

@@ -21,7 +21,7 @@ import type { Job } from './job.js';
 import { BEFORE_MERGE_TITLE } from './sections.js';
 import { shareDeclaration } from '../../editing/shared-declarations.js';
 import { undoPath } from '../../rewrite/engine/undo-records.js';
-import { findPendingBranches, type PendingBranch } from '../git/pending.js';
+import { findPendingBranches, findPreparingBranch, type PendingBranch } from '../git/pending.js';
 
 export interface Delivered extends Saved {
   /** The branch that the new one is built on, if that is not where the command started. */
@@ -83,7 +83,7 @@ export async function branchOff(
   const dependencies = await dependenciesOf(cwd, job, draft);
   if (signal.aborted) throw new CancelledError();
   const [first] = dependencies;
-  if (first === undefined) return saveDraft(cwd, options, await withStart(cwd, draft));
+  if (first === undefined) return saveDraft(cwd, options, await withBase(cwd, draft));
   await assertCanSave(
     cwd,
     options,
@@ -129,7 +129,7 @@ async function stackOn(dependency: Dependency, stacking: Stacking): Promise<Deli
   const why = (quote: Quote): string =>
     dependency.files.length === 0
       ? 'it adds the table'
-      : `both change ${dependency.sharesDeclaration === true ? 'the uses of one import or member' : 'the same lines'} of ${dependency.files.map(quote).join(', ')}`;
+      : `both change ${dependency.sharesDeclaration === true ? 'the uses of one import or member' : 'parts'} of ${dependency.files.map(quote).join(', ')}`;
   const said = (quote: Quote): string => `Stacked on ${quote(name)}, because ${why(quote)}. Merge that branch first.`;
   const final = withConflicts(options, withMergeNote(draft, said), others);
   return { ...(await saveDraft(cwd, { ...options, stackedOn: name }, final)), stackedOn: name };
@@ -141,6 +141,10 @@ async function dependenciesOf(cwd: string, job: Job, { refusal, changes }: Draft
   const own = branchInFlight(all, job);
   const open = all.filter((branch) => branch !== own);
   if (refusal !== null) return tableBranches(open, job, refusal).map((branch) => ({ branch, files: [] }));
+  const preparing = job.about.stage === 'dual-publish' ? findPreparingBranch(open) : undefined;
+  // Even equal edits, which git would merge, must not be in two undo records.
+  const shared = preparing === undefined ? [] : await listCommonFiles(cwd, preparing.ref, changes);
+  if (preparing !== undefined && shared.length > 0) return [{ branch: preparing, files: shared }];
   const found: Dependency[] = [];
   for (const branch of open) {
     const conflicts = await conflictsWith(cwd, branch.ref, changes);
@@ -152,6 +156,13 @@ async function dependenciesOf(cwd: string, job: Job, { refusal, changes }: Draft
     found.splice(isOnTop ? 0 : found.length, 0, { branch, files, sharesDeclaration });
   }
   return found;
+}
+
+async function listCommonFiles(cwd: string, ref: string, changes: Draft['changes']): Promise<readonly string[]> {
+  const listed = await git(cwd, ['diff', '--name-only', '--relative', '-z', `HEAD...${ref}`]).catch(() => '');
+  const common = changes.filter(({ file }) => listed.split('\0').includes(file));
+  const edited = common.filter(({ before }) => before !== null);
+  return (edited.length > 0 ? edited : common).map(({ file }) => file);
 }
 
 async function filesWithSharedDeclaration(
@@ -202,7 +213,9 @@ function withConflicts(options: ChangeOptions, draft: Draft, conflicts: readonly
 }
 
 /** Says so if the new branch starts from another branch of outboxify. */
-async function withStart(cwd: string, draft: Draft): Promise<Draft> {
+export async function withBase(cwd: string, draft: Draft, stackedOn?: string): Promise<Draft> {
+  if (stackedOn !== undefined)
+    return withMergeNote(draft, (quote) => `Stacked on ${quote(stackedOn)}, so merge that first.`);
   const start = await currentBranch(cwd);
   if (start?.startsWith(branchPrefix) !== true) return draft;
   return withMergeNote(draft, (quote) => `Built on ${quote(start)}, which was checked out. Merge that branch first.`);

@@ -56,7 +56,7 @@ export async function takeBatch(
 }
 
 /** An import with the names of several rewrites may be too long. Their other lines stay, or their undo records would not fit. */
-async function formatImports(workspace: RewriteInput['workspace'], change: Change): Promise<Change> {
+export async function formatImports(workspace: RewriteInput['workspace'], change: Change): Promise<Change> {
   const { file, after } = change;
   if (after === null || !isSource(file)) return change;
   const [formatted] = await formatChanges(workspace, [change], (each) => breakLongLines(workspace, each));

@@ -14,11 +14,17 @@ export interface Footprint {
 
 export function findFootprint(analysis: Analysis, rewrite: UnverifiedRewrite): Footprint {
   const { subject, changes } = rewrite;
+  // These paths also lead through hooks and listeners, which no call names.
+  const onPaths = listPaths(rewrite).map((place) => (analysis.functionAt(place.span) ?? place).span);
+  const functions = listReached(analysis, [subject.span, ...onPaths]);
+  return { rewrite, functions, hunks: changes.flatMap((change) => listHunks(change)) };
+}
+
+/** Returns some code, and every function that it may run. */
+export function listReached(analysis: Analysis, starts: readonly Span[]): readonly Span[] {
   const functions = new Map<string, Span>();
   const add = ({ span }: { readonly span: Span }): unknown => functions.set(`${span.file}:${span.start}`, span);
-  add(subject);
-  // These paths also lead through hooks and listeners, which no call names.
-  for (const place of listPaths(rewrite)) add(analysis.functionAt(place.span) ?? place);
+  for (const span of starts) add({ span });
   for (const span of functions.values())
     for (const { callee, deliveries = [] } of analysis.callsIn(span)) {
       const targets = callee.kind === 'project' ? callee.functions : [];
@@ -26,7 +32,7 @@ export function findFootprint(analysis: Analysis, rewrite: UnverifiedRewrite): F
       targets.filter((each) => targets.length === 1 || !isInlineCallback(analysis, each.span)).forEach(add);
       for (const { listeners } of deliveries) listeners.forEach(add);
     }
-  return { rewrite, functions: [...functions.values()], hunks: changes.flatMap((change) => listHunks(change)) };
+  return [...functions.values()];
 }
 
 /** Returns a handler's writes and publishes, with the calls that lead to them. */
@@ -73,6 +79,6 @@ function listPrunedFiles({ rewrite: { promised } }: Footprint): readonly string[
   return promised.findings.flatMap(({ publish }) => [publish, ...publish.path]).map(({ file }) => file);
 }
 
-function overlaps(one: Span, other: Span): boolean {
+export function overlaps(one: Span, other: Span): boolean {
   return one.file === other.file && one.start < other.end && other.start < one.end;
 }

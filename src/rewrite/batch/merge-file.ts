@@ -12,7 +12,7 @@ import { applyHunks, findHunks, toBody, type Body, type Hunk } from '../engine/h
 import { isPhp } from '../engine/languages.js';
 import { parseFile } from '../php/shared/source/project.js';
 import { bodyOf as readPhpBody } from '../php/undo/file-undo.js';
-import { importLines } from '../typescript/undo/imports.js';
+import { importLines, undoImports } from '../typescript/undo/imports.js';
 import { ownersOfLines } from '../typescript/undo/places.js';
 import { mergePhpImports, mergeScriptImports } from './merge-imports.js';
 
@@ -35,6 +35,14 @@ export const listHunks = oncePerObject(({ file, before, after }: Change): readon
     span: { file, start: toOffset(hunk.start), end: toOffset(hunk.start + hunk.from.length) },
   }));
 });
+
+/** Returns the change of a script with only some of its hunks, and the imports that those need. */
+export function keepHunks(change: Change, hunks: readonly FileHunk[]): Change {
+  const { file, before, after } = change;
+  if (before === null || after === null || hunks.length === listHunks(change).length) return change;
+  const code = mergeScriptImports(file, applyHunks(readBody(file, before), hunks), after);
+  return { file, before, after: undoImports({ file, before, after }, code, false) };
+}
 
 /** Returns one change that does what all of these do, or null if they conflict. */
 export function mergeFile(change: Change, earlier: readonly Change[]): Change | null {

@@ -60,6 +60,9 @@ export interface UndoRecord extends UndoSubject {
 /** The `stage` of a record that lists what an undo had to leave in place, because other rewrites use it. */
 export const keptStage = 'kept';
 
+/** The `stage` of a record for the edits that `--all` makes ahead of several handlers. */
+export const sharedStage = 'shared';
+
 /** The `stage` of a record for the update of an old scope, in which a failed send both threw and was recovered. */
 export const outcomeStage = 'one-outcome';
 

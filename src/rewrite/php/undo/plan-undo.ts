@@ -61,6 +61,13 @@ export function planPhpUndo(
   if (service != null && !following.some(({ file }) => isPhp(file) && serviceOf(services, file) === service))
     for (const file of [...unusedRoutes(current(), config, service), ...unusedDoubles(current(), service)])
       unused.add(file);
+  // The shared edits of `--all` may have routes in further services.
+  const created = [...open.values()].flat().filter(({ before }) => before === null);
+  const further = services.filter(
+    (each) => each !== service && created.some(({ file }) => serviceOf(services, file) === each),
+  );
+  for (const each of following.some(({ file }) => isPhp(file)) ? [] : further)
+    for (const file of [...unusedRoutes(current(), config, each), ...unusedDoubles(current(), each)]) unused.add(file);
   // Deletes the files that a rewrite created (`before` is null) and nothing uses, and records what is left.
   for (const [each, files] of open) {
     const rest = files.filter((made) => {
