@@ -48,7 +48,7 @@ async function withSaving({ git }: Session, args: readonly string[], saving: Sav
   if (saving === 'write') return args;
   const isDirty = ((await git?.uncommittedFiles()) ?? []).length > 0;
   // On a feature branch, '--pr' alone would commit there.
-  const flags = saving === 'pr' ? ['--branch', '--pr'] : [`--${saving}`];
+  const flags = (saving === 'pr' ? ['--branch', '--pr'] : [`--${saving}`]).filter((flag) => !args.includes(flag));
   return [...args.filter((each) => each !== '--write'), ...flags, ...(isDirty ? ['--allow-dirty'] : [])];
 }
 

@@ -171,11 +171,25 @@ function alwaysOffered(session: Session, view: ProjectView): readonly Action[] {
     about: 'One line for each handler, and one question for each publisher. Changes nothing.',
     run: () => runShown(session, ['rewrite', '--all', '--to', 'dual-publish']),
   };
+  const handlers = view.steps.find(({ id }) => id === 'dual-publish')?.targets.length ?? 0;
+  const whole = {
+    value: 'whole',
+    label: 'Rewrite all handlers on one branch',
+    about: 'A commit for each handler that is ready, for one pull request. Lists those that need an answer.',
+    run: () => rewriteWhole(session, handlers),
+  };
   return [
-    ...(view.steps.some(({ id, targets }) => id === 'dual-publish' && targets.length > 1) ? [overview] : []),
+    ...(handlers > 1 ? [overview] : []),
+    ...(handlers > 1 && session.git !== null ? [whole] : []),
     { value: 'scan', label: 'Show all findings', about: 'Changes nothing.', run: () => runShown(session, ['scan']) },
     { value: 'plan', label, about: 'An overview and a checklist for the team.', run: plan },
   ];
+}
+
+async function rewriteWhole(session: Session, handlers: number): Promise<void> {
+  const saving = await chooseSaving(session, { message: 'Rewrite all that are ready?', offered: ['pr', 'branch'] });
+  const args = ['rewrite', '--all', '--branch', `outboxify/dual-publish-${handlers}-handlers`];
+  if (saving !== null) await runAndSave(session, { title: 'All handlers that are ready', args, saving });
 }
 
 /** Runs a step that is no rewrite: recovery, the cut-over, the relay, or a look at its figures. */

@@ -25,6 +25,14 @@ test('several handlers can be previewed together, which writes nothing', async (
   expect(run.mock.calls).toEqual([[['rewrite', '--all', '--to', 'dual-publish']]]);
 });
 
+test('all handlers can go into one pull request', async () => {
+  const targets = ['lend', 'renew'].map((name) => ({ name, label: name, args: [name] }));
+  const view = { ...emptyView, steps: [{ id: 'dual-publish', targets }] };
+  const run = vi.fn();
+  await runSession({ ...sessionAnswering('whole', 'pr', 'finish'), flags: [], read: () => view, run } as never);
+  expect(run.mock.calls).toEqual([[['rewrite', '--all', '--branch', 'outboxify/dual-publish-2-handlers', '--pr']]]);
+});
+
 test('the last way of saving is preselected, and at first no push', async () => {
   const session = sessionAnswering('commit', 'skip', 'pr', 'skip');
   for (let round = 0; round < 4; round++)
