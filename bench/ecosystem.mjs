@@ -39,7 +39,9 @@ if (options.update) updateCounts();
 function openBuild(folder) {
   const hash = createHash('sha1');
   const own = globSync(['bin/*', 'dist/**/*.js', 'templates/**', 'packages/*/src/**'], { cwd: folder, absolute: true });
-  const rules = ['judge.mjs', 'trial.mjs'].map((name) => path.join(import.meta.dirname, 'ecosystem', name));
+  const rules = ['branches.mjs', 'judge.mjs', 'trial.mjs'].map((name) =>
+    path.join(import.meta.dirname, 'ecosystem', name),
+  );
   for (const file of [...own.sort(), ...rules]) hash.update(readFileSync(file));
   return { folder: path.resolve(folder), results: path.resolve(options.results, hash.digest('hex').slice(0, 12)) };
 }

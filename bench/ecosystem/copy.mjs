@@ -6,7 +6,7 @@ import path from 'node:path';
 
 /** A fault after which the trial of a service cannot go on. */
 export class FatalFault extends Error {
-  /** @param {'crash' | 'time-limit'} kind @param {string} message */
+  /** @param {'crash' | 'time-limit' | 'merge'} kind @param {string} message */
   constructor(kind, message) {
     super(message);
     this.kind = kind;
@@ -26,9 +26,14 @@ export class Copy {
     // With its packages, outboxify would run the service's linter and formatter.
     const filter = (file) => !['.git', 'node_modules'].includes(path.basename(file));
     cpSync(checkout, this.root, { recursive: true, verbatimSymlinks: true, filter });
+    this.env = {
+      PATH: process.env.PATH,
+      XDG_CACHE_HOME: path.join(this.temporary, '.cache'),
+      GIT_CONFIG_NOSYSTEM: '1',
+    };
     this.worker = fork(new URL('worker.mjs', import.meta.url), [path.join(build, 'bin/outboxify.js')], {
       cwd: this.root,
-      env: { PATH: process.env.PATH, XDG_CACHE_HOME: path.join(this.temporary, '.cache') },
+      env: this.env,
       execArgv: [],
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     });
@@ -70,7 +75,8 @@ export class Copy {
   readFiles() {
     const files = readdirSync(this.root, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
-      .map((entry) => path.join(entry.parentPath, entry.name));
+      .map((entry) => path.join(entry.parentPath, entry.name))
+      .filter((file) => !file.startsWith(path.join(this.root, '.git', path.sep)));
     return new Map(files.map((file) => [path.relative(this.root, file), readFileSync(file)]));
   }
 

@@ -1,7 +1,7 @@
 // Compares what outboxify has said with what it then did. None of it needs a label.
 import { createTwoFilesPatch } from 'diff';
 
-/** @typedef {{ kind: 'crash' | 'time-limit' | 'preview' | 'advice' | 'check' | 'undo', text: string }} Fault */
+/** @typedef {{ kind: 'crash' | 'time-limit' | 'preview' | 'advice' | 'merge' | 'check' | 'undo', text: string }} Fault */
 
 const WEAKEST_FIRST = ['gap', 'conditional', 'last-write', 'all-writes'];
 
@@ -69,7 +69,8 @@ export function diffFiles(before, after) {
 export function judgeUndo(before, after) {
   const withoutAnswers = (files) => {
     const config = { ...JSON.parse(files.get('outboxify.json')), answers: undefined };
-    return new Map(files).set('outboxify.json', Buffer.from(JSON.stringify(config, null, 2)));
+    const others = [...files].filter(([file]) => !file.startsWith('.outboxify/answers/'));
+    return new Map(others).set('outboxify.json', Buffer.from(JSON.stringify(config, null, 2)));
   };
   return Object.entries(diffFiles(withoutAnswers(before), withoutAnswers(after))).map(([file, patch]) => ({
     kind: 'undo',

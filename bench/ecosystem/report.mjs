@@ -15,6 +15,7 @@ const COLUMNS = {
   Conditional: countHandlers(({ protection }) => protection === 'conditional'),
   Gap: countHandlers(({ protection }) => protection === 'gap'),
   'Better alone': countHandlers(({ alone }) => alone !== undefined),
+  Independent: countHandlers(({ commit }) => commit?.isIndependent),
   Subscribers: ({ inboxes }) => inboxes.length,
   Inboxes: ({ inboxes }) => inboxes.filter((row) => isMade(row) && !row.isOnlyMarked).length,
 };
@@ -30,8 +31,25 @@ export function renderCounts(tried) {
     return [...group.map((each) => toLine([each.service.repository, ...sum([each])])), toLine(total)];
   });
   const names = Object.keys(COLUMNS);
-  return [toLine(['Service', ...names]), `|---|${'--:|'.repeat(names.length)}\n`, ...lines].join('');
+  return [toLine(['Service', ...names]), `|---|${'--:|'.repeat(names.length)}\n`, ...lines, renderCommits(tried)].join(
+    '',
+  );
 }
+
+function renderCommits(tried) {
+  const commits = tried.flatMap(({ trial }) => trial.handlers.flatMap(({ commit }) => commit ?? []));
+  if (commits.length === 0) return '';
+  const independent = commits.filter(({ isIndependent }) => isIndependent).length;
+  const ofNest = commits.filter(({ isNestMethod }) => isNestMethod);
+  return `
+- Independent branches: ${independent} of ${commits.length} (${Math.floor((100 * independent) / commits.length)}%)
+- Median words of a handler's commit message: ${findMedian(commits.map(({ words }) => words))}
+- Median changed lines of a Nest method's commit: ${findMedian(ofNest.map(({ lines }) => lines))} (of ${ofNest.length})
+`;
+}
+
+/** Of two in the middle, returns the higher. */
+const findMedian = (numbers) => numbers.toSorted((a, b) => a - b)[numbers.length >> 1] ?? 'none';
 
 /** @type {(trial: Trial) => number} */
 export const sumCpu = ({ timings }) => timings.reduce((total, { cpu }) => total + cpu, 0);

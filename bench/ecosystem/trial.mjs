@@ -1,6 +1,7 @@
 // Takes one service through scan, set-up, rewrites, inboxes, check and undo, as its owner would.
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { createRepository, mergeBranches } from './branches.mjs';
 import { FatalFault } from './copy.mjs';
 import {
   diffFiles,
@@ -51,6 +52,7 @@ async function migrate(copy, trial, database) {
   const sentences = await setUp(copy, trial, database);
   await writeBaseline(copy);
   const prepared = copy.readFiles();
+  createRepository(copy);
 
   trial.handlers = await changeAll(
     copy,
@@ -133,7 +135,7 @@ function findSetUpCommands(reasons) {
   return (quoteReasons(reasons).match(command) ?? []).map((text) => text.split(' '));
 }
 
-/** Runs `--all --write` until it has no new question. Each gets its recommended choice, or its first; a gap is kept. */
+/** Runs `--all` until it has no new question. Each gets its recommended choice, or its first; a gap is kept. */
 async function changeAll(copy, command, known) {
   const answers = new Map(command === 'rewrite' ? [['gap', 'as-is']] : []);
   const made = [];
@@ -142,8 +144,9 @@ async function changeAll(copy, command, known) {
     for (const { id, choices, recommended } of questions)
       answers.set(id, (choices.find(({ value }) => value === 'as-is') ?? recommended ?? choices[0]).value);
     const flags = [...answers].flatMap(([id, value]) => ['--answer', `${id}=${value}`]);
-    const { results } = await runOrFail(copy, command, '--all', '--write', ...flags);
-    const rows = results.map((row) => ({
+    const isOnBranches = command === 'rewrite';
+    const { results } = await runOrFail(copy, command, '--all', isOnBranches ? '--branch' : '--write', ...flags);
+    const rows = (isOnBranches ? mergeBranches(copy, results) : results).map((row) => ({
       ...row,
       alone: asking.get(row.name)?.alone ?? row.alone,
       hasAsked: asking.has(row.name),

@@ -43,6 +43,7 @@ test('the example applications pass, and a second run resumes', { timeout: 900_0
   const { code, output } = await check();
   expect(code, output).toBe(0);
   expect(output.match(/^\| [a-z]+ \| \d+ \| [1-9]/gm)).toHaveLength(5);
+  expect(output).toMatch(/Independent branches: [1-9].*\n.*message: [1-9].*\n.*commit: [1-9]/);
   expect((await check('--resume')).output.match(/passed earlier/g)).toHaveLength(5);
 });
 
