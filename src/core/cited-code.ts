@@ -4,7 +4,7 @@ import type { Place } from './place.js';
 export interface CitedCode extends Pick<Place, 'file' | 'line'> {
   /** The beginning of its source. */
   readonly text: string;
-  /** Its calls without their arguments, such as `orders.save()`. */
+  /** The call that matters, in it or below it, without arguments, such as `orders.save()`. */
   readonly name: string;
   /** The hook that it stands in. */
   readonly hook?: string;

@@ -28,6 +28,8 @@ export type NoteKind =
   | 'guess'
   /** What an outage of the broker now does to a request. */
   | 'outage'
+  /** What holds for most handlers. The set-up's commit says it, and theirs do not. */
+  | 'general'
   /** An event that recovery does not send, or not always. */
   | 'unrecovered'
   /** Any other difference in behaviour. */

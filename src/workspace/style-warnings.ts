@@ -3,7 +3,7 @@
  * generated, so they wait here until the command reports its changes.
  */
 import { stripVTControlCharacters } from 'node:util';
-import { listSubjects, type Note } from '../core/note.js';
+import { note, noteAbout, type Note } from '../core/note.js';
 import type { Workspace } from './workspace.js';
 
 const COMMANDS = { ESLint: 'eslint --fix', Prettier: 'prettier --write', Biome: 'biome check --write' };
@@ -33,8 +33,12 @@ export function takeStyleWarnings(): readonly Note[] {
   const failures = [...pending.values()];
   pending.clear();
   return failures.map(({ tool, cause, files }) => ({
-    kind: 'warning',
+    ...noteAbout([...files], (listed) =>
+      note(
+        'warning',
+        `${tool} was not applied to ${listed}: ${cause}. Run '${COMMANDS[tool]}' on the changed files, and review the result.`,
+      ),
+    ),
     isLocal: true,
-    text: `${tool} was not applied to ${listSubjects([...files])}: ${cause}. Run '${COMMANDS[tool]}' on the changed files, and review the result.`,
   }));
 }

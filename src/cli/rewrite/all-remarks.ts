@@ -1,5 +1,5 @@
 /** What stands below the table of `--all`: each warning, refusal, question and risk once, however many rows have it. */
-import { textsOf, type Note } from '../../core/note.js';
+import { mergeNotes, textsOf, type Note } from '../../core/note.js';
 import { groupBy } from '../../core/group.js';
 import { shellWord } from '../../core/invocation.js';
 import { getOrMake } from '../../core/memo.js';
@@ -39,7 +39,12 @@ export function collectRemarks(rows: readonly Source[]): readonly Remark[] {
     .toSorted((a, b) => kinds.indexOf(kindOf(a.question.id)) - kinds.indexOf(kindOf(b.question.id)));
   const byChoices = [...groupBy(asked, ({ question }) => choicesKey(question)).values()].flat();
   const limits = rows.flatMap((row) => textsOf(row.notes ?? [], 'limit').map((text) => ({ row, text })));
-  const warnings = rows.flatMap((row) => textsOf(row.notes ?? [], 'warning', 'guess').map((text) => ({ row, text })));
+  const warned = rows.flatMap((row) =>
+    (row.notes ?? []).filter(({ kind }) => kind === 'warning' || kind === 'guess').map((each) => ({ ...each, row })),
+  );
+  const warnings = [...groupBy(warned, ({ about, text }) => about?.around.join() ?? text).values()].flatMap((same) =>
+    same.map(({ row }) => ({ row, text: mergeNotes(same) })),
+  );
   const refusals = rows.flatMap((row) => {
     const [first, ...more] = row.reasons ?? [];
     const rest = more.length > 0 ? ` (and ${more.length} more)` : '';

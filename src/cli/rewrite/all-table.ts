@@ -11,7 +11,6 @@ import type { Ui } from '../ui.js';
 import { listRisks } from '../../rewrite/engine/risks.js';
 import { collectRemarks, remarkLines, type Remark } from './all-remarks.js';
 import { IF_NONE_FITS } from './question-lines.js';
-import { FOR_REVIEW } from './sections.js';
 import type { Delivered } from './stack.js';
 
 /** What `--all` did with one handler or subscriber. `ready` is what a preview says instead of `made`. */
@@ -105,7 +104,7 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
   if (wantsCommit(options)) for (const text of new Set(textsOf(notes, 'unchecked', 'unsaved'))) out.note(text);
   const isInWorkTree = options.write === true && !wantsCommit(options);
   if (isInWorkTree || wantsCommit(options))
-    for (const line of listSharedNotes(rows, isInWorkTree ? WITHOUT_COMMIT : FOR_REVIEW)) out.note(line);
+    for (const line of listSharedNotes(rows, isInWorkTree ? WITHOUT_COMMIT : ['task'])) out.note(line);
   if (notes.some(({ kind }) => kind === 'next'))
     out.note(`Next, on each branch: ${invocation} prove -- <your test command>`);
   if (left > 0) out.note(`${left} more to go. Run the command again to continue.`);
@@ -119,6 +118,7 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
 const WITHOUT_COMMIT = [
   'change',
   'outage',
+  'general',
   'default',
   'body-id',
   'unrecovered',

@@ -40,10 +40,7 @@ export function eventLabel({ publish }: Finding): string {
 const NEEDS_QUEUE =
   "If no queue is bound for the event, RabbitMQ dropped it silently, whereas the relay retries it and then marks its row as failed. To go on dropping it, set 'options: { mandatory: false }' in its route.";
 
-const CHANGES: readonly NoteKind[] = ['protection', 'change', 'body-id', 'unrecovered', 'task'];
-
-/** The notes on a handler that the terminal and its pull request have, and its commit does not. */
-export const FOR_REVIEW: readonly NoteKind[] = ['task'];
+const CHANGES: readonly NoteKind[] = ['general', 'protection', 'change', 'body-id', 'unrecovered', 'task'];
 
 /** What differs between the stages. */
 interface StageTexts {
@@ -61,8 +58,12 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     { title: 'Why', lines: texts.why },
     { title: 'What changes', lines: [...texts.changes, ...followUps(prepared, quote, 'outage', 'change', 'body-id')] },
     { title: 'Limits', lines: followUps(prepared, quote, 'limit', 'guess', 'unrecovered') },
-    { title: 'In the patch', lines: describePatch(record, quote), isForReview: true },
-    { title: 'To do', lines: followUps(prepared, quote, ...FOR_REVIEW), isForReview: true },
+    {
+      title: 'In the patch',
+      lines: [...followUps(prepared, quote, 'general'), ...describePatch(record, quote)],
+      isForReview: true,
+    },
+    { title: 'To do', lines: followUps(prepared, quote, 'task'), isForReview: true },
     defaults(prepared, quote),
     ...decisions(prepared, quote, change.force),
     { title: 'Deploy first', lines: [...texts.first, ...followUps(prepared, quote, 'deploy')] },

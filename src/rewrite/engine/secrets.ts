@@ -53,5 +53,8 @@ export function describeHashedValues(message: string, values: readonly string[])
 }
 
 export function describeUnseenFields(values: string): Note {
-  return note('task', `The fields of ${values} cannot be seen by outboxify, so check them for secrets.`);
+  return note(
+    'task',
+    `The fields of ${values} cannot be seen by outboxify, so check them for secrets: they are stored in plain text.`,
+  );
 }

@@ -186,4 +186,4 @@ export function listAlternatives(writes: readonly string[]): string {
 }
 
 /** What `recover` changes for a handler. The set-up says how recovery behaves in general. */
-export const OUTAGE_FAILS_NO_REQUEST = note('outage', 'A send that fails in an outage does not fail the handler.');
+export const OUTAGE_FAILS_NO_REQUEST = note('general', 'A send that fails in an outage does not fail the handler.');

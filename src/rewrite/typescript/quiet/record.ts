@@ -82,10 +82,10 @@ function findLastWrites(
       const inHooks = listLaterHookWrites(state, write, send.step).toReversed();
       writes.push(...inHooks.map(({ hook, node }) => ({ ...cite(node), hook: describeHook(state.code, hook) })));
       if (inHooks.length > 0) overtaken.push(formatCode(cite(write.node)));
-      else writes.push(citeInHandler(write));
+      else writes.push({ ...citeInHandler(write), name: cite(write.node).name });
     }
   const fact = `Whenever a hook writes, a crash can leave ${listAlternatives(overtaken)} without its event.`;
-  return { writes: [...new Set(writes)], facts: overtaken.length === 0 ? [] : [fact] };
+  return { writes, facts: overtaken.length === 0 ? [] : [fact] };
 }
 
 function findCause(part: Part, covered: readonly MessageCoverage[], protection: Protection): MessageRecord['cause'] {
