@@ -16,6 +16,7 @@ const SENDS = {
   logged: (queue, job) => `await publishers.${queue}JobOrLog(${job});`,
   unawaited: (queue, job) => `${queue}.add('job', ${job}).catch((error) => console.error(error));`,
   lookUp: (queue, job) => `await publishers.${queue}JobAfterRead(${job});`,
+  started: (queue, job) => `publishers.${queue}JobOrLog(${job});`,
   optional: (queue, job) => `if (run !== '') {\n      await ${queue}.add('job', ${job});\n    }`,
   readsId: (queue, job) => `seen.push((await ${queue}.add('job', ${job})).id);`,
   caught: (queue, job) =>

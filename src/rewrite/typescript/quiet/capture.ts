@@ -225,7 +225,8 @@ function checkSend(state: ScopeState, send: Send): void {
   checkCapturable(state, step, block);
   writeStoreAhead(state, send);
   writeParallelCall(state, send);
-  if (send.lostWork === null) for (const work of send.lateWork) edits.wrap(work.callback ?? work.node, 'waitFor');
+  const untracked = send.lateWork.filter(({ node }) => useOf(node).kind !== 'tracked');
+  if (send.lostWork === null) for (const work of untracked) edits.wrap(work.callback ?? work.node, 'waitFor');
   if (send.isDeferred || !getsStandIn(send)) return;
   checkResult(state, step, flow, { isInBlock: block !== null });
   if (send.ahead !== null) return;

@@ -205,7 +205,7 @@ function isIgnoredOutcome({ node }: Level): boolean {
   const use = useOf(node);
   if (use.isRead) return false;
   const kind = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
-  return kind === 'discarded';
+  return kind === 'discarded' || kind === 'tracked';
 }
 
 /** True if a failed send skips nothing but log lines on its way to a `catch`. */

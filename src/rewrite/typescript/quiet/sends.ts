@@ -97,7 +97,7 @@ export function readSend(
     isPartOfSend(each, step) || statements.some((node) => isUnder(each, { frame: step.frame, node }));
   const parts = new Set(steps.filter((each) => each !== step && isPart(each)));
   const levels = levelsOf(step);
-  const directFlow = flowOfSend(step, block);
+  const directFlow = withTrackedWork(levels, flowOfSend(step, block));
   const pauses = (work: Level): boolean => pausesFirst(state, step, work, parts);
   const ahead = levels.find(({ frame }) => frame.isAhead === true)?.frame ?? null;
   // The promise of such a callback goes to whoever calls it later.
@@ -125,6 +125,12 @@ export function readSend(
     lostWork: flow.lost !== null && pauses(flow.lost) ? flow.lost : null,
     flushAfter: null,
   };
+}
+
+/** Work that another rewrite has put into `waitFor` still runs beside the handler. */
+function withTrackedWork(levels: readonly Level[], flow: Flow): Flow {
+  const tracked = levels.filter(({ frame, node }) => frame.parent !== null && useOf(node).kind === 'tracked');
+  return tracked.length === 0 ? flow : { ...flow, detached: [...flow.detached, ...tracked] };
 }
 
 /**

@@ -11,11 +11,13 @@ import { decoratorsOf, hasEffect } from '../../../../editing/ast.js';
 import type { Project } from '../../../../editing/project.js';
 import { moduleNames } from '../../../../editing/scope.js';
 import { findTsconfig } from '../../../../scaffold/node/compiler-settings.js';
+import type { Body } from '../../../engine/hunks.js';
 import type { Code } from '../code/code.js';
+import { isInSources } from '../code/sources.js';
 import { fileOf } from '../code/steps.js';
 
 /** Packages that a DTO's file may import, because loading them early does no harm. */
-const DECLARING_PACKAGE = /^(?:@nestjs\/(?:common|swagger|mapped-types)|class-validator|class-transformer|zod)$/;
+const DECLARING_PACKAGE = /^(?:@nestjs\/(?:common|swagger|mapped-types)|class-validator|class-transformer)$/;
 const MAX_DEPTH = 3;
 
 /** True if none of that can happen, or if the method has a decorator, and so its metadata, already. */
@@ -49,7 +51,11 @@ function isHarmlessName(code: Code, name: ts.Identifier): boolean {
   const declared = project.findType(file, name.text);
   if (declared === null || !ts.isClassDeclaration(declared.node)) return false;
   if (declared.file === file) return declared.node.end <= name.pos;
-  return onlyDeclares(project, project.moduleOf(file, name.text) ?? '', file, 0);
+  const isRequestType = isInSources(
+    code,
+    new RegExp(String.raw`@(?:Body|Query|Args|Payload)\([^()]*\)\s*\w+: ${name.text}\b`),
+  );
+  return onlyDeclares({ project, isRequestType }, project.moduleOf(file, name.text) ?? '', file, 0);
 }
 
 /** True if a class reads a name already when it is defined, as in `@InjectRepository(Order)`. */
@@ -92,23 +98,32 @@ function declaresOnlyType(statement: ts.Statement, name: string): boolean {
   );
 }
 
+interface Load {
+  readonly project: Project;
+  /** A controller's metadata loads the module at start-up anyway, with its packages and constants. */
+  readonly isRequestType: boolean;
+}
+
 /** Whether a module and its imports can be loaded at any time, as those of a DTO can. A cycle exceeds the depth. */
-function onlyDeclares(project: Project, specifier: string, from: string, depth: number): boolean {
+function onlyDeclares(load: Load, specifier: string, from: string, depth: number): boolean {
+  const { project, isRequestType } = load;
   const file = project.resolve(specifier, from);
-  if (file === null) return DECLARING_PACKAGE.test(specifier);
+  if (file === null) return isRequestType || DECLARING_PACKAGE.test(specifier);
   const source = depth < MAX_DEPTH ? project.source(file) : null;
   if (source === null || source.isDeclarationFile || source.text.includes('process.env')) return false;
   return source.statements.every((each) => {
     if (ts.isImportDeclaration(each) || ts.isExportDeclaration(each))
       return (
         each.moduleSpecifier === undefined ||
-        onlyDeclares(project, each.moduleSpecifier.getText().slice(1, -1), file, depth + 1)
+        onlyDeclares(load, each.moduleSpecifier.getText().slice(1, -1), file, depth + 1)
       );
     if (ts.isVariableStatement(each))
       return each.declarationList.declarations.every(
-        ({ initializer }) => initializer === undefined || !hasEffect(initializer),
+        ({ initializer }) => isRequestType || initializer === undefined || !hasEffect(initializer),
       );
     if (ts.isClassDeclaration(each)) return !/\bstatic\b/.test(each.getText());
-    return ts.isInterfaceDeclaration(each) || ts.isTypeAliasDeclaration(each) || ts.isEnumDeclaration(each);
+    return [ts.isInterfaceDeclaration, ts.isTypeAliasDeclaration, ts.isEnumDeclaration, ts.isFunctionDeclaration].some(
+      (test) => test(each),
+    );
   });
 }
