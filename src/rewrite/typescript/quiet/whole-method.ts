@@ -5,9 +5,9 @@
  * must not publish, write after the narrow scope, catch its errors, or query in parallel.
  */
 import { ts } from '../../../core/typescript.js';
-import { type FunctionNode, callsIn, isInTry, isInside } from '../../../editing/ast.js';
+import { type FunctionNode, callsIn, isInside } from '../../../editing/ast.js';
 import type { Code } from '../shared/code/code.js';
-import { type Level, type TraceStep, isPublish, isQuery, levelsOf } from '../shared/code/steps.js';
+import { type Level, type TraceStep, isPublish, isQuery, levelsOf, fileOf } from '../shared/code/steps.js';
 import { useOf } from '../shared/code/uses.js';
 import { canTakeDecorator, isWholeBody } from '../shared/edits/decorate.js';
 import { covers } from '../shared/region/region.js';
@@ -33,10 +33,12 @@ export function widenToMethod(code: Code, fn: FunctionNode, parts: readonly Part
   return [{ ...part, draft, protections: whole.protections }];
 }
 
-function mayWiden(code: Code, fn: FunctionNode, { region, isInOuterTransaction }: Draft): boolean {
-  if (region.fn !== fn || !('list' in region) || isInOuterTransaction || getBudget(code, fn).isSpent) return false;
-  if (isWholeBody(region) || isInTry(region.statements[0]) || !holdsOutput(code)) return false;
+function mayWiden(code: Code, fn: FunctionNode, { region }: Draft): boolean {
+  if (!('list' in region) || getBudget(code, fn).isSpent || !holdsOutput(code)) return false;
+  if (region.fn === fn ? isWholeBody(region) : region.isInTransaction !== true) return false;
+  if (ts.findAncestor(region.list, ts.isTryStatement) !== undefined) return false;
   const staysOutside = (call: ts.CallExpression): boolean => {
+    if (isInside(region.list, call)) return false;
     const effects = code.resolved(call)?.effects;
     return effects?.publish === true || (effects?.write === true && call.pos >= region.statements[0].end);
   };
@@ -48,9 +50,13 @@ function mayWiden(code: Code, fn: FunctionNode, { region, isInOuterTransaction }
 
 function isAsSafe(whole: Draft, narrow: Draft): boolean {
   const { steps } = whole.state;
-  const gained = steps.filter((step) => !covers(narrow.region, levelsOf(step).at(-1)?.node ?? step.node));
+  const gained = steps.filter(
+    (step) =>
+      !levelsOf(step).some(({ node }) => fileOf(node) === fileOf(narrow.region.fn) && covers(narrow.region, node)),
+  );
   return (
     whole.obstacle === null &&
+    !whole.isInOuterTransaction &&
     summarize(whole) === summarize(narrow) &&
     whole.commits.points.length <= narrow.commits.points.length + MAX_FURTHER_COMMITS &&
     !gained.some((step) => needsNoScope(whole.state.code, step)) &&

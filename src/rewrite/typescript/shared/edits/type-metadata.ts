@@ -8,10 +8,9 @@
 import path from 'node:path';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, hasEffect } from '../../../../editing/ast.js';
-import type { Project } from '../../../../editing/project.js';
+import { type Project, isTestFile } from '../../../../editing/project.js';
 import { moduleNames } from '../../../../editing/scope.js';
 import { findTsconfig } from '../../../../scaffold/node/compiler-settings.js';
-import type { Body } from '../../../engine/hunks.js';
 import type { Code } from '../code/code.js';
 import { isInSources } from '../code/sources.js';
 import { fileOf } from '../code/steps.js';
@@ -47,7 +46,7 @@ function isHarmlessName(code: Code, name: ts.Identifier): boolean {
       name.text,
     );
   if (isReadByDecorators(name)) return true;
-  if (isImportedType(project, name)) return erasesImportedTypes(code, file);
+  if (isImportedType(project, name) || isOfLoadedPackage(code, name)) return erasesImportedTypes(code, file);
   const declared = project.findType(file, name.text);
   if (declared === null || !ts.isClassDeclaration(declared.node)) return false;
   if (declared.file === file) return declared.node.end <= name.pos;
@@ -78,6 +77,16 @@ function isImportedType(project: Project, name: ts.Identifier): boolean {
   if (source === null || source.isDeclarationFile) return false;
   const declaresValue = new RegExp(String.raw`\b(?:const|class|function|namespace) ${name.text}\b`).test(source.text);
   return !declaresValue && source.statements.some((each) => declaresOnlyType(each, name.text));
+}
+
+/** True for a name from a package that the service loads anyway, to construct or extend one of its classes. */
+function isOfLoadedPackage({ project, context }: Code, name: ts.Identifier): boolean {
+  const specifier = project.moduleOf(fileOf(name), name.text);
+  if (specifier === null || project.dependency(context.service.root, specifier) === null) return false;
+  return project.filesMentioning(specifier, context.service.root).some((file) => {
+    const classes = isTestFile(file) ? [] : project.text(file)?.match(/(?<=\bnew |\bclass \w+\s+extends )\w+/g);
+    return classes?.some((each) => project.moduleOf(file, each) === specifier);
+  });
 }
 
 /** A compiler that reads one file at a time needs `import type`, or keeps the import. */

@@ -48,6 +48,18 @@ export function isNarrowable(declaration: ts.Node): boolean {
   return !ts.isNumericLiteral(initializer) && !ts.isStringLiteralLike(initializer);
 }
 
+/** Without `strictNullChecks`, an assignment narrows only a union, or an `any` that `noImplicitAny` lets evolve. */
+export function keepsItsType(code: Code, declaration: ts.Node): boolean {
+  const file = fileOf(declaration);
+  if (!ts.isVariableDeclaration(declaration) || hasStrictNullChecks(code, file)) return false;
+  if (declaration.type !== undefined) return !/\||^unknown$/.test(declaration.type.getText());
+  return /^\s*"noImplicitAny"\s*:\s*false/m.test(readNearestTsconfig(code, file));
+}
+
+function readNearestTsconfig({ context: { workspace } }: Code, file: string): string {
+  return directoriesUp(file).flatMap((directory) => workspace.read(`${directory}tsconfig.json`) ?? [])[0] ?? '';
+}
+
 /** Returns the earlier guards and assignments whose narrowing the statements use and would lose in a callback. */
 function narrowingsBefore(
   code: Code,
@@ -152,8 +164,8 @@ function narrowedPaths(condition: ts.Expression): readonly string[] {
 /**
  * True unless the nearest tsconfig.json turns `strictNullChecks` off, or neither turns it on nor extends another file.
  */
-function hasStrictNullChecks({ context: { workspace } }: Code, file: string): boolean {
-  const [text = ''] = directoriesUp(file).flatMap((directory) => workspace.read(`${directory}tsconfig.json`) ?? []);
+function hasStrictNullChecks(code: Code, file: string): boolean {
+  const text = readNearestTsconfig(code, file);
   if (/^\s*"strictNullChecks"\s*:\s*false/m.test(text)) return false;
   return /"(?:strict|strictNullChecks)"\s*:\s*true|"extends"/.test(text);
 }

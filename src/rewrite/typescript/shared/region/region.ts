@@ -32,7 +32,7 @@ import { fileOf, rangeOf } from '../code/steps.js';
 import { isTail, useOf } from '../code/uses.js';
 import { sessionOf } from '../queries/queries.js';
 import { alwaysExits, findExits, returnsPromise, targetOf, type Exit } from '../values/exits.js';
-import { findNarrowings, isNarrowable } from './narrowing.js';
+import { findNarrowings, isNarrowable, keepsItsType } from './narrowing.js';
 import type { CallbackWork } from './sync-region.js';
 
 /** The code that becomes a scope's callback: statements, or the expression that is an arrow function's body. */
@@ -295,7 +295,7 @@ function requiredWith(code: Code, region: StatementRegion): readonly ts.Node[] {
     }
     // A type that was narrowed by an assignment ends at a callback.
     const mayLoseNarrowing = isTyped && reassigned.has(name.text) && ts.isVariableStatement(declaration.parent.parent);
-    if (mayLoseNarrowing && !isCounter(declaration)) required.push(declaration);
+    if (mayLoseNarrowing && !isCounter(declaration) && !keepsItsType(code, declaration)) required.push(declaration);
   }
   return isTyped ? [...required, ...findNarrowings(code, region)] : required;
 }
