@@ -29,7 +29,7 @@ const isSharing = picomatch([
   'test/services/{older-compilers,publish-shapes,recovery-clients,recovery-offers,repeated-calls}.test.ts',
   'test/services/relay-{back-pressure,fifo,parts,purge,standalone,start}.test.ts',
   'test/services/{earlier-work,passed-publishers,pg-promise,replaced-pool,road,runtime-package,several-messages,stored-ahead,tests-for-users,two-connections,type-stripping}.test.ts',
-  'test/services/{hooks-page,never-worse,typeorm-transactional,unawaited-work,wizard}.test.ts',
+  'test/services/{hook-jobs,hooks-page,never-worse,typeorm-transactional,unawaited-work,wizard}.test.ts',
 ]);
 
 /** Whether a file of the service tests or the long tests runs in a process that other files use too. */

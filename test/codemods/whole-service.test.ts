@@ -72,6 +72,14 @@ it('a message behind a send that cannot wait has a gap, also if that send has a 
   ]);
 });
 
+it("a send does not wait if the 'catch' of a later one would get its error", async () => {
+  const lend = `${send}\n  try {\n${send}\n} catch (error) {\nreturn 'not sent';\n}`;
+  expect(await listOffers(await project(script(queues, { lend }), ['bullmq']))).toEqual([
+    'lend mail all-writes',
+    'lend mail gap',
+  ]);
+});
+
 const withHelper = (ending, more = '') =>
   script(
     `${queues}

@@ -128,7 +128,9 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   const { style } = edits.set.open(fileOf(region.fn));
 
   const fields: string[] = [];
-  if (part.protection !== 'all-writes') fields.push(`protection: ${renderProtection(state, part, events)}`);
+  const hookEvents = events.filter(({ steps }) => steps.every((step) => hookSends.includes(step)));
+  if (part.protection !== 'all-writes' || hookEvents.length > 0)
+    fields.push(`protection: ${renderProtection(state, part, events, hookEvents)}`);
   if (mayNotHold(part, sendsFirst)) fields.push(`holds: ${quoted(style, 'none')}`);
   if (sendsFirst) fields.push('sendFirst: true');
   if (deferredTypes.length > 0) {
@@ -195,15 +197,24 @@ function startsOtherWork({ state, sends, coverage, doubt }: Draft): boolean {
 
 /**
  * Renders the `protection` option: one value, or `{ placed: 'all-writes', paid: 'gap' }` if only some events have a
- * gap.
+ * gap. Nothing is promised for those of hooks.
  */
-function renderProtection({ edits, region }: ScopeState, part: Part, events: readonly ScopeEvent[]): string {
+function renderProtection(
+  { edits, region }: ScopeState,
+  part: Part,
+  events: readonly ScopeEvent[],
+  hookEvents: readonly ScopeEvent[],
+): string {
   const { style } = edits.set.open(fileOf(region.fn));
-  const byType = events.map(({ route, steps }) => ({
-    type: route.type,
-    protection: weakestOf(steps.map((step) => part.protections.get(step))) ?? part.protection,
+  const byType = events.map((event) => ({
+    type: event.route.type,
+    protection: hookEvents.includes(event)
+      ? 'gap'
+      : (weakestOf(event.steps.map((step) => part.protections.get(step))) ?? part.protection),
   }));
-  const isMixed = part.protection !== 'last-write' && byType.some(({ protection }) => protection !== part.protection);
+  const isMixed =
+    (part.protection !== 'last-write' || hookEvents.length > 0) &&
+    byType.some(({ protection }) => protection !== part.protection);
   const calls = [...part.protections.keys()].map(({ call }) => call);
   if (!isMixed || !edits.hasFeature('oneOutcome', calls)) return quoted(style, part.protection);
   const keyOf = (type: string): string => (/^[A-Za-z_]\w*$/.test(type) ? type : quoted(style, type));

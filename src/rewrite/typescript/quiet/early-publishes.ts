@@ -93,7 +93,7 @@ export function askForOrder([{ handler }]: HandlerFindings, { publish, write }: 
 export function leaveEarlyPublishes(result: CodemodResult, early: readonly Finding[], orderId: string): CodemodResult {
   if (early.length === 0 || (result.kind !== 'edits' && result.kind !== 'blocked')) return result;
   const protections = { ...result.protections, ...Object.fromEntries(early.map(({ id }) => [id, 'gap'] as const)) };
-  if (result.kind === 'blocked') return { ...result, protections };
+  if (result.kind === 'blocked') return { ...result, protection: result.protection && 'gap', protections };
   const notes = early.map(({ publish }) => {
     const { file, line } = publish.path[0] ?? publish;
     return adviseAnswer(
@@ -108,6 +108,7 @@ export function leaveEarlyPublishes(result: CodemodResult, early: readonly Findi
   return {
     ...result,
     record,
+    protection: 'gap',
     protections,
     untouched: early.map(({ id }) => id),
     followUps: [...result.followUps, ...notes],

@@ -15,6 +15,7 @@ import type { Code } from '../shared/code/code.js';
 import { levelsOf, isPublish } from '../shared/code/steps.js';
 import { checkMovable, isThenCallback } from '../shared/edits/wrap.js';
 import { draftScope, type Draft } from './draft.js';
+import { listHookSends } from './hook-sends.js';
 import {
   type Part,
   isOnOneDatabase,
@@ -34,6 +35,8 @@ import {
 export function splitAtGap(code: Code, fn: FunctionNode, part: Part): readonly Part[] | null {
   if (part.protection !== 'gap') return null;
   if (publishesInTransaction(part) || !isOnOneDatabase(part.draft)) return null;
+  // Only a scope around the write stores the messages of its hooks.
+  if (listHookSends(part.draft.state).length > 0) return null;
   const ordered = part.findings.toSorted((one, other) => endOf(fn, one) - endOf(fn, other));
   const publishes = [...groupBy(ordered, (finding) => endOf(fn, finding)).values()].flatMap(toList);
   const head = findProtectedHead(code, fn, publishes.slice(0, countCandidates(fn, part, publishes)));

@@ -6,6 +6,7 @@
  */
 import { ts } from '../../../core/typescript.js';
 import { type FunctionNode, callsIn, isInside } from '../../../editing/ast.js';
+import { effectsOf } from '../shared/calls/outside-effects.js';
 import type { Code } from '../shared/code/code.js';
 import { type Level, type TraceStep, isPublish, isQuery, levelsOf, fileOf } from '../shared/code/steps.js';
 import { useOf } from '../shared/code/uses.js';
@@ -76,7 +77,8 @@ function summarize({ sends, commits, unclear, traced, lateCalls, harmlessIds, no
 
 /** True for a step that a scope would slow down or change. Its queries take turns on one connection. */
 function needsNoScope(code: Code, step: TraceStep): boolean {
-  if (step.kind === 'external') return step.role !== 'other' || mayWriteUnseen(code, step);
+  if (step.kind === 'external')
+    return step.role !== 'other' || (mayWriteUnseen(code, step) && effectsOf(code, step).includes('unknown'));
   if (!isQuery(step)) return isPublish(step);
   return step.action === 'session' || flowOf(step, true).isUnawaited || levelsOf(step).some(mayRunInParallel);
 }
