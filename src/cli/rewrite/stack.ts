@@ -229,7 +229,7 @@ function withMergeNote(draft: Draft, say: (quote: Quote) => string): Draft {
     notes: [
       ...draft.notes,
       note(
-        'task',
+        'deploy',
         say((text) => `'${text}'`),
       ),
     ],
