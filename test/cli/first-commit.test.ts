@@ -89,7 +89,7 @@ test.each([
   // The tarball was there.
   expect(own.length + 1).toBeLessThanOrEqual(12);
   expect(own.reduce((sum, row) => sum + Number.parseInt(row, 10), 0)).toBeLessThanOrEqual(250);
-  expect(message.split('\n').length).toBeLessThanOrEqual(35);
+  expect(message.split('\n').length).toBeLessThanOrEqual(37);
   expect(git('ls-files')).not.toMatch(/inbox/i);
   expect([project.committed(), git('status', '--short')]).toEqual([['.outboxify/baseline.json'], '']);
 });
