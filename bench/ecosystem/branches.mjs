@@ -32,8 +32,10 @@ export function createRepository(copy) {
 export function mergeBranches(copy, rows) {
   const made = rows.filter(({ branch }) => branch !== undefined);
   const subjects = new Map(made.map(({ branch }) => [branch, readSubject(copy, branch)]));
-  const listBelow = ({ stackedOn }) =>
-    made.filter(({ branch }) => branch === stackedOn).flatMap((lower) => [lower.branch, ...listBelow(lower)]);
+  const listBelow = ({ branch }) =>
+    git(copy, 'branch', '--format=%(refname:short)', '--merged', branch)
+      .split('\n')
+      .filter((lower) => subjects.has(lower));
   const measured = rows.map((row) => {
     const { branch } = row;
     if (branch === undefined) return row;

@@ -109,6 +109,24 @@ describe.skipIf(process.platform === 'win32')('the shared edits of --all', () =>
     expect(git('diff', 'main', PREPARING, '--', 'src/events.js')).not.toMatch(/^\+.*capture\(/m);
   });
 
+  test('leave two helpers independent, if their scopes change the plan of a caller', async () => {
+    const { all, run, git, calls } = await openLibrary({
+      lend: 'await tell(id);',
+      renew: 'await tell(id);',
+      close: "await require('./lend').lend(id);\n  await require('./renew').renew(id);\n  await bill(id);",
+    });
+    const answers = ['lend', 'renew'].map((name) => `--answer gap:src/${name}.js:${name}=close`);
+    const rows = await all(`--pr ${answers.join(' ')}`);
+    const helpers = rows.filter(({ name }) => name !== 'close');
+    expect(helpers.map(({ stackedOn }) => stackedOn)).toEqual([PREPARING, PREPARING]);
+    git('switch', 'outboxify/dual-publish-close');
+    for (const { branch } of helpers) {
+      expect(git('branch', '--merged')).toContain(branch);
+      expect(valueOf(calls().at(-1), '--body')).toContain(branch);
+    }
+    await run('check');
+  });
+
   test('are the first commit of one pull request, if the branch has a name, also under a formatting hook', async () => {
     const { all, run, git, calls, cwd } = await openLibrary();
     const hook = '#!/bin/sh\ngrep -q checked src/renew.js || { echo "// checked" >> src/renew.js; git add src; }\n';

@@ -54,8 +54,9 @@ async function pushAndOpen(cwd: string, branches: Branches, description: Descrip
     notes.push(note('unsaved', `Pushed '${start}' too, because the pull request is against it. Merge it first.`));
   }
   const base = isStacked || tip !== null ? start : null;
+  const flags = isStacked ? ['--count', '--first-parent', '--no-merges'] : ['--count'];
   // The count fails if the remote's commit has not been fetched.
-  const ahead = tip === null ? null : await git(cwd, ['rev-list', '--count', `${tip}..HEAD`]).catch(() => null);
+  const ahead = tip === null ? null : await git(cwd, ['rev-list', ...flags, `${tip}..HEAD`]).catch(() => null);
   if (ahead !== null && ahead !== String(branches.commits ?? 1))
     notes.push(
       note('unsaved', `The pull request also shows the commits of '${base ?? ''}' that you have not pushed yet.`),

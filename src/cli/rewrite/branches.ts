@@ -5,7 +5,7 @@ import { recordSupportFiles } from '../../generate/update/support-files.js';
 import { arrangeStacks } from '../../rewrite/batch/stacks.js';
 import { recordSharedEdits } from '../../rewrite/undo-shared.js';
 import { conflictsWith, rememberCheckout, type OpenBranch } from '../../workspace/branches.js';
-import { currentBranch, git } from '../../workspace/git.js';
+import { currentBranch, git, succeeds } from '../../workspace/git.js';
 import type { Change } from '../../workspace/sink.js';
 import { analyseProject } from '../analyse.js';
 import { openContext, type CommandContext } from '../context.js';
@@ -112,21 +112,36 @@ async function commitStacks(run: Run, { base, first, preparation, made }: Commit
   const options = { ...run.options, branch: true as const };
   const root = (await commitShared(run, preparation, { ...options, stackedOn: base?.name })) ?? base?.name;
   const goToRoot = await rememberCheckout(cwd);
-  for (const [result, parent] of arrangeStacks(preparation.state.analysis, made)) {
+  for (const [result, parents] of arrangeStacks(preparation.state.analysis, made)) {
     await checkForInterrupt(run.signal);
-    const stackedOn = parent === null ? root : run.rows.get(parent.job)?.branch;
-    if (parent === null) await goToRoot();
-    else if (stackedOn === undefined) continue;
-    else await git(cwd, ['switch', '--quiet', stackedOn]);
+    const bases = parents.flatMap(({ job }) => run.rows.get(job)?.branch ?? []);
+    if (bases.length < parents.length) continue;
+    if (bases.length === 0) await goToRoot();
+    else if (!(await checkOutMerged(cwd, bases))) continue;
+    const [stackedOn = root, ...further] = bases;
     const context = await openContext(options);
     const draft = await draftOf(context, options, await toCommittable(context, result));
     if (await conflictsWithOpen(run, draft.changes)) continue;
-    const saved = await saveDraft(cwd, { ...options, stackedOn }, await withBase(cwd, draft, stackedOn));
+    const saved = await saveDraft(
+      cwd,
+      { ...options, stackedOn },
+      await withBase(cwd, draft, [stackedOn ?? [], further].flat()),
+    );
     run.rows.set(result.job, {
       ...toRow(result.job.name, { ...saved, stackedOn }),
       ...compareWithFirstPlan(first, result),
     });
   }
+}
+
+/** Merging the branches that one handler needs keeps them independent of each other. Returns false if git cannot. */
+async function checkOutMerged(cwd: string, branches: readonly string[]): Promise<boolean> {
+  const refs = branches.map((name) => `refs/heads/${name}`);
+  await git(cwd, ['switch', '--quiet', '--detach', ...refs.slice(0, 1)]);
+  const message = '--message=Merge branches that the next commit needs';
+  if (refs.length === 1 || (await succeeds(cwd, ['merge', '--no-ff', message, ...refs.slice(1)]))) return true;
+  await succeeds(cwd, ['merge', '--abort']);
+  return false;
 }
 
 async function commitInTurn(

@@ -30,6 +30,8 @@ export interface JobResult {
   readonly prepared: Prepared;
   /** Its plan for the start of the series, whose line numbers a preview has to name. */
   readonly firstPlan: Prepared;
+  /** How many changes of the series its plan has seen. */
+  readonly plannedAfter: number;
 }
 
 /** Jobs that are each planned alone for one state of the project, and not verified. */
@@ -69,7 +71,7 @@ async function planJob(
     current === null
       ? refusedBy([NOT_FOUND])
       : await prepareJob(context, { ...current, position: job.position }, defersVerification);
-  return { job, current, about: (current ?? job).about, prepared, firstPlan: prepared };
+  return { job, current, about: (current ?? job).about, prepared, firstPlan: prepared, plannedAfter: 0 };
 }
 
 /** Returns the results in the order of their changes. `alone` are the jobs to keep out of any batch. */
@@ -143,7 +145,11 @@ class Series {
   }
 
   private countRoom(): number {
-    return this.request.max - this.results.filter(({ prepared }) => prepared.reasons.length === 0).length;
+    return this.request.max - this.countMade();
+  }
+
+  private countMade(): number {
+    return this.results.filter(({ prepared }) => prepared.reasons.length === 0).length;
   }
 
   /** Returns the plans of the jobs that are ready. One that asks or is refused has its result. */
@@ -186,7 +192,7 @@ class Series {
     const first = this.request.plans.find((each) => each.job === job);
     if (first !== undefined && defersVerification && this.state === this.request.state) return first;
     const result = await planJob(this.state, job, (first?.current ?? job).again(this.state), defersVerification);
-    return { ...result, firstPlan: (first ?? result).prepared };
+    return { ...result, firstPlan: (first ?? result).prepared, plannedAfter: this.countMade() };
   }
 
   private add(result: JobResult): void {

@@ -213,9 +213,9 @@ function withConflicts(options: ChangeOptions, draft: Draft, conflicts: readonly
 }
 
 /** Says so if the new branch starts from another branch of outboxify. */
-export async function withBase(cwd: string, draft: Draft, stackedOn?: string): Promise<Draft> {
-  if (stackedOn !== undefined)
-    return withMergeNote(draft, (quote) => `Stacked on ${quote(stackedOn)}, so merge that first.`);
+export async function withBase(cwd: string, draft: Draft, bases: readonly string[] = []): Promise<Draft> {
+  const advice = `so merge ${bases.length > 1 ? 'those' : 'that'} first`;
+  if (bases.length > 0) return withMergeNote(draft, (quote) => `Stacked on ${bases.map(quote).join(', ')}, ${advice}.`);
   const start = await currentBranch(cwd);
   if (start?.startsWith(branchPrefix) !== true) return draft;
   return withMergeNote(draft, (quote) => `Built on ${quote(start)}, which was checked out. Merge that branch first.`);

@@ -10,26 +10,23 @@ interface Member {
   readonly prepared: Prepared;
   /** Its plan without them. */
   readonly firstPlan: Prepared;
+  /** How many members were in the project when `prepared` was planned. */
+  readonly plannedAfter: number;
 }
 
-/** Returns each member with the one that its branch starts from, which comes before it. `analysis` is that of the first plans. */
-export function arrangeStacks<T extends Member>(analysis: Analysis, series: readonly T[]): ReadonlyMap<T, T | null> {
-  const parents = new Map<T, T | null>();
-  const listStack = (top: T | null): readonly T[] =>
-    top === null ? [] : [...listStack(parents.get(top) ?? null), top];
+/** Returns each member with the earlier ones that its branch starts from. `analysis` is that of the first plans. */
+export function arrangeStacks<T extends Member>(
+  analysis: Analysis,
+  series: readonly T[],
+): ReadonlyMap<T, readonly T[]> {
+  const parents = new Map<T, readonly T[]>();
   for (const [at, member] of series.entries()) {
-    let top: T | null = null;
-    for (const needed of findNeeded(analysis, member, series.slice(0, at))) {
-      const stack = listStack(top);
-      const fork = listStack(needed).find((each) => !stack.includes(each));
-      if (fork === undefined) continue;
-      // A branch has one base. Two stacks share no file above their fork, so one can move onto the other.
-      parents.set(fork, top);
-      top = needed;
-    }
-    parents.set(member, top);
+    const needed = findNeeded(analysis, member, series.slice(0, at));
+    const below = new Set(needed.flatMap((each) => parents.get(each) ?? []));
+    for (const each of below) for (const parent of parents.get(each) ?? []) below.add(parent);
+    parents.set(member, needed.filter((each) => !below.has(each)).reverse());
   }
-  return new Map(series.flatMap(listStack).map((member) => [member, parents.get(member) ?? null]));
+  return parents;
 }
 
 function findNeeded<T extends Member>(analysis: Analysis, member: T, earlier: readonly T[]): readonly T[] {
@@ -37,7 +34,8 @@ function findNeeded<T extends Member>(analysis: Analysis, member: T, earlier: re
   if (firstPlan.unverified === undefined) return earlier;
   const plans = [firstPlan, prepared, prepared.unverified ?? prepared];
   const files = new Set(plans.flatMap(({ changes }) => changes.map(({ file }) => file)));
-  const causes = hasSamePlan(member) ? [] : findCauses(findFootprint(analysis, firstPlan.unverified), earlier);
+  const seen = earlier.slice(0, member.plannedAfter);
+  const causes = hasSamePlan(member) ? [] : findCauses(findFootprint(analysis, firstPlan.unverified), seen);
   const borrowsOffer = countOffers(prepared.unverified ?? prepared) < countOffers(firstPlan);
   return earlier.filter(
     (other) =>
