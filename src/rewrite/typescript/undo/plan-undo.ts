@@ -271,15 +271,15 @@ function isAsLeft(workspace: Workspace, files: readonly UndoFile[], file: string
   return files.some((each) => each.file === file && texts.some((text) => isLeftAs(each, text)));
 }
 
-/** Takes back the exports that a rewrite added to an entry, except those that something still uses. */
+/** Takes back the exports that a rewrite added to entries, except those that something still uses. */
 function withoutNewExports(workspace: Workspace, { files }: UndoRecord, outcome: UndoOutcome): UndoOutcome {
-  const entry = files.find(({ file, before }) => isEntry(file, before) && workspace.read(file) !== null);
-  if (entry === undefined) return outcome;
-  const { text, isWhole: isDone } = undoEntry(overlay(workspace, outcome.texts), entry);
-  return {
-    texts: new Map([...outcome.texts, [entry.file, text]]),
-    rest: [...outcome.rest, ...(isDone ? [] : [entry])],
-  };
+  const [texts, rest] = [new Map(outcome.texts), [...outcome.rest]];
+  for (const entry of files.filter(({ file, before }) => isEntry(file, before) && workspace.read(file) !== null)) {
+    const { text, isWhole: isDone } = undoEntry(overlay(workspace, new Map(texts)), entry);
+    texts.set(entry.file, text);
+    if (!isDone) rest.push(entry);
+  }
+  return { texts, rest };
 }
 
 /** Deletes the files that a rewrite made, except those that something still imports. */
