@@ -138,10 +138,16 @@ async function commitStacks(run: Run, { base, first, preparation, made }: Commit
 async function checkOutMerged(cwd: string, branches: readonly string[]): Promise<boolean> {
   const refs = branches.map((name) => `refs/heads/${name}`);
   await git(cwd, ['switch', '--quiet', '--detach', ...refs.slice(0, 1)]);
-  const message = '--message=Merge branches that the next commit needs';
-  if (refs.length === 1 || (await succeeds(cwd, ['merge', '--no-ff', message, ...refs.slice(1)]))) return true;
-  await succeeds(cwd, ['merge', '--abort']);
-  return false;
+  const merge = async (others: readonly string[]): Promise<boolean> => {
+    if (await succeeds(cwd, ['merge', '--no-ff', '--message=Merge branches that the next commit needs', ...others]))
+      return true;
+    await succeeds(cwd, ['merge', '--abort']);
+    return false;
+  };
+  if (refs.length > 2 && (await merge(refs.slice(1)))) return true;
+  // One merge of many branches fails if they have too many merge bases.
+  for (const ref of refs.slice(1)) if (!(await merge([ref]))) return false;
+  return true;
 }
 
 async function commitInTurn(
