@@ -35,6 +35,7 @@ import { breakLongLines } from './typescript/shared/edits/long-lines.js';
 import { hasTests, noteExactAssertions } from './typescript/shared/project-tests/publish-tests.js';
 import { withLessRecovery } from './typescript/shared/recovery/plan-recovery.js';
 import { checkScriptTexts, verifyTypescript } from './typescript/verify.js';
+import { checkCallersProtection } from './typescript/weakened-callers.js';
 
 /** A rewrite that is verified, or the reasons why there is none. */
 export interface Prepared {
@@ -269,10 +270,14 @@ function checkChanges(
   changes: readonly Change[],
 ): Pick<Prepared, 'changes' | 'reasons' | 'typesChecked' | 'unverified'> {
   const { promised, service, subject } = task;
+  const record = task.planned.result.kind === 'edits' && !isPhp(subject.file) ? task.planned.result.record : undefined;
+  const checkResult = (analysis: Analysis, result: Workspace): readonly Reason[] => [
+    ...checkIdempotence(task.replan(analysis, result)),
+    ...checkCallersProtection(record, { workspace, config, analysis: before }, { workspace: result, config, analysis }),
+  ];
   if (defersVerification) {
     const { problems, typesChecked } = (isPhp(subject.file) ? checkPhpTexts : checkScriptTexts)(changes, promised);
-    const isSettledIn = (analysis: Analysis, result: Workspace): boolean =>
-      checkIdempotence(task.replan(analysis, result)).length === 0;
+    const isSettledIn = (analysis: Analysis, result: Workspace): boolean => checkResult(analysis, result).length === 0;
     const { protection, protections = {} } = task.planned.result.kind === 'edits' ? task.planned.result : {};
     const hasOnlyGaps = [protection, ...Object.values(protections)].every((each) => each === 'gap');
     const unverified = { subject, promised, changes, hasOnlyGaps, isSettledIn };
@@ -281,7 +286,7 @@ function checkChanges(
   const input = { workspace, config, before, changes, serviceRoot: service.root, promised, onProgress };
   const { problems, analysis, typesChecked } = (isPhp(subject.file) ? verifyPhp : verifyTypescript)(input);
   if (problems.length > 0 || analysis === null) return { changes, reasons: problems, typesChecked };
-  const reasons = checkIdempotence(task.replan(analysis, changed(workspace, changes)));
+  const reasons = checkResult(analysis, changed(workspace, changes));
   return { changes, reasons, typesChecked };
 }
 

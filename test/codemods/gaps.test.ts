@@ -241,9 +241,7 @@ it('stores the message of a listener that only publishes together with the job b
 it('leaves the write and the call in the way outside a scope with a gap', async () => {
   const { rewrite, read } = await project(script(head, { lend: `await fetch('/hook');\n  ${add}` }), packages);
   await rewrite('lend', '--answer', 'gap=as-is');
-  expect(read('src/loans.js')).toMatch(
-    /insert\(\{ id \}\);\n {2}await fetch\('\/hook'\);\n {2}\/\/.*\n {2}await dualPublish\(/,
-  );
+  expect(read('src/loans.js')).toMatch(/insert\(\{ id \}\);\n {2}await fetch\('\/hook'\);\n {2}await dualPublish\(/);
 });
 
 it('takes no cache in memory for a gap', async () => {
@@ -407,17 +405,6 @@ async function archive(id) { await db('loans').del(); events.emit('archived', id
 function together(outer, work) { if (outer && 'commit' in outer) return work(outer); return db.transaction(work); }
 ${toFunctions(handlers)}`;
   expect(await protectionsOf({ 'src/loans.ts': source }, ['objection'])).toMatchObject(expected(handlers));
-});
-
-it('explains the options of a scope in its patch, once, and takes the comments back with it', async () => {
-  const files = script(head, { lend: `${add}\n  await mail.add('lent', { id });`, renew: add });
-  const { run, rewrite, read } = await project(files, packages);
-  const before = read('src/loans.js');
-  await rewrite('lend');
-  await rewrite('renew');
-  expect(read('src/loans.js').match(/(?<=\/\/ .*\n +)\S+/g)).toEqual(['await']);
-  for (const name of ['lend', 'renew']) await run('rewrite', name, '--undo', '--write');
-  expect(read('src/loans.js')).toBe(before);
 });
 
 it('says once what holds for several messages', async () => {

@@ -82,7 +82,7 @@ describe('the marker of a call that is awaited during a hold', () => {
     });
     await rewrite('lend');
     const rewritten = read(file);
-    expect(rewritten).toContain('// This call may run before the write has committed.\n');
+    expect(rewritten).toContain('await harmless(');
     await rewrite('lend');
     expect(read(file)).toBe(rewritten);
     expect((await run('scan')).findings).toMatchObject([

@@ -74,7 +74,7 @@ ${method('async add()', 'await this.rows.save({ id: 2 });')}}
 
 test('a return joins the scope only if its value cannot throw or change', async () => {
   const ending = (name: string, value: string) =>
-    method(`async ${name}()`, 'console.log();', save, publish, `return ${value};`);
+    method(`@Timed()\n  async ${name}()`, 'console.log();', save, publish, `return ${value};`);
   const { patches } = await mill(
     ending('plain', 'loom'),
     ending('object', '{ loom, ok: true }'),
@@ -152,14 +152,24 @@ describe('@DualPublish', () => {
       '// eslint-disable-next-line\n  async directive()',
       'async onShift(shift)',
     ];
-    const { patches } = await mill(
+    const { patches, cwd } = await mill(
       subscribe,
       ...signatures.map((each) => method(each, save, publish, 'return loom;')),
       method('async partly()', save, publish, 'console.log();'),
     );
     const all = Object.entries(await patches());
-    expect(all.filter(([, patch]) => patch.includes('@DualPublish(')).map(([name]) => name)).toEqual(['plain', 'dto']);
-    expect(all.filter(([, patch]) => / dualPublish\(/.test(patch))).toHaveLength(8);
+    expect(all.filter(([, patch]) => patch.includes('@DualPublish(')).map(([name]) => name)).toEqual([
+      'plain',
+      'dto',
+      'importedInterface',
+      'partly',
+    ]);
+    expect(all.filter(([, patch]) => / dualPublish\(/.test(patch))).toHaveLength(6);
+    writeFileSync(
+      path.join(cwd, 'tsconfig.json'),
+      '{ "compilerOptions": { "target": "es2022", "isolatedModules": true } }',
+    );
+    expect((await patches()).importedInterface).toContain(' dualPublish(');
   });
 
   test('keeps its event when a caller gets a scope', async () => {
@@ -168,7 +178,10 @@ describe('@DualPublish', () => {
       method('async order()', save, 'await this.make();', publish.replace('loomTransaction.made', 'ordered')),
     );
     for (const name of ['make', 'order']) await write('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is');
-    expect(read().match(/(?<=ualPublish\((?:\(\) => )?)\w+/g)).toEqual(['loomTransactionMadeRoute', 'orderedRoute']);
+    expect(read().match(/(?<=ualPublish\((?:\(\) => )?)(?:\w+|\[.*?\])/g)).toEqual([
+      'loomTransactionMadeRoute',
+      '[loomTransactionMadeRoute, orderedRoute]',
+    ]);
     expect(await stages()).not.toContain('legacy');
   });
 

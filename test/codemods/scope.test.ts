@@ -474,7 +474,8 @@ exports.place = async function place(order) {\nawait Order.create(order);\nawait
   await outboxify(['migration', 'outbox', '--write', '--tool', 'sql'], { cwd });
   const command = ['rewrite', 'place', '--to', 'dual-publish', '--format', 'json'];
   const quiet = JSON.parse((await outboxify(command, { cwd })).stdout);
-  expect(quiet.patch).toContain(body.includes('Audit') ? "protection: 'last-write'" : "protection: 'conditional'");
+  if (body.includes('queue.add')) expect(quiet.questions).toMatchObject([{ id: 'gap:src/orders.js:place' }]);
+  else expect(quiet.patch).toContain(body.includes('Audit') ? "protection: 'last-write'" : "protection: 'conditional'");
   const { stdout } = await outboxify([...command, '--answer', 'gap=close'], { cwd });
   const { reasons = [], questions = [], patch } = JSON.parse(stdout);
   expect(questions.length > 0 ? questions.map(({ id }) => id.split(':')[0]) : reasons.map(({ code }) => code)).toEqual(

@@ -105,3 +105,11 @@ it("check reports a caller whose protection a helper's scope has taken", async (
     stdout: expect.stringMatching(/lend[^]*search/),
   });
 });
+
+it('a helper gets no transaction of its own under a caller that counts on deferring its send', async () => {
+  const { rewrite } = await project(withHelper('await'), ['bullmq']);
+  await rewrite('lend');
+  expect((await rewrite('insert', '--answer', 'gap=close')).reasons).toEqual([
+    { code: 'scan-differs', message: expect.stringContaining("protection from 'lend'") },
+  ]);
+});

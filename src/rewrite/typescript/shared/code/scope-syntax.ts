@@ -7,7 +7,7 @@
 import { findImpliedStage, SCOPE_NAMES } from '../../../../core/scope-names.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, isFunctionNode } from '../../../../editing/ast.js';
-import { keyOf } from '../values/origins.js';
+import { propertyNameOf } from '../../../../editing/reachable.js';
 import type { TraceFrame } from './steps.js';
 
 /** True for a call that opens a scope. A project may have a `dualPublish` of its own, which takes no callback. */
@@ -31,7 +31,7 @@ export function findFrameScope({ fn, site }: TraceFrame): ts.CallExpression | nu
 /** Returns the text of a scope's option without its quotes, or null if the scope does not have it. */
 export function findScopeOption(scope: ts.CallExpression, name: string): string | null {
   const options = scope.arguments.filter(ts.isObjectLiteralExpression);
-  const option = options.flatMap(({ properties }) => [...properties]).find((each) => keyOf(each) === name);
+  const option = options.flatMap(({ properties }) => [...properties]).find((each) => propertyNameOf(each) === name);
   if (option === undefined || !ts.isPropertyAssignment(option)) return null;
   return ts.isStringLiteralLike(option.initializer) ? option.initializer.text : option.initializer.getText();
 }
