@@ -32,7 +32,8 @@ function findRoute({ events }: LevelOptions, transport: string, row: Row): Captu
   const delivery = JSON.parse(row.delivery) as Delivery;
   const route = routeOf(routes, delivery);
   if (route === undefined || route.destinations.some((pattern) => pattern.includes('*'))) return route;
-  const isForOtherEvent = isNamed(row.type, delivery.name) && !isNamed(route.type, delivery.name);
+  const hasItsName = isNamed(route.type, delivery.name) || isNamed(route.type, delivery.destination);
+  const isForOtherEvent = isNamed(row.type, delivery.name) && !hasItsName;
   return isForOtherEvent ? undefined : route;
 }
 

@@ -33,7 +33,8 @@ export interface PublishedEvent {
 export function eventsOf({ code, findings, subject, steps }: PlanState, step: PublishStep): readonly PublishedEvent[] {
   const destinations = destinationsOf(code, step);
   const spans = levelsOf(step).map(({ node }) => rangeOf(node));
-  const findingsOfCall = findings.filter(({ publish }) => isSameSpan(publish.span, rangeOf(step.call)));
+  const isOfCall = ({ publish }: Finding): boolean => isSameSpan(publish.span, rangeOf(step.call));
+  const findingsOfCall = findings.filter(isOfCall);
   const isOnPath = ({ publish }: Finding): boolean =>
     publish.path.every(({ span }) => spans.some((each) => isSameSpan(each, span)));
   const finding = findingsOfCall.find(isOnPath) ?? findingsOfCall[0];
@@ -44,7 +45,8 @@ export function eventsOf({ code, findings, subject, steps }: PlanState, step: Pu
   const keys = routingKeysOf(code, step);
   const scannedName = finding === undefined ? null : findEventName(finding.publish);
   // The finding is about another call path to this publish, so the name that it has may not apply here.
-  const isBorrowed = finding !== undefined && !isOnPath(finding);
+  // The same goes for the finding of a helper, whose own scope should get the same route.
+  const isBorrowed = finding === undefined ? code.context.analysis.result.findings.some(isOfCall) : !isOnPath(finding);
   const isOneOf = (names: readonly string[]): boolean =>
     isFixed(names) && (scannedName === null || isBorrowed || names.includes(scannedName));
   if (isOneOf(keys) && (keys.length > 1 || isBorrowed)) return keys.map((type) => ({ step, type, destinations }));
