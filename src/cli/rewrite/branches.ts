@@ -1,6 +1,6 @@
 /** Commits the changes of `--all`: the shared edits first, and then each handler on a branch of its own, or all on one. */
 import { count } from '../../report/figures.js';
-import { toSentence } from '../../core/note.js';
+import { textsOf, toSentence } from '../../core/note.js';
 import { recordSupportFiles } from '../../generate/update/support-files.js';
 import { arrangeStacks } from '../../rewrite/batch/stacks.js';
 import { recordSharedEdits } from '../../rewrite/undo-shared.js';
@@ -224,6 +224,8 @@ function describeWhole(preparation: Preparation, results: readonly JobResult[]):
     stage === 'inbox'
       ? `inbox: ${count(results.length, 'subscriber', 'subscribers')}`
       : `outbox: ${stage} ${count(results.length, 'handler', 'handlers')}`;
+  // No commit has these.
+  const tasks = new Set(results.flatMap(({ prepared }) => textsOf(prepared.followUps, 'task')));
   return {
     subject,
     branch: subject,
@@ -232,6 +234,7 @@ function describeWhole(preparation: Preparation, results: readonly JobResult[]):
         title: 'One commit each, with the details in its message',
         lines: results.map(({ job, prepared }) => [quote(job.label), prepared.protection ?? []].flat().join(': ')),
       },
+      { title: 'To do', lines: [...tasks].map((text) => quoteMarkup(text, quote)) },
       ...(preparation.changes.length > 0 ? describeShared(preparation).sections(quote) : []),
     ],
   };
