@@ -62,14 +62,20 @@ export function isOfferedElsewhere(code: Code, owner: ts.ClassLikeDeclaration, c
     .some((other) => replacesOffer(code, other, offer));
 }
 
-/** True if another file captures a client that this one offers, and has no offer of its own for it. */
+/** True if another class captures a client that this one offers, and has no offer of its own for it. */
 export function offersForOthers(project: Project, file: string): boolean {
-  const listTokens = (each: string): readonly string[] =>
-    listInjectedOffers(project.source(each)).map(({ token }) => token);
-  return listTokens(file).some((token) =>
+  const borrows = (owner: ts.ClassDeclaration, token: string): boolean =>
+    /\bcapture(?:Call)?\(/.test(owner.getText()) &&
+    (findConstructor(owner)?.parameters ?? []).some(
+      (each) =>
+        decoratorsOf(each).some((inject) => inject.getText().includes(token)) &&
+        !owner.getText().includes(`send(this.${each.name.getText()})`),
+    );
+  return listInjectedOffers(project.source(file)).some(({ token }) =>
     project
       .filesMentioning(token)
-      .some((other) => /\bcapture(?:Call)?\(/.test(project.text(other) ?? '') && !listTokens(other).includes(token)),
+      .flatMap((other) => project.source(other)?.statements.filter(ts.isClassDeclaration) ?? [])
+      .some((owner) => borrows(owner, token)),
   );
 }
 
