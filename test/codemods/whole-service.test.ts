@@ -80,6 +80,14 @@ it("a send does not wait if the 'catch' of a later one would get its error", asy
   ]);
 });
 
+it('the sends of a library that takes turns wait for one commit, as those of a loop do', async () => {
+  const lend = "await forEachSeries(flag, (part) => mail.add('lent', { id, part }));";
+  const head = `${queues}\nconst { forEachSeries } = require('p-iteration');`;
+  const app = await project(script(head, { lend }), ['bullmq', 'p-iteration']);
+  expect(await listOffers(app)).toEqual(['lend mail all-writes']);
+  expect((await app.rewrite('lend')).patch).toContain('{ defer: true }');
+});
+
 const withHelper = (ending, more = '') =>
   script(
     `${queues}

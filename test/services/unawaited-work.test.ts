@@ -305,7 +305,7 @@ const projects = [
     jobs: 4,
     questions: { promised: [], calledBack: [], thenCalledBack: [], locked: ['table-lock'] },
   },
-  { orm: 'sequelize', source: onSequelize, jobs: 2, questions: { create: [] } },
+  { orm: 'sequelize', quietQuestions: { create: ['gap'] }, source: onSequelize, jobs: 2, questions: { create: [] } },
 ];
 
 const cases = [...withoutRerun('a quiet scope'), ...repetitions('one transaction')].flatMap((scope) =>
@@ -356,7 +356,10 @@ test.skipIf(!postgres.available || !redis.available).each(cases)(
         const answers = asked.flatMap(({ id, choices }) => ['--answer', `${id}=${choices[0].value}`]);
         expect.soft((asked.length === 0 ? first : await rewrite(...answers)).reasons, name).toEqual([]);
       }
-      expect(await outcome(jobs * 12)).toEqual({ ...before, stored: before.sent.filter((id) => !id.includes('-')) });
+      expect(await outcome(jobs * 12)).toEqual({
+        ...before,
+        stored: before.sent.filter((id) => !id.includes('-') || (isQuiet && id.endsWith('-hooked'))),
+      });
       const kept = before.items.filter((id) => id === 'seed' || id.endsWith('-job'));
       expect(await database.withoutOutbox(() => outcome(isQuiet ? jobs * 12 : 0))).toEqual(
         isQuiet ? before : { failed: names.length * 12, sent: [], items: kept, stored: [] },

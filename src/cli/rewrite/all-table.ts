@@ -90,7 +90,7 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
     .filter(([name]) => rows.some((row) => describeProtection(row) === name))
     .map(
       ([name, meaning]) =>
-        `${name}: ${meaning}.${name === 'conditional' ? " 'outboxify status --db <url>' counts such runs." : ''}`,
+        `${name}: ${meaning}.${name === 'conditional' ? " 'outboxify status --db <url>' counts the events of such gaps." : ''}`,
     );
   if (rows.some(({ alone }) => alone !== undefined))
     legend.push('alone: its result without the other changes of this list, which edit code that it runs.');

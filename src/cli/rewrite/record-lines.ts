@@ -20,7 +20,7 @@ export function describeMessages({ messages }: RewriteRecord, quote: Quote): rea
   });
 }
 
-function describeMoment({ protection }: MessageRecord, group: readonly MessageRecord[], quote: Quote): string {
+function describeMoment({ protection, cause }: MessageRecord, group: readonly MessageRecord[], quote: Quote): string {
   const write = nameCode(
     group.flatMap(({ writes }) => writes),
     quote,
@@ -30,13 +30,14 @@ function describeMoment({ protection }: MessageRecord, group: readonly MessageRe
     quote,
   );
   const at = call === undefined ? '' : ` at ${call}`;
+  const facts = call === undefined ? cause.facts.slice(0, 1).map((fact) => quoteMarkup(fact, quote)) : [];
   switch (protection) {
     case 'all-writes':
       return `in one transaction with ${write ?? 'the writes'}.`;
     case 'last-write':
       return `in one transaction with ${write ?? 'the last write'}, but not with earlier writes.`;
     case 'conditional':
-      return `with ${write ?? 'the last write'}, unless that commits early${at}.`;
+      return [`with ${write ?? 'the last write'}, unless that commits early${at}.`, ...facts].join(' ');
     case 'gap':
       return `apart from the write: a crash${at} can still lose the event.`;
   }

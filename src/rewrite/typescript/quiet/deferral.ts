@@ -31,6 +31,7 @@ import {
 import { alwaysFails } from '../shared/code/uses.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { findExpectation } from '../shared/rules/expected-messages.js';
+import { runsInSeries } from '../shared/trace/callbacks.js';
 import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
 import { findWaitForJob } from './awaited-jobs.js';
 import { catchesAround, isLogOnly, type Catch } from './catches.js';
@@ -126,6 +127,8 @@ export function findCommitBetween(
   };
   if (flushAfter !== null && !isFlushedLater(flushAfter)) return first;
   if (earlier.isDeferred) return null;
+  const takesTurns = loopsAround(second).some((each) => runsInSeries(each.frame) && isInLoop(first, each));
+  if (!isSameRound && takesTurns && !earlier.isSynchronous) return first;
   // In callback style, no `await` shows that a publish waits for an earlier one.
   const hasCallbacks = 'callbacks' in state.region && state.region.callbacks !== undefined;
   if (hasCallbacks && !earlier.isSynchronous && first.frame !== second.frame) return first;

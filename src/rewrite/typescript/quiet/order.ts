@@ -22,6 +22,7 @@ import {
   type TraceStep,
 } from '../shared/code/steps.js';
 import { cannotFollow, commonFrameOf } from '../shared/trace/branches.js';
+import { runsInSeries } from '../shared/trace/callbacks.js';
 import { indexOf } from '../shared/trace/step-index.js';
 import { findExits } from '../shared/values/exits.js';
 
@@ -36,9 +37,10 @@ export function mayPrecede(steps: readonly TraceStep[], first: TraceStep, second
   return precedes(steps, first, second) || sharesLoop(first, second);
 }
 
-/** Like `mayPrecede`, but only for a loop statement. The callbacks of `map` and `forEach` all start at once. */
+/** Like `mayPrecede`, but only for a loop whose rounds take turns. The callbacks of `map` and `forEach` all start at once. */
 export function leadsTo(steps: readonly TraceStep[], first: TraceStep, second: TraceStep): boolean {
-  const isShared = (loop: Level): boolean => loop.node !== loop.frame.fn && isInLoop(second, loop);
+  const isShared = (loop: Level): boolean =>
+    (loop.node !== loop.frame.fn || runsInSeries(loop.frame)) && isInLoop(second, loop);
   return precedes(steps, first, second) || (sharesLoop(first, second) && loopsAround(first).some(isShared));
 }
 

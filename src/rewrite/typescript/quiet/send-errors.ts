@@ -31,6 +31,7 @@ import {
 import { useOf } from '../shared/code/uses.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { assignedBy } from '../shared/rules/changed-values.js';
+import { runsInSeries } from '../shared/trace/callbacks.js';
 import type { Detached } from '../shared/trace/flow.js';
 import { stepsUnder } from '../shared/trace/step-index.js';
 import { catchesAt, isLog, isLogOnly, passesOn, type Catch } from './catches.js';
@@ -241,7 +242,7 @@ function reachesSameCatches(
   const { steps } = state;
   // The legacy code starts all sends of a `Promise.all`, whichever of them fails.
   const isParallel = levelsOf(step).some(
-    ({ frame, node }) => frame.kind === 'map' || ts.isArrayLiteralExpression(node.parent),
+    ({ frame, node }) => (frame.kind === 'map' && !runsInSeries(frame)) || ts.isArrayLiteralExpression(node.parent),
   );
   const group = isParallel ? findParallelCall(state, send) : null;
   const waitsWithGroup =

@@ -91,9 +91,14 @@ export function returnsList(site: ts.Expression): boolean {
   return isArrayMap || /^(?:Array\.from|(?:_|lodash)\.(?:map|flatMap))$/.test(site.expression.getText());
 }
 
+/** True for the callback of `mapSeries` and the like, which starts only when the one before it has ended. */
+export function runsInSeries({ kind, site }: TraceFrame): boolean {
+  return kind === 'map' && site !== null && ts.isCallExpression(site) && methodOf(site).endsWith('Series');
+}
+
 /** Functions whose promise settles when those of their callbacks have. They share no queue or lock between calls. */
 const COMBINATORS =
-  /^(?:p-(?:map|map-series|each-series|filter|reduce|times):\w*|async:(?:each|forEach|map|filter|times)\w*|@supercharge\/promise-pool:process)$/;
+  /^(?:p-(?:map|map-series|each-series|filter|reduce|times):\w*|p-iteration:(?:forEach|map)(?:Series)?|async:(?:each|forEach|map|filter|times)\w*|@supercharge\/promise-pool:process)$/;
 
 /**
  * Classifies how an awaited library call runs its callback, whose queries join the transaction if the pool has
