@@ -101,6 +101,23 @@ it("a caller does not count on deferring a send whose result the helper's other 
   expect(await listOffers(await project(withHelper('return await', other), ['bullmq']))).toContain('lend mail gap');
 });
 
+it("a caller defers a helper's send whose result is only logged", async () => {
+  const tell = `async function tell(id) {
+  try {
+    const reply = await bridge.send(new PutEventsCommand({ Entries: [{ DetailType: 'lent', Detail: id }] }));
+    if (reply.FailedEntryCount) console.error('not sent');
+  } catch (error) {
+    console.error(error);
+  }
+}`;
+  const head = `const { EventBridgeClient, PutEventsCommand } = require('@aws-sdk/client-eventbridge');
+const bridge = new EventBridgeClient({});\n${tell}\nasync function insert(id) {\n  ${save}\n  tell(id);\n}`;
+  const { rewrite } = await project(script(head, { lend: 'await insert(id);\n  tell(id);' }), [
+    '@aws-sdk/client-eventbridge',
+  ]);
+  expect((await rewrite('lend')).patch).toContain('defer: true');
+});
+
 it("check reports a caller whose protection a helper's scope has taken", async () => {
   const { cwd, rewrite, read, write } = await project(withHelper('await'), ['bullmq']);
   for (const name of ['lend', 'insert']) await rewrite(name);

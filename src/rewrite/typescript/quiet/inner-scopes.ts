@@ -40,7 +40,7 @@ export function isAnswerOfHelper({ code, steps }: PlanState, step: PublishStep):
   const helper = levelsOf(step).find(({ frame }) => write !== undefined && isInFrame(write, frame))?.frame;
   if (helper === undefined || helper.parent === null) return false;
   const alone = { ...step, frame: withRoot(step.frame, helper) };
-  if (flowOf(alone, step.bus.isAsync).reader === null) return false;
+  if (flowOf(alone, step.bus.isAsync).reader?.frame.kind !== 'root') return false;
   const { realAnswerUses, jobIdReads, doubtfulUses } = findResultUses(code, alone, { isInBlock: false });
   return realAnswerUses.length + jobIdReads.length + doubtfulUses.length > 0;
 }
