@@ -2,7 +2,7 @@
  * A helper that has a default scope is planned as if it had none, because the runtime lets the caller's scope decide. So
  * the order of their rewrites does not matter. This file has the exceptions.
  */
-import { ts } from '../../../core/typescript.js';
+import type { ts } from '../../../core/typescript.js';
 import { supports } from '../../../scaffold/api-level.js';
 import { serviceOf } from '../../../workspace/services.js';
 import { findResultUses } from '../shared/capture/result-rules.js';
