@@ -186,7 +186,7 @@ export class ScopeEdits implements RegionEdits {
    * transaction and must not be committed early.
    */
   commitBefore(statement: ts.Node, isShared = false): void {
-    if (!this.isNew(statement, 'commitSoFar') || this.hasCommitBeside(statement, -1)) return;
+    if (!this.isNew(statement, 'commitSoFar') || (isShared && this.hasSharedCommit(statement))) return;
     this.allowAwait(enclosingFunction(statement));
     this.insertBefore(statement, [`await commitSoFar(${isShared ? '{ ifQuiet: true }' : ''})`]);
     this.needFunction(statement, 'commitSoFar');
@@ -212,7 +212,7 @@ export class ScopeEdits implements RegionEdits {
   }
 
   commitAfter(statement: ts.Node): void {
-    if (!this.isNew(statement, 'commitAfter') || this.hasCommitBeside(statement, 1)) return;
+    if (!this.isNew(statement, 'commitAfter')) return;
     this.allowAwait(enclosingFunction(statement));
     const file = fileOf(statement);
     const { text, style } = this.set.open(file);
@@ -228,12 +228,11 @@ export class ScopeEdits implements RegionEdits {
     this.needFunction(statement, 'commitSoFar');
   }
 
-  /** True if another rewrite has put a commit that serves this scope at a statement, or directly before or after it. */
-  private hasCommitBeside(statement: ts.Node, offset: -1 | 1): boolean {
+  /** True if another caller's rewrite has put a commit here. A helper's own commit does not count, since its undo removes that. */
+  private hasSharedCommit(statement: ts.Node): boolean {
     const statements: readonly ts.Node[] = statementOf(statement)?.list.statements ?? [];
-    const at = statements.indexOf(statement);
-    const commit = this.isQuiet ? 'await commitSoFar(' : 'await commitSoFar()';
-    return at >= 0 && [statement, statements[at + offset]].some((each) => each?.getText().startsWith(commit));
+    const previous = statements[statements.indexOf(statement) - 1];
+    return [statement, previous].some((each) => each?.getText().startsWith('await commitSoFar({ ifQuiet'));
   }
 
   allowAwait(fn: FunctionNode | null): void {
