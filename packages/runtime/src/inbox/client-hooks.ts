@@ -1,5 +1,5 @@
-// Hooks each copy of amqplib, KafkaJS and the NATS client that the service has. A client in a bundle gets none.
-// The hooks note which queue or group a message came from, and make a shutdown wait for what the inbox delays.
+// Hooks each copy of amqplib, KafkaJS, the NATS client and Nest's servers that the service has. One in a bundle gets none.
+// The hooks note where a message came from and what was sent, and make a shutdown wait for what the inbox delays.
 
 import { AsyncLocalStorage } from 'async_hooks';
 import { settlesWithin, systemClock } from '../common/clock.js';
@@ -41,6 +41,16 @@ const state = processWide('clientHooks', {
   // Nest copies a message of Kafka before the subscriber gets it.
   ofBatch: new AsyncLocalStorage<Subscription>(),
 });
+
+const ofNest = processWide('nestBodies', {
+  current: new AsyncLocalStorage<unknown>(),
+  byContext: new WeakMap<object, unknown>(),
+});
+
+/** Returns the text or the bytes of an event, for a context of Nest that does not have them itself. */
+export function findSentBody(context: unknown): unknown {
+  return ofNest.byContext.get(context as object);
+}
 
 export function findSubscription(message: object): Subscription | undefined {
   if (has(message, 'sid', 'publisher')) return toNatsSubscription(read(message, 'publisher'), read(message, 'sid'));
@@ -88,6 +98,11 @@ function hookModule(file: string, module: unknown): void {
   if (/[\\/]kafkajs[\\/]src[\\/]consumer[\\/]runner\.js$/.test(file)) hookKafkaRunner(propertyOf(module, 'exports'));
   if (/[\\/](?:nats-base-client|nats-core[\\/]lib)[\\/](?:protocol|subscription)\.js$/.test(file))
     hookNatsSubscription(exported('SubscriptionImpl'));
+  if (/[\\/]@nestjs[\\/]microservices[\\/]index\.js$/.test(file)) {
+    hookNestServer(exported('ServerNats'), (message) => read(message, 'data'));
+    hookNestServer(exported('ServerRedis'), (text) => text);
+    hookNestServer(exported('ServerTCP'), (packet) => JSON.stringify(packet));
+  }
 }
 
 function hookAmqpChannel(channelClass: unknown): void {
@@ -150,6 +165,17 @@ function hookKafkaRunner(runnerClass: unknown): void {
       const heartbeat = (): unknown => callMethod(group, 'heartbeat', { interval: read(runner, 'heartbeatInterval') });
       return state.ofBatch.run({ name: String(read(group, 'groupId')), heartbeat }, () => run(...args));
     });
+}
+
+/** The second argument of `handleMessage` is the message before Nest's deserializer and pipes have changed it. */
+function hookNestServer(serverClass: unknown, readBody: (message: unknown) => unknown): void {
+  wrapMethod(serverClass, 'handleMessage', (_, handle, args) =>
+    ofNest.current.run(readBody(args[1]), () => handle(...args)),
+  );
+  wrapMethod(serverClass, 'handleEvent', (_, handle, args) => {
+    ofNest.byContext.set(Object(args[2]) as object, ofNest.current.getStore());
+    return handle(...args);
+  });
 }
 
 /** Does nothing if the class has no such method. */

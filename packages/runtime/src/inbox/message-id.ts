@@ -2,6 +2,7 @@
 
 import { createHash } from 'crypto';
 import { hashBody } from '../message/body-hash.js';
+import { findSentBody } from './client-hooks.js';
 import { callMethod, has, isRecord, read } from './fields.js';
 import { toFingerprint } from './fingerprint.js';
 
@@ -104,7 +105,8 @@ export function identify(message: unknown): MessageIds | null {
   // have added to its payload, so the body in its context, which is found last, comes next.
   const given = bodies.filter((each) => each !== undefined);
   const hasContext = envelopes.some((each) => callMethod(each, 'getMessage') !== undefined);
-  const body = given.find((each) => textOf(each) !== null) ?? given[hasContext ? given.length - 1 : 0];
+  const sent = envelopes.map(findSentData).find((each) => each !== undefined);
+  const body = sent ?? given.find((each) => textOf(each) !== null) ?? given[hasContext ? given.length - 1 : 0];
   return {
     fingerprint: toFingerprint({ body: withoutNestEnvelope(body), envelopes }),
     envelopes,
@@ -140,6 +142,13 @@ export function withOwnKey<Ids extends MessageIds>(ids: Ids): Ids {
 function withoutNestEnvelope(body: unknown): unknown {
   const parsed = parse(textOf(body) ?? '');
   return has(parsed, 'pattern', 'data') ? [read(parsed, 'pattern'), read(parsed, 'data')] : body;
+}
+
+/** For Nest's context of NATS, Redis or TCP: the payload as it was sent. */
+function findSentData(context: unknown): unknown {
+  const body = findSentBody(context);
+  const parsed = parse(textOf(body) ?? '');
+  return has(parsed, 'pattern', 'data') ? read(parsed, 'data') : body;
 }
 
 /** Records the client's message of a parsed body, so that an inbox that gets only the body finds the id in its headers. */
@@ -209,7 +218,7 @@ function findBody(message: object): unknown {
 function checkHash(message: object, headers: unknown, found: Candidates): void {
   const [id, hash] = [uuidOf(headerOf(headers, 'eventId')), textOf(headerOf(headers, 'eventHash'))];
   if (id === null || hash === null || !generated.test(id)) return;
-  const body = findBody(message);
+  const body = findSentData(read(message, 'context')) ?? findBody(message);
   if (body === undefined) return;
   const text = textOf(body);
   const parsed = text === null ? undefined : parse(text);
