@@ -231,6 +231,16 @@ export const writeOutsideInbox: CodeRule = {
     'Move the write into `withInbox` or `handleOnce`, or after `isFirstDelivery` in the same transaction. If a second write is harmless, say so above it: `// outboxify-ignore write-outside-inbox: <why>`.',
 };
 
+export const inboxEarlyAck: CodeRule = {
+  id: 'inbox-early-ack',
+  title: 'An inbox delays messages that the broker has already forgotten',
+  severity: 'warning',
+  problem:
+    'The messages of this subscriber are acknowledged before its work is done. They wait in memory for the inbox, so a restart loses more of them than without it.',
+  solution:
+    'Acknowledge after the work, or undo the inbox. If a duplicate is worse than a loss, accept it with `outboxify check --update-baseline`.',
+};
+
 export const codeRules: readonly CodeRule[] = [
   newDualWrite,
   stageRegression,
@@ -243,6 +253,7 @@ export const codeRules: readonly CodeRule[] = [
   confirmsOff,
   connectorMismatch,
   writeOutsideInbox,
+  inboxEarlyAck,
   fileNotRead,
   importNotRead,
   publishUnresolved,

@@ -308,8 +308,9 @@ exports.listen = async function listen() {
     ['redis'],
   );
   await run(cwd, 'migration inbox --write');
-  const [{ id, choices }] = (await run(cwd, 'inbox --all')).results[0].questions;
-  const { results } = await run(cwd, `inbox --all --write --answer ${id}=${choices[0].value}`);
+  const { questions } = (await run(cwd, 'inbox --all')).results[0];
+  const answers = questions.map(({ id, choices }) => `--answer ${id}=${choices[0].value}`);
+  const { results } = await run(cwd, `inbox --all --write ${answers.join(' ')}`);
   expect(results[0].reasons).toBeUndefined();
   expect(read('src/loans.js')).toContain('skipDuplicates(');
   expect(await stages()).toEqual([]);

@@ -17,6 +17,8 @@ class ${name} {
 module.exports = { ${name} };
 `;
 
+const acceptLoss = '--answer early-ack=accept-loss';
+
 async function project(files: Record<string, string>) {
   const cwd = temporaryProject({
     'package.json': JSON.stringify({ name: 'shop', dependencies: { knex: '3', pg: '8', redis: '5' } }),
@@ -37,7 +39,7 @@ test('a callback is named by what it subscribes to, and not by the function that
   });
   const consumers = [];
   for (const name of ['A.onModuleInit', 'wireUp', 'C.start', 'D.onApplicationBootstrap'])
-    consumers.push(/consumer: '(.+?)'/.exec((await run(`inbox ${name} --transaction`)).patch)?.[1]);
+    consumers.push(/consumer: '(.+?)'/.exec((await run(`inbox ${name} --transaction ${acceptLoss}`)).patch)?.[1]);
   expect(consumers).toEqual(['shop.placed', 'shop.b.paid', 'shop.c.paid', 'shop.d.refunds']);
 });
 
@@ -45,7 +47,7 @@ test('undo and redo both name the consumer that an earlier release gave', async 
   const { cwd, run } = await project({ 'src/a.js': listener('A', 'onModuleInit', "'placed'") });
   git(cwd, 'init', '--quiet');
   commitAll(cwd);
-  expect((await run('inbox placed --write --answer subscriptions=yes')).notes.join()).not.toContain(
+  expect((await run(`inbox placed --write --answer subscriptions=yes ${acceptLoss}`)).notes.join()).not.toContain(
     'shop.A.onModuleInit',
   );
   for (const file of git(cwd, 'ls-files', '--modified', '--others', '--exclude-standard').trim().split('\n')) {
@@ -54,7 +56,7 @@ test('undo and redo both name the consumer that an earlier release gave', async 
   }
   commitAll(cwd);
   expect((await run('inbox A.onModuleInit --undo --write')).notes.join()).toContain("'shop.A.onModuleInit'");
-  expect((await run('inbox A.onModuleInit --answer subscriptions=yes')).notes.join()).toContain(
+  expect((await run(`inbox A.onModuleInit --answer subscriptions=yes ${acceptLoss}`)).notes.join()).toContain(
     "'shop.A.onModuleInit'",
   );
 });

@@ -37,6 +37,7 @@ import { templateFile } from '../ci/gitlab.js';
 import { baselineSummary } from '../git/summaries.js';
 import { withoutSubscriberFiles } from '../subscribers.js';
 import type { CheckOptions } from '../options.js';
+import { findInboxProblems } from './inboxes.js';
 import { findMeasuredProblems } from './measured.js';
 import { renderProblems } from './render.js';
 import { checkTables } from './tables.js';
@@ -117,7 +118,8 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
   const faults = outboxProblems(analysis, context.workspace);
   const services = resolveServices(context.workspace, context.config);
   const handlers = [...withoutFaults(facts.handlers, faults), ...mailHandlersOf(result, services)];
-  const ofScopes = await findScopeProblems({ workspace: context.workspace, config: context.config, analysis });
+  const input = { workspace: context.workspace, config: context.config, analysis };
+  const ofScopes = [...(await findScopeProblems(input)), ...(await findInboxProblems(input))];
   if (options.updateBaseline !== true) {
     const baseline = await readBaseline(context, options.base);
     return {

@@ -14,6 +14,9 @@ export const questionDetails: Readonly<Record<string, readonly string[]>> = {
   connection: [
     'This question does not block a rewrite. By default (`own`) the route gets its own connection: `relay` names the variable for its address, and the relay does not start without it. `default` shares the usual connection.',
   ],
+  'early-ack': [
+    'Acknowledge after the work, and run `inbox` again: nothing is asked then, and a restart loses nothing. Answer `accept-loss` only if the broker cannot do that, and a duplicate is worse than a lost message.',
+  ],
   'event-id': [
     'Answer `yes` if the field identifies the message, and otherwise rename it first. In Node, `inbox` asks if the subscriber mentions the field, but not if only a function that it calls does. It also asks if a subscriber without an inbox spreads an object into several messages for this one.',
   ],

@@ -21,6 +21,7 @@ import { findDeploySteps, withDeploySteps } from './deploy-steps.js';
 import { withJoin } from './join.js';
 import { findWaitingHandlers } from '../../set-up/update/held-output.js';
 import { generatedLibraries } from '../../set-up/update/libraries.js';
+import { nameLossyInboxes } from '../../set-up/update/lossy-inboxes.js';
 import { mendPatches } from '../../set-up/update/mend-patches.js';
 import { findMove, offerMove, planMove } from './move.js';
 import { planUpdate } from '../../set-up/update/plan.js';
@@ -113,6 +114,10 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       ...(upgraded.includes(plan) ? [] : findPackageUpgrade(plan.changes)),
     ]),
     ...mended.reasons,
+    ...(await nameLossyInboxes(
+      context,
+      services.map(({ service }) => service),
+    )),
     ...(await findWaitingHandlers(
       context,
       services.map(({ service }) => service),

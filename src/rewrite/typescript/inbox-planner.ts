@@ -5,15 +5,18 @@ import type { CodemodResult } from '../../core/outcome.js';
 import { subscriberSubject } from '../../core/subject.js';
 import { supports } from '../../outbox-code/api-level.js';
 import type { CodemodContext, Planned, SubscriberCodemod } from '../engine/codemod.js';
-import { chooseInbox, inPlaceOfClaim } from '../engine/inbox-kind.js';
+import { chooseInbox, inPlaceOfClaim, isAnsweredIdempotent } from '../engine/inbox-kind.js';
 import { isJavaScript } from '../engine/languages.js';
+import { earlyAckQuestion } from '../engine/questions/subscribers.js';
 import { findRefusal, guarded, refuse } from '../engine/refusal.js';
+import { Verdict } from '../engine/verdict.js';
 import { inboxAmqpConsume } from './explicit/inbox-amqp-consume.js';
 import { inboxEventPattern } from './explicit/inbox-event-pattern.js';
 import { inboxRabbitSubscribe } from './explicit/inbox-rabbit-subscribe.js';
 import { guardSubscriber } from './explicit/inbox/subscriber.js';
 import { chooseForm, prefersCaptured, type Attempt } from './forms.js';
 import { inboxClaim } from './inbox/claim/inbox-claim.js';
+import { findEarlyAck } from './inbox/early-ack.js';
 import { inboxScope } from './inbox/inbox-scope.js';
 import { guardSharedQueue, isBroadcast } from './inbox/own-queue.js';
 import { isPlainWork } from './inbox/plain-work.js';
@@ -37,7 +40,22 @@ export function planNodeInbox(subscriber: Subscriber, context: CodemodContext): 
       return { codemod: inboxClaim.id, result: planCapturedInbox(inboxClaim, subscriber, context) };
     return isPlain() ? transaction() : inPlaceOfClaim(transaction(), `${HOLDS_CONNECTION} ${obstacle}`);
   };
-  return context.form === 'explicit' ? transaction() : chooseInbox({ transaction, isPlain, claim }, context);
+  const planned = context.form === 'explicit' ? transaction() : chooseInbox({ transaction, isPlain, claim }, context);
+  return needsInbox ? { ...planned, result: askAboutEarlyAck(planned.result, code, subscriber) } : planned;
+}
+
+/** Adds the question to a plan of any kind of inbox. */
+function askAboutEarlyAck(result: CodemodResult, code: Code, subscriber: Subscriber): CodemodResult {
+  if ((result.kind !== 'edits' && result.kind !== 'blocked') || isAnsweredIdempotent(result)) return result;
+  const earlyAck = findEarlyAck(code, subscriber);
+  if (earlyAck === null) return result;
+  const verdict = new Verdict(code.context.answers);
+  verdict.decide({ id: earlyAck.id, ...earlyAckQuestion(earlyAck) });
+  const { questions, notes, answered } = verdict;
+  const answers = { ...result.answers, ...answered };
+  if (result.kind === 'blocked') return { ...result, questions: [...questions, ...result.questions], answers };
+  if (questions.length > 0) return { kind: 'blocked', reasons: [], questions, answers, snippet: null };
+  return { ...result, followUps: [...result.followUps, ...notes], answers };
 }
 
 const HOLDS_CONNECTION =

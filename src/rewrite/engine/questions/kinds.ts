@@ -45,6 +45,14 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
       about: 'The service has several connections to one kind of broker, and the relay has to use the right one.',
       example: ["new Queue('mail', { connection: mailRedis });", "new Queue('video', { connection: videoRedis });"],
     },
+    'early-ack': {
+      choices: ['accept-loss'],
+      about:
+        'The broker forgets a message before its work is done. An inbox delays that work, so a restart loses more messages than without it.',
+      example: [
+        'channel.consume(queue, handle, { noAck: true }); // A message that waits for the inbox is only in memory.',
+      ],
+    },
     'event-id': {
       choices: ['yes'],
       about:

@@ -95,6 +95,18 @@ export function broadcastQuestion(name: string): Wording {
   };
 }
 
+export function earlyAckQuestion({ cause, advice }: { readonly cause: string; readonly advice: string }): Wording {
+  return {
+    text: `${cause} With an inbox, each message also waits in memory for the database, so a restart loses more of them. To prevent that: ${advice} If a second copy does no harm, use '--idempotent <reason>'. Is a duplicate worse here than a lost message?`,
+    choices: [
+      {
+        value: 'accept-loss',
+        text: 'Copies are skipped. A restart or a crash loses every message that waits for the inbox, which under load can be thousands.',
+      },
+    ],
+  };
+}
+
 export function effectText(name: string, obstacle: string): string {
   return `'${name}' writes nothing to the service's database, so its effect cannot commit with an inbox record. How should it bear a second delivery?${obstacle}`;
 }

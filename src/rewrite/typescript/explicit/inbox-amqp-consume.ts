@@ -2,7 +2,6 @@
  * Reads a subscriber such as `channel.consume(queue, async (msg) => { … })` for the inbox. Its delivery says which
  * variable holds the parsed message, and through which variables (`handles`: `msg` and `channel`) it is acknowledged.
  */
-import type { GivenNote } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
 import { lineOf, statementOf, unwrap } from '../../../editing/ast.js';
 import { freeName, takenNames } from '../../../editing/scope.js';
@@ -35,7 +34,7 @@ function readDelivery(code: SubscriberCode): ExplicitDelivery {
     const channel = unwrap(consume.expression.expression);
     if (ts.isIdentifier(channel)) handles.add(channel.text);
   }
-  return { ...readBody(code, raw.text, at), handles, followUps: noAckNote(code, consume) };
+  return { ...readBody(code, raw.text, at), handles };
 }
 
 /**
@@ -80,16 +79,4 @@ function findAssignedTarget(node: ts.Node): ts.Node | null {
   if (ts.isVariableDeclaration(node)) return node.name;
   if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.EqualsToken) return node.left;
   return null;
-}
-
-/**
- * Returns a warning if the consumer has `noAck: true`. The broker then forgets a message when it delivers it, and an
- * inbox cannot bring a lost one back.
- */
-function noAckNote(code: SubscriberCode, consume: ts.CallExpression | null): readonly GivenNote[] {
-  const options = consume?.arguments[2];
-  if (options === undefined || !/\bnoAck\s*:\s*true\b/.test(options.getText())) return [];
-  return [
-    `${code.file}:${lineOf(options)} consumes with 'noAck: true': a crash in the work still loses the message, because the broker forgets it when it hands it out. Acknowledge after the transaction instead.`,
-  ];
 }

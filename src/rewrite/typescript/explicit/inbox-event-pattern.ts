@@ -7,7 +7,6 @@
 import type { SubscriberCodemod } from '../../engine/codemod.js';
 import { guarded, refuse } from '../../engine/refusal.js';
 import { describe } from '../reading/code/steps.js';
-import { noAckNote } from '../subscriber-rules/automatic-ack.js';
 import { planSubscriber } from './inbox/inbox.js';
 import { readNestDelivery } from './inbox/payload.js';
 import type { ExplicitDelivery, SubscriberCode } from './inbox/subscriber.js';
@@ -24,11 +23,11 @@ export const inboxEventPattern = {
  * calls the method may not.
  */
 function readDelivery(code: SubscriberCode): ExplicitDelivery {
-  const { fn, context } = code;
+  const { fn } = code;
   if (fn.type !== undefined && !/^Promise<(?:void|any|unknown|undefined)>$/.test(fn.type.getText()))
     refuse(
       'subscriber-result-used',
       `'${code.name}' is declared to return ${describe(fn.type)}, and a duplicate has no such value. Declare it as 'Promise<void>'; nobody gets the value of an event's method.`,
     );
-  return readNestDelivery(code, 'Payload', noAckNote(fn, context));
+  return readNestDelivery(code, 'Payload');
 }

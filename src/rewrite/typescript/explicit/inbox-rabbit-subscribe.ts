@@ -35,5 +35,5 @@ function readDelivery(code: SubscriberCode): ExplicitDelivery {
       'subscriber-result-used',
       `${describe(result)} may give the broker a 'Nack'. Declare that the method returns 'Promise<void>', throw where the message is to be rejected, and set an 'errorHandler' or 'errorBehavior'.`,
     );
-  return readNestDelivery(code, 'RabbitPayload', []);
+  return readNestDelivery(code, 'RabbitPayload');
 }

@@ -6,17 +6,13 @@
  *
  * Any other answer to the broker inside the region, such as a `nack` or a reply, is refused.
  */
-import type { Subscriber } from '../../../core/finding.js';
-import { note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { describe, isBeforeThrow, isPublish, type TraceStep } from '../reading/code/steps.js';
-import { useOf } from '../reading/code/uses.js';
 import { isInFinally } from '../rules/lock-shapes.js';
 import type { PlanState } from '../rules/plan-state.js';
-import { noAckNote } from '../subscriber-rules/automatic-ack.js';
 
 const ACK_METHOD = /^(?:ack(?:nowledge)?(?:Message|Msg)?|commit\w*|resolveOffset|completeMessage|deleteMessage|send)$/;
 
@@ -29,8 +25,8 @@ export function isAnswer(step: TraceStep): boolean {
  * Returns the source text of the call for `onDuplicate`, or null if the region does not answer the broker. A rejection is
  * refused, because the inbox would drop the redelivery that it asks for.
  */
-export function checkAcknowledgements(state: PlanState, subscriber: Subscriber): string | null {
-  const { steps, region, verdict, code } = state;
+export function checkAcknowledgements(state: PlanState): string | null {
+  const { steps, region, verdict } = state;
   const answers = steps.filter(isAnswer);
   const [first] = answers;
   // Whether `onDuplicate` can make the same call: a positive answer in the subscriber's own body, which uses no
@@ -63,16 +59,6 @@ export function checkAcknowledgements(state: PlanState, subscriber: Subscriber):
       'subscriber-result-used',
       `${describe(reply.call)} answers a request, and a duplicate would get no answer. Give events a subscriber of their own.`,
     );
-  const via = subscriber.via === undefined ? null : code.callAt(subscriber.via);
-  if (via !== null && useOf(via).kind === 'discarded')
-    verdict.notes.add(
-      note(
-        'task',
-        `${describe(via)} does not await the subscriber, so it cannot acknowledge after the commit, and a crash still loses the message. Await it.`,
-      ),
-    );
-  if (subscriber.bus === 'nest-clientproxy')
-    for (const note of noAckNote(state.host, code.context)) verdict.notes.add(note);
   if (first === undefined) return null;
   return first.node.getText();
 }

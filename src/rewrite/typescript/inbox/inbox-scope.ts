@@ -200,7 +200,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   const isKept = checkFailures(state, subscriber, around);
   const resultType = checkResult(state, subscriber);
   markOtherWrites(state, otherWrites, effect !== null);
-  const onDuplicate = checkAcknowledgements(state, subscriber);
+  const onDuplicate = checkAcknowledgements(state);
   const { modes, deferred } = capturePublishes(state);
   placeExternalCalls(state, deferred);
   // A function that has just been declared harmless may have other calls, which the rules have already judged.

@@ -77,7 +77,7 @@ function findOwnQueue(code: Code, { bus, span, via }: Subscriber): ts.Node | und
 }
 
 /** Returns the call in the function's file that has the function, or its name, in an argument. */
-function findSubscribingCall(fn: FunctionNode, method: string): ts.CallExpression | undefined {
+export function findSubscribingCall(fn: FunctionNode, method: string): ts.CallExpression | undefined {
   const name = ts.getNameOfDeclaration(fn)?.getText();
   const calls = callsIn(fn.getSourceFile()).filter((call) => methodOf(call) === method);
   const has = (test: (node: ts.Node) => boolean) => (call: ts.CallExpression) => findIn(call, test) !== undefined;

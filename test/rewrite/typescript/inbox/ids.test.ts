@@ -176,8 +176,8 @@ warnings.on('message', record);
 `,
     },
   );
-  expect(await asked('record')).toEqual(['event-id']);
-  expect((await run('inbox', 'record')).questions[0].text).toContain("give 'warn' its inbox first");
+  expect(await asked('record')).toEqual(['early-ack', 'event-id']);
+  expect((await run('inbox', 'record')).questions[1].text).toContain("give 'warn' its inbox first");
 });
 
 test('an inbox asks before it hides the progress of a long job', async () => {

@@ -36,7 +36,7 @@ const shapes = {
   groupOfProcess: [group("'mail-' + process.pid"), 'subscriber-shape'],
   broadcast: [
     `const sub = new Redis(); sub.subscribe('%'); sub.on('message', async (channel, text) => { ${save} });`,
-    'subscriptions',
+    'early-ack',
   ],
   hiddenAck: [consume("'%'", 'await library.handle(msg);'), 'acknowledge-in-span'],
   lateAck: [consume("'%'", 'library.send(1, () => channel.ack(msg));'), 'acknowledge-in-span'],

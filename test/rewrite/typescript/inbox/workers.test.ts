@@ -142,7 +142,7 @@ const connect = () => joinPool(new Pool());
 exports.pool = globalThis.pool ?? connect();
 `,
   );
-  const { patch } = await run('inbox', 'mails');
+  const { patch } = await run('inbox', 'mails', '--answer', 'early-ack=accept-loss');
   expect(patch).toMatch(/^\+require\('\.\/db/m);
   expect(patch).toMatch(/skipDuplicates\('[\w.]+', raw,/);
   expect(patch).not.toContain('fromMessage');

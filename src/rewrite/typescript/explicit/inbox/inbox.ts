@@ -36,7 +36,7 @@ export function planSubscriber(
   const code = readSubscriber(subscriber, context);
   const delivery = readDelivery(code);
   guardPublishes(code);
-  const followUps = [...delivery.followUps, ...placeInboxCheck(code, delivery)];
+  const followUps = placeInboxCheck(code, delivery);
   guardNoState(code);
   importGenerated(code, 'isFirstDelivery', 'inbox.ts');
   return { kind: 'edits', edits: finishEdits(code.edits), followUps };

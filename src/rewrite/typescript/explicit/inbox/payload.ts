@@ -2,7 +2,6 @@
  * Finds the message parameter of a Nest subscriber, as in `onPlaced(@Payload() event: OrderPlaced)`. The inbox
  * recognises a duplicate by the message's `eventId`, so the parameter must hold the whole message.
  */
-import type { GivenNote } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames } from '../../../../editing/ast.js';
 import { identifiersIn } from '../../../../editing/scope.js';
@@ -63,11 +62,7 @@ function payloadName({ name, fn, body, context }: SubscriberCode, decorator: str
  * Returns how a Nest method gets its message. `decorator` marks that parameter, and all others count as ways to
  * acknowledge.
  */
-export function readNestDelivery(
-  code: SubscriberCode,
-  decorator: string,
-  followUps: readonly GivenNote[],
-): ExplicitDelivery {
+export function readNestDelivery(code: SubscriberCode, decorator: string): ExplicitDelivery {
   const { fn } = code;
   if (decoratorNames(fn).some((name) => name === 'MessagePattern' || name === 'RabbitRPC'))
     refuse(
@@ -76,5 +71,5 @@ export function readNestDelivery(
     );
   const message = payloadName(code, decorator);
   const others = fn.parameters.map(({ name }) => name.getText()).filter((name) => name !== message);
-  return { message, declaration: null, inline: null, handles: withDerived(fn, others), followUps };
+  return { message, declaration: null, inline: null, handles: withDerived(fn, others) };
 }

@@ -1,6 +1,5 @@
 /** Reads a subscriber for the inbox codemods, and refuses one that cannot get an inbox. */
 import type { Subscriber } from '../../../../core/finding.js';
-import type { GivenNote } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
 import { EditSet } from '../../../../editing/edits.js';
 import { outboxLanguage } from '../../../../outbox-code/common/language.js';
@@ -38,7 +37,6 @@ export interface ExplicitDelivery {
   /** Variables through which the message is acknowledged: the context, the raw message, the channel. */
   readonly handles: ReadonlySet<string>;
   /** What the user has to know. */
-  readonly followUps: readonly GivenNote[];
 }
 
 /** Refuses a subscriber that no form of inbox can take. */

@@ -21,7 +21,6 @@ import { Code } from '../../reading/code/code.js';
 import { isInSources } from '../../reading/code/sources.js';
 import { describe } from '../../reading/code/steps.js';
 import { ScopeEdits } from '../../writing/edits/scope-edits.js';
-import { noAckNote } from '../../subscriber-rules/automatic-ack.js';
 import { ASK_FOR_ATTRIBUTES, lacksAttributes } from '../../subscriber-rules/inbox-headers.js';
 import { findVaryingPart } from '../../subscriber-rules/varying-names.js';
 import { findForwardedTo } from '../forwarding.js';
@@ -104,7 +103,6 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
       ...verdict.notes,
       ...(!/^(?:bullmq|kafkajs)$/.test(subscriber.bus) && isInSources(code, /\bSIG(?:TERM|INT)\b/) ? [SHUTDOWN] : []),
       ...(lacksAttributes(code.project, context.service, subscriber) ? [ASK_FOR_ATTRIBUTES] : []),
-      ...(subscriber.bus === 'nest-clientproxy' ? noAckNote(work.fn, context) : []),
     ],
     answers: verdict.answered,
   };
