@@ -139,6 +139,7 @@ const relay = [
   'Command/RetryFailedCommand.php',
   'Relay/AmqpConfirms.php',
   'Relay/AmqpPipeline.php',
+  'Relay/AmqpProbe.php',
   'Relay/Leader.php',
   'Relay/Lifetime.php',
   'Relay/LifetimeEndedException.php',

@@ -44,7 +44,11 @@ async function lossyProxy(): Promise<{
   withholds: ((count: number) => boolean) | null;
   /** Passes on what the latest connection has withheld. */
   release(): Promise<unknown>;
+  /** Acts like an alarm, which stops reading each connection at its first publish. Returns the function that ends it. */
+  block(): () => void;
 }> {
+  const basicPublish = Buffer.from([0, 60, 0, 40]);
+  let blocked: Set<Socket> | null = null;
   let count = 0;
   let latest: Socket;
   const broker = new URL(rabbitmq.url);
@@ -64,9 +68,13 @@ async function lossyProxy(): Promise<{
         count += chunk.toString().split('StockChanged').length - 1;
         upstream[proxy.withholds(count) ? 'pause' : 'resume']();
       }
+      if (blocked?.has(upstream) === false && chunk.includes(basicPublish)) {
+        blocked.add(upstream);
+        upstream.cork();
+      }
       upstream.write(chunk);
     });
-    client.on('close', () => upstream.destroy());
+    client.on('close', () => blocked?.has(upstream) === true || upstream.destroy());
     for (const socket of [client, upstream]) socket.on('error', () => client.destroy());
   }).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
@@ -77,6 +85,14 @@ async function lossyProxy(): Promise<{
     lateMs: 0,
     withholds: null as ((count: number) => boolean) | null,
     release: () => once(latest.resume(), 'data'),
+    block: () => {
+      const sockets = (blocked = new Set<Socket>());
+      onTestFinished(() => sockets.forEach((socket) => socket.destroy()));
+      return () => {
+        blocked = null;
+        for (const socket of sockets) socket.uncork();
+      };
+    },
   };
   return proxy;
 }
@@ -202,6 +218,18 @@ describe.skipIf(!php.available || !postgres.available || !rabbitmq.available)('t
         ...Array(3).fill('recovered'),
       ]);
       expect(ids(await take(queue, 4, broker.url))).toEqual([1, 2, 3, 4]);
+    });
+
+    it('is not repeated to a broker that blocks its publishers, by any process', async () => {
+      const { proxy, queue, env } = await fill(publish(1));
+      const endAlarm = proxy.block();
+      const AMQP_DSN = `${env.AMQP_DSN.replace('confirm_timeout=30', 'confirm_timeout=0.2')}&rpc_timeout=2`;
+      for (let run = 0; run < 2; run += 1)
+        expect((await own.start(['app:outbox:dispatch', '--once'], { ...env, AMQP_DSN }).ended).code).toBe(1);
+      endAlarm();
+      await own.relay(env);
+      await own.run(publish(2), env);
+      expect(ids(await take(queue, 2))).toEqual([1, 2]);
     });
 
     it('is sent in order without a round trip for each message', async () => {

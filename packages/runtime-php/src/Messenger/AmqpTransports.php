@@ -50,6 +50,13 @@ final class AmqpTransports
         return null !== $options && '' === ($options['confirm_timeout'] ?? '');
     }
 
+    public static function readConfirmTimeout(SenderInterface $sender): float
+    {
+        $options = self::readConnection($sender, 'connectionOptions');
+
+        return (float) ($options['confirm_timeout'] ?? '' ?: self::CONFIRM_TIMEOUT_IN_SECONDS);
+    }
+
     /** After a timeout, many versions of Messenger take each confirm for that of the following message. */
     public static function discardLateConfirms(SenderInterface $sender): void
     {

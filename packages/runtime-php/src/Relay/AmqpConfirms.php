@@ -25,15 +25,27 @@ final class AmqpConfirms
     /** @var \WeakMap<AmqpTransport, AmqpPipeline> */
     private \WeakMap $pipelines;
 
+    /** @var \WeakMap<AmqpTransport, AmqpProbe> */
+    private \WeakMap $probes;
+
     public function __construct()
     {
+        $this->probes = new \WeakMap();
         $this->pipelines = new \WeakMap();
         $this->clean = new \WeakMap();
     }
 
-    /** With `confirm_timeout`, Messenger returns only after the broker's answer, and throws if none comes in time. */
-    public function send(AmqpTransport $transport, \Closure $send): void
+    /**
+     * With `confirm_timeout`, Messenger returns only after the broker's answer, and throws if none comes in time.
+     *
+     * @param bool $isOverdue the message may have been sent before, without an answer
+     */
+    public function send(AmqpTransport $transport, \Closure $send, bool $isOverdue = false): void
     {
+        $probe = $this->probes[$transport] ??= new AmqpProbe();
+        $connect = static fn(): \AMQPChannel => self::connect($transport, waits: false)->channel();
+        // Unlike a message, the probe is confirmed without a write to the broker's disk.
+        $probe->assertUnblocked($connect, $isOverdue, max(1, AmqpTransports::readConfirmTimeout($transport) / 5));
         $connection = $this->clean[$transport] ?? null;
         unset($this->clean[$transport]);
         // After missed heartbeats, channel() disconnects.
@@ -53,6 +65,9 @@ final class AmqpConfirms
         try {
             self::sendOn($connection, $transport, $send);
         } catch (TransportException $error) {
+            if (AmqpProbe::isTimeout($error)) {
+                $probe->noteSilence($channel);
+            }
             $isRefused = str_contains($error->getMessage(), 'negative acknowledgment') ?: throw $error;
         }
         // Messenger repeats a send on a new channel if the connection breaks, and there it may ignore a refusal.
@@ -60,6 +75,7 @@ final class AmqpConfirms
             throw new TransportException('RabbitMQ has not confirmed the message.');
         }
         $this->clean[$transport] = $connection;
+        $probe->noteConfirm();
         if ($isRefused) {
             throw new RefusedException(RefusedException::NACK);
         }
@@ -88,6 +104,7 @@ final class AmqpConfirms
         };
         $answers = $pipeline->sendAll($sends());
         if ($pipeline->isBroken) {
+            ($this->probes[$transport] ?? null)?->noteSilence($pipeline->channel);
             unset($this->pipelines[$transport]);
         }
 

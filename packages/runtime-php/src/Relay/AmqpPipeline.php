@@ -14,8 +14,8 @@ final class AmqpPipeline
     private const CONFIRM_TIMEOUT_IN_SECONDS = 5;
 
     public bool $isBroken = false;
+    public \AMQPChannel $channel;
 
-    private \AMQPChannel $channel;
     private int $lastTag = 0;
 
     /** @var array<int, string> the keys of the unanswered messages, by delivery tag */

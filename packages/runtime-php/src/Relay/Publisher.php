@@ -70,7 +70,8 @@ final class Publisher
         }
     }
 
-    public function publish(Envelope $envelope, Destination $destination, string $target): void
+    /** @param bool $isOverdue the message may have been sent before, without an answer */
+    public function publish(Envelope $envelope, Destination $destination, string $target, bool $isOverdue = false): void
     {
         if (null !== $destination->port) {
             $port = $this->whitelist->port($destination->port, (string) $destination->method);
@@ -86,7 +87,7 @@ final class Publisher
         if (null === $amqp) {
             $sendInSavepoint();
         } else {
-            $this->confirms->send($amqp, $amqp === $sender ? $send : $sendInSavepoint);
+            $this->confirms->send($amqp, $amqp === $sender ? $send : $sendInSavepoint, $isOverdue);
         }
     }
 

@@ -23,6 +23,11 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
     /** For so long after it had work, the worker looks again at once: a backlog may be about to end or go on. */
     private const ALERT_IN_SECONDS = 5;
 
+    /** After a turn in which a send has hung, a worker that has messages gets this many times as long for them. */
+    private const PAUSE_FACTOR = 10;
+    private const MAX_PAUSE_IN_SECONDS = 60;
+
+    private float $pausedUntil = 0;
     private float $alertUntil = 0;
     private ?RelayOptions $options = null;
     private float $dueAt = 0;
@@ -42,12 +47,13 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
 
     public static function getSubscribedServices(): array
     {
-        return [Recovery::class, Relay::class, Transactions::class];
+        return [Recovery::class, Relay::class, Outages::class, Transactions::class];
     }
 
-    public function runIfDue(): void
+    public function runIfDue(?object $event = null): void
     {
-        if (Outages::now() < $this->dueAt || $this->isOff()) {
+        $isBusy = $event instanceof WorkerRunningEvent && !$event->isWorkerIdle();
+        if (Outages::now() < max($this->dueAt, $isBusy ? $this->pausedUntil : 0) || $this->isOff()) {
             return;
         }
         try {
@@ -103,6 +109,9 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
                 $this->alertUntil = Outages::now() + self::ALERT_IN_SECONDS;
             }
         } while ($count > 0 && !$isOver());
+        // A broker may block its publishers until this very worker has emptied its queue.
+        $overrun = $this->services->get(Outages::class)->exist() ? Outages::now() - $end : 0;
+        $this->pausedUntil = Outages::now() + min(self::MAX_PAUSE_IN_SECONDS, self::PAUSE_FACTOR * $overrun);
 
         return 0 === $count;
     }

@@ -30,6 +30,9 @@ final class Relay
     /** The first row of a backlog may be passed by one of its own aggregate once it is so old. */
     private const STUCK_IN_SECONDS = 5;
 
+    /** Another relay may have waited in vain for the confirm of a row that is so old. */
+    private const OVERDUE_IN_SECONDS = 4;
+
     /** So many bytes of payload may be on their way to the broker at once. */
     private const MAX_BYTES_TOGETHER = 4_000_000;
 
@@ -458,7 +461,8 @@ final class Relay
 
                 throw new RefusedException(RefusedException::NACK);
             }
-            $this->publisher->publish($envelope, $destination, $target);
+            $isOverdue = $options->recovers || $row->ageInSeconds >= self::OVERDUE_IN_SECONDS;
+            $this->publisher->publish($envelope, $destination, $target, $isOverdue);
         } catch (\Throwable $error) {
             if ($options->recovers && $error instanceof RefusedException) {
                 // A nack is an answer, so the broker works.
