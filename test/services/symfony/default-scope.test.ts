@@ -116,7 +116,7 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         expect(await state()).toEqual({ purchases: [1, 2], rows: 2, sent: [] });
       });
 
-      it('sends a message that cannot be stored, and throws only at outbox-only', async () => {
+      it('sends a message that cannot be stored, at both stages', async () => {
         const error = await run(`
         $db->executeStatement('ALTER TABLE outbox RENAME TO away');
         $work = fn (int $id) => fn () => [$this->save($id), $this->send(new OrderPlaced($id))];
@@ -124,8 +124,8 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         $error = $this->attempt(fn () => $this->outbox->quiet()->storeOnly([OrderPlaced::class], $work(2)));
         $db->executeStatement('ALTER TABLE away RENAME TO outbox');
         return $error;`);
-        expect(error).toContain('outbox');
-        expect(await state()).toEqual({ purchases: [1, 2], rows: 0, sent: [1] });
+        expect(error).toBeNull();
+        expect(await state()).toEqual({ purchases: [1, 2], rows: 0, sent: [1, 2] });
       });
 
       it("sends at once in a transaction that nobody expected, and waits for a caller's", async () => {
@@ -207,6 +207,36 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         return [null !== $this->attempt(fn () => $quiet($work)), $this->em->isOpen()];`);
         expect(result).toEqual([true, false]);
         expect(await state()).toEqual({ purchases: [], rows: 0, sent: [] });
+      });
+
+      it('runs no statement after a lost write, whoever has caught the error', async () => {
+        const kill = isPostgres
+          ? `$other->fetchOne('SELECT pg_terminate_backend(?, 10000)', [$db->fetchOne('SELECT pg_backend_pid()')])`
+          : `$other->executeStatement('KILL '.$db->fetchOne('SELECT CONNECTION_ID()'))`;
+        const result = await run(`
+        $losses = [
+          fn () => [${kill}, $this->send(new OrderPlaced(1))],
+          fn () => [${kill}, $this->send(new Reminder(1))],
+          fn () => [${kill}, $db->fetchOne('SELECT 1')],
+          fn () => [${kill}, $this->outbox->commitSoFar()],
+          ${isPostgres ? `fn () => [$this->attempt(fn () => $db->getNativeConnection()->exec('SELECT 1/0')), $this->outbox->commitSoFar()],` : ''}
+        ];
+        $steps = [fn () => $insert(2), fn () => $db->transactional(fn () => $insert(3)), fn () => $db->fetchOne('SELECT 1')];
+        $ran = [];
+        foreach ($losses as $at => $lose) {
+          $this->attempt(function () use ($quiet, $insert, $lose, $steps, $at, &$ran) {
+            $quiet(function () use ($insert, $lose, $steps, $at, &$ran) {
+              $insert(1);
+              $this->attempt($lose);
+              foreach ([...$steps, ...$steps] as $step) if (null === $this->attempt($step)) $ran[] = $at;
+            });
+            $ran[] = "end of $at";
+          });
+          $insert(10 + $at);
+        }
+        return $ran;`);
+        expect(result).toEqual([]);
+        expect(await state()).toEqual({ purchases: [10, 11, 12, 13, ...(isPostgres ? [14] : [])], rows: 0, sent: [] });
       });
 
       it('commits a message for doctrine:// with its write', async () => {

@@ -28,6 +28,9 @@ final class HeldTransaction
     /** Why a write that the application takes for committed may be gone. */
     public ?\Throwable $loss = null;
 
+    /** Is called once, when that happens. */
+    public ?\Closure $onLoss = null;
+
     /** The id of the application's last insert. On MySQL, the scope's own statements reset the driver's. */
     public int|string|null $insertId = null;
 
@@ -180,6 +183,21 @@ final class HeldTransaction
         }
     }
 
+    public function noteLoss(\Throwable $cause): void
+    {
+        [$onLoss, $this->onLoss] = [$this->onLoss, null];
+        $this->loss ??= $cause;
+        $onLoss?->__invoke();
+    }
+
+    /** The work may have caught the error of a lost write, and must not build on that write. */
+    public function assertNoLoss(): void
+    {
+        if (null !== $this->loss && $this->isWork) {
+            throw $this->loss;
+        }
+    }
+
     /** Commits, and lets everything pass from now on. A failure is left in $loss. */
     public function end(): void
     {
@@ -217,6 +235,7 @@ final class HeldTransaction
 
     public function onStatement(string $sql, \Closure $run): mixed
     {
+        $this->assertNoLoss();
         if (null === $this->driver) {
             return $run();
         }
@@ -471,7 +490,7 @@ final class HeldTransaction
 
     private function lose(\Throwable $cause): void
     {
-        $this->loss ??= $cause;
+        $this->noteLoss($cause);
         $this->isHolding = false;
         $this->rollBack();
     }

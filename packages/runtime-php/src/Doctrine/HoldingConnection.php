@@ -6,8 +6,10 @@ namespace Outboxify\Bundle\Doctrine;
 
 use Doctrine\DBAL\Connection;
 use Doctrine\DBAL\Connections\PrimaryReadReplicaConnection;
+use Doctrine\DBAL\Driver;
 use Doctrine\DBAL\Driver\Connection as DriverConnection;
 use Doctrine\DBAL\Driver\Middleware\AbstractConnectionMiddleware;
+use Doctrine\DBAL\Driver\Middleware\AbstractDriverMiddleware;
 use Doctrine\DBAL\Driver\Middleware\AbstractStatementMiddleware;
 use Doctrine\DBAL\Driver\Result;
 use Doctrine\DBAL\Driver\Statement;
@@ -55,8 +57,15 @@ final class HoldingConnection
         $wrapper = \WeakReference::create(
             self::replace($connection, $driver, self::wrap($driver, $held, $preparesAtOnce)),
         );
-        $end = static function () use ($held, $wrapper, $connection, $driver): void {
+        // DBAL replaces a lost connection at the next statement, which would run without the wrapper.
+        $connector = $connection->getDriver();
+        $held->onLoss = static fn() => self::setDriver($connection, self::guardConnects($connector, $held));
+        $end = static function () use ($held, $wrapper, $connection, $driver, $connector): void {
+            $held->onLoss = null;
             $held->end();
+            if (null !== $held->loss) {
+                self::setDriver($connection, $connector);
+            }
             if (null !== $wrapper->get()) {
                 self::replace($connection, $wrapper->get(), $driver);
             }
@@ -118,6 +127,30 @@ final class HoldingConnection
         })->call($connection);
 
         return $new;
+    }
+
+    /** DBAL 4 has renamed the property. */
+    private static function setDriver(Connection $connection, Driver $driver): void
+    {
+        $property = property_exists(Connection::class, '_driver') ? '_driver' : 'driver';
+        (fn() => ($this->$property = $driver))->call($connection);
+    }
+
+    private static function guardConnects(Driver $driver, HeldTransaction $held): Driver
+    {
+        return new class ($driver, $held) extends AbstractDriverMiddleware {
+            public function __construct(Driver $driver, private HeldTransaction $held)
+            {
+                parent::__construct($driver);
+            }
+
+            public function connect(#[\SensitiveParameter] array $params): DriverConnection
+            {
+                $this->held->assertNoLoss();
+
+                return parent::connect($params);
+            }
+        };
     }
 
     /** The signatures fit both DBAL 3 and 4. */

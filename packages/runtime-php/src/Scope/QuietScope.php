@@ -57,7 +57,8 @@ final class QuietScope
     }
 
     /**
-     * Stores the listed messages that $work dispatches, and leaves them to the relay. A failure to store is thrown.
+     * Stores the listed messages that $work dispatches, and leaves them to the relay. One that cannot be stored is
+     * logged and sent.
      *
      * @template T
      *

@@ -333,7 +333,7 @@ final class QuietScopes
             } catch (\Throwable $error) {
                 // DBAL has closed the connection, so the work would go on without its transaction.
                 if (null !== $held && $this->transactions->level() < $level) {
-                    $held->loss ??= $error;
+                    $held->noteLoss($error);
                 }
                 // The work has caught an error of its transaction, and the message may tell of that.
                 $isDoomed =
@@ -343,9 +343,11 @@ final class QuietScopes
 
                     continue;
                 }
-                if (null === $publish->send || null !== $held?->loss) {
+                if (null === $publish->directSend || null !== $held?->loss) {
                     throw $error;
                 }
+                // Also at outbox-only: the write stays, and no relay will send its message.
+                $publish->send ??= $publish->directSend;
                 $this->logger?->error('Could not store {class} in the outbox, so it is only sent: {error}', [
                     'class' => get_debug_type($message),
                     'error' => SendError::describe($error),
