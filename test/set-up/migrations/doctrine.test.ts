@@ -196,6 +196,26 @@ it.each<[string, Readonly<Record<string, string>>, string, string]>([
     'config/orm/InboxMessage.orm.xml',
     '    <entity name="App\\Domain\\InboxMessage" table="inbox">\n        <id name="eventId" column="event_id" type="guid"/>\n',
   ],
+  [
+    'XML without a type',
+    {
+      'config/orm/Order.orm.xml': '',
+      'config/packages/doctrine.yaml':
+        "doctrine: { orm: { mappings: { Shop: { dir: '%kernel.project_dir%/config/orm', prefix: 'App\\Domain' } } } }\n",
+    },
+    'config/orm/InboxMessage.orm.xml',
+    '<entity name="App\\Domain\\InboxMessage"',
+  ],
+  [
+    "attributes, and more of a bundle's XML files",
+    {
+      'src/Entity/Order.php': '<?php\nnamespace App\\Entity;\n#[ORM\\Entity]\nclass Order\n{\n}\n',
+      'src/Shop/doctrine-mapping/Cart.orm.xml': '',
+      'src/Shop/doctrine-mapping/Line.orm.xml': '',
+    },
+    'src/Entity/InboxMessage.php',
+    'namespace App\\Entity;',
+  ],
 ])('has its entity beside the others: %s', async (_, files, file, text) => {
   const { written } = await migrate({ ...onPostgres, 'composer.json': composer([]), ...files });
   expect(written[file]).toContain(text);
@@ -208,6 +228,11 @@ it('does not write entities for a mapping that Doctrine has given up', async () 
     'config/packages/doctrine.yaml':
       'doctrine: { orm: { mappings: { App: { type: yml, dir: config/orm, prefix: App } } } }\n',
   };
+  expect(await migrate(files)).toEqual({ code: 1, reasons: ['unsupported-mapping'], written: {} });
+});
+
+it.each(['xml', 'yml', 'php'])('asks for a mapping if only a bundle registers the files *.orm.%s', async (type) => {
+  const files = { ...onPostgres, 'composer.json': composer([]), [`src/Shop/doctrine-mapping/Order.orm.${type}`]: '' };
   expect(await migrate(files)).toEqual({ code: 1, reasons: ['unsupported-mapping'], written: {} });
 });
 

@@ -159,7 +159,7 @@ export const notices: Readonly<Record<string, string>> = {
     "A rewritten handler awaits an outside call while it holds a write, which now commits that write early. Redo the rewrite, so that the call gets the marker 'harmless'.",
   'unresolved-route': 'A route has no destination. Enter the destination of the direct publish in routes.ts.',
   'unsupported-mapping':
-    "Doctrine's entities are mapped by YAML or PHP, so the table's entity cannot be added. Add a mapping of a supported type.",
+    "Doctrine's entities are mapped by YAML or PHP, or by files that its settings do not list, so the table's entity cannot be added. Add a mapping of a supported type.",
   'untried-version':
     'The generated code was not tested with this version of a library. Try a rewritten handler on real servers before you deploy.',
   'wire-by-hand':

@@ -23,6 +23,8 @@ interface Entry extends Room {
   readonly type: string;
 }
 
+const MAPPING_FILE = /\.(?:orm|dcm)\.(xml|ya?ml|php)$/;
+
 const marks = { attributes: /#\[(?:ORM\\)?Entity\b/, annotations: /^\s*\*\s*@(?:ORM\\)?Entity\b/m };
 
 /** By Doctrine's settings, and by the entities that are there. Null: mapped in a way that nothing is written for, such as YAML. */
@@ -70,15 +72,30 @@ function entriesOf(project: ToolProject, mappings: Readonly<Record<string, unkno
       const directory = typeof dir === 'string' && isBundle !== true ? projectPath(project, dir, file) : null;
       return directory === null || typeof prefix !== 'string'
         ? []
-        : [{ type: typeof type === 'string' ? type : 'attribute', directory, namespace: prefix.replace(/\\$/, '') }];
+        : [
+            {
+              type: typeof type === 'string' ? type : detectType(project, directory),
+              directory,
+              namespace: prefix.replace(/\\$/, ''),
+            },
+          ];
     });
 }
 
-/** Without settings: beside most of the entities that are there, else where Symfony would have them. */
-function findByEntities(project: ToolProject, isUnderscored: boolean): Mapping {
-  const files = [project.root, ...outerFolders(project.workspace, project.root)].flatMap((folder) =>
-    filesIn(project, folder),
-  );
+/** Returns the type that DoctrineBundle gives a mapping without one, from the files in its folder. */
+function detectType(project: ToolProject, folder: string): string {
+  const [file = ''] = listFiles(project, folder, MAPPING_FILE);
+  return MAPPING_FILE.exec(file)?.[1] ?? 'attribute';
+}
+
+/**
+ * Without settings: beside most of the classes that map themselves, else where Symfony would have them. Null if only
+ * files map the entities, since a bundle or a compiler pass then decides which folders Doctrine reads.
+ */
+function findByEntities(project: ToolProject, isUnderscored: boolean): Mapping | null {
+  const roots = [project.root, ...outerFolders(project.workspace, project.root)];
+  const files = roots.flatMap((folder) => filesIn(project, folder)).filter(({ file }) => file.endsWith('.php'));
+  if (files.length === 0 && roots.some((folder) => listFiles(project, folder, MAPPING_FILE).length > 0)) return null;
   const folders = files.map(({ file }) => path.posix.dirname(file));
   const count = (folder: string): number => folders.filter((each) => each === folder).length;
   const [directory = joinPath(project.root, 'src/Entity')] = folders.toSorted(
@@ -105,15 +122,14 @@ function kindOf(files: readonly MigrationSource[], isAnnotated: boolean): Mappin
       : 'annotations';
 }
 
-function filesIn({ workspace }: ToolProject, folder: string): readonly MigrationSource[] {
+function listFiles({ workspace }: ToolProject, folder: string, name: RegExp): readonly string[] {
   return workspace
     .files()
-    .filter(
-      (file) =>
-        isInFolder(file, folder) &&
-        /\.(?:php|orm\.xml|dcm\.xml)$/.test(file) &&
-        !/(?:^|\/)(?:vendor|tests?|var)\//i.test(file),
-    )
-    .map((file) => ({ file, text: workspace.read(file) ?? '' }))
+    .filter((file) => isInFolder(file, folder) && name.test(file) && !/(?:^|\/)(?:vendor|tests?|var)\//i.test(file));
+}
+
+function filesIn(project: ToolProject, folder: string): readonly MigrationSource[] {
+  return listFiles(project, folder, /\.(?:php|orm\.xml|dcm\.xml)$/)
+    .map((file) => ({ file, text: project.workspace.read(file) ?? '' }))
     .filter(({ file, text }) => file.endsWith('.xml') || marks.attributes.test(text) || marks.annotations.test(text));
 }

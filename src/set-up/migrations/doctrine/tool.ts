@@ -86,7 +86,7 @@ export const doctrineTool: MigrationTool = {
       return refusal({
         code: 'unsupported-mapping',
         message:
-          "The entities of this project are mapped by YAML or PHP, which Doctrine has given up; the next 'doctrine:migrations:diff' would drop a table without an entity. Add a mapping of the type 'attribute' or 'xml' to 'doctrine.orm.mappings'.",
+          "The entities of this project are mapped by YAML or PHP, or by files that Doctrine's settings do not list, and the next 'doctrine:migrations:diff' would drop a table without an entity. Add a mapping of the type 'attribute' or 'xml' to 'doctrine.orm.mappings'.",
       });
     return { refusals: [], changes: entityFiles(migration, mapping, mapped), followUps: partitionNotes(migration) };
   },
