@@ -7,9 +7,10 @@ import type { Workspace } from '../workspace/workspace.js';
 import type { RewriteInput } from './engine/context.js';
 import { isPhp } from './engine/languages.js';
 import { recheckEach, type ScopeFault } from './engine/scope-faults.js';
-import { outcomeStage, undoRecords } from './engine/undo-records.js';
+import { outcomeStage, undoRecords, type UndoRecord } from './engine/undo-records.js';
 
 const PHP_SCOPE = /outbox\w*\s*->\s*(?:scope|quiet)\(/i;
+const PHP_TRANSACTION = /(?:->wrapInTransaction|getConnection\(\)->transactional)\(/;
 
 /** Returns the faults of all default scopes. A language's planner is loaded only if the project has a scope in it. */
 export async function findScopeFaults(input: RewriteInput): Promise<readonly ScopeFault[]> {
@@ -30,11 +31,23 @@ export async function findScopeFaults(input: RewriteInput): Promise<readonly Sco
     const { recheckPhpScopes } = await import('./php/default-scope/recheck.js');
     faults.push(...recheckPhpScopes(input, phpFiles));
   }
+  const explicit = [...analysis.facts.keys()].some(isPhp) ? undoRecords(workspace).filter(addsPhpTransaction) : [];
+  if (explicit.length > 0) {
+    const { recheckExplicitForm } = await import('./php/explicit/recheck.js');
+    faults.push(...explicit.flatMap((record) => recheckExplicitForm(input, record)));
+  }
   // A chain such as `(await fetch(url)).text()` has several calls, and the first stands for its line.
   const byLine = groupBy(faults, ({ cause, handler, culprit }) =>
     [cause, handler.file, handler.span.start, culprit.file, culprit.line].join('\0'),
   );
   return [...byLine.values()].flatMap((same) => same.slice(0, 1)).filter((fault) => !isFromUpgrade(workspace, fault));
+}
+
+/** The patch of a record leads back, so it removes what the rewrite has added. */
+function addsPhpTransaction({ file, stage, files }: UndoRecord): boolean {
+  const count = (patch: string, sign: string): number =>
+    patch.split('\n').filter((line) => line.startsWith(sign) && PHP_TRANSACTION.test(line)).length;
+  return isPhp(file) && stage === 'dual-publish' && files.some(({ patch }) => count(patch, '-') > count(patch, '+'));
 }
 
 /** A scope of release 0.5 held several writes, and its upgrade leaves the stated protection as it is. */

@@ -37,7 +37,8 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
   const name = `'${handler.name}' (${handler.file}:${handler.line})`;
   const claim = `${name} states the protection ${stated}, but`;
   const loss = 'A crash there loses the event.';
-  const stateGap = "Or give the scope the option protection: 'gap', or 'conditional' if only some runs get there.";
+  const orConditional = isPhp(handler.file) ? '' : ", or 'conditional' if only some runs get there";
+  const stateGap = `Or give the scope the option protection: 'gap'${orConditional}.`;
   const harmless = isPhp(handler.file) ? '' : ' If it tells nobody of the write, wrap it in harmless(() => …).';
   switch (cause) {
     case 'early-commit':
@@ -92,6 +93,24 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
         rule: unsafeScope,
         message: `${call} may wait for a message of ${name} inside a transaction, but that message is sent only after the commit.`,
         fix: 'Move the wait behind the transaction, or undo the rewrite.',
+      };
+    case 'unrelated-write':
+      return {
+        rule: unsafeScope,
+        message: `${name} lets ${call} wait for a write that it does not seem to be about. If that write fails, the message is dropped.`,
+        fix: 'Undo the rewrite and run it again, or move the publish behind its write.',
+      };
+    case 'later-callback':
+      return {
+        rule: protectionUntrue,
+        message: `${claim} ${call} is in a callback that may run after the write has committed. ${loss}`,
+        fix: 'Undo the rewrite, publish outside the callback, and run it again.',
+      };
+    case 'observed-flush':
+      return {
+        rule: unsafeScope,
+        message: `${name} flushes inside a transaction, so ${call} tells others of the write before its commit.`,
+        fix: "Undo the rewrite, and run it again without '--form explicit'.",
       };
     case 'unknown-wait':
       return {

@@ -23,6 +23,7 @@ import { findWaitingHandlers } from '../../set-up/update/held-output.js';
 import { generatedLibraries } from '../../set-up/update/libraries.js';
 import { nameLossyInboxes } from '../../set-up/update/lossy-inboxes.js';
 import { mendPatches } from '../../set-up/update/mend-patches.js';
+import { findUnsafeSymfonyPatches } from '../../set-up/update/symfony-patches.js';
 import { findMove, offerMove, planMove } from './move.js';
 import { planUpdate } from '../../set-up/update/plan.js';
 import { followCreatedFiles } from '../../set-up/update/undo-records.js';
@@ -115,6 +116,10 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
     ]),
     ...mended.reasons,
     ...(await nameLossyInboxes(
+      context,
+      services.map(({ service }) => service),
+    )),
+    ...(await findUnsafeSymfonyPatches(
       context,
       services.map(({ service }) => service),
     )),

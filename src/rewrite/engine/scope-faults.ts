@@ -33,6 +33,12 @@ export type FaultCause =
   | 'shared-limiter'
   /** Code waits for a message's effect inside the transaction that the message follows. */
   | 'awaited-job'
+  /** A message waits for a write that it is not about, and is dropped if that fails. */
+  | 'unrelated-write'
+  /** A publish is in a callback that may run after the commit. */
+  | 'later-callback'
+  /** The explicit form's transaction is open while a listener tells others of its flush. */
+  | 'observed-flush'
   /** The planning has failed. The culprit is the handler, and its description the reason. */
   | 'not-planned';
 

@@ -4,9 +4,9 @@ import { runInPlace } from '../../interpreter/callbacks.js';
 import { callMember, type Call } from '../../interpreter/calls.js';
 import { resolveCalledName } from '../../interpreter/late-binding.js';
 import { pushRisk } from '../../interpreter/push-calls.js';
-import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { functionRef, type Frame, type InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
-import { pushDeferredPublish } from '../bus/deferred-publishes.js';
+import { pushDeferredPublish, pushLater } from '../bus/deferred-publishes.js';
 
 /** PHP functions by what they return: items of their array arguments, one such item, or roughly their string argument. */
 const SAME_ITEMS =
@@ -31,6 +31,7 @@ export function callFunction(state: InterpreterState, frame: Frame, name: string
   if (name === 'call_user_func()') return runCallable(state, frame, first, { ...call, args: rest });
   if (name === 'call_user_func_array()')
     return runCallable(state, frame, first, { ...call, args: phpArrayElements(rest) });
+  if (name === 'register_shutdown_function()') return runLater(state, frame, first, call) ?? UNKNOWN;
   if (name === 'array_push()' || name === 'array_unshift()') append(state, frame, first, { ...call, args: rest });
   if (name === 'sprintf()' || name === 'vsprintf()') return formatted(first, rest);
   if (SAME_TEXT.test(name)) return first.kind === 'string' ? { kind: 'template', text: first.value } : first;
@@ -66,6 +67,17 @@ export function runCallable(state: InterpreterState, frame: Frame, callable: Val
       return each.kind === 'instance' ? callMember(state, frame, each, { ...call, method: '__invoke' }).value : UNKNOWN;
     }),
   );
+}
+
+/** Evaluates the registration of a closure, which runs after the caller's writes. Returns null for other callables. */
+export function runLater(state: InterpreterState, frame: Frame, callback: Value, call: Call): Value | null {
+  if (callback.kind !== 'function') return null;
+  const ref = functionRef(state, callback.file, state.program.functionFact(callback.file, callback.id));
+  const body = collect(frame, () => {
+    runCallable(state, frame, callback, { ...call, args: [UNKNOWN] });
+  });
+  pushLater(frame, call.fact, { ref, body, isBehind: true });
+  return UNKNOWN;
 }
 
 /** Adds a call's arguments to a list. If other code publishes that list's items later, this also counts as a publish. */

@@ -10,6 +10,7 @@ import { memberValue } from '../../interpreter/members.js';
 import type { Frame, InterpreterState, SpecialFunction } from '../../interpreter/state.js';
 import { pushWrapperPublish } from '../bus/publishes.js';
 import { ancestorsOf } from '../php/classes.js';
+import { runLater } from '../php/functions.js';
 import { projectOf, settingsOf } from './application.js';
 import { callBroker, pushesOntoQueue } from './brokers.js';
 import { callBundle } from './bundles.js';
@@ -19,7 +20,7 @@ import { callConnection, callEntityManager, callQuery, callRegistry, callReposit
 import { siteOf, toDoubt, toWrite } from './effects.js';
 import { entityNameOf, mayBeEntitySetter, toStaged } from './entities.js';
 import { callEnvelope } from './envelopes.js';
-import { addListener, dispatchEvent } from './event-dispatcher.js';
+import { dispatchEvent } from './event-dispatcher.js';
 import { callGenerated, openDefaultScope } from './generated-code.js';
 import { libraryTypeOf, libraryValue } from './library-types.js';
 import { callNotification, sendMail } from './mails.js';
@@ -93,7 +94,7 @@ function callKnownType(state: InterpreterState, frame: Frame, receiver: External
     case 'envelope':
       return callEnvelope(receiver, call.method, call.args);
     case 'event-dispatcher':
-      if (call.method === 'addListener') return addListener(state, frame, call);
+      if (call.method === 'addListener') return runLater(state, frame, call.args[1] ?? UNKNOWN, call);
       return call.method === 'dispatch' ? dispatchEvent(state, frame, call) : null;
     case 'controller':
     case 'container':

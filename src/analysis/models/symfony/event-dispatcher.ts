@@ -3,13 +3,9 @@ import { UNKNOWN, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
 import { modelState } from '../../interpreter/model-state.js';
 import { pushLeftOut } from '../../interpreter/unresolved-calls.js';
-import { functionRef, type Frame, type InterpreterState } from '../../interpreter/state.js';
-import { collect } from '../../interpreter/steps.js';
-import { pushLater } from '../bus/deferred-publishes.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { findClass } from '../php/classes.js';
-import { runCallable } from '../php/functions.js';
 import { projectOf, settingsGap } from './application.js';
-import { END_EVENT } from './buffers.js';
 import { deliver, pushOneOf } from './deliveries.js';
 import { toDoubt } from './effects.js';
 import { eventNamesOf, hasHole, HOLE, isSpecific, matchesPartialName } from './event-names.js';
@@ -68,19 +64,6 @@ export function dispatchEvent(state: InterpreterState, frame: Frame, call: Call)
   const gap = settingsGap(state, frame.file);
   if (gap !== undefined) frame.nodes.push(toDoubt(frame, call, 'publish', gap));
   return event;
-}
-
-/** Evaluates `addListener` for an end-of-request closure, which runs after all writes. Returns null for other listeners. */
-export function addListener(state: InterpreterState, frame: Frame, call: Call): Value | null {
-  const [name = UNKNOWN, listener] = call.args;
-  const names = eventNamesOf(state, frame, call.fact.args[0], name);
-  if (listener?.kind !== 'function' || !names.every((each) => END_EVENT.test(each))) return null;
-  const ref = functionRef(state, listener.file, state.program.functionFact(listener.file, listener.id));
-  const body = collect(frame, () => {
-    runCallable(state, frame, listener, { ...call, args: [UNKNOWN] });
-  });
-  pushLater(frame, call.fact, { ref, body, isBehind: true });
-  return UNKNOWN;
 }
 
 /** True if a listener's parameter type allows one of the event's classes. Only a project class restricts it. `isMade`: built by `new`. */

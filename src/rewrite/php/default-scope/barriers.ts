@@ -31,7 +31,7 @@ import {
 } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
 import { parameterOf } from '../reading/trace/types.js';
-import { isFlushObserved } from './observing-bundles.js';
+import { isFlushObserved } from '../reading/trace/observing-bundles.js';
 import { leadsTo, runsWith } from './order.js';
 import { needsCommitFirst } from './selects.js';
 

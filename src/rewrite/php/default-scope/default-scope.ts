@@ -33,19 +33,22 @@ import {
   type ScopeMethod,
 } from '../writing/capture/scope.js';
 import { Injector } from '../writing/edits/injection.js';
+import { checkCallbacks } from '../rules/callbacks.js';
 import { checkFlushingCallers, findOuterTransactions, hasCallerWithTransaction } from '../rules/callers.js';
 import { checkConnection } from '../rules/connection.js';
 import { checkDeferredHandlers, hasStamp } from '../rules/deferred-handlers.js';
 import { checkFlushAfterScope } from '../rules/late-flushes.js';
 import {
   hasDeferredDispatch,
+  isToOwnDatabase,
   needsOnlyTransaction,
+  INSERT_MAY_FAIL_ALONE,
   QUEUED_EARLIER,
   OWN_DATABASE_NEEDS_NO_RELAY,
 } from '../rules/own-database.js';
 import { describeSubject, idOf, type Plan, type ScopePlan } from '../rules/plan-state.js';
 import { hasScopeDefaults, requireFeature, requireDefaultScope } from '../rules/runtime.js';
-import { checkClosures, checkLaterChange, checkResult } from '../rules/sends.js';
+import { checkLaterChange, checkResult } from '../rules/sends.js';
 import { checkGeneratedCode } from '../rules/service.js';
 import { checkMovable, planCaptures, wrapRegion } from '../reading/source/closure.js';
 import { Imports } from '../reading/source/imports.js';
@@ -62,7 +65,7 @@ import { surveyFrom } from '../reading/trace/traces.js';
 import { findBarriers } from './barriers.js';
 import { isIn, planCommits, type Commits } from './commits.js';
 import { chooseOutcome } from './failed-sends.js';
-import { checkFailureNotice, explainLoss } from './failure-notices.js';
+import { checkAbortedTransaction, checkFailureNotice, explainLoss } from './failure-notices.js';
 import { askAboutGap, describeLimit, describeUnstored, listDeclarable, refuseUseless } from './gaps.js';
 import { withFlushCallers, checkHookProtection, describeHook, findHook, prepareHook, withHeldFlush } from './hooks.js';
 import {
@@ -313,9 +316,12 @@ function checkDefaultScope(survey: ScopePlan, handler: Located, commits: Commits
   const taken = publishesAmong(plan.steps).filter(
     (step) => pairings.some(({ publish }) => publish === step) || mayBeListed(step),
   );
-  for (const step of taken) checkFailureNotice(survey, step, hasOuter);
+  for (const step of taken) {
+    checkFailureNotice(survey, step, hasOuter);
+    checkAbortedTransaction(survey, step, hasOuter);
+    checkCallbacks({ ...plan, steps: survey.steps }, step);
+  }
   for (const pairing of pairings) {
-    checkClosures(plan, pairing.publish);
     checkLaterChange(plan, pairing.publish);
     if (pairing.position === 'ahead' || pairing.position === 'inside') checkResult(plan, pairing.publish);
   }
@@ -358,11 +364,20 @@ function hasTransactionBesideBus(plan: ScopePlan, handler: Located): boolean {
   );
 }
 
+const FOLLOWS_COMMIT = 'A message that preceded the commit now follows it, and is dropped if the write fails.';
+
 /** Returns the notes that tell the user what behaves differently after the rewrite. */
 function describeChange(plan: ScopePlan, pairings: readonly Pairing[]): readonly GivenNote[] {
   const { findings } = plan;
+  const hasPhantom = pairings.some(({ position }) => position === 'ahead' || position === 'inside');
+  const mayFailAlone = pairings.some(
+    ({ publish, position }) => position === 'behind' && isToOwnDatabase(plan, publish),
+  );
+  const limits = mayFailAlone ? [INSERT_MAY_FAIL_ALONE] : [];
   if (findings.every(needsOnlyTransaction))
     return [
+      ...limits,
+      ...(pairings.some(({ position }) => position === 'ahead') ? [FOLLOWS_COMMIT] : []),
       OWN_DATABASE_NEEDS_NO_RELAY,
       ...(hasDeferredDispatch(plan) && !plan.isAlwaysInTransaction ? [QUEUED_EARLIER] : []),
     ];
@@ -370,10 +385,8 @@ function describeChange(plan: ScopePlan, pairings: readonly Pairing[]): readonly
   // A write without a receiver is a hook, such as a listener's flush. Only the commit of a middleware (`ambient`) is
   // followed at once by the end of a dispatch, which sends the messages. After any other they wait.
   const isHook = findings.some(({ writes }) => writes.some(({ receiver }) => receiver === null));
-  const hasPhantom = pairings.some(({ position }) => position === 'ahead' || position === 'inside');
-  const notes: string[] = [];
-  if (hasPhantom || outer.length > 0)
-    notes.push('A message that preceded the commit now follows it, and is dropped if the write fails.');
+  const notes: GivenNote[] = [...limits];
+  if (hasPhantom || outer.length > 0) notes.push(FOLLOWS_COMMIT);
   if (outer.some(({ style }) => isHook || style !== 'ambient')) notes.push(SENT_AFTER_CALLERS_TRANSACTION);
   if (findings.some(needsOnlyTransaction)) notes.push(OWN_DATABASE_NEEDS_NO_RELAY);
   return [...notes, DEPLOY_FIRST];

@@ -5,13 +5,17 @@
 import { fieldOf } from '../../../frontends/php/syntax.js';
 import { isToOwnDatabase } from '../rules/own-database.js';
 import type { ScopePlan } from '../rules/plan-state.js';
+import { leavesFunction } from '../reading/source/flow.js';
 import { describe } from '../reading/source/nodes.js';
 import {
   catchAround,
   finallyAround,
   isInside,
+  isSameUnit,
   isWrite,
   picking,
+  rootOf,
+  swallowersOf,
   type Level,
   type TraceStep,
 } from '../reading/trace/steps.js';
@@ -49,6 +53,40 @@ export function checkFailureNotice(plan: ScopePlan, publish: TraceStep, hasOuter
     code,
     `${describe(publish)} is sent today although ${reason}. In the outbox it would be rolled back. Dispatch it outside the transaction.`,
   );
+}
+
+/** The short names of the classes with which a `catch` may take an error of the database. */
+const SQL_ERRORS = /^(?:Throwable|(?:\w*(?:Violation|Driver|DBAL|PDO|Deadlock|Retryable|Timeout))?Exception)$/;
+
+/**
+ * Refuses a publish in a transaction that a caught SQL error may have aborted. PostgreSQL then takes no row and turns
+ * the commit into a rollback. The runtime cannot tell such a message from a notice, and sends it.
+ */
+export function checkAbortedTransaction(plan: ScopePlan, publish: TraceStep, hasOuter: boolean): void {
+  if (plan.code.context.service.database !== 'postgresql' || isToOwnDatabase(plan, publish)) return;
+  const aborts = (step: TraceStep, clause: Level): boolean => {
+    const attempt = { ...clause, node: clause.node.parent ?? clause.node };
+    // A transaction that begins inside the `try` is rolled back by itself, or to its savepoint.
+    const [opening] = step.transactions.slice(-1);
+    const isShared = hasOuter || (opening !== undefined && isSameUnit(step, publish));
+    const endsFirst = endsAmong(plan.steps).some((end) => end.kind === 'rollback' && isInside(end, clause));
+    const leaves =
+      clause.frame === rootOf(publish).frame && leavesFunction(fieldOf(clause.node, 'body') ?? clause.node);
+    return isShared && !(opening && isInside(opening, attempt)) && !isInside(publish, attempt) && !endsFirst && !leaves;
+  };
+  const caught = plan.steps.find(
+    (step) =>
+      step.kind === 'statement' &&
+      leadsTo(step, publish) &&
+      swallowersOf(step, SQL_ERRORS)
+        .slice(0, 1)
+        .some((clause) => aborts(step, clause)),
+  );
+  if (caught !== undefined)
+    plan.verdict.refuse(
+      'catch-in-span',
+      `If ${describe(caught)} fails, the error is caught, PostgreSQL rolls the transaction back, and ${describe(publish)} is still sent. Put that statement into a nested transaction, which takes a savepoint.`,
+    );
 }
 
 /**

@@ -23,7 +23,7 @@ import { rootOf, viaText, type TraceStep } from '../reading/trace/steps.js';
 import { findCallsInMiddleware } from './barriers.js';
 import { isIn, type Commits } from './commits.js';
 import type { SendOutcome } from './failed-sends.js';
-import { isFlushObserved } from './observing-bundles.js';
+import { findFlushObserver } from '../reading/trace/observing-bundles.js';
 import type { MessageProtection } from './protection.js';
 import type { Pairing } from './pairings.js';
 
@@ -39,8 +39,6 @@ const WAITING_STORES = {
   reason: 'It rolls nothing back. Check that the message is about that write.',
 };
 const CLOSE_STORES = { value: 'close', reason: 'No other answer stores the message.' };
-
-const OBSERVED_FLUSH = 'A listener of FOSElasticaBundle or API Platform tells other systems of each flush.';
 
 interface PlannedScope {
   readonly commits: Commits;
@@ -81,9 +79,10 @@ export function askAboutGap(
   const scopes = planned.map(({ commits }) => commits);
   const withGap = messages.filter(({ protection }) => protection === 'gap');
   const calls = [...new Set(withGap.flatMap(({ places }) => places).map(describeWithWay))];
+  const observer = findFlushObserver(plan.code);
   const question = gapQuestion(idOf(plan, 'gap'), {
     calls,
-    other: isFlushObserved(plan.code) ? OBSERVED_FLUSH : null,
+    other: observer && `A listener of ${observer} tells other systems of each flush, with 'close' before the commit.`,
     lines: listGapLines(plan, withGap),
     ...remedies,
   });

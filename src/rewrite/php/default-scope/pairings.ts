@@ -42,6 +42,7 @@ import { findRowWrites, isUnresolved } from './barriers.js';
 import { isNoticeBefore } from './failure-notices.js';
 import { alwaysPrecedes, leadsTo, liesBetween, mustFollow, runsWith } from './order.js';
 import { isOnOtherBranch } from './other-branches.js';
+import { isUnrelatedWrite } from './unrelated-writes.js';
 
 /**
  * Where a publish stands among its writes.
@@ -63,6 +64,8 @@ export interface Pairing {
   readonly later: readonly TraceStep[];
   /** Whether its write commits in an earlier scope, whose messages wait for that write. */
   readonly isApart?: boolean;
+  /** Whether it stays in its place only because the write after it is about something else. */
+  readonly isUnrelated?: boolean;
 }
 
 /** Returns a pairing for each traced publish of a finding. `plan` has the steps of the whole handler. */
@@ -92,7 +95,10 @@ export function findPairings(plan: ScopePlan, handler: Located): readonly Pairin
       earlier: before.filter((write) => !announcers.some((other) => announces(other, write))),
       later: findLaterWrites(writes, publish),
     };
-    pairings.push({ ...pairing, position: positionOf(plan, pairing) });
+    const position = positionOf(plan, pairing);
+    const [next] = pairing.later;
+    const isUnrelated = position === 'ahead' && next !== undefined && isUnrelatedWrite(steps, publish, next);
+    pairings.push({ ...pairing, position: isUnrelated ? 'between' : position, isUnrelated });
   }
   return pairings;
 }

@@ -7,21 +7,30 @@ import { isStorable, MAILER, type Finding } from '../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../core/place.js';
 import { isWeaker } from '../../../core/protection.js';
 import { lineOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import { shortName } from '../../../ir/php.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import type { RewriteInput } from '../../engine/context.js';
 import { recheckEach, type FaultCause, type ScopeFault } from '../../engine/scope-faults.js';
 import { Verdict } from '../../engine/verdict.js';
 import { changed } from '../../engine/verification.js';
+import { findLaterCallback } from '../rules/callbacks.js';
 import type { ScopePlan } from '../rules/plan-state.js';
 import { bodyOf, contains, describe, findAll, isClosure, nameOf, type Located } from '../reading/source/nodes.js';
 import type { Region } from '../reading/source/region.js';
 import { PhpCode } from '../reading/trace/code.js';
 import { findOutboxCalls } from '../reading/trace/regions.js';
-import { isInside, levelsOf, loopsAround, writesAmong, type TraceStep } from '../reading/trace/steps.js';
+import {
+  isInside,
+  levelsOf,
+  loopsAround,
+  publishesAmong,
+  writesAmong,
+  type TraceStep,
+} from '../reading/trace/steps.js';
 import { findBarriers } from './barriers.js';
 import { isIn, toOpenWriteTest, type Commits } from './commits.js';
 import { findHook, withHeldFlush } from './hooks.js';
-import { findPairings, sendsInPlace, toWaiting, type Pairing } from './pairings.js';
+import { findPairings, listClasses, sendsInPlace, toWaiting, type Pairing } from './pairings.js';
 import { findProtections } from './protection.js';
 import { toHandlerPlan } from './default-scope.js';
 import { findWrittenScopes, withoutScopes, type WrittenScope } from './written-scopes.js';
@@ -71,7 +80,7 @@ function recheckHandler(
   const [{ handler: subject }] = findings;
   const handler = code.project.functionAt(subject.span);
   const whole = handler && toHandlerPlan({ code, subject, verdict: new Verdict(context.answers) }, handler, findings);
-  if (handler === null || whole === null || whole.isAlwaysInTransaction) return [];
+  if (handler === null || whole === null) return [];
   const isScopeCall = ({ file, node }: TraceStep): boolean =>
     all.some(({ call }) => call.file === file.path && call.end === node.end && call.start <= node.start);
   const traced = { ...whole, steps: whole.steps.filter((step) => !isScopeCall(step)).map(toStoredCall) };
@@ -85,13 +94,21 @@ function recheckHandler(
     pairings.map(({ publish }) => publish),
   );
   const scopes = written.flatMap((scope) => toPlanned(handler, scope, pairings) ?? []);
-  const protections = findProtections(plan, scopes, barriers);
+  const protections = whole.isAlwaysInTransaction ? [] : findProtections(plan, scopes, barriers);
   return scopes.flatMap((scope) => {
     const { stated } = scope;
     const toFault = (cause: FaultCause, step: TraceStep): ScopeFault => {
       const culprit = { file: step.file.path, line: lineOf(step.file, step.node.start), description: describe(step) };
       return { cause, handler: subject, stated, culprit };
     };
+    const late = publishesAmong(plan.steps).filter(
+      (step) => isIn(scope.region, step) && findLaterCallback({ ...plan, region: scope.region }, step) !== undefined,
+    );
+    if (late.length > 0 && stated !== 'gap') return late.map((step) => toFault('later-callback', step));
+    if (whole.isAlwaysInTransaction) return [];
+    const unrelated = scope.pairings
+      .filter((pairing) => pairing.isUnrelated === true && waitsIn(plan, scope, pairing))
+      .map(({ publish }) => toFault('unrelated-write', publish));
     const untrue = protections
       .filter(({ pairing, protection }) => scope.pairings.includes(pairing) && isWeaker(protection, stated))
       .flatMap(({ pairing, protection, places }) => {
@@ -101,8 +118,15 @@ function recheckHandler(
         return toFault('further-write', places[0] ?? pairing.earlier.at(-1) ?? pairing.publish);
       });
     const inHold = barriers.filter((barrier) => isInHold(plan, scope, barrier));
-    return [...inHold.map((barrier) => toFault('call-in-hold', barrier)), ...untrue];
+    return [...inHold.map((barrier) => toFault('call-in-hold', barrier)), ...untrue, ...unrelated];
   });
+}
+
+/** Whether the option `afterFlush` covers the message of a publish. */
+function waitsIn(plan: ScopePlan, { waitsForFlush, waitingClasses }: WrittenScope, pairing: Pairing): boolean {
+  const names = listClasses(plan, pairing).flatMap(plan.code.project.lineage);
+  const isListed = names.some((name) => waitingClasses.includes(shortName(name).toLowerCase()));
+  return waitsForFlush && (waitingClasses.length === 0 || isListed);
 }
 
 /** The tracer takes `publishThrough` and `publishWith` for outside calls. Each stands for the publish that it stores. */

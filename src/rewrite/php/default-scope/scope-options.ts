@@ -10,6 +10,8 @@ export interface WrittenOptions {
   readonly holds: boolean;
   /** Whether some message waits for its flush. */
   readonly waitsForFlush: boolean;
+  /** The short names of the classes that wait, in lower case. Empty if all or none do. */
+  readonly waitingClasses: readonly string[];
   /** Whether it takes over the flush that runs its hook. */
   readonly holdsLastFlush: boolean;
   /** True for a scope of release 0.5: `quiet()` with neither `recover` nor `withdraw`. */
@@ -44,6 +46,7 @@ export function readScopeOptions({ file, node }: Located): WrittenOptions {
     isInTransaction: given.get('inTransaction') === 'true',
     holds: given.get('hold') !== 'false',
     waitsForFlush: ![undefined, 'false', '[]'].includes(given.get('afterFlush')),
+    waitingClasses: given.get('afterFlush')?.match(/\w+(?=::class)/g) ?? [],
     holdsLastFlush: given.get('flush') === 'last',
     lacksOutcome: method === 'quiet' && !given.has('recover') && !given.has('withdraw'),
   };

@@ -55,9 +55,9 @@ export function listDelayed(usual: readonly Pairing[], { pairings }: Layout): re
     .map(({ publish }) => publish);
 }
 
-/** A message that may tell of a failure has to be sent whatever becomes of the write. */
-function canWait({ steps }: ScopePlan, { position, publish, later: [next] }: Pairing): boolean {
-  if (position !== 'between' || next === undefined) return false;
+/** A message that may tell of a failure, or is about something else, has to be sent whatever becomes of the write. */
+function canWait({ steps }: ScopePlan, { position, publish, later: [next], isUnrelated }: Pairing): boolean {
+  if (position !== 'between' || next === undefined || isUnrelated === true) return false;
   return !isPostponedWithFlush(publish, next) && !isNoticeBefore(steps, publish, next);
 }
 

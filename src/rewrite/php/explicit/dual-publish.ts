@@ -28,13 +28,14 @@ import { argumentsOf, describe, findAll, isCall, nameOf, type Located, type PhpF
 import { classAround } from '../reading/source/project.js';
 import { referenceTakers } from '../reading/source/references.js';
 import { toRegion, type Region } from '../reading/source/region.js';
-import { flushListeners } from '../reading/trace/callees.js';
+import { hasFlushListeners } from '../reading/trace/flush-listeners.js';
 import { setsUnmappedProperty } from '../reading/trace/entity-changes.js';
 import { findRegions } from '../reading/trace/regions.js';
 import { hasOwnMiddleware, isAlsoSynchronous } from '../reading/trace/routing.js';
 import { rootOf } from '../reading/trace/steps.js';
 import { classOf, ENVELOPE, withoutEnvelope } from '../reading/trace/types.js';
 import { checkScope, ALL_OR_NOTHING, toScopePlan } from '../transaction-rules/scope-checks.js';
+import { guardFlushObserver } from './flush-observers.js';
 
 /** Names that show that a dispatch may do more than send, although the bus has only the default middleware. */
 const busHooks = ['SendMessageToTransportsEvent', 'DeduplicateStamp', 'DefaultStampsProviderInterface'];
@@ -134,7 +135,8 @@ function guardFinding(plan: Plan, [finding, ...more]: HandlerFindings): void {
   const classes = [finding, ...more].flatMap((each) => each.publish.messageClasses ?? []);
   if (classes.some((name) => isAlsoSynchronous(code, name)))
     refuse('publisher-does-more', `The message of ${who} is also handled during the dispatch.`);
-  if ((['preFlush', 'onFlush', 'postFlush'] as const).some((event) => flushListeners(code, event).length > 0))
+  guardFlushObserver(code);
+  if (hasFlushListeners(code))
     refuse('hook', "'wrapInTransaction' flushes once more, and the project has a listener that every flush runs.");
 }
 

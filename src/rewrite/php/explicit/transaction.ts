@@ -28,12 +28,13 @@ import {
 } from '../reading/source/nodes.js';
 import { classAround, declaredClass, findMethod, propertiesOf } from '../reading/source/project.js';
 import { referenceTakers } from '../reading/source/references.js';
-import { flushListeners } from '../reading/trace/callees.js';
+import { hasFlushListeners } from '../reading/trace/flush-listeners.js';
 import { findRegions } from '../reading/trace/regions.js';
 import { isWrite, rootOf, swallowersOf } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
 import { toScopePlan, checkScope } from '../transaction-rules/scope-checks.js';
 import { withPersists } from './dual-publish.js';
+import { guardFlushObserver } from './flush-observers.js';
 
 const MANAGER = 'Doctrine\\ORM\\EntityManagerInterface';
 
@@ -106,6 +107,8 @@ function isOldApplication({ code: { context } }: Plan): boolean {
  */
 function guardSteps(plan: ScopePlan): void {
   const { steps } = plan;
+  if (steps.some(({ kind, transactions }) => kind === 'flush' && transactions.length === 0))
+    guardFlushObserver(plan.code);
   const sends = steps.filter(({ kind }) => kind === 'publish');
   const early = sends.find((step) => !isToOwnDatabase(plan, step));
   if (early !== undefined)
@@ -146,7 +149,7 @@ function canUseWrapInTransaction(plan: ScopePlan): boolean {
     survey.every(
       (step) => step.kind !== 'change' || !contains(region, rootOf(step).node) || isAlwaysFlushed(survey, step),
     ) &&
-    (['preFlush', 'onFlush', 'postFlush'] as const).every((event) => flushListeners(code, event).length === 0)
+    !hasFlushListeners(code)
   );
 }
 

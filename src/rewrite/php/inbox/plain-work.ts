@@ -6,6 +6,7 @@ import { findAll, isCall, nameOf, type Located } from '../reading/source/nodes.j
 import type { PhpCode } from '../reading/trace/code.js';
 import { receiverClass } from '../reading/trace/external-calls.js';
 import { listenersAfter, ownMiddleware } from '../reading/trace/middleware.js';
+import { isFlushObserved } from '../reading/trace/observing-bundles.js';
 import { levelsOf, type StepKind } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
 import { bundleNamespace } from '../../../workspace/bundle.js';
@@ -28,6 +29,7 @@ export function isPlainWork(code: PhpCode, { span }: Subscriber): boolean {
     if (!aroundHandlers(code).every((method) => isInert(code, method))) return false;
     const steps = traceBody(code, handler);
     if (!steps.every(({ kind }) => PLAIN_STEPS.includes(kind))) return false;
+    if (isFlushObserved(code) && steps.some(({ kind }) => kind === 'flush')) return false;
     // The trace also reaches listeners and the handlers of in-process messages.
     const reached = steps.flatMap(levelsOf).map(({ frame }) => ({ file: frame.file, node: frame.fn }));
     const seen = new Set<PhpNode>();

@@ -3,6 +3,7 @@
  * the same database, so it needs only a transaction, and no outbox. This file also has the notes that say so.
  */
 import { isOnMessenger, type Finding } from '../../../core/finding.js';
+import { note } from '../../../core/note.js';
 import { isSameSpan } from '../../../core/place.js';
 import { sourceOf } from '../../../frontends/php/syntax.js';
 import type { MessengerTransport } from '../../../ir/symfony-settings.js';
@@ -22,6 +23,11 @@ const KEEP_DSN =
 export const OWN_DATABASE = `Before this goes live, run 'bin/console messenger:setup-transports': a transport cannot create its table inside a transaction. ${KEEP_DSN}`;
 
 export const OWN_DATABASE_NEEDS_NO_RELAY = `A message for 'doctrine://' needs no relay and no further stage. ${KEEP_DSN}`;
+
+export const INSERT_MAY_FAIL_ALONE = note(
+  'limit',
+  "If the insert into the 'doctrine://' transport fails, the write stays without its message, and your code gets the error, as today. With '--form explicit', that error rolls the write back.",
+);
 
 export const QUEUED_EARLIER =
   "Despite its 'DispatchAfterCurrentBusStamp', a worker can take the message as soon as that write has committed. If the handler then fails, the message is deleted, unless a worker has handled it.";

@@ -1,7 +1,7 @@
-/** Rules for one dispatch in any kind of scope: its result, later changes to its message, and callbacks around it. */
+/** Rules for one dispatch in any kind of scope: its result, and later changes to its message. */
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { argumentValues, contains, describe, findAll, isCall, nameOf, type Located } from '../reading/source/nodes.js';
-import { levelsOf, rootOf, closuresAround, type TraceStep } from '../reading/trace/steps.js';
+import { argumentValues, describe, findAll, isCall, type Located } from '../reading/source/nodes.js';
+import { levelsOf, type TraceStep } from '../reading/trace/steps.js';
 import { withoutEnvelope } from '../reading/trace/types.js';
 import type { ScopePlan } from './plan-state.js';
 
@@ -58,23 +58,6 @@ export function useOf({ node }: Located): 'discarded' | 'returned' | 'read' {
   const type = node.parent?.type;
   if (type === 'expression_statement') return 'discarded';
   return type === 'return_statement' || type === 'arrow_function' ? 'returned' : 'read';
-}
-
-/** The functions that keep a callback for later. */
-const RUNS_LATER = /^(?:addListener|register_shutdown_function|setCallback|defer|then|on[A-Z]\w*)$/;
-
-/** Refuses a publish in a callback that runs after the scope has ended. */
-export function checkClosures({ verdict, region }: ScopePlan, step: TraceStep): void {
-  const inside = closuresAround(step).filter((closure) => contains(region, rootOf(closure).node));
-  const later = inside.find(({ file, node }) => {
-    const call = node.parent?.type === 'argument' ? node.parent.parent?.parent : null;
-    return call != null && (RUNS_LATER.test(nameOf(file, call)) || /^new \S*Streamed/.test(sourceOf(file, call)));
-  });
-  if (later !== undefined)
-    verdict.refuse(
-      'publish-in-closure',
-      `${describe(step)} is in a callback that runs after the scope has ended. Publish it directly: the scope waits for the commit.`,
-    );
 }
 
 const LOGGING =

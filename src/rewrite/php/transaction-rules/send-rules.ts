@@ -5,9 +5,10 @@
  */
 import { childrenOfType, fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { PHP_GO_ON, mixedSendsText, skippedReactionText } from '../../engine/questions/sends.js';
+import { checkCallbacks } from '../rules/callbacks.js';
 import { isToOwnDatabase } from '../rules/own-database.js';
 import { ask, type ScopePlan } from '../rules/plan-state.js';
-import { checkResult, SEND_ERRORS, checkClosures, checkLaterChange, doesMoreThanLog } from '../rules/sends.js';
+import { checkResult, SEND_ERRORS, checkLaterChange, doesMoreThanLog } from '../rules/sends.js';
 import { describe, ancestorsOf } from '../reading/source/nodes.js';
 import { swallowersOf, type TraceStep, rethrows, triesAround, type Level } from '../reading/trace/steps.js';
 import { failureAround, outlivesFailure } from './throws.js';
@@ -25,7 +26,7 @@ export function checkSends(plan: ScopePlan): boolean {
       plan.verdict.notes.add(
         `If the database refuses the message of ${describe(step)}, the writes are now rolled back and an error is thrown, despite the 'catch' around it.`,
       );
-    checkClosures(plan, step);
+    checkCallbacks(plan, step);
     checkLaterChange(plan, step);
   }
   const caught = publishes.filter((step) => checkCatch(plan, step));

@@ -1,5 +1,5 @@
 /**
- * Tells the tracer which functions of the project a call, a dispatch or a flush runs. The analysis lists the callees
+ * Tells the tracer which functions of the project a call or a dispatch runs. The analysis lists the callees
  * for all callers together, and this file narrows them to the current one. `frame.self` is the class of `$this` in a
  * frame.
  */
@@ -13,12 +13,11 @@ import {
   contains,
   findAll,
   isClosure,
-  nameOf,
   oncePerNode,
   parametersOf,
   type Located,
 } from '../source/nodes.js';
-import { classAround, declaredClass, findMethod, type PhpProject } from '../source/project.js';
+import { classAround, declaredClass, type PhpProject } from '../source/project.js';
 import type { PhpCode } from './code.js';
 import { messageClass } from './message-class.js';
 import { levelsOf, type Level } from './steps.js';
@@ -96,41 +95,6 @@ export function listenersOf(code: PhpCode, level: Level, resolved: ResolvedCall 
   return deliveries
     .filter(({ destination }) => destination === null || names.includes(shortName(destination)))
     .flatMap(({ listeners }) => listeners);
-}
-
-const listenersByEvent = oncePerObject((_: PhpProject) => new Map<string, readonly Located[]>());
-
-/** Doctrine passes the event last, after the entity if there is one. A method whose types rule that out only shares its name. */
-function acceptsEvent({ file, node }: Located): boolean {
-  const parameters = parametersOf(node);
-  const takesEntity = nameOf(file, node) === 'preFlush' && parameters.length === 1;
-  const mayBeEvent = (parameter: PhpNode): boolean => {
-    const type = fieldOf(parameter, 'type');
-    if (type === undefined) return true;
-    const declared = declaredClass({ file, node: parameter });
-    if (declared === null) return !/^(?:array|string|int|float|bool)$/.test(sourceOf(file, type));
-    return takesEntity || /^Doctrine\\|EventArgs$/.test(declared);
-  };
-  return parameters.length === 0 || parameters.some(mayBeEvent);
-}
-
-/** Returns the project's listeners of a Doctrine event that every flush fires. */
-export function flushListeners(code: PhpCode, event: 'preFlush' | 'onFlush' | 'postFlush'): readonly Located[] {
-  const known = listenersByEvent(code.project);
-  const listeners =
-    known.get(event) ??
-    code.project
-      .sourcesMentioning(`function ${event}(`)
-      .filter(({ path }) => !code.isGenerated(path))
-      .flatMap((file) =>
-        findAll([file.root], ({ type }) => type === 'class_declaration').flatMap((owner) => {
-          const node = findMethod({ file, node: owner }, event);
-          if (node === undefined || !acceptsEvent({ file, node })) return [];
-          return { file, node };
-        }),
-      );
-  known.set(event, listeners);
-  return listeners;
 }
 
 const MAIL_EVENT = 'Symfony\\Component\\Mailer\\Event\\MessageEvent';

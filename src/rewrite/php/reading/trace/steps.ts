@@ -12,7 +12,6 @@ import {
   contains,
   describe,
   findOwn,
-  isClosure,
   isLoop,
   ofType,
   type Located,
@@ -126,7 +125,6 @@ function surroundedBy(test: (node: PhpNode) => boolean): (step: Level) => readon
 }
 
 export const loopsAround = oncePerObject(surroundedBy(isLoop));
-export const closuresAround = surroundedBy(isClosure);
 export const triesAround = surroundedBy(ofType('try_statement'));
 const clausesAround = oncePerObject(surroundedBy(ofType('catch_clause', 'finally_clause')));
 

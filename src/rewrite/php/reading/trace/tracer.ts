@@ -10,10 +10,11 @@ import { refuse } from '../../../engine/refusal.js';
 import { bodyOf, describe, nameOf, type Located } from '../source/nodes.js';
 import { classAround } from '../source/project.js';
 import { actionsIn, type Action, type Effect } from './actions.js';
-import { calleesOf, flushListeners, isHandedDown, isOnThis, listenersOf, locateAll, mailListeners } from './callees.js';
+import { calleesOf, isHandedDown, isOnThis, listenersOf, locateAll, mailListeners } from './callees.js';
 import type { PhpCode } from './code.js';
 import { assignedProperty, mayBeManaged } from './entity-changes.js';
 import { flagsOf, isSwitchedOff } from './flags.js';
+import { flushListeners } from './flush-listeners.js';
 import { listLoadListeners } from './load-listeners.js';
 import { messageClass } from './message-class.js';
 import { handlesInTransaction, isOnFlushingBus, mayLeave } from './routing.js';
@@ -178,7 +179,7 @@ class Tracer {
   private flush(site: Site): void {
     this.add('flush', site);
     const listeners = flushListeners(this.code, 'postFlush');
-    const isListener = ({ frame }: Level): boolean => nameOf(frame.file, frame.fn) === 'postFlush';
+    const isListener = ({ frame }: Level): boolean => listeners.some(({ node }) => node === frame.fn);
     if (listeners.length > 0 && !levelsOf(site.level).some(isListener)) this.enterAll(listeners, site, []);
   }
 

@@ -1,0 +1,37 @@
+/**
+ * Detects the packages whose `postFlush` listener tells other systems of each flush. Those systems may read the rows at
+ * once, so a rewrite must not leave such a flush uncommitted.
+ */
+import { entriesOf, valueAt } from '../../../../frontends/symfony/config-value.js';
+import { loadConfig } from '../../../../frontends/symfony/documents.js';
+import { findKernels } from '../../../../frontends/symfony/kernels.js';
+import { constantReader } from '../../../../frontends/symfony/php/constants.js';
+import { oncePerService, type PhpCode } from './code.js';
+import { listensTo } from './flush-listeners.js';
+
+/** Returns the name of a package or class that updates a search index, purges an HTTP cache or broadcasts after a flush. */
+export const findFlushObserver = oncePerService((code: PhpCode): string | null => {
+  const { context, settings, project } = code;
+  const { workspace } = context;
+  const constant = constantReader(workspace, settings.root);
+  const contents = findKernels(workspace, settings.root)
+    .flatMap((kernel) => loadConfig({ workspace, kernel, constant, report: () => undefined }).documents)
+    .map(({ content }) => content);
+  const isSet = (...keys: string[]): boolean => contents.some((content) => valueAt(content, ...keys) !== undefined);
+  const indexes = contents.flatMap((content) => entriesOf(valueAt(content, 'fos_elastica', 'indexes')));
+  if (indexes.some(([, index]) => valueAt(index, 'persistence') !== undefined)) return 'FOSElasticaBundle';
+  if (isSet('api_platform', 'http_cache', 'invalidation')) return 'API Platform';
+  if (isSet('api_platform') && isSet('mercure')) return 'API Platform';
+  if (isSet('acseo_typesense')) return 'TypesenseBundle';
+  if (isSet('fs_solr')) return 'SolrBundle';
+  if (project.sourcesMentioning('Symfony\\UX\\Turbo\\Attribute\\Broadcast').length > 0) return 'Symfony UX Turbo';
+  // The code of a package's class that the project registers itself is not read, and may do anything.
+  const registered = [...settings.services.values()].find(
+    ({ className, tags }) => tags.some((tag) => listensTo(tag, 'postFlush')) && project.findClass(className) === null,
+  );
+  return registered?.className ?? null;
+});
+
+export function isFlushObserved(code: PhpCode): boolean {
+  return findFlushObserver(code) !== null;
+}
