@@ -36,6 +36,8 @@ function isRelated(publish: TraceStep, change: TraceStep): boolean {
   if (sending === undefined || changing === undefined) return true;
   const [sent, changed] = [sending, changing].map((level) => listSources(level, level.frame.fn));
   if (sent === undefined || changed === undefined) return true;
+  // A change without data, such as `persist(new Cart())`, gives no reason to doubt the message that follows it.
+  if (changed.size === 0 && change.index < publish.index) return true;
   // A message without data, such as `new CatalogChanged()`, is about what its own function writes.
   if (sent.size === 0) return change.index < publish.index || depth === ofChange.length - 1 || changed.size === 0;
   return [...sent].some((name) => changed.has(name));

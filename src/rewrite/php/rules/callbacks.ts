@@ -68,7 +68,7 @@ function mayRunLater(code: PhpCode, { file, node }: Located, depth: number): boo
   if (parent.type === 'argument') return isKeptByCall(code, { file, node: parent }, depth);
   const variable = parent.type === 'assignment_expression' ? fieldOf(parent, 'left') : undefined;
   if (variable?.type !== 'variable_name') return true;
-  return isKeptIn(code, { file, node: enclosingFunction(parent) ?? file.root }, sourceOf(file, variable), depth);
+  return isKeptIn(code, { file, node: variable }, depth);
 }
 
 function isKeptByCall(code: PhpCode, { file, node: argument }: Located, depth: number): boolean {
@@ -87,12 +87,16 @@ function isKeptByCall(code: PhpCode, { file, node: argument }: Located, depth: n
     const parameter = parametersOf(fn.node).find((each, at) =>
       label === undefined ? argumentsOf(call)[at] === argument : nameOf(fn.file, each) === `$${sourceOf(file, label)}`,
     );
-    return parameter?.type !== 'simple_parameter' || isKeptIn(code, fn, nameOf(fn.file, parameter), depth);
+    return (
+      parameter?.type !== 'simple_parameter' ||
+      isKeptIn(code, { file: fn.file, node: fieldOf(parameter, 'name') ?? parameter }, depth)
+    );
   });
 }
 
 /** Whether a function may keep the callback in one of its variables, also through a closure that calls it. */
-function isKeptIn(code: PhpCode, { file, node: fn }: Located, variable: string, depth: number): boolean {
+function isKeptIn(code: PhpCode, { file, node: name }: Located, depth: number): boolean {
+  const [fn, variable] = [enclosingFunction(name) ?? file.root, sourceOf(file, name)];
   const uses = findAll(
     [fieldOf(fn, 'body') ?? fn],
     (each) => each.type === 'variable_name' && sourceOf(file, each) === variable,

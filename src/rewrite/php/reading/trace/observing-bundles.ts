@@ -26,8 +26,10 @@ export const findFlushObserver = oncePerService((code: PhpCode): string | null =
   if (isSet('fs_solr')) return 'SolrBundle';
   if (project.sourcesMentioning('Symfony\\UX\\Turbo\\Attribute\\Broadcast').length > 0) return 'Symfony UX Turbo';
   // The code of a package's class that the project registers itself is not read, and may do anything.
+  const isOfPackage = (name: string): boolean =>
+    project.findClass(name) === null && project.filesMentioning(`namespace ${name.split('\\')[0]}\\`).length === 0;
   const registered = [...settings.services.values()].find(
-    ({ className, tags }) => tags.some((tag) => listensTo(tag, 'postFlush')) && project.findClass(className) === null,
+    ({ className, tags }) => tags.some((tag) => listensTo(tag, 'postFlush')) && isOfPackage(className),
   );
   return registered?.className ?? null;
 });
