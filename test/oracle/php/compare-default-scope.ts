@@ -79,32 +79,23 @@ function mayNeedError({ program }: Runs): boolean {
   );
 }
 
-/** Returns the runs of the old handler of which the rewritten one has to match one; none if it has no counterpart. */
+/** Returns the runs of the old handler of which the rewritten one has to match one. */
 function expectedOf(runs: Runs): readonly Outcome[] {
-  const { stage, old, undisturbed, oldWithFailedSend } = runs;
-  const [send, store] = [stepOf(runs, 'send'), stepOf(runs, 'outbox')];
+  const { stage, old, undisturbed } = runs;
+  const send = stepOf(runs, 'send');
   if (send !== undefined && stage === 'outbox-only' && isStored(runs, send)) return [undisturbed];
   // A failed send has one outcome: the event and no error, or the error and no event.
   const refusal = refusalOf(runs);
   if (refusal !== undefined) return [refusal.follows ? undisturbed : old];
-  if (send !== undefined) return isPhantom(runs, send) ? [old, undisturbed] : [old];
-  if (store === undefined || stage === 'dual-publish') return [old];
-  // At outbox-only the store takes the place of the send, and its error that of the broker.
-  if (isPhantom(runs, store) || isPostponed(runs, store)) return [];
-  return [isStored(runs, store) ? (oldWithFailedSend ?? old) : old];
+  // A message that cannot be stored is still sent, at both stages.
+  return send !== undefined && isPhantom(runs, send) ? [old, undisturbed] : [old];
 }
 
 function differs(view: (outcome: Outcome, runs: Runs) => unknown): (runs: Runs) => boolean {
   return (runs) => {
     const expected = expectedOf(runs);
-    return (
-      expected.length > 0 && !expected.some((each) => isDeepStrictEqual(view(each, runs), view(runs.rewritten, runs)))
-    );
+    return !expected.some((each) => isDeepStrictEqual(view(each, runs), view(runs.rewritten, runs)));
   };
-}
-
-function errorOf({ error }: Outcome, runs: Runs): string | boolean | null {
-  return runs.stage === 'outbox-only' && stepOf(runs, 'outbox') !== undefined ? error !== null : error;
 }
 
 /** The calls and sends in their order, each with the rows that another connection saw meanwhile. */
@@ -174,7 +165,7 @@ export const quietRules = {
       .slice(sent.indexOf(refusal.message) + 1)
       .some((each) => isStored(runs, each.step) && !each.isInTransaction);
   },
-  'other-result': differs((outcome, runs) => [outcome.result, errorOf(outcome, runs)]),
+  'other-result': differs(({ result, error }) => [result, error]),
   'other-rows': differs(({ items }) => items),
   'other-trigger-effects': differs(({ triggerEffects }) => triggerEffects),
   'other-observations': differs(observations),
@@ -184,13 +175,13 @@ export const quietRules = {
       !isPhantom(runs, each.step) || mustBeSent(runs, each) || (!each.isRolledBack && isCommitted(each, rewritten));
     const isMissing = (each: Message): boolean => isDue(each) && !stepsOf(deliveredBy(rewritten)).includes(each.step);
     const expected = expectedOf(runs);
-    return expected.length > 0 && expected.every((outcome) => accepted(outcome).some(isMissing));
+    return expected.every((outcome) => accepted(outcome).some(isMissing));
   },
   'new-message': (runs: Runs) => {
     const { sent, relayed } = runs.rewritten;
     const expected = expectedOf(runs);
     const known = expected.flatMap((outcome) => stepsOf(outcome.sent));
-    return expected.length > 0 && [...sent, ...relayed].some(({ step }) => !known.includes(step));
+    return [...sent, ...relayed].some(({ step }) => !known.includes(step));
   },
   'sent-twice': ({ rewritten }: Runs) => new Set(stepsOf(rewritten.sent)).size < rewritten.sent.length,
   'other-content': (runs: Runs) => {

@@ -1,4 +1,4 @@
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { repetitions, withoutRerun } from '../../repetitions.js';
 import { eventually } from '../relay/relay-kit.js';
@@ -366,6 +366,15 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         await eventually(states, (all) => all.every((each) => each === 'sent recovered'));
         expect([orders().length, new Set(orders()).size]).toEqual([250, 250]);
         expect([...logged('recovery cannot run'), ...logged('Cannot send to')]).toEqual([1, 1, 1, 1]);
+      });
+
+      it.runIf(dialect === 'postgresql')('leaves a worker to its own messages after a send has hung', async () => {
+        await shop.run(`${unsent}(new OrderPlaced(1)); foreach (range(1, 3) as $id) $this->send(new Reminder($id));`);
+        writeFileSync(shop.file('async.times-out'), '');
+        const noWaits = { OUTBOX_IDLE_MAX_MS: '1', OUTBOX_BROKER_WAIT_MS: '1', OUTBOX_BROKER_WAIT_MAX_MS: '1' };
+        await shop.console(['messenger:consume', 'database', '--limit=3'], { ...noGrace, ...noWaits });
+        await shop.database.run('DELETE FROM messenger_messages');
+        expect(readFileSync(shop.file('attempts'), 'utf8')).toBe('x');
       });
 
       it.runIf(dialect === 'mariadb')('leaves lastInsertId() to the handler when it closes a row', async () => {

@@ -36,6 +36,7 @@ final class FileTransport implements TransportInterface, TransportFactoryInterfa
             isset($GLOBALS['transportError']) => throw $GLOBALS['transportError'],
             $is('leaks') => throw new TransportException("No answer from amqp://shop:s3cret@broker/%2f\n".serialize($envelope->getMessage())),
             $is('down') => throw new TransportException('The broker is down.'),
+            $is('times-out') => [file_put_contents(getenv('WORK_DIR').'/attempts', 'x', \FILE_APPEND), sleep(3), throw new TransportException('No answer.')],
             $is('rejects-'.($envelope->getMessage()->orderId ?? '')) => throw new TransportException('HTTP 400.'),
             $is('refuses') => throw new \DomainException("Refused \xFF\0 ü."),
             $is('slow') => usleep(10000),
