@@ -232,6 +232,8 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
             });
             $ran[] = "end of $at";
           });
+          // DBAL 3 does not notice each broken connection.
+          $db->close();
           $insert(10 + $at);
         }
         return $ran;`);

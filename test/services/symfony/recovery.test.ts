@@ -368,7 +368,7 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         expect([...logged('recovery cannot run'), ...logged('Cannot send to')]).toEqual([1, 1, 1, 1]);
       });
 
-      it.runIf(dialect === 'postgresql')('leaves a worker to its own messages after a send has hung', async () => {
+      it('leaves a worker to its own messages after a send has hung', async () => {
         await shop.run(`${unsent}(new OrderPlaced(1)); foreach (range(1, 3) as $id) $this->send(new Reminder($id));`);
         writeFileSync(shop.file('async.times-out'), '');
         const noWaits = { OUTBOX_IDLE_MAX_MS: '1', OUTBOX_BROKER_WAIT_MS: '1', OUTBOX_BROKER_WAIT_MAX_MS: '1' };
