@@ -1,3 +1,4 @@
+import path from 'node:path';
 import { busLabel, OUTBOX, type Finding } from '../core/finding.js';
 import type { Place } from '../core/place.js';
 import type { ScanResult } from '../core/report.js';
@@ -62,3 +63,8 @@ export function findingSentence({ kind, handler, publish, writes, stage, protect
 
 /** Where formats that require a location show a problem that has no file, such as one in a live table. */
 export const fallbackPlace: Place = { file: 'outboxify.json', line: 1 };
+
+/** Code hosts look files up from the top of the repository. `folder` is the project's path from there. */
+export function toRepositoryPath(folder: string, file: string): string {
+  return path.posix.join(folder, file);
+}

@@ -1,16 +1,18 @@
-import type { Annotation } from './annotation.js';
+import { toRepositoryPath, type Annotation } from './annotation.js';
 
 /**
  * Workflow commands, one per line, that GitHub Actions turns into annotations.
  * https://docs.github.com/en/actions/reference/workflows-and-actions/workflow-commands
  */
-export function renderGithub(annotations: readonly Annotation[]): string {
-  return annotations.map(toCommand).join('');
+export function renderGithub(annotations: readonly Annotation[], folder = ''): string {
+  return annotations.map((each) => toCommand(each, folder)).join('');
 }
 
-function toCommand({ rule, level, place, subject, message }: Annotation): string {
+function toCommand({ rule, level, place, subject, message }: Annotation, folder: string): string {
   const properties = [
-    ...(place === null ? [] : [`file=${escapeProperty(place.file)}`, `line=${Math.max(1, place.line)}`]),
+    ...(place === null
+      ? []
+      : [`file=${escapeProperty(toRepositoryPath(folder, place.file))}`, `line=${Math.max(1, place.line)}`]),
     `title=${escapeProperty(`${rule}: ${subject}`)}`,
   ];
   return `::${level} ${properties.join(',')}::${escapeText(message)}\n`;

@@ -1,6 +1,6 @@
 import type { Place } from '../core/place.js';
 import { passedOver, type SkippedFile, type UnreadImport } from '../core/report.js';
-import { fallbackPlace, type Annotation } from './annotation.js';
+import { fallbackPlace, toRepositoryPath, type Annotation } from './annotation.js';
 import type { ToolName } from './json.js';
 import { ruleHelp, type RuleText } from './rules.js';
 
@@ -10,10 +10,12 @@ export interface SarifInput {
   readonly rules: readonly RuleText[];
   readonly skipped?: readonly SkippedFile[];
   readonly unread?: readonly UnreadImport[];
+  /** The project's path from the top of its repository. */
+  readonly folder?: string;
 }
 
 /** SARIF 2.1.0: https://docs.oasis-open.org/sarif/sarif/v2.1.0/ */
-export function renderSarif({ tool, annotations, rules, skipped = [], unread = [] }: SarifInput): string {
+export function renderSarif({ tool, annotations, rules, skipped = [], unread = [], folder = '' }: SarifInput): string {
   const order = rules.map(({ id }) => id);
   const log = {
     $schema: 'https://json.schemastore.org/sarif-2.1.0.json',
@@ -25,10 +27,13 @@ export function renderSarif({ tool, annotations, rules, skipped = [], unread = [
         invocations: [
           {
             executionSuccessful: true,
-            toolExecutionNotifications: [...skipped.map(toNotification), ...unread.map(toImportNotification)],
+            toolExecutionNotifications: [
+              ...skipped.map((each) => toNotification(each, folder)),
+              ...unread.map((each) => toImportNotification(each, folder)),
+            ],
           },
         ],
-        results: annotations.map((annotation) => toResult(annotation, order)),
+        results: annotations.map((annotation) => toResult(annotation, order, folder)),
       },
     ],
   };
@@ -50,12 +55,13 @@ function toRule(rule: RuleText): object {
 function toResult(
   { rule, level, place, subject, message, fingerprint, steps }: Annotation,
   order: readonly string[],
+  folder: string,
 ): object {
   // GitHub rejects the whole report if one result has no location.
-  const physicalLocation = toLocation(place ?? fallbackPlace);
+  const physicalLocation = toLocation(place ?? fallbackPlace, folder);
   const locations = [{ physicalLocation, logicalLocations: [{ fullyQualifiedName: subject }] }];
   const threadLocations = steps.map((step) => ({
-    location: { physicalLocation: toLocation(step), message: { text: step.text } },
+    location: { physicalLocation: toLocation(step, folder), message: { text: step.text } },
   }));
   return {
     ruleId: rule,
@@ -68,22 +74,26 @@ function toResult(
   };
 }
 
-function toNotification(skipped: SkippedFile): object {
+function toNotification(skipped: SkippedFile, folder: string): object {
   return {
     level: 'warning',
     message: { text: passedOver(skipped) },
-    locations: [{ physicalLocation: { artifactLocation: toArtifact(skipped.file) } }],
+    locations: [{ physicalLocation: { artifactLocation: toArtifact(skipped.file, folder) } }],
   };
 }
 
-function toImportNotification({ file, line, hint }: UnreadImport): object {
-  return { level: 'warning', message: { text: hint }, locations: [{ physicalLocation: toLocation({ file, line }) }] };
+function toImportNotification({ file, line, hint }: UnreadImport, folder: string): object {
+  return {
+    level: 'warning',
+    message: { text: hint },
+    locations: [{ physicalLocation: toLocation({ file, line }, folder) }],
+  };
 }
 
-function toLocation({ file, line }: Place): object {
-  return { artifactLocation: toArtifact(file), region: { startLine: Math.max(1, line) } };
+function toLocation({ file, line }: Place, folder: string): object {
+  return { artifactLocation: toArtifact(file, folder), region: { startLine: Math.max(1, line) } };
 }
 
-function toArtifact(file: string): object {
-  return { uri: file.split('/').map(encodeURIComponent).join('/'), uriBaseId: '%SRCROOT%' };
+function toArtifact(file: string, folder: string): object {
+  return { uri: toRepositoryPath(folder, file).split('/').map(encodeURIComponent).join('/'), uriBaseId: '%SRCROOT%' };
 }

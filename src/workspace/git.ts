@@ -23,6 +23,11 @@ export function queryGit(cwd: string, args: readonly string[]): string {
   return status === 0 ? stdout.trim() : '';
 }
 
+/** Returns the path from the top of the repository to `cwd`. Empty at the top, and outside a repository. */
+export function findFolderInRepository(cwd: string): string {
+  return queryGit(cwd, ['rev-parse', '--show-prefix']).replace(/\/$/, '');
+}
+
 const HOOK_LINES = 200;
 
 function gitError(args: readonly string[], error: unknown): ToolError {

@@ -151,7 +151,9 @@ describe('the job for GitLab', () => {
     ['unit:\n  only: [merge_requests]', true],
   ])('asks for a merge request pipeline only if the project does: %j', async (pipeline, expected) => {
     const { read } = await ci({ '.gitlab-ci.yml': pipeline });
-    expect('rules' in parse(read(template) ?? '').outboxify).toBe(expected);
+    const { rules } = parse(read(template) ?? '').outboxify;
+    expect(rules !== undefined).toBe(expected);
+    if (expected) expect(rules).toContainEqual({ if: '$CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH' });
   });
 });
 
@@ -163,8 +165,12 @@ describe('the install step', () => {
   const locked = { 'package-lock.json': '{"packages": {"node_modules/outboxify": {}}}' };
 
   test.each([
-    [{ ...manifest(tarball), ...locked }, /^npm ci .*--ignore-scripts/],
-    [{ ...manifest('git+https://example.com/outboxify.git'), ...locked }, /^npm ci --include=dev$/],
+    [{ ...manifest(tarball), ...locked }, /^npm ci .*--ignore-scripts$/],
+    [{ ...manifest('git+https://example.com/outboxify.git'), ...locked }, /^npm ci --include=dev --allow-git=root$/],
+    [{ ...manifest('acme/outboxify#v1'), ...locked }, / --allow-git=root$/],
+    [{ ...manifest('https://example.com/outboxify.tgz'), ...locked }, / --ignore-scripts --allow-remote=all$/],
+    [{ ...manifest('acme/outboxify'), ...locked, '.npmrc': 'allow-git=all' }, /^npm ci --include=dev$/],
+    [{ ...manifest('acme/outboxify'), 'package-lock.json': '"resolved": "git+a" "resolved": "git+b"' }, /-git=all$/],
     [{ ...manifest(tarball), 'pnpm-lock.yaml': "lockfileVersion: '6.0'" }, / pnpm@8 /],
     [{ ...manifest(tarball, 'pnpm@9.15.0+sha512.0a'), ...locked, 'pnpm-lock.yaml': '' }, / pnpm@9\.15\.0 /],
     [{ ...manifest(tarball, 'npm@11.0.0'), ...locked, 'yarn.lock': '' }, /^npm ci/],

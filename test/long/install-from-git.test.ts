@@ -8,6 +8,6 @@ test('installed from a git URL, outboxify scans a project and rewrites a handler
   git(repository, 'init', '--quiet');
   commitAll(repository);
   const folder = temporaryProject({ 'package.json': '{"name": "somewhere-else", "private": true}\n' });
-  await npm(['install', '--save-dev', `git+${pathToFileURL(repository).href}`], folder);
+  await npm(['install', '--save-dev', '--allow-git=root', `git+${pathToFileURL(repository).href}`], folder);
   await expectScanAndRewrite(folder);
 }, 900_000);

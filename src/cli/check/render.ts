@@ -16,6 +16,7 @@ import { renderSarif } from '../../report/sarif.js';
 import { printable, type TextStyle } from '../../report/text.js';
 import { readRulePage } from '../../check/schema/rule-page.js';
 import { schemaRules } from '../../check/schema/rules.js';
+import { findFolderInRepository } from '../../workspace/git.js';
 import { version } from '../../workspace/package.js';
 
 export interface CheckResult {
@@ -33,7 +34,7 @@ export interface CheckResult {
 /** The result of a check in the format that was asked for. */
 export function renderProblems(
   result: CheckResult,
-  { format, style }: { readonly format: Format; readonly style: TextStyle },
+  { format, style, cwd }: { readonly format: Format; readonly style: TextStyle; readonly cwd: string },
 ): string {
   const tool = { name: 'outboxify', version: version() };
   switch (format) {
@@ -51,11 +52,16 @@ export function renderProblems(
         2,
       );
     case 'sarif':
-      return renderSarif({ tool, annotations: result.problems.map(toAnnotation), rules: rulesOf(result.checked) });
+      return renderSarif({
+        tool,
+        annotations: result.problems.map(toAnnotation),
+        rules: rulesOf(result.checked),
+        folder: findFolderInRepository(cwd),
+      });
     case 'github':
-      return renderGithub(result.problems.map(toAnnotation));
+      return renderGithub(result.problems.map(toAnnotation), findFolderInRepository(cwd));
     case 'gitlab':
-      return renderGitlab(result.problems.map(toAnnotation));
+      return renderGitlab(result.problems.map(toAnnotation), findFolderInRepository(cwd));
     default:
       return toText(result, style);
   }

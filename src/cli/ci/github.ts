@@ -1,5 +1,6 @@
 import { buildLines, type Checkout } from './checkout.js';
 import { dependencyGuard, toolCommand } from './install.js';
+import { renderHead, toJobName } from './place.js';
 
 /** How the workflows of a repository are written. */
 export interface WorkflowStyle {
@@ -12,6 +13,8 @@ export interface WorkflowStyle {
 }
 
 export interface WorkflowInput {
+  /** The project's folder in its repository. Empty at the top. */
+  readonly folder: string;
   /** Null: outboxify is among the project's dependencies. */
   readonly checkout: Checkout | null;
   /** Shell command that installs the project's dependencies. Null: the check needs none. */
@@ -21,11 +24,6 @@ export interface WorkflowInput {
   /** The test command for `prove`, and the command that installs what it needs. Null: there is no such job. */
   readonly prove: { readonly command: string; readonly install: string | null } | null;
 }
-
-export const workflowFile = '.github/workflows/outboxify.yml';
-
-/** First line of what `ci` writes: by it, a file is its own. */
-export const mark = '# Written by `outboxify ci`; run it again to renew it.';
 
 /** Where a project names no version of an action: the commit of a release, as a tag can be moved. */
 const pinned: Readonly<Record<string, string>> = {
@@ -65,24 +63,23 @@ export function databaseFlag(variable: string): string {
   return ` \${${variable}:+--db "$${variable}"}`;
 }
 
-/** First line of the job's comment, by which a later run finds it. */
-const commentMark = '<!-- outboxify -->';
-
 /** Returns the workflow: the check on each pull request, its findings in the code view, and a comment with the fixes. */
 export function workflowText(
   { runner, actions, nodeVersion, quote }: WorkflowStyle,
-  { checkout, install, secret, prove }: WorkflowInput,
+  { folder, checkout, install, secret, prove }: WorkflowInput,
 ): string {
-  const use = (name: string): string => actions.get(name) ?? pinned[name] ?? name;
+  const use = (action: string): string => actions.get(action) ?? pinned[action] ?? action;
   // Version 5 fails if package.json names a package manager that is not installed yet; version 4 lacks the input.
   const cachesByDefault = /(?:@|\/|# *)v5\b/.test(use('actions/setup-node'));
-  const folder = '$RUNNER_TEMP/outboxify';
-  const tool = toolCommand(checkout, folder);
+  const toolFolder = '$RUNNER_TEMP/outboxify';
+  const tool = toolCommand(checkout, toolFolder);
+  const name = toJobName(folder);
   const setUp = (command: string | null): readonly string[] => [
     `    runs-on: ${runner}`,
     '    defaults:',
     '      run:',
     '        shell: bash',
+    ...(folder === '' ? [] : [`        working-directory: ${toLiteral(folder)}`]),
     '    steps:',
     `      - uses: ${use('actions/checkout')}`,
     '        with:',
@@ -92,14 +89,14 @@ export function workflowText(
     '        with:',
     `          node-version: ${quote}${nodeVersion}${quote}`,
     ...(cachesByDefault ? ['          package-manager-cache: false'] : []),
-    ...(checkout === null ? [] : ['      - name: Install outboxify', ...runBlock(buildLines(checkout, folder))]),
+    ...(checkout === null ? [] : ['      - name: Install outboxify', ...runBlock(buildLines(checkout, toolFolder))]),
     ...(command === null
       ? []
       : ['      - name: Install dependencies', ...runBlock([...(checkout === null ? dependencyGuard : []), command])]),
   ];
   return [
-    mark,
-    'name: outboxify',
+    ...renderHead(folder),
+    `name: ${name}`,
     '',
     'on:',
     '  pull_request:',
@@ -120,8 +117,8 @@ export function workflowText(
     `        uses: ${use('github/codeql-action/upload-sarif')}`,
     '        with:',
     '          sarif_file: ${{ runner.temp }}/outboxify.sarif',
-    '          category: outboxify',
-    ...commentStep(),
+    `          category: ${name}`,
+    ...commentStep(`<!-- ${name} -->`),
     ...(prove === null ? [] : proveJob(tool, setUp(prove.install), prove.command)),
     '',
   ].join('\n');
@@ -129,8 +126,6 @@ export function workflowText(
 
 /** A job of its own, because it runs the project's code: it gets neither the secret nor a token that can write. */
 function proveJob(tool: string, setUp: readonly string[], command: string): readonly string[] {
-  // GitHub would evaluate an expression even in a quoted string.
-  const literal = command.replaceAll('${{', () => "${{ '$' }}{{");
   return [
     '  prove:',
     '    permissions:',
@@ -138,9 +133,14 @@ function proveJob(tool: string, setUp: readonly string[], command: string): read
     ...setUp,
     '      - name: Prove',
     '        env:',
-    `          TEST_COMMAND: ${JSON.stringify(literal)}`,
+    `          TEST_COMMAND: ${toLiteral(command)}`,
     ...runBlock([`${tool} prove -- "$TEST_COMMAND"`]),
   ];
+}
+
+/** GitHub would evaluate an expression even in a quoted string. */
+function toLiteral(text: string): string {
+  return JSON.stringify(text.replaceAll('${{', () => "${{ '$' }}{{"));
 }
 
 function runBlock(lines: readonly string[]): readonly string[] {
@@ -170,8 +170,8 @@ function checkStep(tool: string, secret: string | null): readonly string[] {
   ];
 }
 
-/** The only script that gets the token. It runs no code of the project, and edits no comment but its own. */
-function commentStep(): readonly string[] {
+/** The only script that gets the token. It runs no code of the project, and edits only the comment that begins with its mark. */
+function commentStep(commentMark: string): readonly string[] {
   return [
     '      - name: Comment with the fixes',
     "        if: ${{ !cancelled() && steps.check.outputs.result != '' && github.event.pull_request.head.repo.full_name == github.repository }}",

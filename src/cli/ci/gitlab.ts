@@ -1,11 +1,11 @@
+import path from 'node:path';
 import { parseDocument, stringify } from 'yaml';
 import { shellWord } from '../../core/invocation.js';
 import { isObject, toObject } from '../../workspace/json.js';
-import { databaseFlag, mark, nodeLike, type WorkflowInput } from './github.js';
+import { databaseFlag, nodeLike, type WorkflowInput } from './github.js';
 import { dependencyGuard, toolCommand } from './install.js';
 import { buildLines, type Checkout } from './checkout.js';
-
-export const templateFile = '.gitlab/outboxify.gitlab-ci.yml';
+import { renderHead, toJobName } from './place.js';
 
 const toolFolder = '$outboxify_dir';
 
@@ -22,25 +22,32 @@ export interface TemplateStyle {
 /** Returns the file that `.gitlab-ci.yml` includes: the check, with its findings in the code quality report. */
 export function templateText(
   { image, stage, hasMergeRequestPipelines }: TemplateStyle,
-  { checkout, install, secret, prove }: WorkflowInput,
+  { folder, checkout, install, secret, prove }: WorkflowInput,
 ): string {
   const database = secret === null ? '' : databaseFlag(secret);
   const placement = [
-    ...(stage === null ? [] : [`  stage: ${stringify(stage, { version: '1.1', lineWidth: 0 }).trimEnd()}`]),
+    ...(stage === null ? [] : [`  stage: ${toScalar(stage)}`]),
     `  image: ${image}`,
     // A merge request pipeline with this job alone would decide the merge in place of the project's tests.
     // Without `rules`, the job joins the pipelines that the project has anyway.
     ...(hasMergeRequestPipelines
-      ? ['  rules:', "    - if: $CI_PIPELINE_SOURCE == 'merge_request_event'"]
+      ? [
+          '  rules:',
+          "    - if: $CI_PIPELINE_SOURCE == 'merge_request_event'",
+          // GitLab shows a merge request's findings by comparing its report with that of the default branch.
+          '    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH',
+        ]
       : ['  except:', '    - tags']),
   ];
+  const name = toJobName(folder);
+  const start = ['  before_script:', ...(folder === '' ? [] : [`    - ${toScalar(`cd ${shellWord(`./${folder}`)}`)}`])];
   return [
-    mark,
-    'outboxify:',
+    ...renderHead(folder),
+    `${name}:`,
     ...placement,
     '  variables:',
     '    GIT_DEPTH: 0',
-    '  before_script:',
+    ...start,
     ...installScripts(checkout, install, secret),
     '  script:',
     '    - git fetch --quiet origin "refs/heads/${CI_MERGE_REQUEST_TARGET_BRANCH_NAME:-$CI_DEFAULT_BRANCH}"',
@@ -55,10 +62,14 @@ export function templateText(
     '  artifacts:',
     '    when: always',
     '    reports:',
-    `      codequality: ${reportFile}`,
-    ...(prove === null ? [] : ['', 'outboxify-prove:', ...placement, ...proveScripts(checkout, prove, secret)]),
+    `      codequality: ${toScalar(path.posix.join(folder, reportFile))}`,
+    ...(prove === null ? [] : ['', `${name}-prove:`, ...placement, ...start, ...proveScripts(checkout, prove, secret)]),
     '',
   ].join('\n');
+}
+
+function toScalar(text: string): string {
+  return stringify(text, { version: '1.1', lineWidth: 0 }).trimEnd();
 }
 
 function installScripts(checkout: Checkout | null, install: string | null, secret: string | null): readonly string[] {
@@ -81,7 +92,6 @@ function proveScripts(
   secret: string | null,
 ): readonly string[] {
   return [
-    '  before_script:',
     // The tests must not write to the database that `check` inspects.
     ...(secret === null ? [] : [`    - unset ${secret}`]),
     ...installScripts(checkout, install, null),

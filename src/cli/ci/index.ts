@@ -1,31 +1,34 @@
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import type { ChangeOutcome } from '../../core/outcome.js';
+import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { baselineFile } from '../../workspace/baseline.js';
-import { listFolder } from '../../workspace/folder.js';
-import type { Workspace } from '../../workspace/workspace.js';
+import { listFolder, readBytes } from '../../workspace/folder.js';
 import { openContext } from '../context.js';
 import { saveChanges } from '../git/save.js';
 import { ciSummary } from '../git/summaries.js';
 import type { CiOptions } from '../options.js';
-import { mark, workflowFile, workflowStyle, workflowText } from './github.js';
-import { templateFile, templateStyle, templateText } from './gitlab.js';
+import { workflowStyle, workflowText } from './github.js';
+import { templateStyle, templateText } from './gitlab.js';
 import { readInstallation } from './install.js';
+import { findJob, findJobFile, findPlace, mark, type Provider } from './place.js';
 
 /** `outboxify ci`: the file that runs the check for every pull or merge request. It changes no file but its own. */
 export async function runCi(options: CiOptions): Promise<ExitCode> {
   const { cwd, workspace, out } = await openContext(options);
-  const provider = options.provider ?? detect(workspace, cwd);
-  const { checkout, command, withScripts, warnings } = readInstallation(cwd);
+  const place = findPlace(cwd);
+  const { top, folder } = place;
+  const provider = options.provider ?? detect(top);
+  const { checkout, command, withScripts, warnings: ofInstall } = readInstallation(cwd);
+  const warnings = [...ofInstall, ...(folder === '' ? [] : findMisplacedJob(cwd))];
   const prove = options.prove === undefined ? null : { command: checkedCommand(options.prove), install: withScripts };
   // Of the project's dependencies, `check` needs only the drivers of MongoDB and SQLite.
   const install = checkout === null || options.secret !== undefined ? command : null;
-  const input = { checkout, install, prove, secret: checkedSecret(options.secret) };
-  const [file, after] =
+  const input = { folder, checkout, install, prove, secret: checkedSecret(options.secret) };
+  const { file, text: before } = findJobFile(place, provider);
+  const after =
     provider === 'github'
-      ? [workflowFile, workflowText(workflowStyle(workflowsIn(workspace, cwd)), input)]
-      : [templateFile, templateText(templateStyle(workspace.read('.gitlab-ci.yml') ?? ''), input)];
-  const before = workspace.read(file);
+      ? workflowText(workflowStyle(readWorkflows(top)), input)
+      : templateText(templateStyle(readText(top, '.gitlab-ci.yml') ?? ''), input);
   const isForeign = before !== null && !before.startsWith(mark);
   const access =
     checkout === null
@@ -46,7 +49,7 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
         patch: '',
       }
     : await saveChanges(
-        { cwd, out, workspace },
+        { cwd: top, out, workspace },
         options,
         before === after ? [] : [{ file, before, after }],
         ciSummary(file, provider, [...warnings.map(({ message }) => message), ...access], { proves: prove !== null }),
@@ -56,9 +59,10 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
   else print(outcome, out.print);
   for (const { message } of warnings) out.error(`Warning: ${message}`);
   for (const note of isForeign ? [] : access) out.note(note);
+  if (folder !== '') out.note(`The job is at the top of the repository, and runs in '${folder}'.`);
   if (outcome.outcome === 'dry-run') out.note("Run it again with '--write' to create this file.");
   if (outcome.outcome === 'written' && provider === 'gitlab')
-    out.note(`Next: add to .gitlab-ci.yml:\n  include:\n    - local: ${templateFile}`);
+    out.note(`Next: add to .gitlab-ci.yml:\n  include:\n    - local: ${file}`);
   if (outcome.outcome === 'written' && workspace.read(baselineFile) === null)
     out.note("Next: run 'outboxify check --update-baseline' and merge the baseline before or with the job.");
   if (outcome.outcome === 'written' && prove !== null)
@@ -76,15 +80,23 @@ function print(outcome: ChangeOutcome, line: (text: string) => void): void {
     for (const { code, message } of outcome.reasons) line(`Nothing is written.\n  ${code}  ${message}`);
 }
 
-/** Returns the CI providers that the project has files for. */
-export function findProviders(workspace: Workspace, cwd: string): readonly ('github' | 'gitlab')[] {
-  const isGitlab = workspace.read('.gitlab-ci.yml') !== null;
-  const isGithub = listFolder(cwd, '.github').length > 0 || listFolder(cwd, '.github/workflows').length > 0;
+/** Earlier releases wrote the job into the project's own folder. */
+function findMisplacedJob(cwd: string): readonly Reason[] {
+  const job = findJob({ top: cwd, folder: '' });
+  if (job?.text?.startsWith(mark) !== true) return [];
+  const message = `'${job.file}' in the project's folder cannot check it. Delete that file, and any 'include' of it.`;
+  return [{ code: 'file-exists', message }];
+}
+
+/** Returns the CI providers that a repository has files for. */
+export function findProviders(top: string): readonly Provider[] {
+  const isGitlab = readText(top, '.gitlab-ci.yml') !== null;
+  const isGithub = listFolder(top, '.github').length > 0 || listFolder(top, '.github/workflows').length > 0;
   return (['github', 'gitlab'] as const).filter((provider) => (provider === 'github' ? isGithub : isGitlab));
 }
 
-function detect(workspace: Workspace, cwd: string): 'github' | 'gitlab' {
-  const [provider, other] = findProviders(workspace, cwd);
+function detect(top: string): Provider {
+  const [provider, other] = findProviders(top);
   if (provider !== undefined && other === undefined) return provider;
   throw new UsageError(
     other !== undefined
@@ -94,10 +106,16 @@ function detect(workspace: Workspace, cwd: string): 'github' | 'gitlab' {
   );
 }
 
-function workflowsIn(workspace: Workspace, cwd: string): string[] {
-  return listFolder(cwd, '.github/workflows')
-    .filter((file) => /\.ya?ml$/.test(file) && file !== workflowFile)
-    .flatMap((file) => workspace.read(file) ?? []);
+/** Returns the workflows that the team has written. */
+function readWorkflows(top: string): readonly string[] {
+  return listFolder(top, '.github/workflows')
+    .filter((file) => /\.ya?ml$/.test(file))
+    .flatMap((file) => readText(top, file) ?? [])
+    .filter((text) => !text.startsWith(mark));
+}
+
+function readText(top: string, file: string): string | null {
+  return readBytes(top, file)?.toString() ?? null;
 }
 
 /** The name of a secret, never its value. */

@@ -24,7 +24,7 @@ export function toolCommand(checkout: Checkout | null, folder: string): string {
 /** Shell lines that stop the job with an explanation, before a package manager fails without one. */
 export const dependencyGuard: readonly string[] = [
   `if ! grep -qs '"outboxify" *:' package.json; then`,
-  '  echo "outboxify is not a dependency in package.json. Add its tarball or git URL as a dev dependency and commit the lockfile." >&2',
+  '  echo "outboxify is not a dependency in package.json. Add its tarball as a dev dependency and commit the lockfile." >&2',
   '  exit 2',
   'fi',
 ];
@@ -43,9 +43,12 @@ export function readInstallation(root: string): Installation {
   // A tarball is built already. Without scripts, no code of the dependencies runs in the job.
   const needsBuild = source !== undefined && !/\.(?:tgz|tar\.gz)$/.test(source) && !isRegistryRange(source);
   const checkout = source === undefined ? readCheckout() : null;
+  const allowance = manager.name === 'npm' ? allowSource(source ?? '', { lock, npmrc: read('.npmrc') }) : '';
   const install = (runsScripts: boolean): string | null => {
     if (checkout === null || lock !== null)
-      return installCommand(manager, { version: manager.version, lock: lock ?? '', needsBuild: runsScripts });
+      return (
+        installCommand(manager, { version: manager.version, lock: lock ?? '', needsBuild: runsScripts }) + allowance
+      );
     return manifestText === null
       ? null
       : `npm install --include=dev --no-package-lock${runsScripts ? '' : ' --ignore-scripts'}`;
@@ -71,6 +74,18 @@ export function jobWarnings(root: string, job: string | null): readonly string[]
 
 function isRegistryRange(source: string): boolean {
   return !/[:/]/.test(source);
+}
+
+/** Returns the flag without which npm 12 fetches nothing from git or from a URL, unless the project has its own setting. */
+function allowSource(source: string, { lock, npmrc }: Readonly<Record<'lock' | 'npmrc', string | null>>): string {
+  if (isRegistryRange(source) || /^(?:file:|link:|npm:|[.~/])/.test(source)) return '';
+  const kind = /^https?:(?!.*\.git(?:#|$))(?!\/\/(?:github\.com|gitlab\.com)\/[^/]+\/[^/]+$)/.test(source)
+    ? 'remote'
+    : 'git';
+  if (new RegExp(`^\\s*allow-${kind}\\s*=`, 'm').test(npmrc ?? '')) return '';
+  // Earlier versions allow every source by default, and `root` would make them refuse those of other packages.
+  const mayHaveOthers = kind === 'remote' || (lock?.match(/"resolved": "git/g)?.length ?? 0) > 1;
+  return ` --allow-${kind}=${mayHaveOthers ? 'all' : 'root'}`;
 }
 
 /** pnpm and Yarn come through npx: Corepack is not part of every Node release. */
@@ -109,7 +124,7 @@ function findWarnings(
     lock,
   }: { readonly hasManifest: boolean; readonly source: string | undefined; readonly lock: string | null },
 ): readonly Reason[] {
-  const add = `${name === 'npm' ? 'npm install' : `${name} add`} -D <tarball or git URL of outboxify>`;
+  const add = `${name === 'npm' ? 'npm install' : `${name} add`} -D <tarball of outboxify>`;
   const finish = `commit package.json and ${lockfile}, and run 'outboxify ci --write' again`;
   const warning = (code: string, message: string): readonly Reason[] => [{ code, message }];
   if (source === undefined)

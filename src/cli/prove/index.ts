@@ -96,7 +96,7 @@ export async function runProve(options: ProveOptions): Promise<ExitCode> {
   out.print(
     format === 'pretty'
       ? renderProof(results, general, out.style)
-      : renderProblems({ problems, checked, extra }, { format, style: out.style }).trimEnd(),
+      : renderProblems({ problems, checked, extra }, { format, style: out.style, cwd }).trimEnd(),
   );
   await saveProofs(context, project.facts.handlers, proofs, command);
   if (problems.some(isError)) {

@@ -37,16 +37,21 @@ export async function render({ result, analysis }: Scan, { format, context, urlO
     case 'html':
       return (await import('./html.js')).htmlReport({ result, analysis }, context, tool);
     default:
-      return renderAnnotations(result, { format, tool });
+      return renderAnnotations(result, { format, tool, cwd: context.cwd });
   }
 }
 
 async function renderAnnotations(
   result: ScanResult,
-  options: { readonly format: 'sarif' | 'github' | 'gitlab'; readonly tool: { name: string; version: string } },
+  options: {
+    readonly format: 'sarif' | 'github' | 'gitlab';
+    readonly tool: { name: string; version: string };
+    readonly cwd: string;
+  },
 ): Promise<string> {
   const { toAnnotations, scanRules } = await import('../../report/annotation.js');
   const annotations = toAnnotations(result);
+  const folder = (await import('../../workspace/git.js')).findFolderInRepository(options.cwd);
   switch (options.format) {
     case 'sarif':
       return (await import('../../report/sarif.js')).renderSarif({
@@ -55,10 +60,11 @@ async function renderAnnotations(
         rules: scanRules,
         skipped: result.skipped,
         unread: result.unread,
+        folder,
       });
     case 'github':
-      return (await import('../../report/github.js')).renderGithub(annotations);
+      return (await import('../../report/github.js')).renderGithub(annotations, folder);
     case 'gitlab':
-      return (await import('../../report/gitlab.js')).renderGitlab(annotations);
+      return (await import('../../report/gitlab.js')).renderGitlab(annotations, folder);
   }
 }

@@ -21,10 +21,9 @@ import { findingsOfHandler } from '../../rewrite/planner.js';
 import type { ProjectView, Proposal, Rewrite } from '../../wizard/session.js';
 import { findDatabaseSettings } from '../../workspace/database-settings.js';
 import { toPatch } from '../../workspace/patch.js';
-import { workflowFile } from '../ci/github.js';
-import { templateFile } from '../ci/gitlab.js';
 import { findProviders } from '../ci/index.js';
 import { jobWarnings, readInstallation } from '../ci/install.js';
+import { findJob, findPlace } from '../ci/place.js';
 import type { CommandContext } from '../context.js';
 import { readProject, type ReadProject } from '../facts.js';
 import { readProgress } from '../progress.js';
@@ -72,7 +71,7 @@ export async function readView(context: CommandContext, plansAll = false): Promi
         workspace,
         facts.services.map(({ config }) => config),
       ),
-    ciWarnings: jobWarnings(context.cwd, context.workspace.read(workflowFile) ?? context.workspace.read(templateFile)),
+    ciWarnings: jobWarnings(context.cwd, findJob(findPlace(context.cwd))?.text ?? null),
     inFlight: branches.map(({ name }) => name),
     describe: (step, target) => describe(context, subjectOf(facts, step, target)),
     prepare: async (step, target, answers) => {
@@ -154,10 +153,11 @@ function findRefused({ facts, canRewrite, canInbox }: Progress): readonly Rewrit
   ];
 }
 
-function ciOf({ workspace, cwd }: CommandContext): ProjectView['ci'] {
-  if ([workflowFile, templateFile].some((file) => workspace.read(file) !== null)) return 'present';
+function ciOf({ cwd }: CommandContext): ProjectView['ci'] {
+  const place = findPlace(cwd);
+  if (findJob(place) !== undefined) return 'present';
   if (readInstallation(cwd).warnings.length > 0) return 'cannot-run';
-  const [provider, other] = findProviders(workspace, cwd);
+  const [provider, other] = findProviders(place.top);
   return provider === undefined || other !== undefined ? 'ask' : provider;
 }
 

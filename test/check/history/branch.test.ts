@@ -84,6 +84,7 @@ it('a problem of a migration has its file and line in every form', () => {
       { problems, checked: ['outbox-index'] },
       {
         format,
+        cwd: '.',
         style: { bold: String, dim: String, red: String, yellow: String, green: String, cyan: String } as never,
       },
     );
