@@ -125,6 +125,16 @@ describe('Prisma', () => {
     expect(crlf.replaceAll('\r\n', '')).not.toContain('\n');
   });
 
+  it.each(['prisma7.config.ts', '.config/prisma7.mjs'])("reads %s before Prisma 8's configuration", (file) => {
+    const configure = (folder: string): string => `export default { migrations: { path: '${folder}' } };\n`;
+    const files = {
+      'prisma/schema.prisma': datasource(),
+      'prisma.config.ts': configure('next'),
+      [file]: configure('db'),
+    };
+    expect(Object.keys(written(plan(files)))[0]).toMatch(/^db\/\d+_create_inbox/);
+  });
+
   it('has a way back in a file where the project keeps such', () => {
     const files = written(
       plan({

@@ -115,10 +115,23 @@ function modelsIn({ file, text }: MigrationSource): PrismaModel[] {
   }));
 }
 
+/** In the order in which Prisma looks for them. Beside Prisma 8, `prisma.config` is that version's. */
+const CONFIG_NAMES = [
+  /^prisma7\.config\.[cm]?[jt]s$/,
+  /^prisma7\.[cm]?[jt]s$/,
+  /^prisma\.config\.[cm]?[jt]s$/,
+  /^prisma\.[cm]?[jt]s$/,
+];
+
+/** The short names count only in `.config`. Elsewhere, such a file makes the client. */
+function isConfig({ file }: { readonly file: string }): boolean {
+  return /\.config[./]/.test(file);
+}
+
 /** What package.json and prisma.config say, as far as it is written out. */
 function settings(project: ToolProject): { readonly schema: string | null; readonly migrations: string | null } {
   const { workspace, root } = project;
-  const config = firstFile(project, /^prisma\.config\.[cm]?[jt]s$/) ?? firstFile(project, /^prisma\.[cm]?[jt]s$/);
+  const config = CONFIG_NAMES.flatMap((name) => firstFile(project, name) ?? []).find(isConfig) ?? null;
   const folder = config === null ? root : path.posix.dirname(config.file).replace(/(?:^|\/)\.config$/, '') || '.';
   const inConfig = (pattern: RegExp): string | null => pathIn(pattern.exec(config?.text ?? '')?.[1] ?? '', folder);
   const inManifest = toObject(manifestIn(workspace, root)['prisma'])['schema'];
