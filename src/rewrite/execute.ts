@@ -24,6 +24,7 @@ import { contextFor, type RewriteInput, type RewriteWishes } from './engine/cont
 import { INTERNAL_ERROR, toRefusal } from './engine/internal-error.js';
 import { noteGuesses } from './engine/guesses.js';
 import { isPhp } from './engine/languages.js';
+import { withoutRefusedChoices } from './engine/refused-choices.js';
 import { changed, toChanges, type Promised, type UnverifiedRewrite } from './engine/verification.js';
 import { PLAIN_TRANSACTION } from './php/planner.js';
 import { breakLongLines as breakLongPhpLines } from './php/reading/source/long-lines.js';
@@ -105,7 +106,7 @@ async function prepareHandler(
   context = contextFor(input, findings[0].handler.file, wishes),
 ): Promise<Prepared> {
   const [{ handler }] = findings;
-  const planned = planRewrite(findings, to, context);
+  const planned = planForUser(findings, to, context);
   const untouched = planned.result.kind === 'edits' ? planned.result.untouched : [];
   const first = await prepare(input, {
     planned,
@@ -122,6 +123,12 @@ async function prepareHandler(
   const simpler = withLessRecovery(planned.result, context) ?? withoutInferredAggregate(first, context);
   const second = simpler === null ? first : await prepareHandler(input, findings, to, wishes, simpler);
   return second.reasons.length === 0 ? second : first;
+}
+
+/** Like `planRewrite`, for a plan whose questions are shown. */
+function planForUser(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
+  const planned = planRewrite(findings, to, context);
+  return withoutRefusedChoices(planned, context, (other) => planRewrite(findings, to, other).result);
 }
 
 /**
@@ -359,7 +366,8 @@ export function previewRewrite(
     subject === undefined ? [finding] : findingsOfHandler(input.analysis, subject);
   if (findings === null) return { possible: false, reasons: [], patch: '' };
   const to = (subject ?? finding).stage === 'legacy' ? 'dual-publish' : 'outbox-only';
-  const { result, codemod } = planRewrite(findings, to, contextFor(input, finding.handler.file, wishes));
+  const plan = hasPatch ? planForUser : planRewrite;
+  const { result, codemod } = plan(findings, to, contextFor(input, finding.handler.file, wishes));
   const shown = preview(input.workspace, result, finding.handler, hasPatch);
   if (codemod === PLAIN_TRANSACTION) return { ...shown, needsNoOutbox: true };
   return 'protections' in result ? { ...shown, protections: result.protections } : shown;

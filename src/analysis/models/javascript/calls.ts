@@ -146,10 +146,13 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
     });
     return UNKNOWN;
   }
-  const result =
-    frame.ref.name === MODULE
-      ? wrapAtTopLevel(state, call, object)
-      : runCallbacks(state, frame, call, timerArguments(call));
+  if (frame.ref.name !== MODULE && isTimer(call)) {
+    // The code goes on before the callback has run, so its writes are at most started.
+    const body = collect(frame, () => runCallbacks(state, frame, call, timerArguments(call)));
+    if (body.length > 0) frame.nodes.push({ kind: 'unawaited', body, until: null });
+    return UNKNOWN;
+  }
+  const result = frame.ref.name === MODULE ? wrapAtTopLevel(state, call, object) : runCallbacks(state, frame, call, []);
   const service = CONTAINER_METHOD.test(method) ? serviceFromTypeArgument(state, frame.file, call) : UNKNOWN;
   if (service.kind !== 'unknown') return service;
   // A package that neither writes nor publishes returns values that do neither: `socket.broadcast.to(room).emit(…)`. A query keeps its store: `db.from('orders').where(…).update(…)`.

@@ -11,6 +11,7 @@ import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js'
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, unwrap } from '../../../../editing/ast.js';
 import { assignedTo } from '../../../../editing/outline.js';
+import { findDeclaration } from '../../../../editing/reachable.js';
 import { requiredModule } from '../../../../editing/requires.js';
 import { findVariable, referencedNames } from '../../../../editing/scope.js';
 import type { Code } from '../code/code.js';
@@ -51,7 +52,25 @@ function findPatterns(code: Code, bound: Bound, depth: number): readonly string[
     return concat([patternsOf(node.left), patternsOf(node.right)]);
   const values = ts.isIdentifier(node) ? assignedValues(node) : [];
   if (values.length > 0) return dedupeOrWiden(values.flatMap(patternsOf));
-  return [toPattern(code, { node, frame })];
+  return [readClassName(code, { node, frame }) ?? toPattern(code, { node, frame })];
+}
+
+/** Evaluates `OrderPlaced.name`, and `event.constructor.name` of a `new OrderPlaced()`. Null for anything else. */
+function readClassName(code: Code, { node, frame }: Bound): string | null {
+  if (!ts.isPropertyAccessExpression(node) || node.name.text !== 'name') return null;
+  let owner = follow(code, { node: node.expression, frame }).node;
+  if (ts.isPropertyAccessExpression(owner) && owner.name.text === 'constructor') {
+    const instance = follow(code, { node: owner.expression, frame }).node;
+    if (ts.isNewExpression(instance)) owner = instance.expression;
+  }
+  if (!ts.isIdentifier(owner) || findVariable(owner, owner.text) !== null) return null;
+  const declared = findDeclaration(code.project, owner.getSourceFile().fileName, owner.text)?.node;
+  if (declared === undefined || !ts.isClassDeclaration(declared)) return null;
+  const isOverridden = declared.members.some(
+    (member) =>
+      member.name?.getText() === 'name' && (ts.getCombinedModifierFlags(member) & ts.ModifierFlags.Static) !== 0,
+  );
+  return isOverridden ? null : (declared.name?.text ?? null);
 }
 
 /** Deduplicates patterns. Returns just `*` if one of them is `*`, or if there are too many. */

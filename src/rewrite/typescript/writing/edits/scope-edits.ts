@@ -33,6 +33,7 @@ import { isRuntimeFile } from '../../../../workspace/layout.js';
 import { canImportOutbox, findLibrary, packageOf } from '../../../../workspace/libraries.js';
 import { isInFolder } from '../../../../workspace/paths.js';
 import { sharedPoolOf } from '../../../../workspace/shared-pools.js';
+import { isJavaScript } from '../../../engine/languages.js';
 import type { Verdict } from '../../../engine/verdict.js';
 import { isEmitStatement } from '../../reading/calls/listeners.js';
 import { oncePerView, type Code } from '../../reading/code/code.js';
@@ -158,7 +159,10 @@ export class ScopeEdits implements RegionEdits {
 
   defer(node: ts.Node, mode: SendMode): void {
     const { style } = this.set.open(fileOf(node));
-    this.wrap(node, 'afterCommit', '() => ', renderModeArgument(mode, style));
+    // The result may be of type `any`, which typed lint rules forbid to return.
+    const isBlock = mode === 'unawaited' && ts.isExpressionStatement(node.parent) && !isJavaScript(fileOf(node));
+    const [open, close] = isBlock ? ['{ ', `${style.semicolon} }`] : ['', ''];
+    this.wrap(node, 'afterCommit', `() => ${open}`, close + renderModeArgument(mode, style));
   }
 
   /** Moves consecutive statements into `afterCommit(() => { … })`. */
