@@ -1,11 +1,13 @@
 import { bearsCopies, type FindingKind, type Stage, type Subscriber } from '../core/finding.js';
 import { groupBy } from '../core/group.js';
 import { invocation, shellWord } from '../core/invocation.js';
+import type { Protection } from '../core/outcome.js';
 import type { NextCommand, Overview, ServiceRow } from '../core/overview.js';
 import { eventMapOf } from './event-map.js';
 import type { ProjectFacts } from './facts.js';
 import type { HandlerState } from './handlers.js';
 import { countMails } from './mails.js';
+import { findActualProtection } from './measured.js';
 import { nextSteps, type Progress } from './next.js';
 
 /** `mapSize`: the most handlers, and the most events, that the map may have. */
@@ -19,14 +21,19 @@ export function overviewOf(progress: Progress, mapSize: number): Overview {
   };
 }
 
-function risksOf({ handlers, mails }: ProjectFacts): readonly string[] {
+function risksOf(facts: ProjectFacts): readonly string[] {
+  const { handlers, mails } = facts;
   // A handler with both kinds of finding counts twice, as in the scan's summary.
   const countOf = (wanted: FindingKind): number =>
     handlers.filter(({ findings }) => findings.some(({ kind, stage }) => kind === wanted && stage === 'legacy')).length;
+  const countWith = (wanted: Protection): number =>
+    handlers.filter((handler) => handler.stage !== 'legacy' && findActualProtection(handler, facts) === wanted).length;
   const affected = new Set(handlers.flatMap(({ subscribers }) => subscribers));
   const open = [...affected].filter((subscriber) => !bearsCopies(subscriber)).length;
   const risks: readonly (readonly [number, string, string])[] = [
     [countOf('lost-event'), 'handler', 'can lose an event in a crash after the commit.'],
+    [countWith('gap'), 'rewritten handler', 'can still lose an event in a gap after the commit.'],
+    [countWith('conditional'), 'rewritten handler', 'can still lose an event in the runs that have a gap.'],
     [countOf('phantom-event'), 'handler', 'can announce a change that is then rolled back.'],
     [open, 'subscriber', 'would process a duplicate as a new message; an inbox prevents that.'],
   ];

@@ -4,7 +4,7 @@ import { serviceFacts, type ProjectFacts, type ServiceFacts } from './facts.js';
 import type { HandlerState } from './handlers.js';
 
 export const SECOND_HALF =
-  'The later steps are optional. With them, no request waits for the broker, events can keep their order, and a duplicate has no effect.';
+  'Recovery can send an event twice, so give an inbox to each subscriber for which that does harm. The other later steps are optional: with them, no request waits for the broker, and events can keep their order.';
 
 /** Ten times the default grace period. */
 const OVERDUE_SECONDS = 300;
@@ -69,10 +69,7 @@ export function describeDelivery(finding: Finding, facts: ProjectFacts): readonl
       `If that publish fails, recovery sends the event. A crash loses it only in a run whose write commits early: '${invocation} status --db <url>' counts those runs.`,
     ];
   if (isProtected(handler, facts))
-    return [
-      'If that publish fails or the process dies, recovery sends the event. Nothing more is needed.',
-      SECOND_HALF,
-    ];
+    return ['If that publish fails or the process dies, recovery sends the event.', SECOND_HALF];
   const remedy = lacksRecovery(service) ? ` '${recoveryCommand(handler.service)}' has the service send it.` : '';
   return [`If that publish fails or the process dies, the event waits for a relay.${remedy}`];
 }

@@ -32,6 +32,16 @@ test('counts risks and stages, and follows the outbox table with the rewrite tha
   ]);
 });
 
+test.each([
+  ['gap', /^1 rewritten handler can still lose an event in a gap/],
+  ['conditional', /^1 rewritten handler can still lose an event in the runs/],
+  ['last-write', /^Every handler stores/],
+  ['all-writes', /^Every handler stores/],
+] as const)('says whether a handler with the protection %s can lose an event', (protection, risk) => {
+  const findings = [{ ...finding({ name: 'Orders.place', stage: 'dual-publish' }), protection }];
+  expect(overview({ findings }).risks).toEqual([expect.stringMatching(risk)]);
+});
+
 test('stays short with hundreds of handlers and subscribers, and says what it leaves out', () => {
   const many = Array.from({ length: 400 }, (_, index) => index);
   const lines = linesOf({
