@@ -33,7 +33,7 @@ export const protectionUntrue: CodeRule = {
   title: 'A scope states more protection than its code has',
   severity: 'error',
   problem:
-    'An edit has put a further write or an outside call before the publish, or has taken the last write out of the scope. The scope commits without the event there, so a crash can lose more than its option `protection` says.',
+    'An edit has put a further write or an outside call before the publish, or has taken the last write out of the scope or off the joined pool. The scope commits without the event there, so a crash can lose more than its option `protection` says.',
   solution:
     'Move the call after the publish, or put the writes in one transaction inside the scope. Or state the lower protection, or accept it with `outboxify check --update-baseline`.',
 };
@@ -116,7 +116,7 @@ export const poolNotJoined: CodeRule = {
   title: 'A service has scopes, and its pool is not joined',
   severity: 'warning',
   problem:
-    'Without `joinPool`, a query inside `withOutbox` or `withInbox` joins the transaction only through `enlist`. Any other query commits by itself, misses the writes of the scope, and needs a second connection. Replicas have to be joined too.',
+    'Without `joinPool`, a query inside `withOutbox` or `withInbox` joins the transaction only through `enlist`. Any other query commits by itself, misses the writes of the scope, and needs a second connection. Replicas have to be joined too. It is an error if `joinPool` is given MikroORM 7, which cannot be joined.',
   solution: 'Run `outboxify update --join --write`.',
 };
 
@@ -241,6 +241,25 @@ export const inboxEarlyAck: CodeRule = {
     'Acknowledge after the work, or undo the inbox. If a duplicate is worse than a loss, accept it with `outboxify check --update-baseline`.',
 };
 
+export const missingClient: CodeRule = {
+  id: 'missing-client',
+  title: 'Recovery has no client for a route',
+  severity: 'warning',
+  problem:
+    "No call of `recoverWith` offers the client that a route names, so the service cannot send that route's stored events. No baseline accepts this. It is an error if the relay runs in the service.",
+  solution: "Where the service makes the client, add `recoverWith('<name>', (send) => send(client))`.",
+};
+
+export const untriedVersion: CodeRule = {
+  id: 'untried-version',
+  title: 'A library has a major version that was never tried',
+  severity: 'warning',
+  problem:
+    'The runtime relies on private members of data layers and broker clients. With another major version, it may fail at start-up or stop protecting events.',
+  solution:
+    'Update outboxify, and try a rewritten handler on real servers. Then accept it with `outboxify check --update-baseline`.',
+};
+
 export const codeRules: readonly CodeRule[] = [
   newDualWrite,
   stageRegression,
@@ -250,6 +269,7 @@ export const codeRules: readonly CodeRule[] = [
   protectionNotSure,
   staleBaseline,
   missingRoute,
+  missingClient,
   confirmsOff,
   connectorMismatch,
   writeOutsideInbox,
@@ -261,6 +281,7 @@ export const codeRules: readonly CodeRule[] = [
   poolNotJoined,
   runtimeEdited,
   runtimeOutdated,
+  untriedVersion,
   schemaNotNamed,
   migrationNotRead,
   indexNotSure,

@@ -1,6 +1,6 @@
 import { invocation, shellWord } from '../core/invocation.js';
 import { bearsCopies } from '../core/finding.js';
-import { confirmsOff, connectorMismatch, missingRoute, writeOutsideInbox } from '../check/code-rules.js';
+import { confirmsOff, connectorMismatch, missingClient, missingRoute, writeOutsideInbox } from '../check/code-rules.js';
 import type { ProjectFacts, ServiceFacts } from './facts.js';
 import { distinctRoutes } from './missing-routes.js';
 import type { KeyedProblem } from './ratchet.js';
@@ -41,8 +41,32 @@ export function deliveryProblems({ services, subscribers }: ProjectFacts): reado
     })),
   );
   // A function that subscribes to several events is listed once for each.
-  const others = [...writes, ...services.flatMap(connectorProblems), ...services.flatMap(confirmProblems)];
+  const others = [
+    ...writes,
+    ...services.flatMap(connectorProblems),
+    ...services.flatMap(confirmProblems),
+    ...services.flatMap(clientProblems),
+  ];
   return [...routes, ...new Map(others.map((problem) => [problem.key, problem])).values()];
+}
+
+/** A separate relay has clients of its own. */
+function clientProblems({ config, recovery }: ServiceFacts): readonly KeyedProblem[] {
+  if (recovery === null || recovery.relay === 'process') return [];
+  return recovery.unoffered
+    .filter(({ takesNewest }) => takesNewest !== true)
+    .map(({ type, client, file }) => ({
+      rule: missingClient.id,
+      severity: recovery.relay === 'inside' ? 'error' : missingClient.severity,
+      subject: 'code',
+      object: file,
+      file,
+      line: 1,
+      key: `${file}#${client}`,
+      handler: config.name,
+      message: `No call of recoverWith offers the client '${client}', so '${config.name}' cannot send the stored events of '${type}'.`,
+      fix: `Where the service makes that client, add recoverWith('${client}', (send) => send(client)).`,
+    }));
 }
 
 function confirmProblems({ config, unconfirmedRoutes }: ServiceFacts): readonly KeyedProblem[] {

@@ -1,7 +1,8 @@
 import type { ServiceConfig } from '../core/config.js';
 import { invocation } from '../core/invocation.js';
-import { joinCommand, canJoin } from '../outbox-code/node/join.js';
+import { joinCommand, canJoin, hasLostJoin, LOST_JOIN } from '../outbox-code/node/join.js';
 import { findScope, findUnjoinedRouter, isJoined } from '../workspace/joins.js';
+import { joinPath } from '../workspace/paths.js';
 import { findUnqualifiedTables } from '../workspace/tenants.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { poolNotJoined, schemaNotNamed, type CodeRule } from '../check/code-rules.js';
@@ -26,6 +27,13 @@ export function joinProblems(workspace: Workspace, service: ServiceConfig): read
       scope,
       `'${service.name}' has scopes and no joined pool, so each query below them needs its own 'enlist'.`,
       `Run '${joinCommand(service)}'. It joins the pool and takes those calls out, or names the call that you have to add.`,
+    );
+  if (hasLostJoin(workspace, service))
+    report(
+      { ...poolNotJoined, severity: 'error' },
+      { file: joinPath(service.root, 'package.json'), line: 1 },
+      `'${service.name}' passes its ORM to 'joinPool' in vain.`,
+      LOST_JOIN,
     );
   const router = findUnjoinedRouter(workspace, service);
   if (router !== null)

@@ -32,8 +32,7 @@ import { assertProject, hasTables, isPhpProject, isProject, openContext, type Co
 import { withExemptions } from '../exemptions.js';
 import { readProject } from '../facts.js';
 import { saveChanges } from '../git/save.js';
-import { workflowFile } from '../ci/github.js';
-import { templateFile } from '../ci/gitlab.js';
+import { findJob, findPlace } from '../ci/place.js';
 import { baselineSummary } from '../git/summaries.js';
 import { withoutSubscriberFiles } from '../subscribers.js';
 import type { CheckOptions } from '../options.js';
@@ -43,6 +42,7 @@ import { renderProblems } from './render.js';
 import { checkTables } from './tables.js';
 import { findRuntimeProblems } from './runtime.js';
 import { findScopeProblems } from './scopes.js';
+import { findVersionProblems } from './versions.js';
 
 const ACCEPT_TODAYS =
   "Next: accept today's dual writes, so that only a new one fails. Run 'outboxify check --update-baseline'.";
@@ -98,7 +98,7 @@ export async function runCheck(options: CheckOptions): Promise<ExitCode> {
   context.out.print(
     renderProblems(
       { problems, checked, notRead, ...(needsBaseline(context, options, problems) && { next: ACCEPT_TODAYS }) },
-      { format: options.format ?? 'pretty', style: context.out.style },
+      { format: options.format ?? 'pretty', style: context.out.style, cwd: context.cwd },
     ).replace(/\n$/, ''),
   );
   return problems.some(({ severity }) => severity === 'error') ? exitCode.findings : exitCode.ok;
@@ -119,7 +119,11 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
   const services = resolveServices(context.workspace, context.config);
   const handlers = [...withoutFaults(facts.handlers, faults), ...mailHandlersOf(result, services)];
   const input = { workspace: context.workspace, config: context.config, analysis };
-  const ofScopes = [...(await findScopeProblems(input)), ...(await findInboxProblems(input))];
+  const ofScopes = [
+    ...(await findScopeProblems(input)),
+    ...(await findInboxProblems(input)),
+    ...services.flatMap((each) => findVersionProblems(context.workspace, each)),
+  ];
   if (options.updateBaseline !== true) {
     const baseline = await readBaseline(context, options.base);
     return {
@@ -180,8 +184,9 @@ async function readBaseline({ cwd, workspace }: CommandContext, base: string | u
   const ofBase = await fileAt(cwd, base, baselineFile);
   if (ofBase !== null) return ofBase;
   // The branch that adds the CI job with the first baseline has no other to be checked against.
-  const job = [workflowFile, templateFile].find((file) => workspace.read(file) !== null);
-  const addsJob = job !== undefined && (await fileAt(cwd, base, job)) === null;
+  const place = findPlace(cwd);
+  const job = findJob(place);
+  const addsJob = job !== undefined && (await fileAt(place.top, base, job.file)) === null;
   return addsJob ? workspace.read(baselineFile) : null;
 }
 

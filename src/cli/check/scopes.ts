@@ -59,6 +59,18 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
         message: `${claim} its last write, ${call}, commits outside the scope. A crash after it loses the event.`,
         fix: `Move the write into the scope. ${stateGap}`,
       };
+    case 'unjoined-write':
+      return {
+        rule: protectionUntrue,
+        message: `${claim} its last write is not on the joined pool, so a crash after it loses the event. ${call}`,
+        fix: `Write through the client that is passed to joinPool. ${stateGap}`,
+      };
+    case 'unknown-client':
+      return {
+        rule: protectionNotSure,
+        message: `${claim} its last write may not be on the joined pool. ${call}`,
+        fix: "Write through the client that is passed to joinPool, or see whether 'outboxify status --db' shows the scope's writes.",
+      };
     case 'unmarked-query':
       return {
         rule: protectionUntrue,

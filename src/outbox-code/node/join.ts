@@ -2,6 +2,7 @@ import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
+import { isJoined } from '../../workspace/joins.js';
 import { findOldestVersion } from '../../workspace/versions.js';
 import type { Exported } from './entry.js';
 import { inLanguage } from './javascript/convert.js';
@@ -19,6 +20,15 @@ export function canJoin(workspace: Workspace, service: ServiceConfig): boolean {
   if (!hasScopeFor(service) || database === null || database === 'sqlite') return false;
   if ((database === 'mongodb') !== (orm === 'mongoose' || dataLayerOf(service) === 'mongodb')) return false;
   return orm !== 'mikro-orm' || (findOldestVersion(workspace, root, '@mikro-orm/core')?.[0] ?? 7) < 7;
+}
+
+export const LOST_JOIN =
+  "MikroORM 7 cannot be joined, so the service's scopes protect no event and its claims skip no copy. Go back to MikroORM 6. Or undo the rewrites and inboxes, remove the call of 'joinPool', and run them again.";
+
+/** True for a service that calls `joinPool`, and has since moved to MikroORM 7. */
+export function hasLostJoin(workspace: Workspace, service: ServiceConfig): boolean {
+  if (service.orm !== 'mikro-orm') return false;
+  return (findOldestVersion(workspace, service.root, '@mikro-orm/core')?.[0] ?? 0) >= 7 && isJoined(workspace, service);
 }
 
 /** Returns `joinPool` and all that it imports. With it come the files that scopes load, so that they are of one version. */

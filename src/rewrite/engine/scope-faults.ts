@@ -23,6 +23,10 @@ export type FaultCause =
   | 'further-write'
   /** The last write is not in the scope. */
   | 'write-outside'
+  /** The last write goes through a client that is not joined. The culprit's description says which. */
+  | 'unjoined-write'
+  /** The same, if the code does not show whether that client is joined. */
+  | 'unknown-client'
   /** The last write, or a query after it, is not in the `holdWrites` that `holdsOnly` names. */
   | 'unmarked-query'
   /** A call that the runtime cannot delay runs while a write is held. */

@@ -9,21 +9,33 @@ import type { Workspace } from '../../workspace/workspace.js';
 
 const DRIVERS = ['pg', 'mysql2', 'mongodb', 'knex'];
 
-/** Warns of the service's data layers and bus clients whose major version was never run with the generated code. */
-export function findUntriedVersions(workspace: Workspace, { root, orm }: ServiceConfig): readonly Reason[] {
+interface UntriedVersion {
+  readonly name: string;
+  /** Null if no version of the package was tried. */
+  readonly version: string | null;
+  /** The package and its versions, for a message. */
+  readonly text: string;
+}
+
+/** Returns the service's data layers and bus clients whose major version was never run with the generated code. */
+export function listUntriedVersions(workspace: Workspace, { root, orm }: ServiceConfig): readonly UntriedVersion[] {
   if (orm === 'doctrine') return [];
   // A driver may lie below the service's ORM. Another ORM never runs the generated code.
   const isOfOtherOrm = (name: string): boolean =>
     Object.entries(ormPackages).some(([id, names]) => id !== orm && !DRIVERS.includes(id) && names.includes(name));
-  const untried = Object.entries(triedVersions).flatMap(([name, tried]) => {
+  return Object.entries(triedVersions).flatMap(([name, tried]): readonly UntriedVersion[] => {
     if (isOfOtherOrm(name)) return [];
     if (findRange(workspace, root, name) === null) return [];
-    if (tried.length === 0) return [`'${name}'`];
+    if (tried.length === 0) return [{ name, version: null, text: `'${name}'` }];
     const found = findVersion(workspace, root, name);
     const version = found === null || found.highest[0] === Infinity ? undefined : formatVersion(found.lowest);
     const isUntried = version !== undefined && !tried.some((each) => `${version}.`.startsWith(`${each}.`));
-    return isUntried ? [`'${name}' ${version} (only with ${tried.join(', ')})`] : [];
+    return isUntried ? [{ name, version, text: `'${name}' ${version} (only with ${tried.join(', ')})` }] : [];
   });
+}
+
+export function findUntriedVersions(workspace: Workspace, service: ServiceConfig): readonly Reason[] {
+  const untried = listUntriedVersions(workspace, service).map(({ text }) => text);
   const message = `The generated code was never run with ${untried.join('; ')}. If a rewritten handler uses that, try it on real servers before you deploy.`;
   return untried.length === 0 ? [] : [{ code: 'untried-version', message }];
 }

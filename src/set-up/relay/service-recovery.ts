@@ -13,7 +13,12 @@ export interface ServiceRecovery extends Recovery {
   /** The types that only a relay process can send. */
   readonly unrecoveredTypes: readonly string[];
   /** The routes whose client no call of `recoverWith` offers yet. With `takesNewest`, their rows wait only for the next publish. */
-  readonly unoffered: readonly { readonly type: string; readonly client: string; readonly takesNewest?: true }[];
+  readonly unoffered: readonly {
+    readonly type: string;
+    readonly client: string;
+    readonly file: string;
+    readonly takesNewest?: true;
+  }[];
 }
 
 /** Returns null for a service without recovery. */
@@ -27,6 +32,7 @@ export function readServiceRecovery(workspace: Workspace, service: ServiceConfig
   const recovery = readRecovery(workspace, service);
   if (recovery === null) return null;
   const routes = readRouteFiles(workspace, service).map(({ file, type, name }) => ({
+    file,
     type: type ?? name,
     text: workspace.read(file) ?? '',
   }));
@@ -34,12 +40,12 @@ export function readServiceRecovery(workspace: Workspace, service: ServiceConfig
     ...(readRoutes(readCodeFile(workspace, service, 'routes') ?? '') ?? []).map(({ type }) => type),
     ...routes.filter(({ text }) => !isRecovered(text)).map(({ type }) => type),
   ];
-  const unoffered = routes.flatMap(({ type, text }) => {
+  const unoffered = routes.flatMap(({ file, type, text }) => {
     const client = /^recoverRoute\([^]*?\bclient:\s*['"]([\w:-]+)['"]/m.exec(text)?.[1];
     const takesNewest = /^\s*takesNewestClient:\s*true\b/m.test(text);
     return client === undefined || isOffered(workspace, client)
       ? []
-      : [{ type, client, ...(takesNewest && { takesNewest }) }];
+      : [{ type, client, file, ...(takesNewest && { takesNewest }) }];
   });
   // Once a relay runs, a route that is added later has no backlog.
   const hasBacklog =

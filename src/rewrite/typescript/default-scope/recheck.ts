@@ -39,6 +39,7 @@ import { mayPrecede, precedes } from './order.js';
 import { findGaps, followsOneWrite, listLastWrites, listRegularSends } from './protection.js';
 import { readSend, type Send } from './sends.js';
 import { findUnsafeCode } from './unsafe-scopes.js';
+import { findUnjoinedWrites } from './unjoined-writes.js';
 import { hasUnseenOutput } from './unseen-output.js';
 import { classifyWait } from './waits.js';
 import { findWrittenScopes, isInCallOf, readOption, traceWrittenScope, type WrittenScope } from './written-scopes.js';
@@ -60,6 +61,7 @@ export function recheckNodeHandler(findings: HandlerFindings, context: CodemodCo
       ...findCallsInHold(traced),
       ...findEarlyCommits(traced),
       ...findSeparateWrites(traced),
+      ...findUnjoinedWrites(scope, traced.state),
       ...findUnsafeCode(fn, traced),
     ];
   });

@@ -7,6 +7,7 @@ import { transactionsOf } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { hasScope, listUpgradeArguments } from '../../../outbox-code/node/delivery.js';
 import { findOldLibraries } from '../../../outbox-code/node/floor.js';
+import { hasLostJoin, LOST_JOIN } from '../../../outbox-code/node/join.js';
 import { hasMongoose5 } from '../../../outbox-code/node/mongoose-5.js';
 import { hasTableCode } from '../../../outbox-code/node/table-code.js';
 import { hasOnlyMongooseClient } from '../../../workspace/joins.js';
@@ -34,6 +35,7 @@ import { ormRewriters } from '../reading/stacks/orms.js';
 import type { OrmRewriter } from '../reading/stacks/seams.js';
 import { checkClients, describeClients, clientNamesOf, rootOf } from './client-rules.js';
 import { checkIndirectWrites } from './indirect-writes.js';
+import { findPackageWrite } from './package-writes.js';
 import { writesBefore, type PlanState } from './plan-state.js';
 import {
   areOnJoinedPool,
@@ -59,6 +61,7 @@ export function checkDatabase(
   checkSearchPath(initial);
   checkReplicas(initial);
   checkIndirectWrites(initial);
+  checkJoin(initial);
   const state = withPoolLibrary(initial);
   const { code, steps, verdict } = state;
   const { service } = code.context;
@@ -95,6 +98,18 @@ export function checkDatabase(
   checkConnections(state, orm, enlisted, isDefault);
   checkClients(state, orm, enlisted, isDefault);
   return { state, orm };
+}
+
+/** Refuses a write that `joinPool` is known not to reach. */
+function checkJoin({ code, findings, verdict }: PlanState): void {
+  const { workspace, service } = code.context;
+  if (hasLostJoin(workspace, service)) verdict.refuse('database-unsupported', LOST_JOIN);
+  for (const write of findings.flatMap((finding) => findPackageWrite(code, finding) ?? []))
+    if (write.isSeparate)
+      verdict.refuse(
+        'several-data-sources',
+        `${describe(write.node)} goes through '${write.module}', which cannot share a transaction with the outbox of '${service.name}'.`,
+      );
 }
 
 /** Returns the steps from the last unconditional write before each publish up to it. Without one, all steps count. */

@@ -1,9 +1,10 @@
 // `joinPool` for MikroORM. It joins the Knex pool that MikroORM uses.
 
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { isJoinable, joined, requireMember } from '../../scope/connection/pool.js';
+import { isJoinable, joined } from '../../scope/connection/pool.js';
 import { isWriting } from '../../scope/join/current-scope.js';
 import { openFrame } from '../../scope/state/frames.js';
+import { log } from '../../telemetry/logger.js';
 import { joinKnex } from '../knex/client.js';
 import { client } from '../sql-client.js';
 
@@ -21,14 +22,19 @@ interface UnitOfWork {
   getExtraUpdates(): ReadonlySet<unknown>;
 }
 
-/** Makes every query of MikroORM 5 or 6 part of the scope that it runs in. Returns its argument. */
+/** Makes every query of MikroORM 5 or 6 part of the scope that it runs in. Returns its argument, also for a later version. */
 export function joinPool<MikroOrm>(orm: MikroOrm): MikroOrm {
   const manager = propertyOf(orm, 'em');
   const connection = hasMethod(manager, 'getConnection')
     ? (manager as { getConnection(type: string): unknown }).getConnection('write')
     : null;
   if (!isJoinable(hasMethod(connection, 'execute'), 'the result of MikroORM.init()')) return orm;
-  requireMember(hasMethod(connection, 'getKnex'), 'getKnex');
+  if (!hasMethod(connection, 'getKnex')) {
+    log.error(
+      "MikroORM 7 cannot be joined, so scopes protect no event and claims skip no copy. Run 'outboxify check'.",
+    );
+    return orm;
+  }
   joinKnex((connection as { getKnex(): unknown }).getKnex());
   joinReplicas((manager as { getDriver(): Driver }).getDriver());
   if (client.dialect === 'mysql') joinFlushes(connection as Connection);
