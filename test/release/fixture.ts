@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import pg from 'pg';
 import { temporaryProject } from '../project.js';
@@ -51,6 +51,13 @@ export const ninthSymfonyRelease: Release = {
   base: eighthSymfonyRelease,
 };
 export const ninthPackageRelease: Release = { version: '0.9.0', folder: path.join(ninthRelease.folder, 'package') };
+export const tenthRelease: Release = { version: '0.10.0', folder: inRelease('0.10.0'), base: eighthRelease };
+export const tenthSymfonyRelease: Release = {
+  version: '0.10.0',
+  folder: path.join(tenthRelease.folder, 'symfony'),
+  base: eighthSymfonyRelease,
+};
+export const tenthPackageRelease: Release = { version: '0.10.0', folder: path.join(tenthRelease.folder, 'package') };
 
 /** The releases of the Node project. Each also has `surface/`. */
 export const releases = [
@@ -63,6 +70,7 @@ export const releases = [
   seventhRelease,
   eighthRelease,
   ninthRelease,
+  tenthRelease,
 ];
 export const symfonyReleases = [
   symfonyRelease,
@@ -144,7 +152,20 @@ export function copyProject({ release = firstRelease, ageInHours = 1, isRewritte
   }
   if (isRewritten) cpSync(path.join(release.folder, 'rewritten'), project, { recursive: true });
   editFile(project, evidenceFile, (text) => withAge(release, text, ageInHours));
+  if (existsSync(path.join(project, 'src/labels'))) acceptEarlyAcks(project);
   return project;
+}
+
+export const answersFolder = '.outboxify/answers';
+
+/** The NestJS service acknowledges on delivery. Since 0.11.0, its inboxes need this answer, and are warned of without it. */
+function acceptEarlyAcks(project: string): void {
+  const subscribers = { labels: 'LabelsController.onParcelPacked', tracking: 'TrackingController.onParcelShipped' };
+  mkdirSync(path.join(project, answersFolder), { recursive: true });
+  for (const [file, name] of Object.entries(subscribers)) {
+    const answer = { schemaVersion: 1, id: `early-ack:src/labels/${file}.controller.ts:${name}`, value: 'accept-loss' };
+    writeFileSync(path.join(project, answersFolder, `${file}.json`), JSON.stringify(answer));
+  }
 }
 
 /** Replaces the content of a database with the tables and rows that the release left. */

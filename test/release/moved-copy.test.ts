@@ -16,6 +16,7 @@ import {
   eighthRelease,
   movedRelease,
   ninthRelease,
+  tenthRelease,
   readText,
   seventhRelease,
   sixthRelease,
@@ -55,9 +56,9 @@ test('update moves a copy of 0.6.0 into folders, and its old paths keep their ex
 });
 
 test.each([
-  ...repetitions(['0.7.0 wrote', seventhRelease], ['0.8.0 wrote', eighthRelease]),
+  ...repetitions(['0.7.0 wrote', seventhRelease], ['0.8.0 wrote', eighthRelease], ['0.9.0 updated', ninthRelease]),
   ['0.7.0 moved, with its forwarders', movedRelease],
-  ['0.9.0 updated', ninthRelease],
+  ['0.10.0 updated', tenthRelease],
 ])('update keeps the paths and exports of a copy that %s', async (_, release) => {
   const project = copyProject({ release });
   const runtime = path.join(project, 'src/outbox/runtime');
@@ -70,7 +71,7 @@ test.each([
   const kept = new Set(listExports());
   expect(released.length).toBeGreaterThan(300);
   expect(released.filter((each) => !kept.has(each))).toEqual([]);
-  if (release === ninthRelease) compileAndLoad(project);
+  if (release === tenthRelease) compileAndLoad(project);
 });
 
 test("files that a rewrite adds to a copy of 0.6.0 before its update use that copy's scope", async () => {

@@ -11,6 +11,7 @@ import {
   fifthSymfonyRelease,
   fourthSymfonyRelease,
   ninthSymfonyRelease,
+  tenthSymfonyRelease,
   readCutOver,
   readOriginals,
   readText,
@@ -32,6 +33,7 @@ describe.each([
   ['0.7.0', 'as it is', seventhSymfonyRelease],
   ['0.8.0', 'as it is', eighthSymfonyRelease],
   ['0.9.0', 'as it is', ninthSymfonyRelease],
+  ['0.10.0', 'as it is', tenthSymfonyRelease],
 ])('the Symfony project of %s, %s,', (_, state, release) => {
   async function open(): Promise<string> {
     const project = copyProject({ release });
@@ -76,6 +78,16 @@ it.each([
   rmSync(path.join(project, `src/Outbox/Runtime/${name}.php`));
   await runOk(project, ['migration', name.toLowerCase(), '--write']);
   expect(await runOk(project, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
+});
+
+it('keeps a scope of 0.10.0 with afterFlush through an update, and takes it back', async () => {
+  const project = copyProject({ release: tenthSymfonyRelease, isRewritten: true });
+  const file = 'src/Service/Renovation.php';
+  await runOk(project, ['update', '--write']);
+  expect(readText(project, file)).toContain('scope(afterFlush: true)');
+  expect(await runOk(project, ['check'])).toMatchObject({ problems: [] });
+  await runOk(project, ['rewrite', 'Renovation.begin', '--undo', '--write']);
+  expect(readText(project, file)).toBe(readText(tenthSymfonyRelease.folder, `originals/${file}`));
 });
 
 it('gives the inboxes of 0.8.0 their fingerprints by an update, which starts no purge', async () => {

@@ -11,6 +11,7 @@ import { exportedNames } from '../../release/exported-names.js';
 import {
   eighthPackageRelease,
   ninthPackageRelease,
+  tenthPackageRelease,
   readJson,
   seventhPackageRelease,
   sixthPackageRelease,
@@ -22,8 +23,8 @@ import { repetitions } from '../../repetitions.js';
 
 const releases = [
   sixthPackageRelease,
-  ...repetitions(seventhPackageRelease, eighthPackageRelease),
-  ninthPackageRelease,
+  ...repetitions(seventhPackageRelease, eighthPackageRelease, ninthPackageRelease),
+  tenthPackageRelease,
 ];
 const root = temporaryProject({});
 const installed = (name) => path.join(root, name, 'node_modules/@outboxify/runtime');

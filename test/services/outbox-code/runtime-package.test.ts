@@ -25,6 +25,7 @@ import {
   restoreDatabase,
   seventhPackageRelease,
   sixthPackageRelease,
+  tenthPackageRelease,
   withoutTarball,
 } from '../../release/fixture.js';
 import { isLong, repetitions, skipRerun, withoutRerun } from '../../repetitions.js';
@@ -472,7 +473,7 @@ it.skipIf(!released.available || !rabbitmq.available)(
     const script = "const orders = require('./src/orders'); orders.start().then(() => orders.importOrder(5));";
     const env = { DATABASE_URL: released.url, AMQP_URL: rabbitmq.url };
     const child = spawn(process.execPath, ['-e', script], { cwd: root, env, stdio: 'ignore' });
-    onTestFinished(() => stopNinthService(child));
+    onTestFinished(() => stopOrders(child));
 
     const read = (statement: string) => expect.poll(() => query(released.url, statement), { timeout: 60_000 });
     await read('SELECT duplicates FROM inbox ORDER BY 1').toEqual(
@@ -517,7 +518,7 @@ orders.start().then(async (channel) => {
 });`;
     const env = { DATABASE_URL: released.url, AMQP_URL: rabbitmq.url };
     const child = spawn(process.execPath, ['-e', script], { cwd: root, env });
-    onTestFinished(() => stopNinthService(child));
+    onTestFinished(() => stopOrders(child));
     let log = '';
     child.stderr.on('data', (text) => (log += text));
 
@@ -530,7 +531,54 @@ orders.start().then(async (channel) => {
   },
 );
 
-async function stopNinthService(child: ChildProcess): Promise<void> {
+it('opens the undo records of 0.10.0, with that of its preparing commit', async () => {
+  skipRerun();
+  const root = withoutTarball(copyProject({ release: tenthPackageRelease }));
+  await runOk(root, ['inbox', 'bill', '--undo', '--write']);
+  for (const handler of ['placeOrder', 'takePayment', 'placePaidOrder'])
+    await runOk(root, ['rewrite', handler, '--undo', '--write']);
+  // The pool stays joined.
+  const readFunctions = (folder: string, file: string): string =>
+    readText(folder, file).replace(/^[^]*?(?=function)/, '');
+  expect(readFunctions(root, 'src/orders.js')).toBe(
+    readFunctions(tenthPackageRelease.folder, 'originals/src/orders.js'),
+  );
+});
+
+it.skipIf(!released.available || !rabbitmq.available)(
+  'updates the service of 0.10.0, sends its row, honours its claims, and runs its nested scopes and its late call',
+  async () => {
+    skipRerun();
+    const root = copyProject({ release: tenthPackageRelease });
+    await restoreDatabase(released.url, tenthPackageRelease);
+    await copyPackedRuntime(root);
+    await runOk(root, ['update', '--write']);
+    unpack(root);
+    expect(await runOk(root, ['check'])).toMatchObject({ problems: [] });
+    for (const name of ['amqplib', 'pg'])
+      symlinkSync(path.resolve('node_modules', name), path.join(root, 'node_modules', name), 'junction');
+    // Recovery sends the two billed orders again, and the third for the first time.
+    await query(released.url, "UPDATE outbox SET status = 'pending', last_error = 'legacy publish: not confirmed'");
+    for (const table of ['orders', 'payments', 'outbox'])
+      await query(released.url, `ALTER TABLE ${table} ADD tx bigint DEFAULT txid_current()`);
+    const script = `const orders = require('./src/orders');
+orders.start().then((channel) => orders.placePaidOrder(4).then(() => channel.sendToQueue('payments', Buffer.from('{"id":3}'))));`;
+    const env = { DATABASE_URL: released.url, AMQP_URL: rabbitmq.url };
+    const child = spawn(process.execPath, ['-e', script], { cwd: root, env, stdio: 'ignore' });
+    onTestFinished(() => stopOrders(child));
+
+    const read = (statement: string) => expect.poll(() => query(released.url, statement), { timeout: 60_000 });
+    await read('SELECT duplicates FROM inbox ORDER BY 1').toEqual([0, 0, 1, 1].map((duplicates) => ({ duplicates })));
+    await read('SELECT order_id AS id FROM bills ORDER BY 1').toEqual([1, 2, 3, 4].map((id) => ({ id })));
+    await read('SELECT message_type AS type FROM payments JOIN outbox USING (tx)').toEqual([{ type: 'orders.paid' }]);
+    await read('SELECT message_type AS type FROM orders JOIN outbox USING (tx) ORDER BY 1').toEqual([
+      { type: 'orders.paid' },
+      { type: 'orders.placed' },
+    ]);
+  },
+);
+
+async function stopOrders(child: ChildProcess): Promise<void> {
   child.kill('SIGKILL');
   const connection = await amqp.connect(rabbitmq.url);
   const channel = await connection.createChannel();

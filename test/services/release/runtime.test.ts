@@ -13,6 +13,7 @@ import {
   fourthRelease,
   hasIdsInHeaders,
   ninthRelease,
+  tenthRelease,
   query,
   readCutOver,
   restoreDatabase,
@@ -46,8 +47,8 @@ async function start(release: Release, folder: string): Promise<RunningService> 
 }
 
 const releases = [
-  ...repetitions(thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease),
-  ...withoutRerun(ninthRelease),
+  ...repetitions(thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease),
+  ...withoutRerun(tenthRelease),
 ];
 
 for (const release of releases) describeJsonOutput(release, database);

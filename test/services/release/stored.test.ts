@@ -3,6 +3,7 @@ import {
   fifthRelease,
   fourthRelease,
   ninthRelease,
+  tenthRelease,
   secondRelease,
   seventhRelease,
   sixthRelease,
@@ -16,8 +17,17 @@ import { freshDatabase } from '../service.js';
 const database = await freshDatabase();
 
 for (const release of [
-  ...repetitions(secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease),
-  ...withoutRerun(ninthRelease),
+  ...repetitions(
+    secondRelease,
+    thirdRelease,
+    fourthRelease,
+    fifthRelease,
+    sixthRelease,
+    seventhRelease,
+    eighthRelease,
+    ninthRelease,
+  ),
+  ...withoutRerun(tenthRelease),
 ]) {
   describeStoredFiles(release);
   describeStoredRows(release, database, {

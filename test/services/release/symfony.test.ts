@@ -19,6 +19,7 @@ import {
   fifthSymfonyRelease,
   fourthSymfonyRelease,
   ninthSymfonyRelease,
+  tenthSymfonyRelease,
   query,
   readCutOver,
   restoreDatabase,
@@ -110,8 +111,9 @@ describe
       sixthSymfonyRelease,
       seventhSymfonyRelease,
       eighthSymfonyRelease,
+      ninthSymfonyRelease,
     ),
-    ...withoutRerun(ninthSymfonyRelease),
+    ...withoutRerun(tenthSymfonyRelease),
   ])('the Symfony project of $version', (release) => {
   /** From 0.8.0 on, a relay repeats only the messages on its list, which a further rewrite does not join. */
   const hasRepeatList = (release.base ?? release) === eighthSymfonyRelease;

@@ -1,8 +1,17 @@
-import { readdirSync, statSync } from 'node:fs';
+import { readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { runOk } from '../../release/command-line.js';
-import { copyProject, editFile, readText, releases, symfonyReleases, userEdit } from '../../release/fixture.js';
+import {
+  answersFolder,
+  copyProject,
+  editFile,
+  readText,
+  releases,
+  symfonyReleases,
+  tenthRelease,
+  userEdit,
+} from '../../release/fixture.js';
 
 it.each([
   ...releases.map((release) => ['Node', release.version, release] as const),
@@ -17,4 +26,14 @@ it.each([
     editFile(project, userEdit.file, (text) => text.replace(userEdit.line, ''));
   await runOk(project, ['update', '--write']);
   expect(listFiles().filter((file) => /^<{7} /m.test(readText(project, file)))).toEqual([]);
+});
+
+it('names the inbox of 0.10.0 whose messages are acknowledged on delivery, and so does check', async () => {
+  const project = copyProject({ release: tenthRelease });
+  rmSync(path.join(project, answersFolder), { recursive: true });
+  const message = expect.stringMatching(/'LabelsController.onParcelPacked'.* acknowledges on delivery/);
+  expect(await runOk(project, ['update', '--write'])).toMatchObject({
+    reasons: [{ code: 'inbox-early-ack', message }],
+  });
+  expect(await runOk(project, ['check'])).toMatchObject({ problems: [{ rule: 'inbox-early-ack', message }] });
 });
