@@ -259,7 +259,7 @@ export function describeRecovery(stack, engine, server) {
         runtime.load('./under-way.js').recovery.hooks.findBacklog = (given) =>
           findBacklog(given, { loop: own, apart: (work) => work() });
       });
-      afterEach(() => void (own.host.isStopping = () => true));
+      afterEach(() => void (own.host.openStore = () => null));
       /** Resolves once this process has seen what has become of the backlog. */
       const isReleased = () =>
         vi.waitUntil(() => own.findLane(waiting.replace('pending: ', ''))?.hold.isBlocked() !== true, 30_000);

@@ -136,7 +136,6 @@ async function simulate(engine, random, given) {
       openStore: () => store,
       reportLacks: ignore,
       isOn: () => isOn,
-      isStopping: () => false,
       hasServer: () => !isScript,
       hasConnection: () => true,
       hasOtherWork: () => true,
@@ -250,7 +249,7 @@ async function simulate(engine, random, given) {
       if (message?.copies === 0 && message.setbacks === 0 && !script.loop.hasLeftRows)
         judge.fail('script', 'it succeeds, and its event is not sent');
       // The close of the pool waits for the sends under way.
-      script.host.isStopping = () => true;
+      script.host.openStore = () => null;
       for (let waitedMs = 0; script.host.heldRows.size > 0 && waitedMs < 2_000; waitedMs += 5) await clock.sleep(5);
       crash(script);
     }),

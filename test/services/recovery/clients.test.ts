@@ -140,8 +140,7 @@ it.skipIf(!database.available || !rabbitmq.available || !redis.available)(
       const ends = ['perSend', 'ofRequest'].includes(shape);
       const script = `require('./src/${shape}');
 const server = require('http').createServer().listen(0, '127.0.0.1');
-if (${ends}) process.on('SIGTERM', () => server.close(() => require('./src/db').db.destroy()));
-else setInterval(() => process.listenerCount('SIGTERM') > 0 || console.log('idle'), 20);`;
+if (${ends}) process.on('SIGTERM', () => server.close(() => require('./src/db').db.destroy()));`;
       const restarted = spawn('node', ['-e', script], { cwd, env: { PATH: process.env.PATH, ...env, ...more } });
       onTestFinished(() => restarted.kill('SIGKILL'));
       let log = '';
@@ -149,8 +148,6 @@ else setInterval(() => process.listenerCount('SIGTERM') > 0 || console.log('idle
       restarted.stdout.resume();
       const unsent = () => query(database.url, "SELECT 1 FROM outbox WHERE status <> 'sent'");
       await vi.waitFor(async () => expect(await unsent(), `${shape}: ${log}`).toEqual([]), 30_000);
-      // Node drops a signal that arrives just as the runtime removes its listener; see docs/deployments.md.
-      if (!ends) await once(restarted.stdout, 'data');
       restarted.kill('SIGTERM');
       expect(await once(restarted, 'close')).toEqual(ends ? [0, null] : [null, 'SIGTERM']);
       expect(log).toMatch(/^outbox: recovered '.*\n$/);

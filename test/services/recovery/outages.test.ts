@@ -252,26 +252,14 @@ it("a message that may have been sent keeps the caller's id while the broker rem
   expect([idAfter(1_800_000), idAfter(7_200_000)]).toEqual(['order-1', expect.stringMatching(/^order-1-\d+$/)]);
 });
 
-it('SIGTERM ends a process in which only the runtime listens for it', async () => {
+it('SIGTERM ends a process in a long computation, also while it has a row to mark', async () => {
   const { folder } = placeRuntime('pg', 'postgresql');
-  const script = `require('./recovery/signals.js').watchSignals();
-setInterval(() => {}, 1000);
-process.kill(process.pid, 'SIGTERM');`;
-  const child = spawn(process.execPath, ['-e', script], { cwd: folder, timeout: 60_000, killSignal: 'SIGKILL' });
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  expect(await once(child, 'close')).toEqual([null, 'SIGTERM']);
-});
-
-it('SIGTERM ends a process in a long computation, once its sends are noted', async () => {
-  const { folder } = placeRuntime('pg', 'postgresql');
-  const script = `require('./recovery/signals.js').watchSignals();
-const compute = () => {
-  if (process.listenerCount('SIGTERM') > 0) return setTimeout(compute, 20);
-  require('fs').writeSync(1, 'computing');
-  for (;;);
-};
-compute();`;
-  const child = spawn(process.execPath, ['-e', script], { cwd: folder, timeout: 60_000, killSignal: 'SIGKILL' });
+  const script = `require('./recovery/start.js').startRecovery({ relay: 'none' });
+require('./under-way.js').holdRows([{ id: 'sent' }]);
+require('fs').writeSync(1, 'computing');
+for (;;);`;
+  const options = { cwd: folder, env: {}, timeout: 60_000, killSignal: 'SIGKILL' } as const;
+  const child = spawn(process.execPath, ['-e', script], options);
   onTestFinished(() => rmSync(folder, { recursive: true }));
   child.stdout.once('data', () => child.kill('SIGTERM'));
   expect(await once(child, 'close')).toEqual([null, 'SIGTERM']);

@@ -2,7 +2,7 @@
 import { systemClock } from '../../common/clock.js';
 import type { Clock } from '../../common/clock.js';
 import type { Pool } from '../../scope/connection/pool.js';
-import { heldRows, holdRows, isStopping } from '../../scope/sends/recovery-link.js';
+import { heldRows, holdRows } from '../../scope/sends/recovery-link.js';
 import { findJoin } from '../../scope/state/join-link.js';
 import type { RecoveryStore } from '../../store/shared/recovery-store.js';
 import { log } from '../../telemetry/logger.js';
@@ -29,7 +29,6 @@ export interface Host {
   reportLacks(routes: readonly RecoveredRoute[]): void;
   /** False if the rows are left to other processes. */
   isOn(): boolean;
-  isStopping(): boolean;
   hasServer(): boolean;
   hasConnection(): boolean;
   /** Whether something besides the database keeps the process running. */
@@ -50,7 +49,6 @@ export const processHost: Host = {
   },
   reportLacks,
   isOn: () => !isSwitchedOff(),
-  isStopping,
   hasServer,
   hasConnection,
   hasOtherWork,

@@ -143,7 +143,7 @@ export class Lane implements Source {
   }
 
   isOver(): boolean {
-    if (this.owner.host.isStopping() || this.owner.openStore() === null) return true;
+    if (this.owner.openStore() === null) return true;
     return this.hasEnded || (this.hasFailed && this.breaker.waitFor(this.name) === 0 && this.owner.isCrowded());
   }
 
@@ -329,11 +329,11 @@ export class Lane implements Source {
   }
 
   private async onDown(reason: string): Promise<void> {
-    const { host, reports } = this.owner;
+    const { reports } = this.owner;
     this.hasFailed = true;
     this.outage = reason;
     this.hold.onOutage();
-    if (!host.isStopping() && this.owner.openStore() !== null) reports.waiting(this.name, reason);
+    if (this.owner.openStore() !== null) reports.waiting(this.name, reason);
     await this.sender.rest();
   }
 

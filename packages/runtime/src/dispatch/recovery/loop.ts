@@ -58,7 +58,7 @@ export class RecoveryLoop implements LaneOwner {
   options: RecoveryOptions;
   /** Whether this process has stored a message. */
   hasStored = false;
-  /** Whether it had a server when it left a message to recovery. */
+  /** Whether it had a server, or a shutdown of its own, when it left a message to recovery. */
   hasServed = false;
 
   constructor(options: RecoveryOptions, host: Host = processHost) {
@@ -214,7 +214,7 @@ export class RecoveryLoop implements LaneOwner {
   /** A handler has put a row into a backlog. `failure` is set if its own send has failed. */
   onAdded(backlog: string, failure: { readonly error: unknown } | null): void {
     const lane = this.openLane(backlog, true);
-    this.hasServed ||= this.host.hasServer();
+    this.hasServed ||= this.host.hasServer() || process.listenerCount('SIGTERM') > 0;
     if (failure !== null) this.reports.waiting(backlog, failure.error ?? 'the client has not confirmed a send');
     lane.onAdded(failure !== null);
     this.schedule(lane);
@@ -224,7 +224,7 @@ export class RecoveryLoop implements LaneOwner {
     const { host, settings } = this;
     const store = this.openStore();
     const types = this.findTypes();
-    if (store === null || types.length === 0 || host.isStopping()) return;
+    if (store === null || types.length === 0) return;
     const startedAt = (this.polledAt = host.clock.now());
     try {
       const groups = await store.survey(settings.selection);
@@ -283,8 +283,8 @@ export class RecoveryLoop implements LaneOwner {
       this.running.delete(lane);
       if (hasEnded) this.lanes.delete(lane.name);
       if (next !== undefined && this.queued.delete(next)) this.schedule(next);
-      // A lane of a process that is stopping stays as it is, and starts again at the next use.
-      if (!hasEnded && !this.host.isStopping() && this.openStore() !== null) this.schedule(lane);
+      // A lane of a process that has closed its pool stays as it is, and starts again at the next use.
+      if (!hasEnded && this.openStore() !== null) this.schedule(lane);
     });
   }
 

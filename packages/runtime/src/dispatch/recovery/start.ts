@@ -5,7 +5,7 @@ import { AsyncResource } from 'async_hooks';
 import { processWide } from '../../common/process-wide.js';
 import { isTestRun } from '../../common/mocks.js';
 import type { Delivery } from '../../message/delivery.js';
-import { isStopping, registerRecovery } from '../../scope/sends/recovery-link.js';
+import { registerRecovery } from '../../scope/sends/recovery-link.js';
 import type { RecoveryHooks } from '../../scope/sends/recovery-link.js';
 import { onStore } from '../../scope/state/join-link.js';
 import { closeRows, markUnsent } from '../../store/recovery-rows.js';
@@ -18,7 +18,6 @@ import { RecoveryLoop } from './loop.js';
 import { isSwitchedOff, marksSent } from './options.js';
 import type { RecoveryOptions } from './options.js';
 import { offerClient } from './routes.js';
-import { watchSignals } from './signals.js';
 
 /** Bull's name for a job that was given none. */
 const unnamedJob = '__default__';
@@ -60,7 +59,7 @@ export function startRecovery(options: RecoveryOptions): () => Promise<number> {
         offerClient(row, client);
       }
     },
-    onHold: () => (isTest() ? undefined : watchSignals()),
+    onHold: () => undefined,
     retry: (note) => loop.heartbeat.retry(note),
     deleteRows,
     isRecovered: (type) => !isTest() && isRecovered(type, loop),
@@ -104,14 +103,14 @@ function isStoredCall(delivery: string): boolean {
 }
 
 /**
- * Reports a script that exits successfully with unsent messages. A server, or a process that was told to stop, is
+ * Reports a script that exits successfully with unsent messages. A server, or a worker that waits for SIGTERM, is
  * exempt, because another instance takes over.
  */
 function watchExit(loop: RecoveryLoop): void {
   let endsByItself = false;
   process.once('beforeExit', (): void => void (endsByItself = true));
   process.on('exit', (code) => {
-    if (code !== 0 || !loop.hasLeftRows || loop.hasServed || isStopping() || isSwitchedOff()) return;
+    if (code !== 0 || !loop.hasLeftRows || loop.hasServed || isSwitchedOff()) return;
     log.error(
       'this process ends with messages that are not sent. They wait in the outbox for the next run, or for the service.',
     );

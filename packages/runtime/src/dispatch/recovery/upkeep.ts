@@ -46,7 +46,7 @@ export async function purgeInbox(
 /** Returns a function that repeats work for as long as its batch is full. */
 function inBatches(host: Host, openStore: () => RecoveryStore | null, keepsProcessAlive: boolean) {
   return async (work: (store: RecoveryStore) => Promise<number>): Promise<void> => {
-    for (let store = openStore(); store !== null && !host.isStopping(); store = openStore()) {
+    for (let store = openStore(); store !== null; store = openStore()) {
       const startedAt = host.clock.now();
       if ((await work(store)) < batchSize) return;
       // Pause for as long as the batch took, to leave the connection to the service.

@@ -5,7 +5,7 @@ import { reportUnstored } from '../../telemetry/scope-reports.js';
 import { mayBeFrozen, waitForMarks } from '../sends/frozen.js';
 import { yieldToNotes } from '../sends/mark-sent.js';
 import { findRecoveredSends, findWaiting, withdrawRows } from '../sends/recovered-send.js';
-import { holdRows, isBeingKilled, waitForKill } from '../sends/recovery-link.js';
+import { holdRows } from '../sends/recovery-link.js';
 import { DelayedSend, withdraw } from '../sends/delete-rows.js';
 import type { Recipient } from '../sends/delete-rows.js';
 import { isNoted, traceCommit, watchOutcome } from '../state/deferred.js';
@@ -53,8 +53,7 @@ async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null):
   const recovered = findRecoveredSends(deferred, runAlone);
   const asked = findWaiting(recovered.values());
   const waiting = new Set(asked === null ? [] : await asked);
-  for (const [at, each] of Array.from(deferred.entries())) {
-    if (isBeingKilled()) await waitForKill(deferred.slice(at).flatMap(({ rows }) => rows));
+  for (const each of deferred) {
     const onSent = (): void => {
       for (const { id } of each.rows) sent.push(id);
       if (isOver) noteSent?.(sent.splice(0));

@@ -9,7 +9,7 @@ import { log } from '../../telemetry/logger.js';
 import { mayBeFrozen } from '../sends/frozen.js';
 import { findRecoveredSends, findWaiting } from '../sends/recovered-send.js';
 import type { RecoveredSend, RunApart } from '../sends/recovered-send.js';
-import { holdRows, isBeingKilled, releaseRows, waitForKill } from '../sends/recovery-link.js';
+import { holdRows, releaseRows } from '../sends/recovery-link.js';
 import { DelayedSend, withdraw } from '../sends/delete-rows.js';
 import type { Recipient } from '../sends/delete-rows.js';
 import { isNoted, traceCommit, watchOutcome } from '../state/deferred.js';
@@ -124,7 +124,6 @@ export class QuietSends {
       const { rows, frame, isAlwaysSent = false } = message;
       if (frame.group !== group) await Promise.all(parallel.splice(0));
       group = frame.group;
-      if (isBeingKilled()) await waitForKill(messages.slice(messages.indexOf(message)).flatMap((each) => each.rows));
       failure ??= this.failure;
       // Work that began before the failed send goes on without it.
       if (failure !== null && (frame.messagesBefore ?? Infinity) > failure.position) {

@@ -8,7 +8,7 @@ import { processWide } from '../../common/process-wide.js';
 import { backlogNote, notConfirmed, readNote, sentNote, unconfirmable } from '../../store/shared/row-notes.js';
 import { replaceNote } from '../../store/update-rows.js';
 import { log } from '../../telemetry/logger.js';
-import { findRecovery, heldRows, isStopping, repeatedRows } from './recovery-link.js';
+import { findRecovery, heldRows, repeatedRows } from './recovery-link.js';
 
 export { backlogNote, notConfirmed, sentNote, unconfirmable };
 
@@ -27,7 +27,6 @@ const batchSize = 500;
 /** At this many sends per second, updates are collected for some milliseconds and written together. */
 const busy = { sends: 50, gatherMs: 100, gatherToCloseMs: 10 };
 const warningPauseMs = 60_000;
-const patienceMs = 2_000;
 
 /** For each database, the ids of the rows that wait to be updated. */
 const queues = new Map<object, string[]>();
@@ -74,19 +73,14 @@ export function hasNotes(): boolean {
   return writers.size > 0;
 }
 
-/**
- * Lets pending updates get a connection before the caller can close the pool, which takes one tick. A process that is
- * stopping may exit right after the request, so there it waits until they are written.
- */
+/** Lets pending updates get a connection before the caller can close the pool, which takes one tick. */
 export function yieldToNotes(): Promise<void> {
-  if (!isStopping()) return new Promise((resolve) => process.nextTick(resolve));
-  // The caller may itself hold the last connection of the pool.
-  return Promise.race([flushSendNotes(), new Promise<void>((resolve) => setTimeout(resolve, patienceMs).unref())]);
+  return new Promise((resolve) => process.nextTick(resolve));
 }
 
 async function write(database: object, queue: string[], transact: Transact, mayGather: boolean): Promise<void> {
   while (queue.length > 0) {
-    if (mayGather && isBusy() && !isStopping() && queue.length < batchSize) await pause();
+    if (mayGather && isBusy() && queue.length < batchSize) await pause();
     const ids = queue.splice(0, batchSize);
     try {
       const others = ids.filter((id) => !repeatedRows.has(id));

@@ -43,7 +43,7 @@ export interface RecoveryHooks {
   readonly repeats?: Repeats;
   /** Called with the client of each publish. Missing if a runtime of an earlier release has started recovery. */
   onPublish?(rows: readonly OutboxRow[], client: unknown): void;
-  /** Called when a row is held. */
+  /** Does nothing. A runtime of an earlier release in the same process calls it. */
   onHold(): void;
   /** Schedules a failed row update to run again. */
   retry(note: () => void): void;
@@ -55,13 +55,7 @@ export interface RecoveryHooks {
 }
 
 /** Exported only because earlier releases did. Use the functions below. */
-export const recovery = processWide('recovery', {
-  hooks: null as RecoveryHooks | null,
-  /** The process has been told to stop, so rows are marked without delay. */
-  isStopping: false,
-  /** Set while the process is about to be killed. No send may begin, because its row could not be marked as sent. */
-  dying: null as Promise<void> | null,
-});
+export const recovery = processWide('recovery', { hooks: null as RecoveryHooks | null });
 
 export function registerRecovery(hooks: RecoveryHooks): void {
   recovery.hooks = hooks;
@@ -70,26 +64,6 @@ export function registerRecovery(hooks: RecoveryHooks): void {
 /** Returns null in a process that has not started recovery. */
 export function findRecovery(): RecoveryHooks | null {
   return recovery.hooks;
-}
-
-export function setStopping(value: boolean): void {
-  recovery.isStopping = value;
-}
-
-/** Whether the process has been told to stop. */
-export function isStopping(): boolean {
-  return recovery.isStopping;
-}
-
-/** Keeps sends from beginning while the process is being killed. `kill` resolves only if the process survives. */
-export async function stopSendsDuring(kill: Promise<void>): Promise<void> {
-  recovery.dying = kill;
-  await kill;
-  recovery.dying = null;
-}
-
-export function isBeingKilled(): boolean {
-  return recovery.dying !== null;
 }
 
 /** The ids of the rows that this process keeps from being recovered. The value is true once a heartbeat has seen the row. */
@@ -105,7 +79,6 @@ export function isRepeated(row: OutboxRow): boolean {
 export function holdRows(rows: readonly { readonly id: string }[]): void {
   if (recovery.hooks === null || rows.length === 0) return;
   for (const { id } of rows) heldRows.set(id, false);
-  recovery.hooks.onHold();
 }
 
 export function releaseRows(rows: readonly { readonly id: string }[]): void {
@@ -115,12 +88,4 @@ export function releaseRows(rows: readonly { readonly id: string }[]): void {
 export function holdDuring<T>(rows: readonly { readonly id: string }[], work: Promise<T>): Promise<T> {
   holdRows(rows);
   return work.finally(() => releaseRows(rows));
-}
-
-/** Waits for the end of a process that is being killed. It goes on only if the signal is ignored, as it is for process 1. */
-export async function waitForKill(unsent: readonly { readonly id: string }[]): Promise<void> {
-  const held = unsent.filter(({ id }) => heldRows.has(id));
-  releaseRows(held);
-  await recovery.dying;
-  holdRows(held);
 }
