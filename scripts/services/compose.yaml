@@ -21,7 +21,7 @@ services:
     ports: ['127.0.0.1:${MYSQL_PORT:-0}:3306']
   mongodb:
     image: mongo:8.0
-    command: mongod --replSet tests --port ${MONGODB_PORT:-27017} --bind_ip_all
+    command: mongod --replSet tests --port ${MONGODB_PORT:-27017} --bind_ip_all --setParameter enableTestCommands=1
     ports: ['127.0.0.1:${MONGODB_PORT:-27017}:${MONGODB_PORT:-27017}']
   kafka:
     image: apache/kafka:4.1.0

@@ -29,7 +29,7 @@ async function startServer(server, directory) {
   mkdirSync(home);
   const port = await freePort();
   // MongoDB aborts a transaction that fills much of its cache, and a test stores 18 MB in one.
-  const command = [server, '--replSet', 'tests', '--port', String(port), '--bind_ip', '127.0.0.1', '--dbpath', home, '--nounixsocket', '--wiredTigerCacheSizeGB', '1'];
+  const command = [server, '--replSet', 'tests', '--port', String(port), '--bind_ip', '127.0.0.1', '--dbpath', home, '--nounixsocket', '--wiredTigerCacheSizeGB', '1', '--setParameter', 'enableTestCommands=1'];
   return withReplicaSet(await startProgram({ name: 'MongoDB', url: `mongodb://127.0.0.1:${port}`, home, command, ready: () => initiate(port) }));
 }
 

@@ -146,7 +146,7 @@ export function describeQuiet(
     it('commits as soon as the handler waits for its output', async () => {
       const peer = await connectPeer(items);
       await scope(async () => {
-        await transaction((insert) => insert('a'));
+        await (engine === 'mongodb' ? queries.insert('a') : transaction((insert) => insert('a')));
         peer.socket.write('saved');
         expect(await peer.seen).toEqual(['a']);
         await publish('a');
@@ -192,15 +192,32 @@ export function describeQuiet(
       },
     );
 
-    it("stores a message that follows the code's own transaction in that transaction", async () => {
-      await scope(async () => {
-        await transaction(async (insert) => [await insert('a'), await insert('b')]);
-        expect(await items()).toEqual([]);
-        expect(await publish('b')).toBe('job b');
-      });
-      expect(await state()).toEqual({ items: ['a', 'b'], stored: ['b'], sent: ['b'] });
-      expect(earlyCommits()).toBe(0);
-    });
+    it.runIf(engine === 'mongodb')(
+      "commits the code's own transaction at its end, after an earlier write",
+      async () => {
+        await scope(async () => {
+          await queries.insert('a');
+          await transaction(async (insert) => [await insert('b'), expect(await items()).toEqual(['a'])]);
+          expect(await items()).toEqual(['a', 'b']);
+          await publish('b');
+        });
+        expect(await state()).toEqual({ items: ['a', 'b'], stored: ['b'], sent: ['b'] });
+        expect(earlyCommits('connection')).toBe(1);
+      },
+    );
+
+    it.skipIf(engine === 'mongodb')(
+      "stores a message that follows the code's own transaction in that transaction",
+      async () => {
+        await scope(async () => {
+          await transaction(async (insert) => [await insert('a'), await insert('b')]);
+          expect(await items()).toEqual([]);
+          expect(await publish('b')).toBe('job b');
+        });
+        expect(await state()).toEqual({ items: ['a', 'b'], stored: ['b'], sent: ['b'] });
+        expect(earlyCommits()).toBe(0);
+      },
+    );
 
     it('does what the code without a scope does, whichever step fails', async () => {
       const handle = async (failing, isCaught) => {
@@ -379,26 +396,32 @@ export function describeQuiet(
       expect(await state()).toEqual({ ...nothing, stored: ['a'] });
     });
 
-    it.runIf(engine === 'mongodb')('fails, and sends nothing, if the row has taken the write with it', async () => {
+    it('keeps the writes and sends at either stage if the row cannot be stored', async () => {
       vi.spyOn(console, 'error').mockImplementation(ignore);
-      const work = async () => [await queries.insert('a'), await publish('a')];
-      await expect(withoutOutbox(() => scope(work))).rejects.toMatchObject({ code: 121 });
-      expect(await state()).toEqual(nothing);
+      const before = countOf(runtime, 'unstored_messages', 'store-failed');
+      await withoutOutbox(async () => {
+        await scope(async () => [await queries.insert('a'), await queries.count(), await publish('a')]);
+        await scope(async () => [await transaction((insert) => insert('b')), await publish('b')], {
+          stage: 'outbox-only',
+        });
+      });
+      expect(await state()).toEqual({ items: ['a', 'b'], stored: [], sent: ['a', 'b'] });
+      expect(countOf(runtime, 'unstored_messages', 'store-failed')).toBe(before + 2);
     });
 
-    it.skipIf(engine === 'mongodb')(
-      'keeps the writes and sends at either stage if the row cannot be stored',
+    it.runIf(engine === 'mongodb')(
+      'leaves the same documents after every form of a query if the row is refused',
       async () => {
         vi.spyOn(console, 'error').mockImplementation(ignore);
-        const before = countOf(runtime, 'unstored_messages', 'store-failed');
-        await withoutOutbox(async () => {
-          await scope(async () => [await queries.insert('a'), await publish('a')]);
-          await scope(async () => [await transaction((insert) => insert('b')), await publish('b')], {
-            stage: 'outbox-only',
-          });
-        });
-        expect(await state()).toEqual({ items: ['a', 'b'], stored: [], sent: ['a', 'b'] });
-        expect(countOf(runtime, 'unstored_messages', 'store-failed')).toBe(before + 2);
+        const observe = async (run) => {
+          await reset();
+          await withoutOutbox(run);
+          return { rows: await database.rows('items'), sent };
+        };
+        for (const [name, form] of Object.entries<() => unknown>(queries.forms)) {
+          const work = async () => [await form(), await publish('a')];
+          expect(await observe(() => scope(work)), name).toEqual(await observe(work));
+        }
       },
     );
 

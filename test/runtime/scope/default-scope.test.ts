@@ -618,6 +618,48 @@ describe.skipIf(!postgres.available)('a default scope', { timeout: 60_000 }, () 
     expect(await kit.state()).toEqual(nothing);
   });
 
+  it('fails every statement after a lost write, whoever has caught the error, but for the release of a lock', async () => {
+    const outcomes = [];
+    const work = async () => {
+      await insert('a');
+      await kit.database.disconnectOthers();
+      await add('a').catch(ignore);
+      for (const text of ['SELECT 1', "INSERT INTO items (id) VALUES ('b')", 'BEGIN', 'SELECT pg_advisory_unlock(1)'])
+        outcomes.push(
+          await kit.db.query(text).then(
+            () => 'runs',
+            () => 'fails',
+          ),
+        );
+    };
+    kit.db.on('error', ignore);
+    await expect(scope(work)).rejects.toThrow();
+    expect(outcomes).toEqual(['fails', 'fails', 'fails', 'runs']);
+    expect(await kit.state()).toEqual(nothing);
+  });
+
+  it.each(['größen', '"Größen"', '订单', 'public."заказы"'])(
+    'lets a read of %s wait for the held write',
+    async (table) => {
+      await kit.database.query(`CREATE TABLE ${table} (id text)`);
+      kit.runtime.holdLimits.tableMs = 30_000;
+      let wake;
+      const read = new Promise((resolve) => (wake = resolve)).then(() => kit.db.query(`SELECT id FROM ${table}`));
+      await scope(async () => {
+        await kit.db.query(`INSERT INTO ${table} VALUES ('a')`);
+        wake();
+        await Promise.race([read, sleep(100)]);
+        await add('a');
+      });
+      expect((await read).rows).toEqual([{ id: 'a' }]);
+    },
+  );
+
+  it("sends without a row, and takes no second connection, if it has met no statement of its caller's transaction", async () => {
+    await inTransaction('BEGIN', () => scope(() => add('a'), { inTransaction: true }));
+    expect(await kit.state()).toEqual({ ...nothing, sent: ['a'] });
+  });
+
   describe('nests', () => {
     const released = (work) => kit.scope(work, { events });
     const failingAfter = (work) => () => work().then(() => Promise.reject(failure));
@@ -648,6 +690,16 @@ describe.skipIf(!postgres.available)('a default scope', { timeout: 60_000 }, () 
         }),
       );
       await kit.expectOnly('a');
+    });
+
+    it("in a default scope whose `defer` holds the inner level's message back for the next one", async () => {
+      const work = async () => {
+        await scope(() => place('a'));
+        expect(await kit.state()).toEqual(nothing);
+        toQueue('b');
+      };
+      await scope(work, { defer: ['bullmq'] });
+      expect(await kit.state()).toEqual({ ...all('a', 'b'), items: ['a'] });
     });
 
     it('in a default scope, with options of its own', async () => {

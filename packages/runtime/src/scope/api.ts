@@ -91,11 +91,13 @@ function withOrigin(options: LevelOptions, called: (...args: never[]) => unknown
  * Commits the scope's writes and messages so far, and sends the messages. Call it before a slow outside call, such as a
  * payment, so that no rows stay locked meanwhile. It needs a joined pool. It does nothing outside a scope, or in a default
  * scope that is nested in an inbox or in a scope of one transaction. With `ifQuiet: true`, it commits only a default
- * scope.
+ * scope. With `holds: 'none'`, the handler's further writes commit by themselves until its next message.
  */
-export async function commitSoFar(options?: { readonly ifQuiet: boolean }): Promise<void> {
+export async function commitSoFar(options?: { readonly ifQuiet?: boolean; readonly holds?: 'none' }): Promise<void> {
   const frame = openFrame();
   if (frame === null) return;
+  if (options?.holds === 'none' && frame.level !== undefined)
+    frame.level.unheldAt = findQuiet(frame.scope)?.messageCount ?? 0;
   if (isQuiet(frame.scope)) await findQuiet(frame.scope)?.commitSoFar();
   else if (frame.options.quiet !== true && options?.ifQuiet !== true) await commitScope(frame.scope);
 }

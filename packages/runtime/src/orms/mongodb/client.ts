@@ -17,8 +17,9 @@ import { currentScope } from '../../scope/join/current-scope.js';
 import { tryMongoClient } from '../../scope/join/join-check.js';
 import { withOptions } from '../../scope/orm-transaction/driver-types.js';
 import type { Transaction } from './database.js';
-import { twinOf, watchSessions, written } from './twin-session.js';
-import type { SessionConnection, Twin } from './twin-session.js';
+import { commitHeld, forgetCommands, recordCommand } from './held-commands.js';
+import { isStartedBy, watchSessions, written } from './scope-sessions.js';
+import type { SessionConnection } from './scope-sessions.js';
 import { findOlderClient, olderClients } from './versions.js';
 import { cursorReads, sendCommand, wrapReads } from './wait-for-holds.js';
 import { commitWith, findCommitOptions, findOwnConcern, isReplicated, mayWaitForCommit } from './write-concern.js';
@@ -161,18 +162,15 @@ function joinMethod(owner: object, name: string, findClient: (receiver: object) 
     if (pool === null) return original.apply(this, args);
     notePool(pool, 'used');
     const call = { pool, name, args, collection: String(propertyOf(this, 'collectionName') ?? anyCollection) };
-    const own = transactionOf(call);
-    const twin = own === null ? null : twinOf(own, pool);
-    if (scope === null && twin === null) return callDriver(call, args, (given) => original.apply(this, given));
+    if (scope === null) return callDriver(call, args, (given) => original.apply(this, given));
     const sendWith = (given: unknown[]): unknown => {
       // MongoDB does not allow `count` in a transaction.
       const isCount = name === 'count' && propertyOf(given[1], 'session') !== undefined;
       const method = isCount ? (propertyOf(this, 'countDocuments') as Method) : original;
       return callDriver(call, given, (each) => method.apply(this, each));
     };
-    if (twin !== null) return runOnTwin(twin, call, sendWith);
     const concern = reads.test(name) ? null : findOwnConcern(args[optionsIndexOf(name)], this, pool.database);
-    return scope === null ? undefined : route({ ...call, scope, concern }, sendWith);
+    return route({ ...call, scope, concern }, sendWith);
   }
 }
 
@@ -240,22 +238,20 @@ function poolOf(given: unknown): Pool<SessionConnection> | null {
 }
 
 function connect(client: Client): SessionConnection {
-  let session = client.startSession();
-  const release = (): void => void Promise.resolve(session.endSession()).catch(ignore);
+  const session = client.startSession();
   const options: object = { readPreference: 'primary' }; // the typings of version 4 do not list the string
-  return {
-    get handle() {
-      return session;
+  const connection: SessionConnection = {
+    handle: session,
+    begin() {
+      forgetCommands(session);
+      return Promise.resolve(session.startTransaction({ ...options, ...findCommitOptions(client) }));
     },
-    adopt(given) {
-      release();
-      session = given;
-    },
-    begin: () => Promise.resolve(session.startTransaction({ ...options, ...findCommitOptions(client) })),
     commit: () => session.commitTransaction(),
+    commitHeld: (last) => commitHeld(connection, last),
     rollBack: () => session.abortTransaction(),
-    release,
+    release: () => void Promise.resolve(session.endSession()).catch(ignore),
   };
+  return connection;
 }
 
 interface Call {
@@ -269,27 +265,17 @@ interface Call {
 }
 
 /** Returns the session of a call if that has a transaction. */
-function transactionOf({ name, args }: Omit<Call, 'scope'>): Transaction | null {
+function transactionOf({ name, args }: Call): Transaction | null {
   const given = propertyOf(args[optionsIndexOf(name)], 'session') as Transaction | undefined;
   return hasMethod(given, 'inTransaction') && given?.inTransaction() === true ? given : null;
 }
 
-/** Runs a command of a transaction that the work of a default scope has started. */
-function runOnTwin(twin: Twin, call: Omit<Call, 'scope'>, send: (args: unknown[]) => unknown): unknown {
-  const { pool, name, args, collection } = call;
-  const callback = args[args.length - 1];
-  if (typeof callback === 'function')
-    return callBack(runOnTwin(twin, { ...call, args: args.slice(0, -1) }, send), callback as Method);
-  const outer = outerOf(twin.session, pool);
-  const sendOn = (session: Transaction): unknown => send(withOptions(args, optionsIndexOf(name), { session }));
-  const run = async (kind: 'read' | 'write', command: () => unknown): Promise<unknown> => {
-    await twin.begun;
-    await currentScope()?.meet({ kind }, pool, outer);
-    return twin.run(outer, command);
-  };
-  if (name === 'find' || name === 'aggregate') return aroundReads(sendOn(twin.session), (read) => run('read', read));
-  if (!reads.test(name)) twin.noteWrite(collection);
-  return run(reads.test(name) ? 'read' : 'write', () => sendOn(twin.session));
+/** Prepares for a command in a transaction of the code. That commits at its own end, where the driver may run it again. */
+async function meetTransaction({ scope, pool, name }: Call, session: Transaction): Promise<void> {
+  const begins = outers.get(session)?.isOpen !== true && isStartedBy(scope, session);
+  const outer = outerOf(session, pool);
+  if (begins) await scope.meet({ kind: 'begin' }, pool, null);
+  await scope.meet({ kind: reads.test(name) ? 'read' : 'write' }, pool, outer);
 }
 
 /** Passes each read of a cursor through `around`. */
@@ -341,14 +327,25 @@ function runQuietly(call: Call, send: (args: unknown[]) => unknown): Promise<unk
   if (isRead && scope.hasBegun && !isAffected(call)) return runInScope(call, unaffected, () => send([...args]));
   // A builder cannot be executed a second time, as a write is after a conflict.
   const kind = name.startsWith('execute') ? 'apart' : 'write';
-  const write: Statement = { kind, tables: [collection], mayFailAtCommit: !mayWaitForCommit(concern ?? {}) };
+  const write: Statement = {
+    kind,
+    tables: [collection],
+    mayFailAtCommit: !mayWaitForCommit(concern ?? {}),
+    returnsDocument: /find(?:One)?And/.test(name),
+  };
   const hasReadConcern = Boolean(propertyOf(args[optionsIndexOf(name)], 'readConcern'));
   const statement: Statement = isRead ? { kind: 'read', mayAbort: hasReadConcern || !isLookup(call) } : write;
-  return runInScope(call, statement, (session) => {
+  return runInScope(call, statement, async (session) => {
     if (!isRead) written.set(scope, new Set([collection]));
     if (session === null) return send([...args]);
-    const sendInside = (): unknown => send(withSession(call, session));
-    return isRead ? retryRead(call, sendInside) : sendInside();
+    const at = optionsIndexOf(name);
+    const options: unknown = { ...(args[at] as object) };
+    const sendInside = (documents: readonly unknown[]): unknown =>
+      send(withSession({ ...call, args: documents }, session));
+    const result = await (isRead ? retryRead(call, () => sendInside(args)) : sendInside(args));
+    const documents = Array.from({ length: at }, (_, index) => args[index]);
+    recordCommand(session, documents, result, (copies) => sendInside([...copies, options, ...args.slice(at + 1)]));
+    return result;
   });
 }
 
@@ -364,18 +361,22 @@ async function retryRead({ pool }: Call, read: () => unknown): Promise<unknown> 
 }
 
 function route(call: Call, send: (args: unknown[]) => unknown): unknown {
-  const { scope, pool, name, args } = call;
+  const { scope, name, args } = call;
   const callback = args[args.length - 1];
   const isCursor = name === 'find' || name === 'aggregate';
   const given = propertyOf(args[optionsIndexOf(name)], 'session');
   const own = transactionOf(call);
   // Only the driver has implicit sessions: one of its methods is calling another.
-  if (propertyOf(given, 'explicit') === false || (isCursor && own !== null)) return send([...args]);
+  if (propertyOf(given, 'explicit') === false || (isCursor && own !== null && !scope.isQuiet)) return send([...args]);
   if (typeof callback === 'function')
     return callBack(route({ ...call, args: args.slice(0, -1) }, send), callback as Method);
+  if (isCursor && own !== null)
+    return aroundReads(send([...args]), (read) =>
+      currentScope() === scope && own.inTransaction() ? meetTransaction(call, own).then(read) : read(),
+    );
   if (isCursor) return scope.isQuiet ? openQuietCursor(call, send) : openCursor(call, send);
   const statement: Statement = { kind: reads.test(name) ? 'read' : 'write' };
-  if (own !== null) return scope.meet(statement, pool, outerOf(own, pool)).then(() => send([...args]));
+  if (own !== null) return meetTransaction(call, own).then(() => send([...args]));
   if (scope.isQuiet) return runQuietly(call, send);
   return runInScope(call, statement, (session) => send(session === null ? [...args] : withSession(call, session)));
 }

@@ -22,6 +22,7 @@ export interface Request {
 }
 
 export interface StartOptions {
+  readonly timeout?: number;
   readonly isolationLevel?: string;
   /** Since Prisma 7: the transaction that this one is nested in. */
   readonly newTxId?: string;

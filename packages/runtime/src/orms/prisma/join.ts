@@ -15,6 +15,7 @@ import { currentScope } from '../../scope/join/current-scope.js';
 import { tryBeforeFirstScope } from '../../scope/join/join-check.js';
 import { outside } from '../../scope/state/frames.js';
 import type { Runner } from '../../store/run.js';
+import { isInAbortedTransaction } from '../../store/shared/database-errors.js';
 import { internalsOf, statementOf, throwForModel } from './client.js';
 import type { Descriptor, Internals, Request, StartOptions } from './client.js';
 import { driver, limitsOf } from './driver.js';
@@ -22,6 +23,9 @@ import { joinReplicas } from './replicas.js';
 
 /** The first client of each database. Nest makes a client for each module that provides its class. */
 const databases = processWide<object[]>('prismaDatabases', []);
+
+/** Prisma's time limit for an interactive transaction. Older clients leave it to their engine. */
+const defaultTimeoutMs = 5_000;
 
 /**
  * Makes every query of a Prisma client, and of its extensions, part of the scope that it runs in.
@@ -200,7 +204,11 @@ class PrismaPool implements Pool<PrismaConnection> {
   }
 
   /** Returns the lease of a transaction that the work opens, or null if that has to be a real one. */
-  private async open(scope: PoolScope, options: StartOptions): Promise<Loan<PrismaConnection> | null> {
+  private async open(
+    scope: PoolScope,
+    options: StartOptions,
+    limitMs = Infinity,
+  ): Promise<Loan<PrismaConnection> | null> {
     const { isolationLevel } = options;
     if (
       !scope.isQuiet &&
@@ -211,7 +219,7 @@ class PrismaPool implements Pool<PrismaConnection> {
     const lease = scope.borrow(this)?.lease ?? null;
     const modes = scope.isQuiet ? (isolationLevel?.replace(/\B(?=[A-Z])/g, ' ').toLowerCase() ?? '') : '';
     await lease
-      ?.run({ kind: 'begin', modes }, (connection) => connection.start(options))
+      ?.run({ kind: 'begin', modes, limitMs }, (connection) => connection.start(options))
       .catch((error: unknown) => {
         lease.release(true);
         throw error;
@@ -230,7 +238,7 @@ class PrismaPool implements Pool<PrismaConnection> {
     const { newTxId } = options;
     if (newTxId !== undefined) return this.startNested(newTxId, () => this.control('start', headers, options));
     const scope = currentScope();
-    const lease = scope === null ? null : await this.open(scope, options);
+    const lease = scope === null ? null : await this.open(scope, options, options.timeout ?? defaultTimeoutMs);
     if (lease === null) return this.control('start', headers, options);
     const id = `outbox-${(this.count += 1)}`;
     this.leases.set(id, lease);
@@ -266,7 +274,20 @@ class PrismaPool implements Pool<PrismaConnection> {
     this.leases.delete(id);
     this.outers.delete(id);
     const kind = action === 'commit' ? 'commit' : 'rollBack';
-    return lease === undefined ? (outer?.run({ kind }, endReal) ?? endReal()) : this.close(lease, kind);
+    if (lease !== undefined) return this.close(lease, kind);
+    if (outer === undefined) return endReal();
+    let isAborted = false;
+    const endChecked = async (): Promise<unknown> => {
+      isAborted = kind === 'commit' && outer.hasFollowers && (await this.isAborted(outer));
+      return endReal();
+    };
+    return outer.run({ kind }, endChecked, () => !isAborted);
+  }
+
+  /** Prisma reports success when PostgreSQL answers a COMMIT with a rollback. */
+  private async isAborted({ handle }: OuterTransaction): Promise<boolean> {
+    if (this.dialect !== 'postgresql') return false;
+    return (handle as Runner).runStatement('SELECT 1', []).then(() => false, isInAbortedTransaction);
   }
 
   /** The requests of `$transaction([…])` arrive in one tick, in any order. */

@@ -32,7 +32,7 @@ export function storeAhead<T>(callback: () => T): () => T {
 /** Adds a message to its scope, and lets nothing of its send happen before `called`. */
 export function addAhead(quiet: Quiet, message: QuietMessage, called: Promise<void>): void {
   const { caller } = message;
-  // A message without a committed row, as after a rollback, is sent as it is written.
+  // A callback that is called before its transaction has ended, as in a test that never commits, sends at once.
   const sendUnstored = (): unknown => message.run();
   let next = sendUnstored;
   let hasGoneOn = false;
@@ -53,7 +53,14 @@ export function addAhead(quiet: Quiet, message: QuietMessage, called: Promise<vo
   };
   const resolve = (): void => void (next = () => caller?.resolve());
   const reject = (error: unknown): void => void (next = () => caller?.reject(error));
-  quiet.add({ ...message, isAhead: true, isDeferred: true, run, caller: { ...caller, resolve, reject } });
+  quiet.add({
+    ...message,
+    isAhead: true,
+    isDeferred: true,
+    run,
+    onDropped: resolve,
+    caller: { ...caller, resolve, reject },
+  });
   void called
     .then(() => quiet.flush?.())
     .then(() => {

@@ -96,7 +96,7 @@ function classifyAll(text: string, values: unknown, dialect: Dialect): Statement
 }
 
 const writtenTable =
-  /\b(?:into|(?<!\b(?:do|key|for) )update(?: only| ignore)?|delete from(?: only)?) (?:\w+ ?\. ?)?_?(\w+)/g;
+  /\b(?:into|(?<!\b(?:do|key|for) )update(?: only| ignore)?|delete from(?: only)?) (?:[\w$\u0080-\uffff]+ ?\. ?)*_?([\w$\u0080-\uffff]+)/g;
 
 function listWrittenTables(sql: string): string[] {
   return Array.from(sql.matchAll(writtenTable), ([, table = '']) => table);
@@ -110,7 +110,7 @@ const script: Statement = { kind: 'apart', reason: 'statement', isScript: true }
 
 /** A quoted name stays a word, but no keyword. */
 function blank(found: string, dialect: Dialect): string {
-  if (found.startsWith(dialect === 'mysql' ? '`' : '"')) return ` _${found.replace(/\W/g, '')} `;
+  if (found.startsWith(dialect === 'mysql' ? '`' : '"')) return ` _${found.replace(/[^\w\u0080-\uffff]/g, '')} `;
   return /^[-/#]/.test(found) ? ' ' : " '' ";
 }
 

@@ -5,6 +5,7 @@ import { clearTimeout, setTimeout } from 'timers';
 import { checkRows, dropsSend } from '../../prove/crash-pass.js';
 import { findTracedRow, isTracing } from '../../prove/trace.js';
 import type { Handle } from '../../store/run.js';
+import { isConflict } from '../../store/shared/database-errors.js';
 import { log } from '../../telemetry/logger.js';
 import { outside } from '../state/frames.js';
 import type { Deferred, Scope } from '../state/scope.js';
@@ -17,6 +18,7 @@ export interface Follower {
   beforeCommit?(): Promise<void>;
   /** Never rejects. */
   afterCommit?(): Promise<void>;
+  /** Also called after a commit that has failed. MongoDB's driver may still repeat that one. */
   afterRollBack?(): void;
   /** Called if the application seems to have left the transaction open. It may still commit or roll back. */
   whenLeftOpen?(): void;
@@ -31,10 +33,18 @@ export function watchOwner(scope: Scope, isBegunInScope: boolean): () => boolean
   return response?.writableEnded === false ? () => response.writableEnded : () => isBegunInScope && !scope.isOpen;
 }
 
+/** After a deadlock MySQL has rolled the whole transaction back, and would still answer its COMMIT with success. */
+export function endsTransaction({ dialect }: Pool, error: unknown): boolean {
+  return dialect === 'mysql' && isConflict(error);
+}
+
 /** A real transaction of the application in which a scope has written, such as that of the handler's caller. */
 export class OuterTransaction {
   isOpen = true;
   hasCommitted = false;
+  hasRolledBack = false;
+  /** Set while its commit is under way. It never rejects. */
+  committing: Promise<void> | null = null;
   private readonly log = new SavepointLog<Follower>();
   private running = 0;
   private timer: ReturnType<typeof setTimeout> | null = null;
@@ -103,26 +113,53 @@ export class OuterTransaction {
   ): Promise<T> {
     this.stopTimer();
     if (kind === 'commit') return this.commit(send, isCommitted);
-    if (kind === 'rollBack') this.isOpen = false;
-    if (kind === 'rollBack' || kind === 'rollBackTo')
-      for (const each of this.log.rollBack(name)) each.afterRollBack?.();
+    if (kind === 'rollBack') this.noteRollBack();
+    if (kind === 'rollBackTo') this.undo(name);
     if (kind === 'savepoint') this.log.setSavepoint(name ?? '');
     this.running += 1;
     try {
       return await send();
+    } catch (error) {
+      if (endsTransaction(this.pool, error)) this.undo();
+      throw error;
     } finally {
       this.running -= 1;
       this.watchForPause();
     }
   }
 
+  private noteRollBack(): void {
+    this.hasRolledBack ||= this.isOpen;
+    this.isOpen = false;
+    this.undo();
+  }
+
+  private undo(savepoint?: string): void {
+    for (const follower of this.log.rollBack(savepoint)) follower.afterRollBack?.();
+  }
+
   private async commit<T>(send: () => Promise<T>, isCommitted: (result: T) => boolean): Promise<T> {
-    for (const follower of this.log.entries.slice()) await follower.beforeCommit?.();
-    const result = await send().finally(() => (this.isOpen = false));
+    const answer = this.sendCommit(send, isCommitted);
+    const forget = (): void => void (this.committing = null);
+    this.committing = answer.then(forget, forget);
+    const result = await answer;
     const followers = this.log.rollBack();
-    this.hasCommitted = isCommitted(result);
-    if (this.hasCommitted && followers.length > 0) await outside(() => runAfterCommit(followers));
+    if (followers.length > 0) await outside(() => runAfterCommit(followers));
     return result;
+  }
+
+  private async sendCommit<T>(send: () => Promise<T>, isCommitted: (result: T) => boolean): Promise<T> {
+    try {
+      for (const follower of this.log.entries.slice()) await follower.beforeCommit?.();
+      const result = await send().finally(() => (this.isOpen = false));
+      this.hasCommitted = isCommitted(result);
+      this.hasRolledBack = !this.hasCommitted;
+      if (this.hasRolledBack) this.undo();
+      return result;
+    } catch (error) {
+      for (const follower of this.log.entries) follower.afterRollBack?.();
+      throw error;
+    }
   }
 }
 

@@ -34,6 +34,8 @@ export interface Connection {
   rollBack(): Promise<unknown>;
   /** Returns a function that runs statements and commits in one round trip, or null if the client cannot do that now. */
   findBatchCommit?(): ((statements: readonly Batched[]) => Promise<unknown>) | null;
+  /** On MongoDB, in place of savepoints: commits a held write, with `last` if that succeeds. Resolves to its error otherwise. */
+  commitHeld?(last: ((handle: Handle) => Promise<void>) | null): Promise<{ readonly error: unknown } | null>;
   release(isBroken: boolean): void;
   /** Returns true, and follows it from now on, if an earlier borrower has left a transaction open, as tests do that roll back. */
   resumeTransaction?(): boolean;
@@ -71,6 +73,8 @@ export interface Statement {
   readonly name?: string;
   /** For `begin` and `level`: the modes in lower case, such as 'isolation level serializable'. */
   readonly modes?: string;
+  /** For `begin`: the time after which the library rolls the transaction back, as Prisma does. */
+  readonly limitMs?: number;
   /** For `apart`. */
   readonly reason?: EarlyReason;
   /** For `apart`: it begins or ends a transaction by itself. */
@@ -99,6 +103,8 @@ export interface Statement {
   readonly mayAbort?: boolean;
   /** On MongoDB: a write whose concern can fail. In a transaction, only the commit would get that error. */
   readonly mayFailAtCommit?: boolean;
+  /** On MongoDB: a write that returns a document, which another writer can change before the write is repeated. */
+  readonly returnsDocument?: boolean;
   /** On MySQL: a write with a subquery or a join. */
   readonly readsRows?: boolean;
   /** On MongoDB: a read of a collection that a default scope has not written. It runs without the transaction. */

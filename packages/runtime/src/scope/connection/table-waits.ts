@@ -51,7 +51,7 @@ export function withoutWaiting<T>(send: () => T): T {
   }
 }
 
-const tokens = /'[^']*'|--.*|\/\*[^]*?\*\/|"[^"]*"|`[^`]*`|[\w$]+|[(),.;]/g;
+const tokens = /'[^']*'|--.*|\/\*[^]*?\*\/|"[^"]*"|`[^`]*`|[\w$\u0080-\uffff]+|[(),.;]/g;
 const tableKeywords = /^(?:from|(?:straight_)?join|update|using|merge|table)$/;
 const modifiers = /^(?:only|ignore|lateral|into|--.*|\/\*[^]*)$/;
 const otherClauses = /^(?:select|where|set|values|group|order|limit|returning|;)$/;
@@ -94,5 +94,5 @@ function listReadTables(subject: string): readonly string[] {
 
 /** Quotes and case do not count, so Prisma's model `OrderLine` also matches the table `order_line`. */
 function toKey(table: string): string {
-  return table.replace(/[\W_]/g, '').toLowerCase();
+  return table.replace(/[^a-z\d\u0080-\uffff]/gi, '').toLowerCase();
 }

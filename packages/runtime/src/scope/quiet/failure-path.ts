@@ -2,6 +2,7 @@
 // a message reports a failure, and does not announce the last write.
 import { readFileSync } from 'fs';
 import { URL } from 'url';
+import { captureStack, listSitesInScope } from '../../prove/trace-text.js';
 
 /** Comments, strings, a regular expression after an operator, the start of such a block or of a scope, and brackets. */
 const tokens =
@@ -13,6 +14,11 @@ const known = new Map<string, boolean>();
 export function isInFailurePath(site: string): boolean {
   if (!known.has(site)) known.set(site, isInBlock(site));
   return known.get(site) === true;
+}
+
+/** Tells the same of the code that is running. */
+export function isCalledInFailurePath(): boolean {
+  return listSitesInScope(captureStack()).some(isInFailurePath);
 }
 
 function isInBlock(site: string): boolean {

@@ -9,35 +9,35 @@ interface Failure {
 export class LastWrite {
   /** Where messages are stored. Before the first write, it is the pool of the last read. */
   pool: Pool | null = null;
-  /** Set in the state "in doubt": the connection broke during the code's own commit, and the library may have hidden that. */
+  /** Set in the state "in doubt": the connection broke during the code's own BEGIN or COMMIT, and the library may have hidden that. */
   doubt: Failure | null = null;
   /** Set in the state "lost", which is final. */
   loss: Failure | null = null;
-  /** Set if the code may take the loss for a failed send, and undo a write that never committed. */
-  refusesWrites = false;
+  /** Whether any write of the scope may have committed. */
+  hasCommitted = false;
   private exists = false;
-  private isLossUnseen = false;
 
   notePool(statement: Statement, pool: Pool): void {
     if (isWrite(statement) || !this.exists) this.pool = pool;
     this.exists ||= isWrite(statement);
   }
 
-  /** Called when the write was lost in a commit that no code was waiting for. */
-  markLossUnseen(): void {
-    this.isLossUnseen = true;
-  }
-
-  /** Called before a write. Throws the error of a loss that the code has not been told of, or may have mistaken. */
-  throwUnseenLoss(): void {
-    if (!this.isLossUnseen && !this.refusesWrites) return;
-    this.isLossUnseen = false;
-    throw this.loss?.error;
-  }
-
   /** Throws the error of a loss, even if the code has had it before. */
   throwLoss(): void {
-    this.isLossUnseen = false;
     if (this.loss !== null) throw this.loss.error;
   }
+
+  /** Fails a statement that follows a loss. Whoever has caught that error, the code may still take the write for saved. */
+  refuseAfterLoss(statement: Statement): void {
+    if (!mayCleanUp(statement)) this.throwLoss();
+  }
+}
+
+/** True for a statement that a `finally` may need: it ends a transaction, releases a lock or resets the session. */
+function mayCleanUp({ kind, reason, changes, isOfListener }: Statement): boolean {
+  if (kind === 'apart') return reason === 'lock' || reason === 'session' || reason === 'setting';
+  return (
+    /^(?:commit|rollBack|rollBackTo|cancel)$/.test(kind) ||
+    (kind === 'read' && (changes !== undefined || isOfListener === true))
+  );
 }

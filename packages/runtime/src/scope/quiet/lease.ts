@@ -29,8 +29,9 @@ export interface QuietLender<Real extends Connection> extends Pick<PoolScope, 'm
   /** Called in a turn. Resolves to false if the transaction was rolled back. */
   endOwn(own: OwnTransaction<Real>, kind: 'commit' | 'rollBack'): Promise<boolean>;
   noteStatement(statement: Statement): void;
-  /** Throws, once, the error of a commit that no code was waiting for. */
-  throwUnseenLoss(): void;
+  noteFailedBegin(error: unknown): void;
+  /** Throws if a held write of the scope is lost. */
+  refuseAfterLoss(statement: Statement): void;
   /** Called when a lease no longer uses the shared connection. */
   takeBack(lease: object): void;
 }
@@ -128,7 +129,7 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
     const isOverdue = kind === 'read' && now() - queuedAt > limits.queuedMs;
     const check = findRunningJoinCheck();
     if (check !== null) await check;
-    if (kind === 'write' || kind === 'begin') lender.throwUnseenLoss();
+    lender.refuseAfterLoss(statement);
     const isForeign =
       isGuest || !lender.isOpen || (shared.ready ?? (await shared.connect())).resumeTransaction?.() === true;
     const reason = isForeign ? 'connection' : (this.reasonToLeave(statement) ?? (isOverdue ? 'length' : null));
@@ -138,7 +139,11 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
       return leaves;
     }
     if (kind === 'commit' || kind === 'rollBack') return new Answer(kind.toUpperCase());
-    if (kind === 'begin') return this.begin(statement, send);
+    if (kind === 'begin')
+      return this.begin(statement, send).catch((error: unknown) => {
+        lender.noteFailedBegin(error);
+        throw error;
+      });
     const sendNow: Send<Real, T> = (connection) => withoutWaiting(() => send(connection));
     if (kind !== 'level')
       return this.quietTransaction.run(statement, this.untilGivenUp(statement, this.inSession(statement, sendNow)));
@@ -179,8 +184,9 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
     this.stopWaiting?.(new Error('The connection was closed before its statement had ended.'));
   }
 
-  private async begin({ modes = '' }: Statement, send: Send<Real, unknown>): Promise<Answer> {
+  private async begin(statement: Statement, send: Send<Real, unknown>): Promise<Answer> {
     const { lender, shared } = this;
+    const { modes = '' } = statement;
     await lender.commit('transaction');
     const connection = await shared.connect();
     const held = this.held.splice(0);
@@ -191,7 +197,10 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
       return modes === '' || connection.sql?.control([`SET TRANSACTION ${modes}`]);
     });
     this.settingsAtBegin = new Map(this.settings.values);
-    lender.own = new OwnTransaction(shared, connection, this, modes + held.map((each) => each.modes).join(' '));
+    lender.own = new OwnTransaction(shared, connection, this, {
+      ...statement,
+      modes: modes + held.map((each) => each.modes).join(' '),
+    });
     return new Answer('BEGIN');
   }
 

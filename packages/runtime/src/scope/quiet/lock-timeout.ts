@@ -38,14 +38,14 @@ export class LockLimit {
   private readonly beganAt = now();
   private readonly pool: Pool;
 
-  constructor(pool: Pool) {
+  constructor(pool: Pool, maxMs = Infinity) {
     const others = running.get(pool) ?? new Set<LockLimit>();
     this.pool = pool;
     this.isShortened = pool.dialect !== 'mongodb' && others.size >= Math.max(1, Math.floor((pool.size ?? 10) / 3));
     const briefMs = limits.patienceMs / 10;
     const seemsLocked = this.isShortened && Array.from(others).some(({ beganAt }) => this.beganAt - beganAt > briefMs);
     const shortMs = seemsLocked ? briefMs / 20 : briefMs;
-    this.ms = Math.ceil(this.isShortened ? shortMs : limits.patienceMs);
+    this.ms = Math.max(1, Math.ceil(Math.min(maxMs, this.isShortened ? shortMs : limits.patienceMs)));
     running.set(pool, others.add(this));
   }
 

@@ -9,6 +9,7 @@ export const needsUpdate = String(propertyOf(settings, 'minVersion')).startsWith
 
 export function mayHoldWrite(frame: Frame | null, messageCount: number): boolean {
   if (needsUpdate || isUnmarked(frame) || frame?.options.sendFirst === true) return false;
+  if (frame?.level?.unheldAt === messageCount) return false;
   if (!installHooks() && needsHooks(frame)) return false;
   const holds = frame?.options.holds;
   return holds === undefined || (holds === 'until-send' && messageCount === 0);

@@ -1,17 +1,19 @@
 // The messages of a default scope in a transaction that is not on its connection, such as that of the handler's caller.
 import type { Runner } from '../../store/run.js';
-import { isConflict } from '../../store/shared/database-errors.js';
+import { isTransient } from '../../store/shared/database-errors.js';
+import { endsTransaction } from '../connection/outer-transaction.js';
 import type { OuterTransaction } from '../connection/outer-transaction.js';
 import { ignore, resolved } from '../connection/pool.js';
-import type { Pool, Statement } from '../connection/pool.js';
+import type { Statement } from '../connection/pool.js';
 import { notesIn } from '../connection/separate-connection.js';
 import type { Work } from '../connection/separate-connection.js';
 import type { Stored } from './sends.js';
 
-/** After a deadlock MySQL has rolled the whole transaction back, and would still answer its COMMIT with success. */
-export function endsTransaction({ dialect }: Pool, error: unknown): boolean {
-  return dialect === 'mysql' && isConflict(error);
-}
+/**
+ * The sessions of MongoDB whose transaction a refused row has aborted. The driver runs the code's callback again, and would do
+ * so until it gives up.
+ */
+const refusing = new WeakSet<object>();
 
 export class QuietOuter {
   /** Resolves when the statements of the outbox have ended. Those of the code must not come between. */
@@ -24,6 +26,11 @@ export class QuietOuter {
   /** The open transaction of the last write. */
   get current(): OuterTransaction | null {
     return this.written?.isOpen === true ? this.written : null;
+  }
+
+  /** The transaction of the last write, also after its end, unless the work has begun it. */
+  get ofCaller(): OuterTransaction | null {
+    return this.written !== null && this.isOwn.get(this.written) !== true ? this.written : null;
   }
 
   get isCurrentOwn(): boolean {
@@ -47,10 +54,13 @@ export class QuietOuter {
     const control = async (statement: string): Promise<unknown> =>
       outer.pool.dialect === 'postgresql' && (outer.handle as unknown as Runner).runStatement(statement, []);
     const running = this.idle.then(async () => {
+      if (refusing.has(outer.handle))
+        throw new Error('MongoDB has refused a row in an earlier attempt of this transaction.');
       await control('SAVEPOINT outbox_store');
       try {
         await work(outer.handle);
       } catch (error) {
+        if (outer.pool.dialect === 'mongodb' && !isTransient(error)) refusing.add(outer.handle);
         await control('ROLLBACK TO SAVEPOINT outbox_store').catch(ignore);
         throw error;
       }

@@ -1,12 +1,13 @@
-import { hasCode, isConflict } from '../../store/shared/database-errors.js';
+import { now } from '../../common/real-timers.js';
+import { isConflict, isInAbortedTransaction } from '../../store/shared/database-errors.js';
+import type { EarlyReason } from '../../telemetry/scope-reports.js';
 import { OuterTransaction, watchOwner } from '../connection/outer-transaction.js';
 import { ignore } from '../connection/pool.js';
 import type { Connection, Send, Statement } from '../connection/pool.js';
 import type { SharedConnection } from '../connection/shared-connection.js';
 import type { QuietMessage } from '../state/scope.js';
+import { isCalledInFailurePath } from './failure-path.js';
 import { isWrite } from './transaction.js';
-
-const inFailedTransaction = /^25P02$/;
 
 /**
  * A transaction that the work opens in a default scope. It is a real one, and has the scope's connection to itself. Only its
@@ -27,6 +28,9 @@ export class OwnTransaction<Real extends Connection> {
   hasForeignWrite = false;
   /** It has left something in the session, or another scope waits for its commit. */
   needsRealCommit = false;
+  /** When its library ends it. */
+  readonly expiresAt: number;
+  private readonly limitMs: number;
   private hasFailed = false;
   private hasConflict = false;
   private hasRead = false;
@@ -34,10 +38,17 @@ export class OwnTransaction<Real extends Connection> {
 
   private readonly shared: SharedConnection<Real>;
 
-  constructor(shared: SharedConnection<Real>, connection: Real, holder: object, modes: string) {
+  constructor(
+    shared: SharedConnection<Real>,
+    connection: Real,
+    holder: object,
+    { modes = '', limitMs = Infinity }: Pick<Statement, 'modes' | 'limitMs'>,
+  ) {
     this.shared = shared;
     this.holder = holder;
     this.modes = modes;
+    this.limitMs = limitMs;
+    this.expiresAt = now() + limitMs;
     this.outer = new OuterTransaction(shared.pool, connection.handle);
   }
 
@@ -52,31 +63,39 @@ export class OwnTransaction<Real extends Connection> {
     return !this.isReadCommitted && (this.hasRead || this.modes !== '' || this.shared.pool.dialect !== 'mysql');
   }
 
-  /** The commit of a serializable transaction may fail, and the code has to get that error. */
-  get canWait(): boolean {
-    return !this.needsRealCommit && !(this.shared.pool.dialect === 'postgresql' && this.modes.includes('serializable'));
+  /** Returns why its commit cannot wait for a message, or null if it can. */
+  findReasonToCommit(): EarlyReason | null {
+    if (this.needsRealCommit) return 'connection';
+    // The commit of a serializable transaction may fail, and the code has to get that error.
+    if (this.shared.pool.dialect === 'postgresql' && this.modes.includes('serializable')) return 'isolation';
+    return this.expiresAt - now() < this.limitMs / 2 ? 'timeout' : null;
   }
 
   /** Whether the database has ended it after an error. An error of the client, such as Prisma's for a missing row, ends nothing. */
   async isAborted(): Promise<boolean> {
     const { dialect } = this.shared.pool;
     if (!this.hasFailed) return false;
-    if (dialect !== 'postgresql') return dialect === 'mongodb' || this.hasConflict;
+    if (dialect !== 'postgresql') return this.hasConflict;
     try {
       await (await this.shared.connect()).sql?.select('SELECT 1', []);
       return false;
     } catch (error) {
-      if (hasCode(error, inFailedTransaction)) return true;
+      if (isInAbortedTransaction(error)) return true;
       throw error;
     }
   }
 
-  /** `send` is called with the messages if the code never ends the transaction. */
-  add(message: QuietMessage, send: (messages: readonly QuietMessage[]) => void): void {
+  /** `followsWrite`: a write may have committed before it began. `send` is called with the messages if the code never ends it. */
+  add(message: QuietMessage, followsWrite: boolean, send: (messages: readonly QuietMessage[]) => void): void {
     this.messages.push(message);
-    // A message before the first write, or after an error, does not announce a write of this transaction.
-    const announcesWrite = this.hasWritten && !this.hasFailed && !this.hasForeignWrite;
-    const drop = (): void => void (this.messages = this.messages.filter((each) => each !== message));
+    // A message before the first write may announce an earlier one, and one in a `catch` may report the error.
+    const isReport = this.hasFailed && isCalledInFailurePath();
+    const announcesWrite =
+      message.isAhead === true || ((this.hasWritten || !followsWrite) && !isReport && !this.hasForeignWrite);
+    const drop = (): void => {
+      this.messages = this.messages.filter((each) => each !== message);
+      message.onDropped?.();
+    };
     this.outer.follow({
       afterRollBack: announcesWrite ? drop : ignore,
       whenLeftOpen: () => send(this.messages.splice(0)),

@@ -141,7 +141,7 @@ export class ProtectionCheck {
   }
 
   /** Reads the option `protection` of that level and of the publish's own. The weaker one counts. */
-  private findStated(message: QuietMessage): 'protected' | 'conditional' | 'gap' {
+  findStated(message: QuietMessage): 'protected' | 'conditional' | 'gap' {
     const [row] = message.rows;
     const level = this.findLevel(message);
     if (row === undefined || !level.options.events.some(({ type }) => type === row.type)) return 'gap';

@@ -5,14 +5,14 @@
 import { nextTurn, now } from '../../common/real-timers.js';
 import { holdLimits } from '../../output/hold.js';
 import { installHooks } from '../../output/install.js';
-import { captureStack, findOrigin, listSitesInScope } from '../../prove/trace-text.js';
+import { findOrigin } from '../../prove/trace-text.js';
 import { isTracing, traceEarlyCommit } from '../../prove/trace.js';
-import { isConnectionLost } from '../../store/shared/database-errors.js';
+import { isConnectionLost, isInAbortedTransaction } from '../../store/shared/database-errors.js';
 import { deleteRows } from '../../store/update-rows.js';
 import { log } from '../../telemetry/logger.js';
-import { isPlanned, reportStoreFailure } from '../../telemetry/scope-reports.js';
+import { isPlanned, reportStoreFailure, reportUnstored } from '../../telemetry/scope-reports.js';
 import type { EarlyReason } from '../../telemetry/scope-reports.js';
-import { watchOwner } from '../connection/outer-transaction.js';
+import { endsTransaction, watchOwner } from '../connection/outer-transaction.js';
 import type { OuterTransaction } from '../connection/outer-transaction.js';
 import type { Borrowed, PoolScope } from '../connection/pool-scope.js';
 import { ignore, limits, resolved } from '../connection/pool.js';
@@ -28,7 +28,7 @@ import { frames, openFrame, outside } from '../state/frames.js';
 import { insertCompleted } from '../state/incomplete-rows.js';
 import { nameOf } from '../state/scope.js';
 import type { Frame, Quiet, QuietMessage, Scope } from '../state/scope.js';
-import { isInFailurePath } from './failure-path.js';
+import { isCalledInFailurePath } from './failure-path.js';
 import { HeldOutput } from './held-output.js';
 import { Backstop } from './idle-timer.js';
 import { LastWrite } from './last-write.js';
@@ -36,7 +36,7 @@ import { QuietLease } from './lease.js';
 import type { QuietLender } from './lease.js';
 import { storeApart } from './lock-timeout.js';
 import { isUnmarked, mayHoldWrite } from './may-hold.js';
-import { endsTransaction, QuietOuter } from './outer-messages.js';
+import { QuietOuter } from './outer-messages.js';
 import type { OwnTransaction } from './own-transaction.js';
 import { ProtectionCheck } from './protection-check.js';
 import { QuietSends } from './sends.js';
@@ -167,6 +167,12 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     this.lastWrite.doubt = null;
   }
 
+  /** Knex runs the callback of a transaction that it could not begin. */
+  noteFailedBegin(error: unknown): void {
+    if (this.quietTransaction?.shared.pool.hidesFailedCommits === true && !this.lastWrite.hasCommitted)
+      this.lastWrite.doubt = { error };
+  }
+
   takeBack(lease: object): void {
     this.leases.delete(lease);
     if (this.turns.isFree) this.onFree();
@@ -206,8 +212,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     return this.settle().then(() => (isFlushPoint && this.isOpen ? this.sends.throwFailure() : undefined));
   }
 
-  throwUnseenLoss(): void {
-    this.lastWrite.throwUnseenLoss();
+  refuseAfterLoss(statement: Statement): void {
+    this.lastWrite.refuseAfterLoss(statement);
   }
 
   /** Resolves when the sends so far are made. */
@@ -230,7 +236,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const isRelated = isWrite(statement) || this.quietTransaction?.shared.pool.database === pool.database;
     if (!isEnd && isRelated)
       await this.stepAside(kind === 'begin' && pool.dialect === 'mongodb' ? 'transaction' : 'connection');
-    if (isWrite(statement)) this.throwUnseenLoss();
+    this.refuseAfterLoss(statement);
     await this.outer.idle;
     this.outer.note(statement, outer, isWrite(statement) || (!isEnd && openFrame()?.options.inTransaction === true));
     this.lastWrite.notePool(statement, pool);
@@ -240,6 +246,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   private noteWriteApart(outer: OuterTransaction | null): void {
     this.lastWrite.doubt = null;
+    this.lastWrite.hasCommitted = true;
     this.protection.noteWriter();
     this.protection.noteCommit(this.holdsWrites ? 'connection' : 'not-held', undefined, outer);
   }
@@ -266,14 +273,26 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   add(message: QuietMessage): void {
     this.sends.number(message);
     this.protection.notePublish(message);
-    if (this.lastWrite.doubt !== null && !listSitesInScope(captureStack()).some(isInFailurePath))
-      this.onLoss(this.lastWrite.doubt.error);
+    if (this.lastWrite.doubt !== null && !isCalledInFailurePath()) this.onLoss(this.lastWrite.doubt.error);
     this.usesDatabase = true;
+    // Work that the handler has not awaited may publish after the end of the transaction that the handler ran in.
+    const isLate = this.scope.quiet?.hasReturned === true && message.frame.options.inTransaction === true;
+    const transaction = isLate ? this.outer.ofCaller : null;
+    if (transaction === null || (transaction.isOpen && transaction.committing === null)) return this.place(message);
+    const isReport = message.isCall === true || message.isMade === true || isCalledInFailurePath();
+    const placeOrDrop = (): void =>
+      transaction.hasRolledBack && !isReport ? message.caller?.resolve() : this.place(message);
+    return transaction.committing === null ? placeOrDrop() : void transaction.committing.then(placeOrDrop);
+  }
+
+  /** Lets a message wait for the commit that it belongs to. */
+  private place(message: QuietMessage): void {
     const { current } = this.outer;
     if (this.isOpen && this.isInTransaction(message.frame)) {
       // A mock has been called already, and its caller must not wait for the commit.
       if (message.isAhead !== true) message.caller?.resolve();
-      if (this.own !== null) return this.own.add(message, (left) => this.sends.add(left.map(logged), null));
+      if (this.own !== null)
+        return this.own.add(message, this.mayFollowWrite(message), (left) => this.sends.add(left.map(logged), null));
       if (current !== null) return this.follow(current, message);
     }
     this.waiting.add(message);
@@ -284,12 +303,18 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     else if (this.turns.isFree) this.onFree();
   }
 
+  /** With a stated gap, a message's write may have committed before the scope. */
+  private mayFollowWrite(message: QuietMessage): boolean {
+    return this.lastWrite.hasCommitted || this.protection.findStated(message) === 'gap';
+  }
+
   /** Stores a message in a transaction on another connection, and sends it after that has committed. */
   private follow(outer: OuterTransaction, message: QuietMessage): void {
     const rows = this.protection.toRows([message], true);
     let [isStored, isDue] = [true, true];
     const onFailure = (error: unknown): void => {
-      reportStoreFailure(nameOf(this.scope), rows.length, error);
+      // An aborted transaction cannot commit, so its message is not sent without a row either.
+      if (!isInAbortedTransaction(error)) reportStoreFailure(nameOf(this.scope), rows.length, error);
       isStored = false;
     };
     const traced = this.outer.isCurrentOwn ? [] : [message];
@@ -305,7 +330,12 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       if (mayBeFrozen()) await waitForMarks(rows);
     };
     const whenLeftOpen = (): void => send({ ...message, isAlwaysSent: true }, this.storedIn(outer.pool, outer));
-    outer.follow({ afterCommit, whenLeftOpen, isOwnerDone: watchOwner(this.scope, this.outer.isCurrentOwn) });
+    outer.follow({
+      afterCommit,
+      afterRollBack: () => message.onDropped?.(),
+      whenLeftOpen,
+      isOwnerDone: watchOwner(this.scope, this.outer.isCurrentOwn),
+    });
   }
 
   /** The publishes of one tick share a commit. After a synchronous one, the code goes on for longer than that. */
@@ -318,13 +348,14 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     this.waiting.trackRequest(commit);
   }
 
-  /** Never rejects: the next write, and the end of the scope, report a loss. */
+  /** Never rejects: the next statement, and the end of the scope, report a loss. */
   private commitInTurn(reason: EarlyReason, site?: string): Promise<void> {
-    return this.inTurn(() => this.commit(reason, site).catch(() => this.lastWrite.markLossUnseen()));
+    return this.inTurn(() => this.commit(reason, site).catch(ignore));
   }
 
   async commit(reason: EarlyReason | null, site?: string): Promise<void> {
     const messages = this.waiting.takeAll();
+    this.lastWrite.hasCommitted ||= this.hasBegun;
     const earlierCommit = this.hasBegun ? null : this.protection.lastCommit;
     if (reason !== null && this.hasBegun)
       this.noteCommit(reason, site ?? this.protection.findCommitSite(reason, messages), this.output.lines.stacks);
@@ -341,11 +372,11 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   private rejectPublishes(messages: readonly QuietMessage[], error: unknown): void {
     for (const { caller } of messages) caller?.reject(error);
-    this.lastWrite.refusesWrites ||= messages.some(({ frame }) => frame.options.withdraw === true);
     if (messages.some(({ caller, mode }) => caller !== undefined && mode !== 'unawaited')) this.output.forgetLoss();
   }
 
   private noteCommit(reason: EarlyReason, site?: string, stacks?: readonly Error[]): void {
+    this.lastWrite.hasCommitted = true;
     if (!isPlanned(reason)) traceEarlyCommit(this.scope, reason);
     this.protection.noteCommit(reason, site, null, stacks);
   }
@@ -359,6 +390,15 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   private async store(messages: readonly QuietMessage[]): Promise<Stored | null> {
     const outer = this.hasBegun || this.isParallel || !this.isOpen ? null : this.outer.current;
     const rows = this.protection.toRows(messages, this.hasBegun || outer !== null);
+    // The scope has met no statement of the transaction around it, whose connection may be the pool's last.
+    if (
+      this.lastWrite.pool === null &&
+      rows.length > 0 &&
+      messages.every(({ frame }) => frame.options.inTransaction === true)
+    ) {
+      reportUnstored(nameOf(this.scope), 'no-write', rows.length);
+      return null;
+    }
     if (rows.length === 0) return this.hasBegun ? this.runAndCommit(null, null).then((): null => null) : null;
     const pool =
       (this.hasBegun ? this.quietTransaction?.shared.pool : outer?.pool) ?? this.lastWrite.pool ?? findProcessPool();
@@ -449,7 +489,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const { shared } = transaction;
     if (!own.hasWritten) return shared.commit();
     await shared.restoreSettings(own.settings);
-    if (own.canWait) return transaction.adopt(own);
+    const reason = own.findReasonToCommit();
+    if (reason === null) return transaction.adopt(own);
     const rows = this.protection.toRows(own.messages, true);
     let stored: Stored | null = rows.length === 0 ? null : this.storedIn(shared.pool);
     const onFailure = (error: unknown): void => {
@@ -459,7 +500,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     };
     if (stored !== null) await this.outer.run(own.outer, (handle) => insertCompleted(handle, rows)).catch(onFailure);
     await shared.commit();
-    if (rows.length === 0) this.noteCommit(own.needsRealCommit ? 'connection' : 'isolation');
+    if (rows.length === 0) this.noteCommit(reason);
     else this.noteCommit('earlier-message', this.protection.findCommitSite('earlier-message', own.messages));
     this.sends.add(own.messages.splice(0).map(logged), stored);
   }

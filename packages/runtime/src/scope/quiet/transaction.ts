@@ -1,7 +1,9 @@
 // The database transaction in which a default scope keeps the handler's last write uncommitted until a message is stored.
 
+import { now } from '../../common/real-timers.js';
 import { propertyOf } from '../../common/reflection.js';
 import { isConflict, isFromServer, repeat } from '../../store/shared/database-errors.js';
+import { deleteRows } from '../../store/update-rows.js';
 import type { EarlyReason } from '../../telemetry/scope-reports.js';
 import { allowsReadCommitted, noteRefusedLevel } from '../connection/mysql-traits.js';
 import { limits } from '../connection/pool.js';
@@ -33,8 +35,10 @@ interface Adopted {
   readonly isReadCommitted: boolean;
   readonly hasSnapshot: boolean;
   readonly tables: ReadonlySet<string>;
+  readonly expiresAt: number;
 }
 
+const noRow = '00000000-0000-0000-0000-000000000000';
 const savepoint = 'SAVEPOINT outbox_kept';
 
 /** Checks deferred constraints as the write's own commit did. It cannot precede the write, whose triggers may count on the deferral. */
@@ -55,6 +59,8 @@ export class QuietTransaction<Real extends Connection> {
   private hasSnapshot = false;
   /** On PostgreSQL: whether an error can be undone without the write. */
   private hasSavepoint = false;
+  /** When the library ends the transaction, if that is one of the code's own and has a time limit. */
+  private expiresAt = Infinity;
 
   readonly shared: SharedConnection<Real>;
   private readonly scope: Committer;
@@ -86,7 +92,7 @@ export class QuietTransaction<Real extends Connection> {
     if (this.scope.output.isOverdue) return 'output';
     if (statement.isUnaffected === true) return 'none';
     if (statement.isLockingRead === true || statement.mayAbort === true) return 'statement';
-    if (statement.mayTimeOut === true) return 'timeout';
+    if (statement.mayTimeOut === true || this.expiresAt !== Infinity) return 'timeout';
     if (this.hasSnapshot) return 'isolation';
     if (statement.readsClock === true) return 'clock';
     return this.reads >= limits.reads ? 'length' : 'none';
@@ -143,8 +149,7 @@ export class QuietTransaction<Real extends Connection> {
       return traits.level === 'serializable' ? autocommit('isolation') : this.hold(statement, connection, send, traits);
     }
     try {
-      // Outside a transaction, MongoDB itself begins again after a conflict. Inside one, it leaves that to the client.
-      return await (dialect === 'mongodb' ? repeat(hold, isConflict) : hold());
+      return await (dialect === 'mongodb' ? repeat(hold, mayWriteAgain()) : hold());
     } catch (error) {
       // MySQL has refused the write before it began, so nothing of it is repeated.
       if (noteRefusedLevel(this.shared.pool, error)) return autocommit('isolation');
@@ -170,6 +175,8 @@ export class QuietTransaction<Real extends Connection> {
     this.isReadCommitted = shared.isReadCommitted || !isMysql;
     await shared.begin();
     try {
+      // This deletes nothing. It locks the collection, so that no new index can abort the transaction after the write.
+      if (statement.returnsDocument === true) await deleteRows(connection.handle, [noRow]);
       const result = await this.sendInTransaction(statement, connection, send);
       const mustCheck = traits?.hasDeferrable === true;
       if (mustCheck) await connection.sql?.control([checkConstraints, savepoint]);
@@ -217,6 +224,7 @@ export class QuietTransaction<Real extends Connection> {
   private keep(hasSavepoint: boolean, tables: readonly string[]): void {
     this.hasSavepoint = hasSavepoint;
     this.isOpen = true;
+    this.expiresAt = Infinity;
     this.reads = 0;
     this.scope.output.begin(tables);
   }
@@ -228,6 +236,7 @@ export class QuietTransaction<Real extends Connection> {
     this.keep(mustCheck, Array.from(own.tables));
     this.isReadCommitted = own.isReadCommitted;
     this.hasSnapshot = own.hasSnapshot;
+    this.expiresAt = own.expiresAt;
   }
 
   /** Returns to the state before a failed statement. If the write is lost, it rejects with the statement's error. */
@@ -261,11 +270,15 @@ export class QuietTransaction<Real extends Connection> {
    * write is lost.
    */
   async commit(last: Work | null): Promise<{ readonly error: unknown } | null> {
-    const failure = last === null ? null : await this.tryLast(last);
+    const { shared } = this;
+    const connection = shared.ready;
+    let failure = last === null || connection?.commitHeld !== undefined ? null : await this.tryLast(last);
     try {
-      if (this.shared.hasBegun) await this.shared.commit();
+      if (connection?.commitHeld !== undefined) {
+        failure = await connection.commitHeld(last);
+        shared.noteCommit();
+      } else if (shared.hasBegun) await shared.commit();
     } catch (error) {
-      // On MongoDB, the failure has ended the transaction, and tells why.
       throw await this.lose(failure?.error ?? error);
     }
     this.isOpen = false;
@@ -285,7 +298,7 @@ export class QuietTransaction<Real extends Connection> {
       // Nothing has reached the database.
       return { error };
     }
-    const limit = new LockLimit(this.shared.pool);
+    const limit = new LockLimit(this.shared.pool, (this.expiresAt - now()) / 3);
     const first = this.hasSavepoint ? [lockTimeout(limit.ms)] : [savepoint, lockTimeout(limit.ms)];
     try {
       if (commitWith === null) {
@@ -323,6 +336,15 @@ export class QuietTransaction<Real extends Connection> {
       limit.end();
     }
   }
+}
+
+/**
+ * Outside a transaction, MongoDB begins a write again after a conflict, and its driver once after a network error. Inside
+ * one, both leave that to the client. The failed attempt can never commit.
+ */
+function mayWriteAgain(): (error: unknown) => boolean {
+  let retries = 1;
+  return (error) => isConflict(error) || (propertyOf(error, 'name') === 'MongoNetworkError' && (retries -= 1) === 0);
 }
 
 /** True for an answer of a MongoDB server. After any other error, nothing tells what has become of the command. */

@@ -105,7 +105,7 @@ export interface Frame {
   readonly options: LevelOptions;
   readonly parent: Frame | null;
   /** In a default scope: one object for each call of `dualPublish`, with the frame in which that was made. */
-  readonly level?: { readonly caller: Frame | null } | undefined;
+  readonly level?: Level | undefined;
   /** The queries of a level take turns on the one connection. */
   readonly queue: Queue;
   /** For work that nothing awaits in a default scope: how many messages there were when it began. */
@@ -120,6 +120,12 @@ export interface Frame {
   readonly harmlessCall?: { readonly isRunning: boolean };
   /** Set in the callback of `storeAhead`. `called` resolves when the code calls it, and is null from then on. */
   readonly ahead?: { readonly called: Promise<void> | null };
+}
+
+interface Level {
+  readonly caller: Frame | null;
+  /** The level holds no write as long as its scope has this many messages. See `commitSoFar`. */
+  unheldAt?: number;
 }
 
 export interface Queue {
@@ -215,6 +221,8 @@ export interface QuietMessage extends Deferred {
   /** Set if the code gets the client's own result. `run` then passes that on, and throws only an error that no code can wait for. */
   readonly caller?: Caller;
   run(onSent?: OnSent, withdraw?: LateCall['withdraw']): unknown;
+  /** Called when the transaction that it was stored in has not committed. */
+  onDropped?(): void;
 }
 
 /** Settles the handler's publish call when the client is not called. */

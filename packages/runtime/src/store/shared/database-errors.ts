@@ -28,6 +28,17 @@ export function hasCode(error: unknown, codes: RegExp, numericCode = NaN, depth 
   );
 }
 
+/** Whether MongoDB has aborted a transaction for a reason that passes, such as an election or a new index. */
+export function isTransient(error: unknown): boolean {
+  const labels = propertyOf(error, 'errorLabels');
+  return isConflict(error) || (Array.isArray(labels) && labels.includes('TransientTransactionError'));
+}
+
+/** Whether PostgreSQL has refused a statement because an earlier error has aborted its transaction. */
+export function isInAbortedTransaction(error: unknown): boolean {
+  return hasCode(error, /^25P02$/);
+}
+
 /** Whether a SQL driver's error is the database's answer, and not a timeout or a lost connection. */
 export function isFromServer(error: unknown): boolean {
   return Boolean(propertyOf(error, 'severity') ?? propertyOf(error, 'sqlState'));

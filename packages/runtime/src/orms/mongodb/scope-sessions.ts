@@ -1,0 +1,40 @@
+// Records which sessions a default scope starts, and what its open transaction has written.
+
+import { processWide } from '../../common/process-wide.js';
+import { propertyOf } from '../../common/reflection.js';
+import type { PoolScope } from '../../scope/connection/pool-scope.js';
+import type { Connection } from '../../scope/connection/pool.js';
+import { currentScope } from '../../scope/join/current-scope.js';
+import type { Transaction } from './database.js';
+
+export interface SessionConnection extends Connection {
+  readonly handle: Transaction;
+}
+
+const starters = processWide('mongodbStarters', new WeakMap<object, PoolScope>());
+
+/** The collections that the open transaction of each default scope has written. */
+export const written = processWide('mongodbWritten', new WeakMap<PoolScope, ReadonlySet<string>>());
+
+export function watchSessions(clientPrototype: object): void {
+  const start = propertyOf(clientPrototype, 'startSession') as (...args: unknown[]) => object;
+  Reflect.set(clientPrototype, 'startSession', function (this: object, ...args: unknown[]): object {
+    const session = start.apply(this, args);
+    const scope = currentScope();
+    if (scope?.isQuiet === true) starters.set(session, scope);
+    return session;
+  });
+}
+
+/** True if the session's transactions are the handler's own, and not a caller's. */
+export function isStartedBy(scope: PoolScope, session: Transaction): boolean {
+  return starters.get(session) === scope;
+}
+
+/**
+ * Returns null: a transaction of the code runs on the code's own session.
+ * @public Earlier releases export it.
+ */
+export function twinOf(): null {
+  return null;
+}
