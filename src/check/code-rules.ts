@@ -53,7 +53,7 @@ export const unsafeScope: CodeRule = {
   title: 'A scope can do harm that the original code could not',
   severity: 'error',
   problem:
-    'On Node, the scope stores a message before its write, enters a limiter that other requests share, or delays a message for which its transaction waits. On Symfony, a message waits for an unrelated flush, or the explicit form commits after a flush listener has called another system.',
+    'On Node, the scope stores a message before its write or beside its transaction, enters a limiter that other requests share, or delays a message for which its transaction waits. On Symfony, a message waits for an unrelated flush, or the explicit form commits after a flush listener has called another system.',
   solution: 'Undo the rewrite and run it again. Or accept it with `outboxify check --update-baseline`.',
 };
 

@@ -47,6 +47,18 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
         message: `${claim} its write has to commit at ${call}, before the event is stored. ${loss}`,
         fix: `Move the call before the write or after the scope.${harmless} ${stateGap}`,
       };
+    case 'weak-spot':
+      return {
+        rule: protectionUntrue,
+        message: `${claim} its event does not always commit with its write. ${call}`,
+        fix: `Undo the rewrite and run it again. ${stateGap}`,
+      };
+    case 'second-connection':
+      return {
+        rule: unsafeScope,
+        message: `${name} stores the message of ${call} beside the open transaction of its write, on a second connection. That can exhaust the pool, and the message outlives a rollback.`,
+        fix: 'Undo the rewrite and run it again.',
+      };
     case 'further-write':
       return {
         rule: protectionUntrue,

@@ -19,6 +19,10 @@ export type FaultCause =
   | 'early-commit'
   /** The scope waits for a call that may do so. */
   | 'unknown-wait'
+  /** The last write can commit without its message for another reason. The culprit's description says which. */
+  | 'weak-spot'
+  /** A message is published in a transaction that its scope does not notice. */
+  | 'second-connection'
   /** A message follows several writes that commit separately. */
   | 'further-write'
   /** The last write is not in the scope. */

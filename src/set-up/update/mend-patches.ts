@@ -13,10 +13,17 @@ import type { Project } from '../project.js';
 /** The API level whose patches rely on a runtime that delays all output until the commit. */
 const ALL_OUTPUT_HELD = 9;
 
-/** Mends the scopes of release 0.9.0. Whatever gives these services a newer runtime has to make these changes first. */
+/** The last API level whose patches can have one of the faults in `UNSAFE`. */
+const LAST_UNSAFE = 10;
+
+/** Mends the scopes of release 0.9.0, and names the unsafe ones of that and the next. Whatever gives these services a newer runtime has to make these changes first. */
 export async function mendPatches(project: Project, services: readonly ServiceConfig[]): Promise<MendedScopes> {
   const { config } = project;
-  const older = services.filter((service) => service.orm !== 'doctrine' && mayRelyOnHeldOutput(project, service));
+  const onNode = services.filter((service) => service.orm !== 'doctrine');
+  const mendable = onNode.filter((service) => mayRelyOnHeldOutput(project, service));
+  const older = onNode.filter(
+    (service) => mendable.includes(service) || readApiLevel(project.workspace, service) === LAST_UNSAFE,
+  );
   let mended: MendedScopes = { changes: [], undoRecords: [], reasons: [] };
   if (older.length === 0) return mended;
   const { findHoldingScopes } = await import('../../rewrite/typescript/unmarked-calls.js');
@@ -35,7 +42,7 @@ export async function mendPatches(project: Project, services: readonly ServiceCo
   const unsafe = (await findScopeFaults({ workspace, config, analysis }))
     .filter(({ handler }) => older.some((service) => runsIn(service, handler.file)))
     .flatMap(describeUnsafe);
-  for (const service of older) {
+  for (const service of mendable) {
     const [first, ...rest] = findHoldingScopes(workspace).filter((scope) =>
       runsIn(service, scope.getSourceFile().fileName),
     );
@@ -57,6 +64,8 @@ export async function mendPatches(project: Project, services: readonly ServiceCo
 /** The faults that only a new rewrite removes. */
 const UNSAFE: Partial<Record<FaultCause, string>> = {
   'stored-ahead': 'stores a message before its write',
+  'second-connection': 'stores a message beside its transaction, on a second connection',
+  'weak-spot': 'states more protection than it has',
   'shared-limiter': 'enters a shared limiter inside its scope',
   'awaited-job': 'may wait inside a transaction for a message that follows the commit',
 };
@@ -67,7 +76,7 @@ function describeUnsafe({ cause, handler, culprit }: ScopeFault): Reason | [] {
   const rewrite = `${invocation} rewrite ${shellWord(handler.name)}`;
   return {
     code: 'unsafe-scope',
-    message: `'${handler.name}' (${handler.file}:${handler.line}) ${fault}: ${culprit.description}. After the update, run '${rewrite} --undo --write', and then '${rewrite} --to dual-publish --write'.`,
+    message: `'${handler.name}' (${handler.file}:${handler.line}) ${fault}: ${culprit.description.replace(/\.$/, '')}. After the update, run '${rewrite} --undo --write', and then '${rewrite} --to dual-publish --write'.`,
   };
 }
 

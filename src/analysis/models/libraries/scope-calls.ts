@@ -75,7 +75,7 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
   if ((kind === 'with-outbox' || kind === 'with-inbox') && mayKeep(first)) keeping.set(spanKey(span), span);
   switch (kind) {
     case 'commit-so-far':
-      // Its only option keeps it from committing a scope that is one transaction.
+      // Its options are for default scopes.
       if (call.fact.args.length === 0) commits.set(spanKey(span), span);
       return UNKNOWN;
     case 'dual-publish':

@@ -60,6 +60,7 @@ import type { Send } from './sends.js';
 import { callBusRewriter } from '../reading/stacks/buses.js';
 import { spellScope, type Spelling } from './spelling.js';
 import { writeStoredCall, hasFallback } from './stored-call-edits.js';
+import { findFirstStatement } from './unheld-branches.js';
 import { listCalls, runsHiddenQueries } from './waits.js';
 
 export interface DefaultScope extends Spelling {
@@ -85,6 +86,7 @@ export function writeScope(state: ScopeState, part: Part): DefaultScope {
       `${describe(notice.node)} runs after the message is stored and before it is sent. If it fails, the stored message is deleted.`,
     );
   }
+  for (const branch of draft.unheldBranches ?? []) edits.endHoldsBefore(findFirstStatement(branch));
   for (const { level: place } of commits.points) edits.commitBefore(place.node, !isPrivate(state, place));
   for (const { flushAfter } of sends) if (flushAfter !== null) edits.commitAfter(flushAfter.node);
   writeLateCalls(state, draft.lateCalls);
@@ -154,7 +156,7 @@ export function writeScope(state: ScopeState, part: Part): DefaultScope {
   if (failedSend.option === 'withdraw: true') options.push('withdraw');
   if (sendsFirst) options.push('sendFirst');
   if (deferredTypes.length > 0) options.push('defer');
-  if (commits.points.length > 0) options.push('commitSoFar');
+  if (commits.points.length > 0 || draft.unheldBranches !== undefined) options.push('commitSoFar');
   return { events, failedSend, options, ...spellScope(state, events, fields) };
 }
 

@@ -6,7 +6,7 @@
  */
 import type { Publish } from '../../../core/finding.js';
 import type { CodemodResult, SourceLine } from '../../../core/outcome.js';
-import { weakestOf } from '../../../core/protection.js';
+import { canLoseEvent, weakestOf } from '../../../core/protection.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import {
@@ -40,7 +40,7 @@ import { planPublishFirst } from './publish-first.js';
 import { findPublisher } from './publishers.js';
 import { listProtections, recordMessages } from './record.js';
 import { endOf, startsOf, type Part } from './regions.js';
-import { refuseUseless } from './useless-scopes.js';
+import { refuseSecondConnection, refuseUseless } from './useless-scopes.js';
 import { widenToMethod } from './whole-method.js';
 import { findWriteConcernNotes } from './write-concerns.js';
 
@@ -71,9 +71,10 @@ export function planDefaultScope(
   const causeByObstacle = obstacle === null ? null : `The write has to commit by itself. ${obstacle}`;
   const cause = named.find((each) => each.cause !== null)?.cause ?? causeByObstacle;
   let question: Decision | null = null;
-  // Nothing is asked about `conditional`, but the answers that close a gap serve there too.
-  const isAnswered = protection === 'conditional' && verdict.answerTo(gapId ?? '') !== undefined;
-  if (gapId !== null && parts.length > 0 && (protection === 'gap' || isAnswered)) {
+  // Nothing is asked about `conditional`, or about a commit that a library forces, but the answers that close a gap serve there too.
+  const mustAsk = protection === 'gap' && !weakestParts.every(isForcedToCommit);
+  const isAnswered = canLoseEvent(protection) && verdict.answerTo(gapId ?? '') !== undefined;
+  if (gapId !== null && parts.length > 0 && (mustAsk || isAnswered)) {
     const answer = verdict.answerTo(gapId);
     // A call before which no commit fits is an obstacle that goes with the gap. Any other one stays.
     const stuck = weakestParts.flatMap((part) => part.stuck ?? []);
@@ -102,6 +103,7 @@ export function planDefaultScope(
     return { state, region: part.draft.region, onError: null, ...writeScope(state, part) };
   });
   refuseUseless(parts, scopes, cause, verdict);
+  refuseSecondConnection(parts, cause, verdict);
   if (question !== null) adviseAnswers(verdict, question);
 
   const withIdInBody = findings.filter(
@@ -119,6 +121,10 @@ export function planDefaultScope(
   const hasProtection = result.kind === 'edits' || result.kind === 'blocked';
   if (!hasProtection) return result;
   return { ...result, protections: Object.fromEntries(parts.flatMap(listProtections)) };
+}
+
+function isForcedToCommit({ draft, rejected = draft, gaps }: Part): boolean {
+  return gaps.length === 0 && rejected.coverage.messages.some(({ weakSpot }) => weakSpot?.isCertain === true);
 }
 
 /** Adds to the handler's answer `harmless` one for each function, which serves the whole project. */

@@ -11,11 +11,13 @@ import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { isAsync, isInside, type FunctionNode } from '../../../editing/ast.js';
 import { Refusal } from '../../../editing/refusal.js';
+import { supports } from '../../../outbox-code/api-level.js';
+import { listAlternatives } from '../../engine/questions/protection.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import type { Code } from '../reading/code/code.js';
 import { Budget, checkHeldSteps, resetComparisons, isTooLarge } from '../reading/code/limits.js';
-import { isUnder, rangeOf, type ExternalStep, type Level, type TraceStep } from '../reading/code/steps.js';
+import { describe, isUnder, rangeOf, type ExternalStep, type Level, type TraceStep } from '../reading/code/steps.js';
 import { ScopeEdits, type ScopeState } from '../writing/edits/scope-edits.js';
 import { checkMovable, isThenCallback } from '../writing/edits/wrap.js';
 import { findWaitingPromise } from '../reading/queries/query-callbacks.js';
@@ -45,6 +47,7 @@ import { findProbe, needsProbe } from './outer-transactions.js';
 import { withSharedState } from './outside.js';
 import { findCoverage, type Coverage } from './protection.js';
 import { findUnreadPublisher, type Send } from './sends.js';
+import { listBranchChoices, withoutBranches } from './unheld-branches.js';
 
 export interface Draft {
   /** Its verdict and its edits are scratch copies. */
@@ -71,6 +74,8 @@ export interface Draft {
   readonly obstacle: string | null;
   /** Why it may not hold them in every run, apart from its barriers. */
   readonly doubt: string | null;
+  /** The branches that commit first, and hold no write. Their steps are not in `state`. */
+  readonly unheldBranches?: readonly Level[];
 }
 
 /** What a region does. Drafts share it if they differ only in the writes that they hold. */
@@ -99,7 +104,7 @@ export function draftScope(code: Code, fn: FunctionNode, findings: HandlerFindin
   if (region === null) return null;
   const reading = traceOnce(code, fn, region, findings);
   if (holdsWrites(findings)) checkHeldSteps(reading.state.steps);
-  const draft = toDraft(reading, findings);
+  const draft = withUnheldBranches(reading, findings, toDraft(reading, findings));
   if (!draft.isInOuterTransaction || !needsProbe(draft.state) || findProbe(draft.state) !== undefined) return draft;
   const wider = regionAroundTransactions(code, fn, findings);
   const around =
@@ -108,6 +113,28 @@ export function draftScope(code: Code, fn: FunctionNode, findings: HandlerFindin
       : toDraft(traceOnce(code, fn, wider, findings), findings);
   if (around?.obstacle === null && around.sends.every(({ isInTransaction }) => isInTransaction)) return around;
   return { ...draft, doubt: draft.doubt ?? MISSED_TRANSACTION };
+}
+
+/** Returns a draft without an obstacle, if that lies on branches which some runs skip. */
+function withUnheldBranches(reading: TracedRegion, findings: HandlerFindings, blocked: Draft): Draft {
+  const { code, host, steps } = reading.state;
+  const { workspace, service } = code.context;
+  if (blocked.obstacle === null || getBudget(code, host).isSpent || !supports(workspace, service, 'unheldBranches'))
+    return blocked;
+  for (const branches of listBranchChoices(reading.state)) {
+    const state = { ...reading.state, steps: withoutBranches(steps, branches) };
+    const draft = toDraft({ ...reading, state, plans: new Map() }, findings);
+    if (draft.obstacle !== null || draft.coverage.protection === 'gap') continue;
+    const conditions = listAlternatives(
+      branches.map(({ node }) => describe((node.parent as ts.IfStatement).expression)),
+    );
+    return {
+      ...draft,
+      unheldBranches: branches,
+      doubt: `Depending on ${conditions}, the write has to commit by itself. ${blocked.obstacle}`,
+    };
+  }
+  return blocked;
 }
 
 /** Drafts a scope around a function's whole body. Returns null if that is too large. */
@@ -157,7 +184,10 @@ function canReuseTrace(known: TracedRegion, region: Draft['region'], findings: H
 }
 
 /** True if a write that is not committed at its publish belongs to a transaction that begins outside the region. */
-function hasOuterTransaction({ statements }: Draft['region'], findings: HandlerFindings): boolean {
+export function hasOuterTransaction(
+  { statements }: Pick<Draft['region'], 'statements'>,
+  findings: HandlerFindings,
+): boolean {
   const isOuter = (write: Write): boolean =>
     write.order !== 'committed' &&
     transactionsOf(write).some(

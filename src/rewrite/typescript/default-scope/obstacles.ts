@@ -10,7 +10,7 @@ import { findVariable } from '../../../editing/scope.js';
 import { Verdict } from '../../engine/verdict.js';
 import { findChain, isInvocation } from '../reading/code/chains.js';
 import { oncePerView } from '../reading/code/code.js';
-import { describe, type Level, type QueryStep, type TraceStep } from '../reading/code/steps.js';
+import { describe, isQuery, type Level, type QueryStep, type TraceStep } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
 import { checkCollections } from '../rules/mongodb-rules.js';
 import { checkCommit, checkSharedConnection } from '../rules/own-transactions.js';
@@ -51,18 +51,28 @@ export function findObstacles(plan: Plan, moved: Verdict): Pick<Draft, 'obstacle
   checkSharedConnection({ ...state, findings, verdict });
   if (state.code.context.service.database === 'mongodb') checkCollections({ ...state, verdict });
   const doubt = verdict.firstCause() ?? findDoubt(plan);
+  const spots = plan.coverage.messages.map(({ weakSpot }) => weakSpot);
+  const forcedCommit = spots.every((each) => each?.isCertain === true) ? spots[0]?.cause : undefined;
   const boundaries = new Verdict({});
-  checkCommit({ ...state, verdict: boundaries });
+  checkCommit({ ...state, steps: withoutOptionalTransactions(state), verdict: boundaries });
   checkForeignScopes({ ...state, verdict: boundaries });
   // A question about the move is no obstacle: the owner is asked once the scope is chosen.
   const unmovable = moved.reasons.length > 0 ? moved.firstCause() : undefined;
-  const obstacle = unmovable ?? boundaries.firstCause() ?? findObstacle(plan) ?? (doubt && findRefusal(state));
+  const obstacle =
+    unmovable ?? boundaries.firstCause() ?? forcedCommit ?? findObstacle(plan) ?? (doubt && findRefusal(state));
   if (obstacle !== null || holdsOutput(state.code)) return { obstacle, doubt };
   const isProved =
     doubt === null &&
     plan.unclear.length + backgroundCalls(state.steps).length + listSharedPromises(state.steps).length === 0 &&
     describeObservableHook(withPoolLibrary(state), plan.commits.writes) === null;
   return { obstacle: isProved ? null : OLD_RUNTIME, doubt };
+}
+
+/** In a transaction, code such as `current ? work() : db.transaction(work)` joins that. The runtime sees which branch runs. */
+function withoutOptionalTransactions({ steps, region }: PlanState): readonly TraceStep[] {
+  const [write] = indexOf(steps).writes.all;
+  if (region.isInTransaction !== true || write === undefined) return steps;
+  return steps.filter((step) => !isQuery(step) || step.action !== 'transaction' || runsWith(step, write));
 }
 
 const OLD_RUNTIME = "The runtime is too old to delay its commit here: run 'outboxify update --write' first.";

@@ -6,7 +6,7 @@
  * - `conditional`: the same, but some runs may commit that write before the message is stored.
  * - `gap`: the last write commits before the message is stored, so a crash in between loses the event.
  *
- * A gap needs an earlier send that cannot wait, a hook that commits, or a barrier that is certain to commit, on every path from the last write to the publish.
+ * A gap needs an earlier send that cannot wait, a hook that commits, a transaction that cannot wait, or a barrier that is certain to commit, on every path from the last write to the publish.
  */
 import { oncePerObject } from '../../../core/memo.js';
 import type { Protection } from '../../../core/outcome.js';
@@ -32,6 +32,7 @@ import { findProbe } from './outer-transactions.js';
 import { listLogWrites } from './publishers.js';
 import { mayOvertake } from './races.js';
 import { isAwaitedBy, type Send } from './sends.js';
+import { findWeakSpot, type WeakSpot } from './weak-spots.js';
 
 export interface MessageCoverage {
   readonly send: Send;
@@ -43,6 +44,7 @@ export interface MessageCoverage {
   readonly hasLastWrite: boolean;
   /** The writes that can be the last one before it, latest first. */
   readonly lastWrites: readonly QueryStep[];
+  readonly weakSpot: WeakSpot | undefined;
 }
 
 export interface Coverage {
@@ -83,8 +85,10 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
       [...found.certainGaps, ...inHooks],
     ];
     const hasLastWrite = send.isInTransaction || followsWrite(send);
-    const message = { send, gaps, certainGaps, hasLastWrite, lastWrites };
-    if (gaps.length > 0) return { ...message, protection: certainGaps.length > 0 ? 'gap' : 'conditional' };
+    const weakSpot = findWeakSpot(state, send, lastWrites);
+    const message = { send, gaps, certainGaps, hasLastWrite, lastWrites, weakSpot };
+    if (certainGaps.length > 0 || weakSpot?.isCertain === true) return { ...message, protection: 'gap' };
+    if (gaps.length > 0 || weakSpot !== undefined) return { ...message, protection: 'conditional' };
     return { ...message, protection: followsCommit(send) ? 'last-write' : 'all-writes' };
   });
   return {

@@ -40,8 +40,10 @@ import { findGaps, followsOneWrite, listLastWrites, listRegularSends } from './p
 import { readSend, type Send } from './sends.js';
 import { findUnsafeCode } from './unsafe-scopes.js';
 import { findUnjoinedWrites } from './unjoined-writes.js';
+import { isInUnheldBranch } from './unheld-branches.js';
 import { hasUnseenOutput } from './unseen-output.js';
 import { classifyWait } from './waits.js';
+import { findWeakSpot } from './weak-spots.js';
 import { findWrittenScopes, isInCallOf, readOption, traceWrittenScope, type WrittenScope } from './written-scopes.js';
 
 /** A scope with what it runs today. */
@@ -60,6 +62,7 @@ export function recheckNodeHandler(findings: HandlerFindings, context: CodemodCo
     return [
       ...findCallsInHold(traced),
       ...findEarlyCommits(traced),
+      ...findWeakSpots(traced),
       ...findSeparateWrites(traced),
       ...findUnjoinedWrites(scope, traced.state),
       ...findUnsafeCode(fn, traced),
@@ -73,7 +76,10 @@ export function toTraced(code: Code, scope: WrittenScope): Traced {
   const sends = publishes.all.map((step) => readSend(state, step, false, false));
   const holds = readOption(scope, 'sendFirst') === 'true' ? 'none' : readOption(scope, 'holds');
   const isHeld = (write: QueryStep): boolean =>
-    holds !== 'none' && isMarked(scope, write) && !(holds === 'until-send' && followsSend(state, sends, write));
+    holds !== 'none' &&
+    isMarked(scope, write) &&
+    !isInUnheldBranch(write) &&
+    !(holds === 'until-send' && followsSend(state, sends, write));
   const writes = all.all.filter((write) => isHeld(write) && isAwaited(state.steps, write, sends));
   const calls = externals.all.filter((call) => call.role !== 'broker' && isBarrier(state, sends, call));
   const points = externals.all.filter((step) => isCommit(code, step)).map((step) => ({ level: step, step }));
@@ -154,6 +160,15 @@ function findEarlyCommits({ scope, state, sends, writes, calls }: Traced): reado
       ...lastWrites.filter((write) => unmarked.includes(write)),
       ...(stated === 'conditional' ? [] : listHelperSendsBefore(state, sends, send)),
     ].map((step) => toFault(scope, { cause: causes.get(step) ?? 'early-commit', stated }, toCulprit(step)));
+  });
+}
+
+function findWeakSpots({ scope, state, sends, writes }: Traced): readonly ScopeFault[] {
+  return listRegularSends(sends).flatMap((send) => {
+    const stated = findStated(scope, send);
+    const spot = stated === 'gap' ? undefined : findWeakSpot(state, send, listLastWrites(state, writes, send));
+    if (spot === undefined || (stated === 'conditional' && !spot.isCertain)) return [];
+    return toFault(scope, { cause: 'weak-spot', stated }, { ...toCulprit(spot.level), description: spot.cause });
   });
 }
 

@@ -95,7 +95,8 @@ function findCause(part: Part, covered: readonly MessageCoverage[], protection: 
   const isOwnDraft = part.rejected === undefined && covered.length > 0;
   const gaps = part.gaps.filter(({ node }) => !isOwnDraft || nodes.has(node));
   if (protection === 'conditional') {
-    const facts = [gaps.find(({ cause }) => cause !== null)?.cause ?? [], draft.doubt ?? []].flat();
+    const spots = covered.flatMap(({ weakSpot }) => weakSpot?.cause ?? []);
+    const facts = [gaps.find(({ cause }) => cause !== null)?.cause ?? [], spots[0] ?? [], draft.doubt ?? []].flat();
     return { calls: gaps.map(({ node }) => cite(node)), facts };
   }
   const hasFact = obstacle !== null || gaps.some(({ isCertain }) => isCertain);

@@ -95,7 +95,15 @@ export function toPart(findings: HandlerFindings, draft: Draft, held: Held, obst
   const protections = new Map(messages.map((each) => [each.send.step, protectionOf(each)]));
   const withoutMessages = held === 'all' ? 'all-writes' : 'gap';
   const protection = weakestOf([...protections.values()]) ?? withoutMessages;
-  return { findings, draft, protection, protections, gaps: explainGaps(draft, gaps), obstacle };
+  const forcedCommit = messages.find(({ weakSpot }) => weakSpot?.isCertain === true)?.weakSpot?.cause ?? null;
+  return {
+    findings,
+    draft,
+    protection,
+    protections,
+    gaps: explainGaps(draft, gaps),
+    obstacle: obstacle ?? forcedCommit,
+  };
 }
 
 /** Returns the findings as one group, or no group if there are none. */
@@ -151,8 +159,10 @@ function holdLastWrites(code: Code, fn: FunctionNode, findings: HandlerFindings)
     const tried = tryFrom(code, fn, findings, start);
     obstacle = tried.obstacle;
     blocked = tried.draft;
-    // Nothing waits for these writes, but it may for an earlier one.
-    if (obstacle !== null && tried.draft?.commits.writes.length === 0) continue;
+    // Nothing waits for these writes, or some runs skip them. An earlier one may still be held.
+    const mayGoBack =
+      tried.draft?.commits.writes.length === 0 || (best === null && tried.draft?.coverage.hasLastWrites === false);
+    if (obstacle !== null && mayGoBack) continue;
     if (tried.draft === null || obstacle !== null) break;
     best = tried.draft;
     const isWhole = start === starts.at(-1) || findings.every((each) => holdsAll(code, fn, each, tried.draft));

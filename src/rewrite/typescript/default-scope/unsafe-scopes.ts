@@ -8,6 +8,7 @@ import { listSharedLimiters } from '../writing/capture/shared-limiters.js';
 import { findWaitForJob } from './awaited-jobs.js';
 import { findStoredAhead, isEarlyPublish } from './early-publishes.js';
 import type { Send } from './sends.js';
+import { isBesideTransaction } from './useless-scopes.js';
 import { readOption, type WrittenScope } from './written-scopes.js';
 
 interface TracedScope {
@@ -33,6 +34,13 @@ export function findUnsafeCode(fn: FunctionNode, { scope, state, sends }: Traced
     ...limiters.map(({ call }) => toFault('shared-limiter', toCulprit(call.expression))),
     ...waits.map((wait) => toFault('awaited-job', toCulprit(wait))),
   ];
+  const [send] = sends;
+  if (
+    send !== undefined &&
+    readOption(scope, 'inTransaction') !== 'true' &&
+    isBesideTransaction(state.region, scope.findings)
+  )
+    faults.push(toFault('second-connection', toCulprit(send.step.call)));
   if (early === undefined) return faults;
   const { file, line } = early.publish;
   return [toFault('stored-ahead', { file, line, description: `a publish (${file}:${line})` }), ...faults];

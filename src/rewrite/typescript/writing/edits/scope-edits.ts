@@ -196,6 +196,15 @@ export class ScopeEdits implements RegionEdits {
     this.needFunction(statement, 'commitSoFar');
   }
 
+  /** Like `commitBefore`, but the writes that follow commit by themselves. */
+  endHoldsBefore(statement: ts.Node): void {
+    if (!this.isNew(statement, 'commitSoFar')) return;
+    const { style } = this.set.open(fileOf(statement));
+    this.allowAwait(enclosingFunction(statement));
+    this.insertBefore(statement, [`await commitSoFar({ holds: ${quoted(style, 'none')} })`]);
+    this.needFunction(statement, 'commitSoFar');
+  }
+
   /** Inserts statements, and gives braces to a branch or a loop's body that lacks them. `edit` edits the statement itself. */
   insertBefore(statement: ts.Node, lines: readonly string[], edit?: () => void): void {
     const { file, start } = rangeOf(statement);

@@ -1,0 +1,160 @@
+/**
+ * Finds what separates a message from its write although no outside call lies between them:
+ *
+ *   await Promise.all(ids.map((id) => save(id).then(publish)));  // each write commits the one before it
+ *
+ * The planner states less protection for these, and `check` names a scope that does not.
+ */
+import { transactionsOf } from '../../../core/finding.js';
+import { isWithin, type Span } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import { isInside } from '../../../editing/ast.js';
+import {
+  ancestorsOf,
+  describe,
+  isInFrame,
+  isUnder,
+  levelsOf,
+  nodeIn,
+  rangeOf,
+  type Level,
+  type QueryStep,
+} from '../reading/code/steps.js';
+import { methodOf } from '../reading/code/method-name.js';
+import { alwaysFails, useOf } from '../reading/code/uses.js';
+import type { ScopeState } from '../writing/edits/scope-edits.js';
+import { isUndoneWith } from '../rules/own-transactions.js';
+import { runsInSeries } from '../reading/trace/callbacks.js';
+import { indexOf } from '../reading/trace/step-index.js';
+import { catchesAt } from './catches.js';
+import { precedes, runsWith } from './order.js';
+import type { Send } from './sends.js';
+
+export interface WeakSpot {
+  readonly level: Level;
+  /** A sentence that says what happens there. */
+  readonly cause: string;
+  /** True if the write commits without the message in every run. */
+  readonly isCertain: boolean;
+}
+
+/** `lastWrites` are the held writes that can be the last one before the send. */
+export function findWeakSpot(state: ScopeState, send: Send, lastWrites: readonly QueryStep[]): WeakSpot | undefined {
+  if (send.isInTransaction) return findLateWork(send, lastWrites);
+  const transaction = findMongodbTransaction(state, send);
+  if (transaction !== undefined) return transaction;
+  const ends = lastWrites.flatMap((write) => findReadAfterPrisma(state, write, send) ?? []);
+  const [end] = ends;
+  if (end !== undefined)
+    return { ...end, isCertain: ends.length === lastWrites.length && ends.every(({ isCertain }) => isCertain) };
+  return lastWrites.flatMap(
+    (write) => findParallelWrite(state, write, send) ?? findCaughtQuery(state, write, send) ?? [],
+  )[0];
+}
+
+/** Work that a transaction starts and does not await may publish after its commit. */
+function findLateWork(
+  { step, lateWork, lostWork, ahead }: Send,
+  lastWrites: readonly QueryStep[],
+): WeakSpot | undefined {
+  const tracked = levelsOf(step).filter(({ node }) => useOf(node).kind === 'tracked');
+  const level = [...lateWork, ...tracked, lostWork ?? []]
+    .flat()
+    .find((work) => !lastWrites.some((write) => isUnder(write, work)));
+  if (level === undefined || ahead !== null) return undefined;
+  const cause = `Your transaction does not wait for ${describe(level.node)}, so it may commit before that publishes.`;
+  return { level, cause, isCertain: false };
+}
+
+/** A slow read would let Prisma's transaction expire, after the code has ended it. */
+function findReadAfterPrisma(state: ScopeState, write: QueryStep, { step }: Send): WeakSpot | undefined {
+  const { steps } = state;
+  if (write.orm.id !== 'prisma' || !levelsOf(write).some(({ frame }) => frame.kind === 'transaction')) return undefined;
+  const reads = indexOf(steps)
+    .queries.after(write)
+    .filter((each) => each.action === 'read' && precedes(steps, write, each) && precedes(steps, each, step))
+    .filter((each) => !isUndoneWith(state, write, each));
+  const certain = reads.find((read) => runsWith(read, step, reads));
+  const level = certain ?? reads[0];
+  if (level === undefined) return undefined;
+  const cause = `Prisma's transaction has a time limit, so it commits before ${describe(level.node)}. Move that read into the transaction, or behind the publish.`;
+  return { level, cause, isCertain: certain !== undefined };
+}
+
+/** The trace does not follow MongoDB's transactions, but the scan does. */
+function findMongodbTransaction({ code, findings }: ScopeState, { step }: Send): WeakSpot | undefined {
+  if (code.context.service.database !== 'mongodb') return undefined;
+  const levels = levelsOf(step);
+  const isOnWay = ({ span }: { readonly span: Span }): boolean =>
+    levels.some(({ node }) => isWithin(span, rangeOf(node)));
+  const finding = findings.find(({ publish }) => isOnWay(publish.path[0] ?? publish));
+  const write = finding?.writes.findLast(({ order }) => order === 'committed');
+  if (write === undefined || write.transaction === null) return undefined;
+  const { frame } = levels.at(-1) ?? step;
+  const [node] = [write.transaction, ...write.path, write].flatMap(({ span }) =>
+    isWithin(span, rangeOf(frame.fn)) ? (code.callAt(span) ?? []) : [],
+  );
+  if (node === undefined) return undefined;
+  const level = { frame, node };
+  const cause = `MongoDB's transaction in ${describe(node)} has to commit at its end, where it can still be run again after an error. To protect the event, publish inside it.`;
+  return { level, cause, isCertain: !transactionsOf(write).includes(null) && runsWith(level, step) };
+}
+
+/** A scope holds one write at a time, so a write that runs beside a write and its publish commits the first. */
+function findParallelWrite({ steps }: ScopeState, write: QueryStep, { step }: Send): WeakSpot | undefined {
+  const runsInParallel = (call: Level): boolean => {
+    const { frame, node } = call;
+    const startsAllRounds =
+      frame.kind === 'map' ? !runsInSeries(frame) : frame.kind === 'for-each' && isCallOf(frame.site, /each/i);
+    if (startsAllRounds && isInFrame(write, frame)) return true;
+    if (!isUnder(write, call) || !ts.isExpression(node)) return false;
+    const use = useOf(node).node;
+    const others = indexOf(steps).writes.all.flatMap((other) =>
+      isUnder(other, call) ? [] : (nodeIn(other, frame) ?? []),
+    );
+    return ancestorsOf(call).some((each) => {
+      // The rounds of a loop add their promises to a list, which is awaited behind it.
+      if (ts.isIterationStatement(each, false)) return use.pos >= each.end;
+      return ts.isArrayLiteralExpression(each) && others.some((other) => isInside(other, each));
+    });
+  };
+  if (!levelsOf(step).some(runsInParallel)) return undefined;
+  const cause = `${describe(write.node)} runs in parallel with other writes, each of which commits the one before it. Run them one after another to protect each.`;
+  return { level: write, cause, isCertain: false };
+}
+
+/** The rollback of a nested transaction leaves the one around it usable. */
+const SAVEPOINT = /^(?:transaction|savepoint)$/;
+
+/** After any error in a transaction, PostgreSQL answers its COMMIT with a rollback, and most libraries report success. */
+function findCaughtQuery(state: ScopeState, write: QueryStep, { step }: Send): WeakSpot | undefined {
+  if (state.code.context.service.database !== 'postgresql' || !isUndoneWith(state, write, write)) return undefined;
+  const { queries, controls } = indexOf(state.steps);
+  const sharesTransaction = (query: QueryStep): boolean =>
+    query === write || isUndoneWith(state, query, write) || isUndoneWith(state, write, query);
+  const isCaught = (query: QueryStep): boolean => {
+    const levels = levelsOf(query);
+    const depth = levels.findIndex(({ frame }) => frame.kind === 'transaction' || isCallOf(frame.site, SAVEPOINT));
+    return levels
+      .slice(0, depth < 0 ? undefined : depth + 1)
+      .flatMap(catchesAt)
+      .filter((handler) => !controls.all.some((control) => isUnder(control, handler)))
+      .some(({ body }) => !(ts.isBlock(body) && alwaysFails(body)) && !/\bthrow\b|rollback/i.test(body.getText()));
+  };
+  const level = queries
+    .before(step)
+    .find(
+      (each) =>
+        /^(?:read|write)$/.test(each.action) &&
+        !isCallOf(each.node, SAVEPOINT) &&
+        sharesTransaction(each) &&
+        isCaught(each),
+    );
+  if (level === undefined) return undefined;
+  const cause = `If ${describe(level.node)} fails and its 'catch' goes on, the database rolls back the whole transaction, but the event is still sent, as today.`;
+  return { level, cause, isCertain: false };
+}
+
+function isCallOf(node: ts.Node | null, method: RegExp): boolean {
+  return node !== null && ts.isCallExpression(node) && method.test(methodOf(node));
+}
