@@ -152,7 +152,8 @@ describe.skipIf(!mongo.available)('a default scope on MongoDB', () => {
   it('lets writers of one document take turns, in transactions of their own too', async () => {
     const inSession = () => kit.db.withSession((session) => session.withTransaction(() => addOne({ session })));
     await times(6, (at) => kit.scope(() => (at < 3 ? addOne() : inSession()).then(() => kit.publish(at)), quiet));
-    expect([await kit.amount(), kit.sent.length, kit.earlyCommits()]).toEqual([7, 6, 0]);
+    // A transaction of the code's own commits at its end.
+    expect([await kit.amount(), kit.sent.length, kit.earlyCommits()]).toEqual([7, 6, 3]);
   });
 
   it('lets a connection open during a hold, since the commit may need it', async () => {

@@ -89,7 +89,8 @@ function findMongodbTransaction({ code, findings }: ScopeState, { step }: Send):
     levels.some(({ node }) => isWithin(span, rangeOf(node)));
   const finding = findings.find(({ publish }) => isOnWay(publish.path[0] ?? publish));
   const write = finding?.writes.findLast(({ order }) => order === 'committed');
-  if (write === undefined || write.transaction === null) return undefined;
+  // On MongoDB, TypeORM's transaction is none.
+  if (write === undefined || write.transaction === null || write.orm === 'typeorm') return undefined;
   const { frame } = levels.at(-1) ?? step;
   const [node] = [write.transaction, ...write.path, write].flatMap(({ span }) =>
     isWithin(span, rangeOf(frame.fn)) ? (code.callAt(span) ?? []) : [],

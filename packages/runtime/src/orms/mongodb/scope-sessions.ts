@@ -30,11 +30,3 @@ export function watchSessions(clientPrototype: object): void {
 export function isStartedBy(scope: PoolScope, session: Transaction): boolean {
   return starters.get(session) === scope;
 }
-
-/**
- * Returns null: a transaction of the code runs on the code's own session.
- * @public Earlier releases export it.
- */
-export function twinOf(): null {
-  return null;
-}
