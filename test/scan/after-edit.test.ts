@@ -50,7 +50,6 @@ describe('a scan after an edit equals a cold scan', () => {
       const [choose, folders] = [chooser(seed), fixtures()];
       for (let count = 0; count < 30; count += 1) compare(choose(folders), choose, 2);
     },
-    120_000,
   );
 
   test.each([

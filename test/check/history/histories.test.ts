@@ -3,6 +3,9 @@ import { loadPhpParser } from '../../../src/frontends/php/parse.js';
 import { historyProblems } from '../../../src/check/history/check.js';
 import { createStatements } from '../../../src/sql/create.js';
 import { defaultTables, tableSpecs, type Dialect, type TableRole } from '../../../src/sql/tables.js';
+import { readScript } from '../../../src/tables/read-script.js';
+import { noFiles } from '../../../src/tables/script/files.js';
+import { scriptOf } from '../../../src/tables/sources.js';
 import { memoryWorkspace } from '../../../src/workspace/workspace.js';
 
 await loadPhpParser();
@@ -289,4 +292,9 @@ it('code that calls itself many times ends', () => {
   expect(check({ 'migrations/1_a.sql': sql('outbox'), 'migrations/2_b.js': text })).toEqual([
     'migrations/2_b.js:4 outbox-index',
   ]);
-}, 5000);
+  // Each call leaves one step. Without a limit on calls, the limit on depth would allow 88,573 of these.
+  const counted =
+    "const all = (knex) => { knex.raw('DROP INDEX a'); all(knex); all(knex); all(knex); };\nexports.up = (knex) => all(knex);\n";
+  const options = { dialect: 'postgresql', builder: {}, load: () => null, files: noFiles } as const;
+  expect(readScript(scriptOf('migrations/3_c.js', counted), options)).toHaveLength(4_999);
+});

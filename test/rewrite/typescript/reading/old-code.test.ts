@@ -28,7 +28,7 @@ async function expectVerdicts(head: string, cases: Cases, files: Record<string, 
   return made;
 }
 
-describe('the shapes of old code', { timeout: 120_000 }, () => {
+describe('the shapes of old code', () => {
   const save = 'Loan.forge({ id }).save()';
   const bookshelf = `const bookshelf = require('bookshelf')(require('knex')({ client: 'pg' }));
 module.exports = { bookshelf, Loan: bookshelf.model('Loan', { tableName: 'loans' }) };\n`;

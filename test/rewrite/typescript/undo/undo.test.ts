@@ -107,28 +107,24 @@ describe.each([
           ['close', 'open', 'clean'],
           ['clean', 'open', 'close'],
         ]),
-  ])(
-    'takes back %s, %s and %s of one class, and leaves the others at their stage',
-    async (...order) => {
-      start(
-        { 'src/parcel.store.ts': store, 'src/desk.service.ts': service('DeskService', ['open', 'close', 'clean']) },
-        withTypes,
+  ])('takes back %s, %s and %s of one class, and leaves the others at their stage', async (...order) => {
+    start(
+      { 'src/parcel.store.ts': store, 'src/desk.service.ts': service('DeskService', ['open', 'close', 'clean']) },
+      withTypes,
+    );
+    const before = tree();
+    for (const method of ['open', 'close', 'clean']) expect(await run(`DeskService.${method}`)).toBe(0);
+    for (const [index, method] of order.entries()) {
+      expect(await undo(`DeskService.${method}`), printed.join('')).toBe(0);
+      expect(storing()).toEqual(
+        order
+          .slice(index + 1)
+          .map((each) => `DeskService.${each}`)
+          .sort(),
       );
-      const before = tree();
-      for (const method of ['open', 'close', 'clean']) expect(await run(`DeskService.${method}`)).toBe(0);
-      for (const [index, method] of order.entries()) {
-        expect(await undo(`DeskService.${method}`), printed.join('')).toBe(0);
-        expect(storing()).toEqual(
-          order
-            .slice(index + 1)
-            .map((each) => `DeskService.${each}`)
-            .sort(),
-        );
-      }
-      expect(tree()).toEqual(before);
-    },
-    60_000,
-  );
+    }
+    expect(tree()).toEqual(before);
+  });
 
   it('leaves the parameter of a helper to which a handler of another file hands its transaction', async () => {
     start(
@@ -149,7 +145,7 @@ describe.each([
     expect(read('src/desk.service.ts')).toBe(service('DeskService', ['open']));
     expect(await undo('GateService.enter')).toBe(0);
     expect(tree()).toEqual(before);
-  }, 60_000);
+  });
 });
 
 it('gives a handler that publishes again the client that a later step to outbox-only removed', async () => {
@@ -162,7 +158,7 @@ it('gives a handler that publishes again the client that a later step to outbox-
   expect(storing()).toEqual(['DeskService.open']);
   expect(await undo('DeskService.close'), printed.join('')).toBe(0);
   expect(tree()).toEqual(before);
-}, 60_000);
+});
 
 it('refuses where the lines of the rewrite were edited', async () => {
   start({}, false);
@@ -193,7 +189,7 @@ describe('undo of a shared route', () => {
     expect(await undo('GateService.open')).toBe(0);
     expect(read('src/outbox/routes.ts')).not.toContain("'parcel.registered'");
     expect(readFileSync(path.join(project.folder, 'src/desk.service.ts'), 'utf8')).toBe(direct('DeskService'));
-  }, 60_000);
+  });
 
   it('goes through where the rewrites have nothing in common but the file of routes', async () => {
     start({ 'src/parcel.store.ts': store, 'src/desk.service.ts': service('DeskService', ['open']) }, false);
@@ -205,7 +201,7 @@ describe('undo of a shared route', () => {
     expect(await undo('DeskService.open')).toBe(0);
     expect(await undo('ParcelsService.pack')).toBe(0);
     expect(tree()).toEqual(before);
-  }, 60_000);
+  });
 });
 
 describe('undo beside services that have files of the same names', () => {
@@ -233,7 +229,7 @@ describe('undo beside services that have files of the same names', () => {
     expect(await run('DeskService.open')).toBe(0);
     expect(await undo('DeskService.open')).toBe(0);
     expect(tree()).toEqual(before);
-  }, 60_000);
+  });
 });
 
 describe('undo of handlers that are called alike', () => {
@@ -261,7 +257,7 @@ describe('undo of handlers that are called alike', () => {
     expect(tree()).toEqual(one);
     expect(await undo('open')).toBe(0);
     expect(tree()).toEqual(before);
-  }, 60_000);
+  });
 
   it('suggests the nearest name when there is no such rewrite', async () => {
     start({}, false);
@@ -270,5 +266,5 @@ describe('undo of handlers that are called alike', () => {
       code: 'nothing-to-undo',
       hint: expect.stringContaining("Did you mean 'ParcelsService.pack'?") as string,
     });
-  }, 60_000);
+  });
 });

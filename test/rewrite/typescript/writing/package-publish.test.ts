@@ -57,7 +57,7 @@ const main = `(async () => {
   await db.destroy();
 })();`;
 
-describe('a publish through a package that no adapter knows', { timeout: 120_000 }, () => {
+describe('a publish through a package that no adapter knows', () => {
   it.skipIf(!database.available)('is asked about, and the relay repeats the call', async () => {
     const root = project();
     await runOk(root, ['init']);
