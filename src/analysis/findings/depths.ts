@@ -9,11 +9,13 @@ import { isIncidental, isOfUnitOfWork } from './units-of-work.js';
 /** Where the handlers of a publish are: the innermost that also writes; where that loses nothing, or doesn't always write, the innermost of those that do, too. */
 export function depthsOf(pairs: readonly Pair[]): { readonly depths: readonly number[]; readonly isSettled: boolean } {
   if (pairs.length === 0) return { depths: [], isSettled: false };
-  const innermost = Math.max(...pairs.map(meetingDepth));
+  const met = pairs.map((pair) => ({ pair, depth: meetingDepth(pair) }));
+  const innermost = Math.max(...met.map(({ depth }) => depth));
   if (pairs.every(isOfUnitOfWork)) return unitOfWorkDepths(pairs, innermost);
   const deepest = (loses: (pair: Pair, depth: number) => boolean, order: Pair['order'] = 'committed'): number =>
-    Math.max(
-      ...pairs.map((pair) => (pair.order === order && loses(pair, meetingDepth(pair)) ? meetingDepth(pair) : -1)),
+    met.reduce(
+      (most, { pair, depth }) => (depth > most && pair.order === order && loses(pair, depth) ? depth : most),
+      -1,
     );
   const isMet = (pair: Pair, depth: number): boolean => !(depth === innermost && isPassedBy(pair, innermost));
   const isReported = deepest(() => true) === innermost;
@@ -23,7 +25,7 @@ export function depthsOf(pairs: readonly Pair[]): { readonly depths: readonly nu
   );
   // Where all is in one transaction, nothing is lost, but told too early.
   const early = losing < 0 ? deepest(isMet, 'pending') : -1;
-  const isSure = pairs.some((pair) => meetingDepth(pair) === innermost && !isPerhapsWritten(pair, innermost));
+  const isSure = met.some(({ pair, depth }) => depth === innermost && !isPerhapsWritten(pair, innermost));
   const certain = isSure ? -1 : deepest((pair, depth) => !isPerhapsWritten(pair, depth));
   return {
     depths: [...new Set([innermost, losing, early, certain])].filter((depth) => depth >= 0),

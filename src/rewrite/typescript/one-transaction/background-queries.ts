@@ -26,6 +26,7 @@ import { readsChangingVariable, isDeferrable } from '../rules/deferral.js';
 import { type PlanState, callQuestionId } from '../rules/plan-state.js';
 import { isIndependentOfEvents, isReliedOn } from '../reading/trace/background.js';
 import { flowOf } from '../reading/trace/flow.js';
+import { stepsUnder } from '../reading/trace/step-index.js';
 import { findGuards } from '../transaction-rules/guarded-calls.js';
 import { WAIT, sharesNoTable, tablesOf } from '../transaction-rules/unawaited-work.js';
 
@@ -68,7 +69,7 @@ export function findUndeferrable(state: PlanState): readonly ts.Node[] {
 /** True if `work`, such as an unawaited `audit.insert(…)`, can move after the commit: it shares no table with other queries or event names. */
 function canFollowCommit(state: PlanState, work: ExternalStep): boolean {
   const { steps, findings } = state;
-  const stepsOfWork = steps.filter((step) => isUnder(step, work));
+  const stepsOfWork = stepsUnder(steps, work);
   const otherQueries = steps.filter(isQuery).filter((step) => !stepsOfWork.includes(step));
   const eventNames = findings.map(({ publish }) => findEventName(publish)?.toLowerCase().replace(/[\W_]/g, '') ?? '');
   const isIndependent = (query: QueryStep): boolean =>

@@ -145,10 +145,14 @@ const readersOf = oncePerView((code: Code, start: ts.CallExpression): readonly t
       for (const call of callsIn(fn)) calls.add(call);
       seen.add(fn);
     }
-  return [...calls].filter(
-    (call) =>
-      READS_CHILDREN.test(methodOf(call)) ||
-      READERS.some(([module, method]) => method.test(methodOf(call)) && module.test(moduleOf(code, call))),
+  return [...calls].filter((call) => isReader(code, call));
+});
+
+const isReader = oncePerView((code: Code, call: ts.CallExpression): boolean => {
+  const name = methodOf(call);
+  return (
+    READS_CHILDREN.test(name) ||
+    READERS.some(([module, method]) => method.test(name) && module.test(moduleOf(code, call)))
   );
 });
 

@@ -6,10 +6,10 @@
  *   while (!(await exports.findDone(id))) await sleep(100);
  */
 import { ts } from '../../../core/typescript.js';
-import { ancestorsOf, describe, isPublish, isQuery, isUnder, levelsOf, type TraceStep } from '../reading/code/steps.js';
+import { ancestorsOf, describe, isPublish, isQuery, levelsOf, type TraceStep } from '../reading/code/steps.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { cannotFollow } from '../reading/trace/branches.js';
-import { indexOf } from '../reading/trace/step-index.js';
+import { indexOf, stepsUnder } from '../reading/trace/step-index.js';
 
 /** Refuses a loop that sleeps and only reads the database after a publish. */
 export function checkPolling(state: PlanState): void {
@@ -23,7 +23,7 @@ export function checkPolling(state: PlanState): void {
     const loop = levelsOf(step)
       .flatMap((level) => ancestorsOf(level).map((node) => ({ frame: level.frame, node })))
       .find(({ node }) => ts.isWhileStatement(node) || ts.isDoStatement(node) || ts.isForStatement(node));
-    const inner = loop === undefined ? [] : steps.filter((each) => isUnder(each, loop));
+    const inner = loop === undefined ? [] : stepsUnder(steps, loop);
     const queries = inner.filter(isQuery);
     if (!inner.some(isPublish) && queries.length > 0 && queries.every(({ action }) => action === 'read'))
       verdict.refuse(

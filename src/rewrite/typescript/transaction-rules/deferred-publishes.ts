@@ -5,7 +5,6 @@
  * `withInbox`) stores its message and delays its send. A publish's block is the statements that belong to its send,
  * such as `connect()`, and wait with it.
  */
-import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { isWithin, isSameSpan } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { isPlainFunction } from '../reading/calls/package-publish.js';
@@ -35,7 +34,7 @@ import { type SendMode, followsWrite } from '../rules/plan-state.js';
 import { writeLimiters } from '../writing/capture/shared-limiters.js';
 import { callBusRewriter } from '../reading/stacks/buses.js';
 import { flowOf, type Flow } from '../reading/trace/flow.js';
-import { indexOf } from '../reading/trace/step-index.js';
+import { indexOf, stepsUnder } from '../reading/trace/step-index.js';
 import { checkAnnouncedFailure } from './commit-errors.js';
 import { needsNoCapture } from './failure-rules.js';
 import { askForLaterWrite } from './send-order.js';
@@ -61,10 +60,8 @@ export function capturePublishes(state: ScopeState): Captured {
     const isCall = step.bus === callBusRewriter;
     const block = step.isCaptured || isCall ? null : chooseBlock(state, step);
     const statements = block === null ? [] : [...block.setUp, ...block.statements];
-    const candidates = block === null ? indexOf(steps).externals.all : steps;
-    for (const each of candidates)
-      if (isPartOfSend(each, step) || statements.some((node) => isUnder(each, { frame: step.frame, node })))
-        deferred.add(each);
+    for (const each of indexOf(steps).externals.all) if (isPartOfSend(each, step)) deferred.add(each);
+    for (const each of statements.flatMap((node) => stepsUnder(steps, { frame: step.frame, node }))) deferred.add(each);
     const flow = flowOfSend(step, block);
     // A captured publish returns a placeholder for the broker's answer. If the handler stores the message itself, that
     // has another id than the one that is sent, so nothing may read it.
@@ -149,8 +146,9 @@ function waitForLateCapture(
   const awaitsThisPublish = (pause: TraceStep): boolean =>
     isUnder(step, pause) && ancestorsOf(pause).every((node) => !ts.isIterationStatement(node, false));
   const isLate = (level: Level): boolean =>
-    pausesBelow(steps)(level.frame, level.node).some(
+    indexOf(stepsUnder(steps, level)).awaits.all.some(
       (pause) =>
+        pause.frame !== level.frame &&
         !deferred.has(pause) &&
         (positionOf(pause) < positionOf(step) || (sharesLoop(pause, step) && !awaitsThisPublish(pause))),
     );
@@ -162,11 +160,3 @@ function waitForLateCapture(
       `Nothing can wait for ${describe(flow.lost.node)}, which publishes only after a pause. Await it.`,
     );
 }
-
-/** Returns the `await`s in the functions that a node of a frame runs. */
-const pausesBelow = oncePerObject((steps: readonly TraceStep[]) =>
-  oncePerPair((frame: Level['frame'], node: ts.Node) => {
-    const level = { frame, node };
-    return indexOf(steps).awaits.all.filter((pause) => pause.frame !== frame && isUnder(pause, level));
-  }),
-);

@@ -29,6 +29,7 @@ import { useOf } from '../reading/code/uses.js';
 import { rowChangeOf, tablesReadBy, normalizeTableName } from '../reading/queries/row-changes.js';
 import { callQuestionId, type PlanState } from '../rules/plan-state.js';
 import { flowOf, type Detached } from '../reading/trace/flow.js';
+import { stepsUnder } from '../reading/trace/step-index.js';
 
 export const WAIT = waitChoice;
 
@@ -43,7 +44,7 @@ export function decideWait(state: PlanState, work: Detached): void {
     text: unawaitedText({ call, isDiscarded: kind === 'discarded' }),
     choices: [WAIT],
   } as const;
-  const inner = steps.filter((step) => isUnder(step, work));
+  const inner = stepsUnder(steps, work);
   const isCaught = (step: TraceStep): boolean =>
     flowOf(step, true).swallowers.some((each) => isUnder(each, { ...work, node }));
   const isHarmless = (step: TraceStep): boolean => {
@@ -67,7 +68,7 @@ export function waitedNode({ steps }: Pick<PlanState, 'steps'>, work: Detached):
   if (work.callback !== undefined) return work.callback;
   const node = useOf(work.node).swallowers.findLast(({ pos }) => pos === work.node.pos);
   if (node === undefined) return work.node;
-  const inner = steps.filter((step) => isUnder(step, { frame: work.frame, node }));
+  const inner = stepsUnder(steps, { frame: work.frame, node });
   // A write in the work, or any step but an `await` in its `.catch(…)`.
   const excludesCatch = (step: TraceStep): boolean => (isUnder(step, work) ? isWrite(step) : step.kind !== 'await');
   return inner.some(excludesCatch) ? work.node : node;

@@ -14,10 +14,10 @@ import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { findChain } from '../code/chains.js';
 import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
-import { ancestorsOf, isUnder, levelsOf, type ExternalStep, type Level, type TraceStep } from '../code/steps.js';
+import { ancestorsOf, levelsOf, type ExternalStep, type Level, type TraceStep } from '../code/steps.js';
 import { findExits } from '../values/exits.js';
 import { calleeFunctions } from '../values/origins.js';
-import { indexOf } from './step-index.js';
+import { stepsUnder } from './step-index.js';
 
 const READ_WORDS =
   /\b(?:[hm]?get(?:all)?|has|is|h?exists?|contains|h?keys|[hsz]?scan|smembers|sismember|[lz]range|p?ttl|peek|find|list|read|load|lookup|search|head|check)\b/;
@@ -82,7 +82,6 @@ function readsMemory(code: Code, call: ts.CallExpression, step: ExternalStep): b
 
 /** Returns the reads that an external call depends on, in its own function and in its callers, innermost first. */
 export function findLookups(code: Code, steps: readonly TraceStep[], step: ExternalStep): readonly Level[] {
-  const { externals } = indexOf(steps);
   const mayEvict = callsOf(step).some((call) => EVICTION_WORDS.test(wordsOf(call)) || isOnCache(code, call));
   return levelsOf(step).flatMap((level, depth, levels) => {
     const { frame, node } = level;
@@ -94,7 +93,7 @@ export function findLookups(code: Code, steps: readonly TraceStep[], step: Exter
       .filter((call) => {
         const isOutsideRegion = frame.statements?.some((each) => isInside(call, each)) === false;
         if (isInside(node, call) || isOutsideRegion) return false;
-        const outsideCalls = externals.all.filter((each) => isUnder(each, { frame, node: call }));
+        const outsideCalls = stepsUnder(steps, { frame, node: call }).filter((each) => each.kind === 'external');
         if (outsideCalls.length === 0) return mayEvict && readsMemory(code, call, step);
         return outsideCalls.some((each) => isRead(code, each));
       })

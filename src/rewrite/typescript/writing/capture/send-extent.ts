@@ -24,6 +24,7 @@ import {
 import { useOf } from '../../reading/code/uses.js';
 import type { ScopeState } from '../edits/scope-edits.js';
 import { flowOf, type Flow } from '../../reading/trace/flow.js';
+import { stepsUnder } from '../../reading/trace/step-index.js';
 import { findResultUses, hasCaptureCall } from './result-rules.js';
 import { findSendBlock, type SendBlock } from './send-block.js';
 
@@ -65,9 +66,7 @@ function startsBeforeCall({ call }: PublishStep, block: SendBlock): boolean {
 
 /** Whether the block makes a call that may leave the process, such as `disconnect()`, besides the publish. */
 function hasExternalCall({ steps }: ScopeState, { frame }: PublishStep, block: SendBlock): boolean {
-  return steps.some(
-    (each) => each.kind === 'external' && block.statements.some((node) => isUnder(each, { frame, node })),
-  );
+  return block.statements.some((node) => stepsUnder(steps, { frame, node }).some(({ kind }) => kind === 'external'));
 }
 
 /** Whether the callers of the block's function depend on what it returns, which they would no longer get. */
