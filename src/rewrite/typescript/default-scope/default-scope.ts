@@ -32,6 +32,7 @@ import { hasIdInBody } from '../rules/id-place.js';
 import { checkReplicaSet } from '../rules/mongodb-rules.js';
 import { checkDatabase } from '../rules/service-rules.js';
 import { writeScope } from './capture.js';
+import { getBudget } from './draft.js';
 import { askForOrder, findStoredAhead } from './early-publishes.js';
 import { findCatchNotes } from './catch-notes.js';
 import { listOfferedCalls } from './gaps.js';
@@ -110,6 +111,7 @@ export function planDefaultScope(
     ({ publish }) => hasIdInBody(code.project, publish) && !isUnwatched(code, parts, publish),
   );
   if (verdict.reasons.length === 0) for (const note of bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
+  if (getBudget(code, fn).isSpent) verdict.notes.add(describeSpentBudget(findings));
   for (const note of findWriteConcernNotes(code)) verdict.notes.add(note);
   if (protection !== 'gap') for (const note of findCatchNotes(parts)) verdict.notes.add(note);
   const result = finishScopes({ code, findings, verdict, edits }, scopes, {
@@ -121,6 +123,10 @@ export function planDefaultScope(
   const hasProtection = result.kind === 'edits' || result.kind === 'blocked';
   if (!hasProtection) return result;
   return { ...result, protections: Object.fromEntries(parts.flatMap(listProtections)) };
+}
+
+function describeSpentBudget([{ handler }]: HandlerFindings): string {
+  return `'${handler.name}' runs too much code to check all of it. It gets one scope, in which large helpers count as unknown calls. Smaller handlers may get more protection.`;
 }
 
 function isForcedToCommit({ draft, rejected = draft, gaps }: Part): boolean {

@@ -18,6 +18,7 @@ import { Verdict } from '../../engine/verdict.js';
 import { checkCallers } from '../writing/capture/enclosed-handlers.js';
 import { planEvents } from '../writing/capture/routes.js';
 import { Code } from '../reading/code/code.js';
+import { checkHeldSteps } from '../reading/code/limits.js';
 import { fileOf, isPublish } from '../reading/code/steps.js';
 import { bodyIdNotes, finishScopes, refuseRegion, type FinishedScope } from '../writing/edits/finish.js';
 import { ScopeEdits, type ScopeState } from '../writing/edits/scope-edits.js';
@@ -118,6 +119,7 @@ function planRegions(
     const kind = callers.length > 0 ? 'caller' : 'handler';
     const trace = (awaited: readonly ts.Node[]): ScopeState => {
       const steps = traceRegion(() => new Tracer(code, own, verdict).waitingFor(awaited), region);
+      checkHeldSteps(steps);
       return { code, subject: handler, findings: own, host, kind, region, steps, verdict, edits };
     };
     // The first trace shows which unawaited calls cannot be deferred. The second one treats them as awaited.

@@ -7,13 +7,15 @@ import { rootFrame } from '../../../../src/rewrite/typescript/reading/region/syn
 import { codeStyleOf } from '../../../../src/outbox-code/node/code-style.js';
 import { completeConfig, defaultConfig } from '../../../../src/workspace/config.js';
 import { memoryWorkspace, overlay } from '../../../../src/workspace/workspace.js';
+import { plannedProject } from '../publish-kit.js';
 
 const head = `import { Queue } from 'bullmq';
 import { Pool } from 'pg';
 import { http } from 'elsewhere';
 const pool = new Pool();
 const queue = new Queue('seats');`;
-const write = "await pool.query('INSERT INTO seats VALUES ($1)', [id]);";
+const insert = "pool.query('INSERT INTO seats VALUES ($1)', [id])";
+const write = `await ${insert};`;
 
 function handler(name: string, body: string, event = "'booked'"): string {
   return `export async function ${name}(id) {\n${body}\nawait queue.add(${event}, { id });\n}`;
@@ -40,8 +42,13 @@ test.each([
     `${write} ${'await check(id);'.repeat(250)}`,
   ],
   [
+    'runs too many statements',
+    `async function check(id) { ${'if (id) throw id;'.repeat(60)} }`,
+    `${write} ${'await check(id);'.repeat(60)}`,
+  ],
+  [
     'has too many branches',
-    `async function save(id) { ${write.repeat(30)} } async function call(id) { await pool.query('SELECT 1'); ${'await http.post(id);'.repeat(30)} }`,
+    `async function save(id) { await Promise.all([${`${insert},`.repeat(30)}]); } async function call(id) { await pool.query('SELECT 1'); ${'await http.post(id);'.repeat(30)} }`,
     `if (id) { ${'await save(id);'.repeat(30)} } else { ${'await call(id);'.repeat(30)} }`,
   ],
 ])('one transaction that %s is refused, and the next one is planned', async (fault, helpers, body) => {
@@ -66,6 +73,18 @@ test('a handler that has spent its budget gets the plain plan, which still commi
   );
   expect(plan('book')).toMatchObject({ possible: true, protection: 'conditional' });
   expect(plan('cancel')).toMatchObject({ possible: false, protection: 'gap' });
+});
+
+test('the rewrite names a handler that has spent its budget, and no other', async () => {
+  const helper = `async function check(id) { ${'if (id) throw id;'.repeat(60)} }`;
+  const parts = [head, helper, handler('book', `${write} ${'await check(id);'.repeat(60)}`), handler('hold', write)];
+  const manifest = JSON.stringify({ name: 'ferry', dependencies: { pg: '8', bullmq: '5' } });
+  const app = await plannedProject({ 'package.json': manifest, 'src/index.ts': parts.join('\n') }, []);
+  await app.run('migration', 'outbox', '--tool', 'sql', '--write');
+  const { results } = await app.run('rewrite', '--all', '--write', '--answer', 'gap=as-is');
+  const named = results.flatMap(({ notes }) => notes).filter((text) => text.includes('too much code'));
+  expect(results).toHaveLength(2);
+  expect(named).toEqual([expect.stringMatching(/^'book' runs too much code to check all of it/)]);
 });
 
 test('comparisons that are reused are made once, and count towards the limit each time', () => {
