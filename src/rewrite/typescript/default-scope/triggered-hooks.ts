@@ -1,12 +1,12 @@
 /** Lists the ORM hooks that a query runs. A hook belongs to its model; where either model is unknown, it may run. */
-import { getOrMake, oncePerPair } from '../../../core/memo.js';
+import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, lineOf, walk, type FunctionNode } from '../../../editing/ast.js';
 import { mayGuess } from '../../engine/guesses.js';
 import { oncePerView, type Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { isInSources } from '../reading/code/sources.js';
-import { fileOf, isQuery, type QueryStep } from '../reading/code/steps.js';
+import { fileOf, isQuery, type QueryStep, type TraceStep } from '../reading/code/steps.js';
 import { isUnresolved } from '../reading/queries/inferred-queries.js';
 import { findModelOfHook, nameOfModel } from '../reading/queries/model-definitions.js';
 import { findReach, mentionsRelations, type Reach } from '../reading/queries/model-reach.js';
@@ -58,17 +58,29 @@ export function findUnreadHook(code: Code, write: QueryStep): ts.Node | undefine
 /** Returns the hooks that a write may run itself. */
 export function listWriteHooks(state: PlanState, write: QueryStep): readonly FunctionNode[] {
   const { code } = state;
-  const hooks = listAll(code, write.orm.hooks);
-  if (hooks.length === 0) return [];
+  if (listAll(code, write.orm.hooks).length === 0) return [];
   const candidates = listCandidates(state, write.orm);
-  const operation = findOperation(code, write.node);
-  return hooks.filter((hook) => {
-    if (IS_RAW.test(write.node.getText()) && findModelOfHook(code, hook) !== null) return false;
-    const reach = reachOf(code, write, hook);
-    if (reach === 'own') return !isOfOtherOperation(operation, hookNames(hook));
-    return reach !== 'none' && candidates.includes(hook);
-  });
+  return listReachedHooks(
+    code,
+    null,
+  )(write)
+    .filter(({ hook, reach }) => reach === 'own' || candidates.includes(hook))
+    .map(({ hook }) => hook);
 }
+
+/** Returns a function that lists the hooks which a write's model and operation do not rule out. */
+const listReachedHooks = oncePerView((code, _: null) =>
+  oncePerObject((write: QueryStep): readonly { readonly hook: FunctionNode; readonly reach: Reach }[] => {
+    const operation = findOperation(code, write.node);
+    const isRaw = IS_RAW.test(write.node.getText());
+    return listAll(code, write.orm.hooks)
+      .filter((hook) => !isRaw || findModelOfHook(code, hook) === null)
+      .map((hook) => ({ hook, reach: reachOf(code, write, hook) }))
+      .filter(({ hook, reach }) =>
+        reach === 'own' ? !isOfOtherOperation(operation, hookNames(hook)) : reach !== 'none',
+      );
+  }),
+);
 
 /** Returns `patch` for `Order.query().patch(values).where(…)`, or '' if no call of the chain is known to write. */
 function findOperation(code: Code, node: ts.Node): string {
@@ -85,16 +97,21 @@ export function listNestedHooks(
   hooks: readonly FunctionNode[],
 ): readonly FunctionNode[] {
   const listInner = (hook: FunctionNode): readonly FunctionNode[] =>
-    stepsOf(state.code, hook).flatMap((step) => {
+    listPossibleQueries(state.code, hook).flatMap((step) => {
       if (isQuery(step)) return mayWrite(step) ? listWriteHooks(state, step) : listReadHooks(state.code, step);
-      const mayBeQuery = step.kind === 'external' && isUnresolved(state.code.resolved(step.node));
-      const others = mayBeQuery ? listCandidates(state, orm) : [];
-      return others.filter((each) => !hooks.includes(each));
+      return listCandidates(state, orm).filter((each) => !hooks.includes(each));
     });
   const nested = new Set(hooks.flatMap(listInner));
   for (const hook of nested) for (const inner of listInner(hook)) nested.add(inner);
   return [...nested];
 }
+
+/** Returns the queries of a hook, and its first unresolved call, which stands for any query. */
+const listPossibleQueries = oncePerView((code, hook: FunctionNode): readonly TraceStep[] => {
+  const steps = stepsOf(code, hook);
+  const unresolved = steps.find((step) => step.kind === 'external' && isUnresolved(code.resolved(step.node)));
+  return steps.filter((step) => isQuery(step) || step === unresolved);
+});
 
 /** Returns the hooks that a read may run itself. */
 export function listReadHooks(code: Code, read: QueryStep): readonly FunctionNode[] {

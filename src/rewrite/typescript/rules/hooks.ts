@@ -193,14 +193,14 @@ export function hookNames(fn: FunctionNode): readonly string[] {
   return referenceNames.get(fn) ?? namesAt(fn);
 }
 
-export function namesAt(fn: FunctionNode | ts.Expression): readonly string[] {
+export const namesAt = oncePerObject((fn: FunctionNode | ts.Expression): readonly string[] => {
   const { parent } = withList(fn);
   if (ts.isShorthandPropertyAssignment(parent)) return [parent.name.text];
   const registered = ts.isCallExpression(parent) ? listRegisteredNames(parent) : [];
   const named = ts.isPropertyAssignment(parent) || ts.isPropertyDeclaration(parent) ? parent : fn;
   if (ts.isExpression(named) && !isFunctionNode(named)) return registered;
   return [...registered, named.name?.getText() ?? '', ...decoratorNames(named)];
-}
+});
 
 /** Returns `pre`, `save` and `pre:save` for `schema.pre('save', fn)`. */
 function listRegisteredNames(call: ts.CallExpression): readonly string[] {

@@ -158,35 +158,34 @@ export const calleeFunctions = oncePerView((code: Code, node: ts.Node): readonly
  * Returns the package and the export that a callee names: `amqp.connect`, or `Queue` under any local name. The name is
  * 'default' for the package itself. Null if the callee does not come from a package.
  */
-export function packageExportOf(
-  code: Code,
-  callee: ts.Expression,
-): { readonly module: string; readonly name: string } | null {
-  const node = unwrap(callee);
-  const [joined] = ts.isCallExpression(node) && node.expression.getText() === 'joinPool' ? node.arguments : [];
-  if (joined !== undefined) return packageExportOf(code, joined);
-  if (ts.isPropertyAccessExpression(node)) {
-    const object = packageExportOf(code, node.expression);
-    if (object === null) return null;
-    return { module: object.module, name: node.name.text };
-  }
-  if (isRequire(node)) return { module: node.arguments[0]?.getText().slice(1, -1) ?? '', name: 'default' };
-  if (ts.isConditionalExpression(node)) return findPackageOfBranches(code, node);
-  if (!ts.isIdentifier(node)) return null;
-  const imported = importOf(code, node.getSourceFile(), node.text);
-  if (imported !== null && 'package' in imported)
-    return { module: imported.package, name: (imported.exported ?? imported.name).replace('*', 'default') };
-  const declaration = findVariable(node, node.text);
-  if (declaration !== null && ts.isBindingElement(declaration) && ts.isObjectBindingPattern(declaration.parent)) {
-    // An ES module takes a CommonJS package apart: `const { Pool } = pg`.
-    const whole = declaration.parent.parent.initializer;
-    const from = whole === undefined ? null : findWholePackage(code, whole);
-    if (from !== null) return { module: from, name: declaration.propertyName?.getText() ?? node.text };
-  }
-  const alias = declaration !== null && ts.isVariableDeclaration(declaration) ? declaration.initializer : undefined;
-  if (alias !== undefined && alias.end < node.pos) return packageExportOf(code, alias);
-  return null;
-}
+export const packageExportOf = oncePerView(
+  (code: Code, callee: ts.Expression): { readonly module: string; readonly name: string } | null => {
+    const node = unwrap(callee);
+    const [joined] = ts.isCallExpression(node) && node.expression.getText() === 'joinPool' ? node.arguments : [];
+    if (joined !== undefined) return packageExportOf(code, joined);
+    if (ts.isPropertyAccessExpression(node)) {
+      const object = packageExportOf(code, node.expression);
+      if (object === null) return null;
+      return { module: object.module, name: node.name.text };
+    }
+    if (isRequire(node)) return { module: node.arguments[0]?.getText().slice(1, -1) ?? '', name: 'default' };
+    if (ts.isConditionalExpression(node)) return findPackageOfBranches(code, node);
+    if (!ts.isIdentifier(node)) return null;
+    const imported = importOf(code, node.getSourceFile(), node.text);
+    if (imported !== null && 'package' in imported)
+      return { module: imported.package, name: (imported.exported ?? imported.name).replace('*', 'default') };
+    const declaration = findVariable(node, node.text);
+    if (declaration !== null && ts.isBindingElement(declaration) && ts.isObjectBindingPattern(declaration.parent)) {
+      // An ES module takes a CommonJS package apart: `const { Pool } = pg`.
+      const whole = declaration.parent.parent.initializer;
+      const from = whole === undefined ? null : findWholePackage(code, whole);
+      if (from !== null) return { module: from, name: declaration.propertyName?.getText() ?? node.text };
+    }
+    const alias = declaration !== null && ts.isVariableDeclaration(declaration) ? declaration.initializer : undefined;
+    if (alias !== undefined && alias.end < node.pos) return packageExportOf(code, alias);
+    return null;
+  },
+);
 
 /** Returns the package that an expression stands for as a whole, or null. */
 function findWholePackage(code: Code, node: ts.Expression): string | null {
