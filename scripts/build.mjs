@@ -7,11 +7,12 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { compilerFlags } from './v8-flags.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 
-const compiler = 'node_modules/typescript/bin/tsc';
+// The package `typescript` is 5.9, whose API ESLint and the tests need. It builds where version 7 has no binary.
+const hasNativeCompiler = existsSync(`node_modules/@typescript/typescript-${process.platform}-${process.arch}`);
+const compiler = `node_modules/${hasNativeCompiler ? 'typescript-7' : 'typescript'}/bin/tsc`;
 const stamp = 'node_modules/.cache/build.sha256';
 const settings = [
   'package.json',
@@ -72,7 +73,7 @@ async function compile() {
   const state = () => `${inputs} ${digest(filesBelow('dist'))}\n`;
   if (existsSync(stamp) && readFileSync(stamp, 'utf8') === state()) return;
   removeStaleOutput();
-  const { status } = spawnSync(process.execPath, [...compilerFlags, compiler, '-p', 'tsconfig.build.json'], {
+  const { status } = spawnSync(process.execPath, [compiler, '-p', 'tsconfig.build.json'], {
     stdio: ['ignore', 2, 2],
   });
   if (status !== 0) process.exit(status ?? 1);
