@@ -57,6 +57,21 @@ export function openCache(
   };
 }
 
+/** Returns what `make` has given for the same inputs, in any of the user's projects, or else calls it. */
+export async function cacheForUser(inputs: readonly (string | Buffer)[], make: () => Promise<Buffer>): Promise<Buffer> {
+  const file = path.join(userFolder(), 'outboxify', 'shared', `${digest(inputs).toString('hex')}.cache`);
+  const known = readEntries(file).get('');
+  if (known !== undefined) return known;
+  const made = await make();
+  try {
+    write(file, new Map([['', made]]));
+    forgetOld(path.dirname(file));
+  } catch {
+    // The next run makes it again.
+  }
+  return made;
+}
+
 function userFolder(): string {
   const { XDG_CACHE_HOME, LOCALAPPDATA } = process.env;
   if (XDG_CACHE_HOME !== undefined && path.isAbsolute(XDG_CACHE_HOME)) return XDG_CACHE_HOME;
@@ -112,7 +127,7 @@ function writeParts(file: string, parts: readonly Buffer[]): void {
 function forgetOld(folder: string): void {
   cleaned.add(folder);
   const oldest = Date.now() - DAYS * 24 * 60 * 60 * 1000;
-  for (const name of readdirSync(folder))
+  for (const name of readdirSync(folder).filter((each) => each.includes('.cache')))
     if (statSync(path.join(folder, name)).mtimeMs < oldest) rmSync(path.join(folder, name), { force: true });
 }
 
