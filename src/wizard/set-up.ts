@@ -37,7 +37,7 @@ export async function setUp(session: Session, view: ProjectView): Promise<void> 
   const all = [...tasksOf(view, takesPackage), ...(await ciTask(session, view))];
   print(['The set-up changes no handler and no database:', ...all.map(({ title }) => `  - ${title}`)].join('\n'));
   if (runtime !== null) print(runtime.explanation);
-  if (takesPackage) print('If there is a lock file, your package manager installs it, and runs no scripts.');
+  if (takesPackage) print('If there is a lock file, your package manager updates it, and installs nothing.');
   const saving = await chooseSaving(session, { message: 'Set it up?', offered: ['commit', 'pr', 'branch', 'write'] });
   if (saving === null) return;
   const complete: Task[] = [];

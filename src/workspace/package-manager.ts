@@ -59,24 +59,25 @@ export interface Install {
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** Returns the install that updates this lock file. It runs no scripts, and keeps dev dependencies whatever NODE_ENV is. */
-export function planInstall({ name }: PackageManager, lock: string): Install {
+/**
+ * Returns the command that updates this lock file alone: it changes nothing in node_modules, and runs no scripts. Returns
+ * null for Yarn before 3, which has none.
+ */
+export function planLockUpdate({ name }: PackageManager, lock: string): Install | null {
   // Yarn 1 may be the `yarn` of a project that expects a later one, and it reads npm's setting.
   const env = { npm_config_ignore_scripts: 'true' };
   if (name === 'pnpm')
-    return { command: ['pnpm', 'install', '--ignore-scripts', '--no-frozen-lockfile', '--prod=false'], env };
+    return { command: ['pnpm', 'install', '--lockfile-only', '--ignore-scripts', '--no-frozen-lockfile'], env };
   if (name === 'npm') {
     const format = readLockFormat(lock);
     // The image may have npm 6, which reads no later format and installs no peers.
     const asBefore = format === '1' ? ['--lockfile-version=1', '--legacy-peer-deps'] : [];
-    const flags = ['--ignore-scripts', '--include=dev', '--package-lock', '--no-audit', '--no-fund'];
+    const flags = ['--package-lock-only', '--ignore-scripts', '--package-lock', '--no-audit', '--no-fund'];
     return { command: ['npm', 'install', ...flags, ...asBefore], env };
   }
-  const major = yarnMajor(lock);
-  if (major === '1')
-    return { command: ['yarn', 'install', '--ignore-scripts', '--production=false', '--non-interactive'], env };
+  if (Number(yarnMajor(lock)) < 3) return null;
   return {
-    command: ['yarn', 'install', major === '2' ? '--skip-builds' : '--mode=skip-build'],
+    command: ['yarn', 'install', '--mode=update-lockfile'],
     env: { ...env, YARN_ENABLE_IMMUTABLE_INSTALLS: 'false' },
   };
 }
@@ -88,13 +89,16 @@ export interface InstallFailure {
   readonly output: string;
 }
 
-/** Returns null if the install succeeds. */
-export async function runInstall(cwd: string, install: Install): Promise<InstallFailure | null> {
+/** A package manager that needs longer is downloading packages, or waits for its registry. */
+const LOCK_UPDATE_MS = 60_000;
+
+/** Returns null if the command succeeds. */
+export async function runLockUpdate(cwd: string, install: Install): Promise<InstallFailure | null> {
   const [name = ''] = install.command;
   const scratch = mkdtempSync(path.join(os.tmpdir(), 'outboxify-install-'));
   const logFile = path.join(scratch, 'install.log');
   try {
-    const run = { ...install, cwd, logFile, limitMs: 900_000, stopsChildren: false, onTick: () => undefined };
+    const run = { ...install, cwd, logFile, limitMs: LOCK_UPDATE_MS, stopsChildren: false, onTick: () => undefined };
     const { exitCode, ending } = await runCommand(run);
     if (exitCode === 0) return null;
     const output = readFileSync(logFile, 'utf8').trim().split('\n').slice(-15).join('\n');

@@ -73,11 +73,13 @@ export class AppModule {}
   '.prettierrc': '{}',
 };
 
+const berry = '__metadata:\n  version: 8\n';
+
 test.each([
   ['Nest and TypeORM', nest],
   ['Prisma', { ...tickets, Dockerfile: dockerfile }],
 ])("the wizard's set-up of %s has at most 12 files and 250 lines, and no inbox", async (_, files) => {
-  const project = open(temporaryProject({ ...files, ...unusedTarball, 'yarn.lock': '' }));
+  const project = open(temporaryProject({ ...files, ...unusedTarball, 'yarn.lock': berry }));
   project.standIn('yarn', 'echo "# locked" >> yarn.lock');
   await setUpInWizard(project);
   const { git } = project;
@@ -125,7 +127,7 @@ test(
     await run(`${migrate} --service a`);
     expect(committed()).toEqual(expect.arrayContaining(['outboxify.json', tarball, '.dockerignore']));
     expect(read('apps/a/Dockerfile')).toContain(`FROM node:20\nCOPY ${tarball} ./\n`);
-    expect(existsSync(path.join(cwd, 'node_modules/@outboxify/runtime'))).toBe(true);
+    expect(existsSync(path.join(cwd, 'node_modules'))).toBe(false);
     await run(`${migrate} --service b`);
     expect(committed().filter((file) => !file.startsWith('apps/b/'))).toEqual(['package-lock.json']);
 
@@ -143,12 +145,9 @@ test(
   },
 );
 
-const berry = '__metadata:\n  version: 8\n';
-
 test.each([
-  ['yarn', 'yarn.lock', '# yarn lockfile v1\n', '--ignore-scripts'],
-  ['yarn', 'yarn.lock', berry, '--mode=skip-build'],
-  ['pnpm', 'pnpm-lock.yaml', "lockfileVersion: '9.0'\n", '--ignore-scripts --no-frozen-lockfile'],
+  ['yarn', 'yarn.lock', berry, '--mode=update-lockfile'],
+  ['pnpm', 'pnpm-lock.yaml', "lockfileVersion: '9.0'\n", '--lockfile-only --ignore-scripts --no-frozen-lockfile'],
   ['npm', 'package-lock.json', '{\n  "lockfileVersion": 1\n}\n', '--lockfile-version=1'],
 ])('%s updates %s, given %j', async (name, file, lock, flags) => {
   const { git, run, standIn } = open(temporaryProject({ ...service('a'), ...unusedTarball, [file]: lock }));
@@ -170,6 +169,14 @@ test.each([
   );
   expect(git('log', '-1', '--format=%b')).toMatch(/^Before you merge:\n- Run 'yarn install'/);
   expect([read('yarn.lock'), git('status', '--short')]).toEqual([berry, '']);
+});
+
+test('Yarn 1 is not run, since it would install everything', async () => {
+  const { run, read, standIn } = open(temporaryProject({ ...service('a'), ...unusedTarball, 'yarn.lock': '' }));
+  standIn('yarn', 'echo "# installed" >> yarn.lock');
+  await run('init --runtime package');
+  expect(await run(migrate)).toContain("Run 'yarn install', and commit any lock file.");
+  expect(read('yarn.lock')).toBe('');
 });
 
 test('the commit takes along what init has written, and stops at any other edit', async () => {
@@ -245,16 +252,16 @@ test('the wizard takes a copy if an install may lack the tarball, and says why',
   expect(project.read('package.json') + project.read('Dockerfile')).not.toContain(tarball);
 });
 
-test("the to-dos name what is not mended, then a skipped postinstall, and git keeps the tarball's bytes", async () => {
-  const files = { ...withFields({ scripts: { postinstall: 'patch-package' } }), ...deploy, ...unusedTarball };
+test("the to-dos name what is not mended, then the install, and git keeps the tarball's bytes", async () => {
+  const files = { ...withFields({}), ...deploy, ...unusedTarball };
   const { cwd, git, run, standIn } = open(
-    temporaryProject({ ...files, 'yarn.lock': '', '.gitattributes': '* text eol=lf' }),
+    temporaryProject({ ...files, 'yarn.lock': berry, '.gitattributes': '* text eol=lf' }),
   );
   standIn('yarn', 'echo "# locked" >> yarn.lock');
   await run('init --runtime package');
   await run(migrate);
   expect(git('log', '-1', '--format=%b').replace(/\s+/g, ' ')).toMatch(
-    /^Before you merge: - Make .*'deploy.sh'.* - Run 'yarn run postinstall'/,
+    /^Before you merge: - Make .*'deploy.sh'.* - Run 'yarn install'. outboxify has only updated/,
   );
   writeFileSync(path.join(cwd, tarball), 'a\r\nb');
   expect(git('hash-object', tarball)).toBe(git('hash-object', '--no-filters', tarball));

@@ -3,19 +3,16 @@ import path from 'node:path';
 import type { Reason } from '../../core/outcome.js';
 import { decode } from '../../workspace/decode.js';
 import { readBytes } from '../../workspace/folder.js';
-import { manifestIn, toObject } from '../../workspace/json.js';
-import { findManifests } from '../../workspace/manifests.js';
 import {
   findInstallFolder,
   findPackageManager,
-  planInstall,
+  planLockUpdate,
   readLockFormat,
-  runInstall,
+  runLockUpdate,
   type PackageManager,
 } from '../../workspace/package-manager.js';
 import { joinPath } from '../../workspace/paths.js';
 import { diskSink, type Change } from '../../workspace/sink.js';
-import type { Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
 
 export interface Lock {
@@ -51,9 +48,9 @@ export interface LockUpdate {
   readonly toDo: readonly Reason[];
 }
 
-/** Installs with the changed manifests. Afterwards they and the lock file are as before, also after a failure or Ctrl-C. */
+/** Locks the changed manifests, and installs nothing. Afterwards they and the lock file are as before, also after a failure or Ctrl-C. */
 export async function updateLock(
-  { cwd, out, workspace }: Pick<CommandContext, 'cwd' | 'out' | 'workspace'>,
+  { cwd, out }: Pick<CommandContext, 'cwd' | 'out'>,
   lock: Lock,
   manifests: readonly Change[],
 ): Promise<LockUpdate> {
@@ -63,24 +60,23 @@ export async function updateLock(
     if (hasBun) return leaveToUser({ folder, manager: { name: 'bun' } }, 'it does not run Bun');
     return leaveToUser(lock, 'this project has no lock file to update');
   }
-  const install = planInstall(manager, before);
+  const install = planLockUpdate(manager, before);
+  if (install === null) return leaveToUser(lock, `this version of Yarn cannot update '${file}' without a full install`);
   out.note(`Running '${install.command.join(' ')}'.`);
-  out.progress('Installing the dependencies…');
+  out.progress(`Updating '${file}'…`);
   diskSink(cwd).apply(manifests);
   try {
-    const failure = await runInstall(path.resolve(cwd, folder), install);
+    const failure = await runLockUpdate(path.resolve(cwd, folder), install);
     if (failure !== null && failure.output !== '') out.error(failure.output);
-    if (failure !== null)
-      return leaveToUser(
-        lock,
-        `${failure.cause}. Until then, '${file}' lacks the runtime, and node_modules may be incomplete`,
-      );
+    if (failure !== null) return leaveToUser(lock, `${failure.cause}. Until then, '${file}' lacks the runtime`);
     const after = readFromDisk(cwd, file) ?? '';
     if (readLockFormat(after) !== readLockFormat(before))
       return leaveToUser(lock, `this version of '${manager.name}' writes another format of '${file}'`);
     return {
       changes: after === before ? [] : [{ file, before, after }],
-      toDo: describeSkippedScripts(workspace, lock),
+      toDo: [
+        { code: 'dependency-added', message: `Run ${describeInstall(lock)}. outboxify has only updated '${file}'.` },
+      ],
     };
   } finally {
     out.progress(null);
@@ -92,22 +88,16 @@ export async function updateLock(
   }
 }
 
-/** An install may replace what such a script has patched or generated in node_modules. Git's hooks lie elsewhere. */
-function describeSkippedScripts(workspace: Workspace, { manager, folder }: Lock): Reason[] {
-  const commands = findManifests(workspace).flatMap(({ root }) => {
-    const scripts = toObject(manifestIn(workspace, root)['scripts']);
-    return ['install', 'postinstall', 'prepare']
-      .filter((name) => name in scripts && !/^husky(?: install)?$/.test(String(scripts[name])))
-      .filter(() => findInstallFolder(workspace.root, root) === folder)
-      .map((name) => `'${manager.name} run ${name}'${root === '.' ? '' : ` in '${root}'`}`);
-  });
-  if (commands.length === 0) return [];
-  const message = `Run ${commands.join(', ')} in this checkout. The install ran no scripts, and may have undone their changes to node_modules.`;
-  return [{ code: 'dependency-added', message }];
+interface InstallPlace {
+  readonly manager: { readonly name: string };
+  readonly folder: string;
 }
 
-function leaveToUser({ manager, folder }: { manager: { name: string }; folder: string }, cause: string): LockUpdate {
-  const place = folder === '.' ? '' : ` in '${folder}'`;
-  const message = `Run '${manager.name} install'${place}, and commit any lock file. outboxify has not, because ${cause}.`;
+function describeInstall({ manager, folder }: InstallPlace): string {
+  return `'${manager.name} install'${folder === '.' ? '' : ` in '${folder}'`}`;
+}
+
+function leaveToUser(place: InstallPlace, cause: string): LockUpdate {
+  const message = `Run ${describeInstall(place)}, and commit any lock file. outboxify has not, because ${cause}.`;
   return { changes: [], toDo: [{ code: 'dependency-added', message }] };
 }

@@ -20,8 +20,7 @@ export const notices: Readonly<Record<string, string>> = {
     'A Messenger transport has its own serializer. Check that it keeps the EventIdStamp, by which the inbox recognises a copy.',
   'delete-cache':
     "The container that was compiled for the old runtime cannot run 'cache:clear'. Delete Symfony's cache directory when you deploy in place.",
-  'dependency-added':
-    'A package that the generated code needs was added to package.json. Install it, unless outboxify has.',
+  'dependency-added': 'A package that the generated code needs was added to package.json. Install it.',
   'deploy-stamp-first':
     'Messages now carry the EventIdStamp. Deploy that class to the applications that consume them first.',
   'drizzle-config-computed':
