@@ -52,6 +52,7 @@ const serviceSuites = [
 export default defineConfig({
   test: {
     sequence: { sequencer: SlowestFirst },
+    silent: 'passed-only',
     projects: [
       {
         plugins: [fromBuild],

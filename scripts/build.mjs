@@ -7,12 +7,10 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { compiler } from './compiler.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 
-// The package `typescript` is 5.9, whose API ESLint and the tests need. It builds where version 7 has no binary.
-const hasNativeCompiler = existsSync(`node_modules/@typescript/typescript-${process.platform}-${process.arch}`);
-const compiler = `node_modules/${hasNativeCompiler ? 'typescript-7' : 'typescript'}/bin/tsc`;
 const stamp = 'node_modules/.cache/build.sha256';
 const settings = [
   'package.json',

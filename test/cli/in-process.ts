@@ -1,3 +1,5 @@
+import { mkdirSync, symlinkSync } from 'node:fs';
+import path from 'node:path';
 import { vi } from 'vitest';
 import { runCommandLine } from '../../dist/src/cli/main.js';
 import type { RunOptions, RunResult } from './run.js';
@@ -12,6 +14,10 @@ type Options = Pick<RunOptions, 'cwd' | 'env'> & { readonly main?: typeof runCom
 
 /** The caches of temporary projects would pile up in the user's own folder. */
 const XDG_CACHE_HOME = temporaryProject({});
+// What does not depend on a project, such as the runtime's tarball, is made once for all tests.
+const shared = path.resolve(import.meta.dirname, '../../node_modules/.cache/shared');
+for (const folder of [shared, path.join(XDG_CACHE_HOME, 'outboxify')]) mkdirSync(folder, { recursive: true });
+symlinkSync(shared, path.join(XDG_CACHE_HOME, 'outboxify/shared'), 'junction');
 
 let previous: Promise<unknown> = Promise.resolve();
 

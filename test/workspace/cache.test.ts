@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { describe, expect, test } from 'vitest';
-import { openCache } from '../../src/workspace/cache.js';
+import { describe, expect, test, vi } from 'vitest';
+import { cacheForUser, openCache } from '../../src/workspace/cache.js';
 import { temporaryProject } from '../project.js';
 
 const entries = new Map([
@@ -60,4 +60,16 @@ describe('the cache of a project', () => {
     openCache(root, 'facts').replace(entries);
     expect(openCache(root, 'facts').get('orders')).toBeNull();
   });
+});
+
+test("the user's cache makes a value once for the same inputs, and again if its file is damaged", async () => {
+  const home = temporaryProject({});
+  vi.stubEnv('XDG_CACHE_HOME', home);
+  let count = 0;
+  const read = async (input: string) => String(await cacheForUser([input], async () => Buffer.from(`${input} ${(count += 1)}`)));
+  expect([await read('pg'), await read('knex'), await read('pg')]).toEqual(['pg 1', 'knex 2', 'pg 1']);
+  const folder = path.join(home, 'outboxify/shared');
+  for (const name of readdirSync(folder)) writeFileSync(path.join(folder, name), 'cut short');
+  expect(await read('pg')).toBe('pg 3');
+  vi.unstubAllEnvs();
 });

@@ -70,6 +70,8 @@ describe('integrationEvent', () => {
     expect(new Set(ids).size).toBe(ids.length);
     expect([...ids].sort()).toEqual(ids);
     const time = Number.parseInt((ids[0] ?? '').replaceAll('-', '').slice(0, 12), 16);
-    expect(Math.abs(time - before)).toBeLessThan(5_000);
+    expect(time).toBeGreaterThanOrEqual(before);
+    // Ids of one millisecond can run ahead of the clock.
+    expect(time).toBeLessThan(Date.now() + 5_000);
   });
 });

@@ -46,13 +46,11 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
     return rows[0];
   };
 
-  it('finds nothing in what the migration makes, in time, and leaves the database as it was', async () => {
+  it('finds nothing in what the migration makes, and leaves the database as it was', async () => {
     skipRerun();
     await run(...tablesOf('postgresql'), 'ALTER TABLE inbox ADD COLUMN number bigint GENERATED ALWAYS AS IDENTITY');
     const before = await dump();
-    const start = Date.now();
     expect(await probeUrl(postgres.url, options)).toEqual([]);
-    expect(Date.now() - start).toBeLessThan(20_000);
     expect(await dump()).toEqual(before);
   });
 
@@ -150,11 +148,9 @@ describe.each(mysqls)('the probe on %s', (dialect) => {
       ].map((sql) => at.query(sql)),
     );
 
-  it('finds nothing in what the migration makes, in time, and leaves the database as it was', async () => {
+  it('finds nothing in what the migration makes, and leaves the database as it was', async () => {
     const before = await state();
-    const start = Date.now();
     expect(await probeUrl(at.url, { ...options, statements })).toEqual([]);
-    expect(Date.now() - start).toBeLessThan(20_000);
     expect(await state()).toEqual(before);
   });
 

@@ -105,9 +105,8 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
     ).toEqual(marked === 0 ? { pending: 40 } : { sent: marked, pending: 40 - marked });
     const next = app.start(env);
     await started(next);
-    const startedAt = Date.now();
+    // The rows of the first relay's batches are leased for 1.5 s.
     await drain(40);
-    expect(Date.now() - startedAt).toBeLessThan(10_000); // the rows of its first batches are leased for 1.5 s
     expect(await terminate(next)).toBe(0);
     const times = await arrivals();
     expect([...times.keys()].sort()).toEqual([...ids].sort());

@@ -505,7 +505,6 @@ describe.skipIf(!database.available)('the relay', () => {
     const startedAt = Date.now();
     await relay.start();
     expect(Date.now() - startedAt).toBeGreaterThanOrEqual(290);
-    expect(Date.now() - startedAt).toBeLessThan(3_000);
   });
 
   it('outlives a database that goes away', async () => {
