@@ -66,7 +66,8 @@ test("the user's cache makes a value once for the same inputs, and again if its 
   const home = temporaryProject({});
   vi.stubEnv('XDG_CACHE_HOME', home);
   let count = 0;
-  const read = async (input: string) => String(await cacheForUser([input], async () => Buffer.from(`${input} ${(count += 1)}`)));
+  const read = async (input: string) =>
+    String(await cacheForUser([input], async () => Buffer.from(`${input} ${(count += 1)}`)));
   expect([await read('pg'), await read('knex'), await read('pg')]).toEqual(['pg 1', 'knex 2', 'pg 1']);
   const folder = path.join(home, 'outboxify/shared');
   for (const name of readdirSync(folder)) writeFileSync(path.join(folder, name), 'cut short');

@@ -51,7 +51,7 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
       return {
         rule: protectionUntrue,
         message: `${claim} its event does not always commit with its write. ${call}`,
-        fix: `Undo the rewrite and run it again. ${stateGap}`,
+        fix: 'Undo the rewrite and run it again.',
       };
     case 'second-connection':
       return {

@@ -75,7 +75,7 @@ function describeUnsafe({ cause, handler, culprit }: ScopeFault): Reason | [] {
   if (fault === undefined) return [];
   const rewrite = `${invocation} rewrite ${shellWord(handler.name)}`;
   return {
-    code: 'unsafe-scope',
+    code: cause === 'weak-spot' ? 'protection-untrue' : 'unsafe-scope',
     message: `'${handler.name}' (${handler.file}:${handler.line}) ${fault}: ${culprit.description.replace(/\.$/, '')}. After the update, run '${rewrite} --undo --write', and then '${rewrite} --to dual-publish --write'.`,
   };
 }

@@ -1,4 +1,5 @@
-import { describe, expect, it, vi } from 'vitest';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { asOtherProcess } from '../../drivers/other-process.js';
 import { failure, ignore, times, useJoinedPool } from '../../drivers/joined-kit.js';
 import { describeQuiet } from '../../drivers/default-scope-table.js';
@@ -154,6 +155,53 @@ describe.skipIf(!mongo.available)('a default scope on MongoDB', () => {
     await times(6, (at) => kit.scope(() => (at < 3 ? addOne() : inSession()).then(() => kit.publish(at)), quiet));
     // A transaction of the code's own commits at its end.
     expect([await kit.amount(), kit.sent.length, kit.earlyCommits()]).toEqual([7, 6, 3]);
+  });
+
+  describe('whose row is refused', () => {
+    const seed = { _id: 'seed' };
+    const after = { returnDocument: 'after' };
+    /** Each test has a client of its own, which has seen no refusal yet. */
+    const refusing = async () => {
+      const client = kit.runtime.join(new (kit.runtime.load('mongodb').MongoClient)(kit.database.url));
+      const validate = (validator) => kit.database.collection('outbox').db.command({ collMod: 'outbox', validator });
+      vi.spyOn(console, 'error').mockImplementation(ignore);
+      await validate({ attempts: { $lt: 0 } });
+      onTestFinished(() => validate({}).then(() => client.close()));
+      return client.db().collection('items');
+    };
+    const run = (write) =>
+      kit.scope(() => write().then((result) => (kit.publish('a'), result)), { ...quiet, idleMs: Infinity });
+
+    it.each([
+      ['the time', seed, { $currentDate: { 'seen.at': true } }, after],
+      ['the id of an upsert', { name: 'new' }, { $set: { amount: 1 } }, { ...after, upsert: true }],
+    ])('saves the document that the code has got, with %s', async (_, filter, update, options) => {
+      const items = await refusing();
+      const got = await run(() =>
+        items.findOneAndUpdate(filter, update, options).then((document) => sleep(5, document)),
+      );
+      expect([await items.findOne(filter), kit.sent]).toEqual([got, ['a']]);
+    });
+
+    it('saves a document as it was written, whatever the code changes or reads afterwards', async () => {
+      const items = await refusing();
+      const document = { _id: 'a', tags: ['new'] };
+      await run(async () => {
+        await items.insertOne(document);
+        document.tags.push('later');
+        await items.countDocuments();
+        await kit.database.collection('items').insertOne({ _id: 'other' });
+      });
+      expect(await items.findOne({ _id: 'a' })).toEqual({ _id: 'a', tags: ['new'] });
+    });
+
+    it('fails at once with the cause if the result is another, and then holds no such write', async () => {
+      const items = await refusing();
+      const draw = () => run(() => items.findOneAndUpdate(seed, [{ $set: { lot: { $rand: {} } } }], after));
+      await expect(draw()).rejects.toThrow(/another result.*failed validation/);
+      expect((await items.findOne(seed)).lot).toBeUndefined();
+      expect(await draw()).toEqual(await items.findOne(seed));
+    });
   });
 
   it('lets a connection open during a hold, since the commit may need it', async () => {

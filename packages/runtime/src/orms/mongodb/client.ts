@@ -17,7 +17,7 @@ import { currentScope } from '../../scope/join/current-scope.js';
 import { tryMongoClient } from '../../scope/join/join-check.js';
 import { withOptions } from '../../scope/orm-transaction/driver-types.js';
 import type { Transaction } from './database.js';
-import { commitHeld, forgetCommands, recordCommand } from './held-commands.js';
+import { commitHeld, mayBeRepeated, recordWrite } from './held-commands.js';
 import { isStartedBy, watchSessions, written } from './scope-sessions.js';
 import type { SessionConnection } from './scope-sessions.js';
 import { findOlderClient, olderClients } from './versions.js';
@@ -242,12 +242,9 @@ function connect(client: Client): SessionConnection {
   const options: object = { readPreference: 'primary' }; // the typings of version 4 do not list the string
   const connection: SessionConnection = {
     handle: session,
-    begin() {
-      forgetCommands(session);
-      return Promise.resolve(session.startTransaction({ ...options, ...findCommitOptions(client) }));
-    },
+    begin: () => Promise.resolve(session.startTransaction({ ...options, ...findCommitOptions(client) })),
     commit: () => session.commitTransaction(),
-    commitHeld: (last) => commitHeld(connection, last),
+    commitHeld: (last) => commitHeld(connection, client, last),
     rollBack: () => session.abortTransaction(),
     release: () => void Promise.resolve(session.endSession()).catch(ignore),
   };
@@ -327,12 +324,8 @@ function runQuietly(call: Call, send: (args: unknown[]) => unknown): Promise<unk
   if (isRead && scope.hasBegun && !isAffected(call)) return runInScope(call, unaffected, () => send([...args]));
   // A builder cannot be executed a second time, as a write is after a conflict.
   const kind = name.startsWith('execute') ? 'apart' : 'write';
-  const write: Statement = {
-    kind,
-    tables: [collection],
-    mayFailAtCommit: !mayWaitForCommit(concern ?? {}),
-    returnsDocument: /find(?:One)?And/.test(name),
-  };
+  const mayBeHeld = mayWaitForCommit(concern ?? {}) && mayBeRepeated(name, call.pool.database);
+  const write: Statement = { kind, tables: [collection], mayFailAtCommit: !mayBeHeld };
   const hasReadConcern = Boolean(propertyOf(args[optionsIndexOf(name)], 'readConcern'));
   const statement: Statement = isRead ? { kind: 'read', mayAbort: hasReadConcern || !isLookup(call) } : write;
   return runInScope(call, statement, async (session) => {
@@ -342,9 +335,12 @@ function runQuietly(call: Call, send: (args: unknown[]) => unknown): Promise<unk
     const options: unknown = { ...(args[at] as object) };
     const sendInside = (documents: readonly unknown[]): unknown =>
       send(withSession({ ...call, args: documents }, session));
-    const result = await (isRead ? retryRead(call, () => sendInside(args)) : sendInside(args));
+    if (isRead) return retryRead(call, () => sendInside(args));
+    const result = await sendInside(args);
     const documents = Array.from({ length: at }, (_, index) => args[index]);
-    recordCommand(session, documents, result, (copies) => sendInside([...copies, options, ...args.slice(at + 1)]));
+    recordWrite(session, { documents, options, result }, (copies) =>
+      sendInside([...copies, options, ...args.slice(at + 1)]),
+    );
     return result;
   });
 }

@@ -101,10 +101,8 @@ export interface Statement {
   readonly mayTimeOut?: boolean;
   /** On MongoDB: a read that the server may reject, which would end the transaction. */
   readonly mayAbort?: boolean;
-  /** On MongoDB: a write whose concern can fail. In a transaction, only the commit would get that error. */
+  /** On MongoDB: a write whose concern can fail, or that could not be repeated. In a transaction, only the commit would get that error. */
   readonly mayFailAtCommit?: boolean;
-  /** On MongoDB: a write that returns a document, which another writer can change before the write is repeated. */
-  readonly returnsDocument?: boolean;
   /** On MySQL: a write with a subquery or a join. */
   readonly readsRows?: boolean;
   /** On MongoDB: a read of a collection that a default scope has not written. It runs without the transaction. */

@@ -3,7 +3,6 @@
 import { now } from '../../common/real-timers.js';
 import { propertyOf } from '../../common/reflection.js';
 import { isConflict, isFromServer, repeat } from '../../store/shared/database-errors.js';
-import { deleteRows } from '../../store/update-rows.js';
 import type { EarlyReason } from '../../telemetry/scope-reports.js';
 import { allowsReadCommitted, noteRefusedLevel } from '../connection/mysql-traits.js';
 import { limits } from '../connection/pool.js';
@@ -38,7 +37,6 @@ interface Adopted {
   readonly expiresAt: number;
 }
 
-const noRow = '00000000-0000-0000-0000-000000000000';
 const savepoint = 'SAVEPOINT outbox_kept';
 
 /** Checks deferred constraints as the write's own commit did. It cannot precede the write, whose triggers may count on the deferral. */
@@ -175,8 +173,6 @@ export class QuietTransaction<Real extends Connection> {
     this.isReadCommitted = shared.isReadCommitted || !isMysql;
     await shared.begin();
     try {
-      // This deletes nothing. It locks the collection, so that no new index can abort the transaction after the write.
-      if (statement.returnsDocument === true) await deleteRows(connection.handle, [noRow]);
       const result = await this.sendInTransaction(statement, connection, send);
       const mustCheck = traits?.hasDeferrable === true;
       if (mustCheck) await connection.sql?.control([checkConstraints, savepoint]);
