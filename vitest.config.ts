@@ -5,7 +5,7 @@ import { defineConfig, type Plugin } from 'vitest/config';
 import { compilerFlags, v8Flags } from './scripts/v8-flags.mjs';
 import { servicesPool } from './test/services-pool.js';
 import { SlowestFirst } from './test/slowest-first.js';
-import { endToEnd, symfonySuite } from './test/suites.js';
+import { endToEnd, everyChange, symfonySuite } from './test/suites.js';
 
 const keeper = 'test/services/setup.ts';
 const installFolder = 'test/pack/setup.ts';
@@ -41,7 +41,8 @@ const repeated = globSync('test/**/*.test.ts', { cwd: root, ignore: ['**/node_mo
 
 /** The suites that need servers. The long tests repeat the Symfony suite on the other versions. */
 const serviceSuites = [
-  { name: 'services', symfony: '6.4', include: ['test/services/**/*.test.ts', ...endToEnd] },
+  { name: 'services', symfony: '6.4', include: everyChange },
+  { name: 'services-further', symfony: '6.4', include: ['test/services/**/*.test.ts', ...endToEnd] },
   { name: 'long', symfony: '6.4', include: ['test/long/**/*.test.ts', ...repeated] },
   { name: 'long-symfony-5.4', symfony: '5.4', include: symfonySuite },
   { name: 'long-symfony-7.4', symfony: '7.4', include: symfonySuite },
@@ -88,11 +89,12 @@ export default defineConfig({
           maxWorkers: 4,
           sequence: { groupOrder: 1 },
           // On a new machine, a long test may first have to install or compile what it runs.
-          testTimeout: name === 'services' ? 360_000 : 900_000,
-          hookTimeout: name === 'services' ? 480_000 : 900_000,
+          testTimeout: name.startsWith('services') ? 360_000 : 900_000,
+          hookTimeout: name.startsWith('services') ? 480_000 : 900_000,
           include: [...include],
+          ...(name === 'services-further' && { exclude: [...everyChange, '**/node_modules/**'] }),
           globalSetup: ['test/tools/setup.ts', 'test/symfony/opcache.ts', keeper, installFolder],
-          provide: { postgres: 'postgres' as const, symfony, isLong: name !== 'services' },
+          provide: { postgres: 'postgres' as const, symfony, isLong: name.startsWith('long') },
         },
       })),
     ],

@@ -19,7 +19,7 @@ export function repetitions<const Case>(...cases: Case[]): Case[] {
   return isLong() ? cases : [];
 }
 
-/** Whether `.ci/run` runs this file on the same stack. On another version of Symfony, every case is new. */
+/** Whether `.ci/run --all` runs this file on the same stack. On another version of Symfony, every case is new. */
 function isRerun(): boolean {
   return isLong() && inject('symfony') === '6.4';
 }

@@ -1,24 +1,49 @@
 import path from 'node:path';
 import picomatch from 'picomatch';
 
-/** These run many commands, other programs or large scans, so `npm test` leaves them to the service tests. */
+/** These run many commands, other programs, simulations or large scans, so `npm test` leaves them to the service tests. */
 export const endToEnd = [
   'test/{ecosystem,editing,oracle,release,wizard}/*.test.ts',
   'test/set-up/update/*.test.ts',
+  'test/cdc/captured.test.ts',
   'test/check/schema/database.test.ts',
   'test/cli/{all-at-once,bin,encodings,first-commit,first-pull-request,floor,gates,hostile-names,join}.test.ts',
   'test/cli/{later-edits,linked,plan,pool-choice,proofs,pull-requests,rewrite,rewrite-projects}.test.ts',
-  'test/cli/{service-facts,shared-edits,status,symfony-code}.test.ts',
-  'test/codemods/standalone.test.ts',
-  'test/outbox-code/{javascript-service,lint,relay-command}.test.ts',
+  'test/cli/{descriptions,plan-pool,service-facts,shared-edits,status,subfolder,symfony-code}.test.ts',
+  'test/codemods/{explicit-form,standalone}.test.ts',
+  'test/outbox-code/{javascript,javascript-service,lint,relay-command}.test.ts',
   'test/pack/pack.test.ts',
+  'test/plan/{job-names,repeat}.test.ts',
+  'test/rewrite/php/{rewrite,rules,shared-transaction}.test.ts',
   'test/rewrite/typescript/explicit/flow.test.ts',
-  'test/rewrite/typescript/inbox/kind.test.ts',
+  'test/rewrite/typescript/inbox/{failures,ids,kind,transaction,workers}.test.ts',
   'test/rewrite/typescript/one-transaction/{commit-places,hidden-effects,risks,scope}.test.ts',
+  'test/rewrite/typescript/reading/large-spans.test.ts',
   'test/rewrite/typescript/undo/undo.test.ts',
-  'test/rewrite/typescript/writing/{imports,publish-side,readable-diffs,small-diffs}.test.ts',
-  'test/scan/{after-edit,cut-short,robustness}.test.ts',
-  'test/set-up/{places,project-tools,shared-library,shared-runtime}.test.ts',
+  'test/rewrite/typescript/writing/{imports,publish-shapes,publish-side,readable-diffs,small-diffs}.test.ts',
+  'test/runtime/delivery/simulation.test.ts',
+  'test/scan/{after-edit,cache,cut-short,mutations,robustness}.test.ts',
+  'test/set-up/{bundle,places,project-tools,shared-library,shared-runtime,symfony-layouts}.test.ts',
+];
+
+/**
+ * The service tests that every change has to pass: each ORM, database and broker, Symfony, the oracles, the packed tool and
+ * the promises to users of earlier releases. `.ci/run --all` runs the others too.
+ */
+export const everyChange = [
+  'test/oracle/{holds,oracle}.test.ts',
+  'test/pack/pack.test.ts',
+  'test/release/{commands,json-output,stored-files,stored-rows}.test.ts',
+  'test/runtime/delivery/simulation.test.ts',
+  'test/services/brokers/captured-{amqp,aws,kafka,nats,pubsub,redis,service-bus}.test.ts',
+  'test/services/brokers/publisher-{bullmq,http}.test.ts',
+  'test/services/inbox/claims.test.ts',
+  'test/services/migrations/tables.test.ts',
+  'test/services/oracle/committed.test.ts',
+  'test/services/recovery/recovery.test.ts',
+  'test/services/relay/relay.test.ts',
+  'test/services/scope/{default-scope,every-orm,joined,postgres-js}.test.ts',
+  'test/services/symfony/{default-scope,inbox,rabbitmq}.test.ts',
 ];
 
 /** The service tests that run PHP. */

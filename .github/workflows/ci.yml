@@ -21,8 +21,8 @@ jobs:
     container:
       image: node:${{ matrix.node }}-bookworm
       options: --init
-    # The run takes about 30 minutes on two cores, and a new machine has to install the servers too.
-    timeout-minutes: 75
+    # On two cores, the run takes under 30 minutes, and about an hour with --all.
+    timeout-minutes: 120
     permissions:
       contents: read
     strategy:
@@ -34,7 +34,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/test-machine
-      - run: .ci/run
+      - run: .ci/run ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--all' || '' }}
 
   long:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
