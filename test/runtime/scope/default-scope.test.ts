@@ -660,6 +660,23 @@ describe.skipIf(!postgres.available)('a default scope', { timeout: 60_000 }, () 
     expect(await kit.state()).toEqual({ ...nothing, sent: ['a'] });
   });
 
+  it("holds no write from `commitSoFar({ holds: 'none' })` to its next message, also on a connection that it has", async () => {
+    await scope(
+      async () => {
+        const client = await kit.db.connect();
+        await insert('a', client);
+        await kit.runtime.commitSoFar({ holds: 'none' });
+        await insert('b', client).finally(() => client.release());
+        expect((await kit.state()).items).toEqual(['a', 'b']);
+        await insert('c');
+        await add('c');
+        await insert('d');
+        expect((await kit.state()).items).toEqual(['a', 'b', 'c']);
+      },
+      { protection: 'conditional' },
+    );
+  });
+
   describe('nests', () => {
     const released = (work) => kit.scope(work, { events });
     const failingAfter = (work) => () => work().then(() => Promise.reject(failure));

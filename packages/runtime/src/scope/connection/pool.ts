@@ -101,7 +101,7 @@ export interface Statement {
   readonly mayTimeOut?: boolean;
   /** On MongoDB: a read that the server may reject, which would end the transaction. */
   readonly mayAbort?: boolean;
-  /** On MongoDB: a write whose concern can fail, or that could not be repeated. In a transaction, only the commit would get that error. */
+  /** A write that is not held, since only its commit would get an error that the code expects of it, as of MongoDB's write concern. */
   readonly mayFailAtCommit?: boolean;
   /** On MySQL: a write with a subquery or a join. */
   readonly readsRows?: boolean;

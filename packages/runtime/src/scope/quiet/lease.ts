@@ -19,6 +19,8 @@ export interface QuietLender<Real extends Connection> extends Pick<PoolScope, 'm
   /** The transaction opened by the handler that has the shared connection. */
   own: OwnTransaction<Real> | null;
   readonly isOpen: boolean;
+  /** False where the caller's statements run as they would without a scope. */
+  readonly holdsWrites: boolean;
   inTurn<T>(work: () => Promise<T>): Promise<T>;
   /** Returns the caller's scope if that is another one. */
   findGuest(): PoolScope | null;
@@ -85,7 +87,10 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
     if (statement.kind === 'cancel') return this.runBeside(send);
     const guest = this.lender.findGuest();
     if (this.apart === null) this.lender.noteStatement(statement);
-    const dispatch = (): Promise<T | Answer> => this.dispatch(statement, send, guest);
+    // The code may have checked this connection out before it stopped the holds.
+    const given =
+      statement.kind === 'write' && !this.lender.holdsWrites ? { ...statement, mayFailAtCommit: true } : statement;
+    const dispatch = (): Promise<T | Answer> => this.dispatch(given, send, guest);
     const result = (this.running += 1) === 1 ? dispatch() : this.last.then(dispatch);
     const done = (): number => (this.running -= 1);
     this.last = result.then(done, done);

@@ -118,8 +118,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     return this.output.hold?.isOwn() === true && installHooks();
   }
 
-  /** False where the caller's statements run as they would without a scope. */
-  private get holdsWrites(): boolean {
+  get holdsWrites(): boolean {
     return mayHoldWrite(openFrame(), this.messageCount);
   }
 
