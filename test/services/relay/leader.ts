@@ -43,11 +43,15 @@ export function testOneWorks(database: () => DataSource, settings: () => Partial
     await arrived(60);
     const [leader] = published;
     expect(published).toEqual(first.map((id) => ({ relay: leader?.relay, id })));
+    const isPostgres = database().options.type === 'postgres';
+    const lead = isPostgres ? `'${leadId}'` : `UNHEX('${leadId.replaceAll('-', '')}')`;
+    const now = isPostgres ? 'now()' : 'UTC_TIMESTAMP(6)';
+    const holders = () => database().query(`SELECT aggregate_id FROM outbox WHERE id = ${lead} AND available_at > ${now}`);
+    const [holder] = await holders();
     await relays[leader?.relay ?? 0]?.relay.stop();
-    const stoppedAt = performance.now();
+    expect(await holders()).not.toContainEqual(holder);
     const second = await storeEvents(database(), 5);
     await arrived(65);
-    expect(performance.now() - stoppedAt).toBeLessThan(1_500); // the lease is two seconds long
     const next = published[60]?.relay;
     expect(next).not.toBe(leader?.relay);
     expect(published.slice(60)).toEqual(second.map((id) => ({ relay: next, id })));
