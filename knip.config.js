@@ -11,6 +11,8 @@ export default {
     'templates/**/*.ts!',
     'packages/preload/index.cjs!',
     'packages/runtime/build/{index.ts,main.mjs,stubs.mjs}!',
+    // Earlier releases export these, and the runtime itself no longer uses them.
+    'packages/runtime/src/{dispatch/recovery/signals,orms/mongodb/twin-session}.ts!',
     ...modules.map((name) => `packages/runtime/src/${sources[name]}.ts!`),
   ],
   project: ['{src,codemods}/**/*.ts!', 'packages/{preload,runtime/src,runtime/build}/**/*.{ts,mjs,cjs}!'],
