@@ -31,7 +31,7 @@ export class Copy {
       XDG_CACHE_HOME: path.join(this.temporary, '.cache'),
       GIT_CONFIG_NOSYSTEM: '1',
     };
-    this.worker = fork(new URL('worker.mjs', import.meta.url), [path.join(build, 'bin/outboxify.js')], {
+    this.worker = fork(new URL('../../scripts/command-worker.mjs', import.meta.url), [path.join(build, 'bin/outboxify.js')], {
       cwd: this.root,
       env: this.env,
       execArgv: [],

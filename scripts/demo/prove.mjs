@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { startBroker } from './broker.mjs';
-import { outboxify } from './outboxify.mjs';
+import { runProve } from './outboxify.mjs';
 import { query } from './postgres.mjs';
 
 const requests = fileURLToPath(new URL('requests.mjs', import.meta.url));
@@ -15,6 +15,5 @@ export async function createTestDatabase({ urlOf }) {
 /** Returns what `prove` prints. Throws unless the handler is proved. */
 export async function prove({ app, urlOf }, handler) {
   const env = { DATABASE_URL: urlOf('orders_test'), BROKER_URL: (await startBroker()).url, TMPDIR: path.dirname(app) };
-  // With SIGTERM, `prove` stops its own child processes.
-  return outboxify(app, ['prove', handler, '--', process.execPath, requests], { env, endSignal: 'SIGTERM' });
+  return runProve(app, handler, [process.execPath, requests], env);
 }

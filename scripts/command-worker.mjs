@@ -1,4 +1,4 @@
-// Runs the commands for one service in one process, as the wizard does. A new process for each would double the time.
+// Runs the commands of a parent process one after another, as the wizard does. A new process for each would double the time.
 import { pathToFileURL } from 'node:url';
 
 const bin = process.argv[2];
