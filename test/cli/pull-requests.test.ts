@@ -9,6 +9,7 @@ import { compareLink } from '../../src/workspace/forge.js';
 import { findRewriteCommit } from '../../src/cli/git/rewrite-commit.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
+import { preparedProject } from './prepared.js';
 import { orderProject, twoHandlers } from './project.js';
 import { createRepository, valueOf } from './repository.js';
 import { installedBin } from '../pack/installed.js';
@@ -35,10 +36,7 @@ function open(cwd = temporaryProject(twoHandlers)) {
 }
 
 async function withOutbox() {
-  const project = open();
-  expect(await project.run('migration', 'outbox', '--commit')).toMatchObject({ code: 0 });
-  project.git('push');
-  return project;
+  return open(await preparedProject(twoHandlers, [['migration', 'outbox', '--write']]));
 }
 
 describe.skipIf(process.platform === 'win32')('commits, branches and pull requests', () => {

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { outboxify } from '../../cli/in-process.js';
-import { temporaryProject } from '../../project.js';
+import { preparedProject } from '../../cli/prepared.js';
 import { unusedTarball } from '../../cli/tarball.js';
 
 /** Like `plannedProject`, for the rules of a scope that is one transaction: every handler has the answer `close`. */
@@ -37,10 +37,11 @@ export async function project(
   initFlags: readonly string[] = [],
 ) {
   const dependencies = Object.fromEntries(['knex', 'pg', ...packages].map((name) => [name, '*']));
-  const cwd = temporaryProject({ 'package.json': JSON.stringify({ name: 'library', dependencies }), ...files });
+  const cwd = await preparedProject({ 'package.json': JSON.stringify({ name: 'library', dependencies }), ...files }, [
+    ['init', ...initFlags],
+    ['migration', 'outbox', '--write'],
+  ]);
   const run = async (...args: string[]) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
-  await run('init', ...initFlags);
-  await run('migration', 'outbox', '--write');
   const findings = async () => (await run('scan')).findings;
   return {
     cwd,

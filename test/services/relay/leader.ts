@@ -46,7 +46,8 @@ export function testOneWorks(database: () => DataSource, settings: () => Partial
     const isPostgres = database().options.type === 'postgres';
     const lead = isPostgres ? `'${leadId}'` : `UNHEX('${leadId.replaceAll('-', '')}')`;
     const now = isPostgres ? 'now()' : 'UTC_TIMESTAMP(6)';
-    const holders = () => database().query(`SELECT aggregate_id FROM outbox WHERE id = ${lead} AND available_at > ${now}`);
+    const holders = () =>
+      database().query(`SELECT aggregate_id FROM outbox WHERE id = ${lead} AND available_at > ${now}`);
     const [holder] = await holders();
     await relays[leader?.relay ?? 0]?.relay.stop();
     expect(await holders()).not.toContainEqual(holder);

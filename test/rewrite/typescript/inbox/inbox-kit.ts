@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { outboxify } from '../../../cli/in-process.js';
-import { temporaryProject } from '../../../project.js';
+import { preparedProject } from '../../../cli/prepared.js';
 
 /** A service on pg with a joined pool and an inbox, and these files. */
 export async function inboxProject(files, { url = 'postgres://localhost/mail', packages = [] } = {}) {
@@ -12,14 +12,11 @@ export async function inboxProject(files, { url = 'postgres://localhost/mail', p
       ? { 'src/db.ts': `import { Pool } from 'pg';\n\nexport const pool = ${pool};\n` }
       : { 'src/db.js': `const { Pool } = require('pg');\n\nconst pool = ${pool};\n\nmodule.exports = { pool };\n` };
   const dependencies = Object.fromEntries(names.map((name) => [name, '*']));
-  const cwd = temporaryProject({
-    'package.json': JSON.stringify({ name: 'mail', dependencies }),
-    ...database,
-    ...files,
-  });
+  const cwd = await preparedProject(
+    { 'package.json': JSON.stringify({ name: 'mail', dependencies }), ...database, ...files },
+    [['init'], ['migration', 'inbox', '--write', '--tool', 'sql', '--database', 'postgresql']],
+  );
   const run = async (...args) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
-  await run('init');
-  await run('migration', 'inbox', '--write', '--tool', 'sql', '--database', 'postgresql');
   const write = (file, text) => {
     mkdirSync(path.dirname(path.join(cwd, file)), { recursive: true });
     writeFileSync(path.join(cwd, file), text);
