@@ -140,9 +140,9 @@ export function meetingDepth(pair: Pair): number {
  */
 function ownDepth(stack: readonly CallNode[], depth: number): number {
   const end = stack[depth - 1]?.hasCallback === true ? stack.length : depth + 1;
+  const own = stack.slice(0, depth);
   for (const call of stack.slice(depth, end)) {
-    const owner =
-      call.home === call.callee ? -1 : stack.slice(0, depth).findLastIndex(({ caller }) => caller === call.home);
+    const owner = call.home === call.callee ? -1 : own.findLastIndex(({ caller }) => caller === call.home);
     if (owner >= 0) return owner;
   }
   return depth;

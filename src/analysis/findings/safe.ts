@@ -1,6 +1,7 @@
 import { OUTBOX, type Finding, type SafePublish, type SafeReason } from '../../core/finding.js';
 import type { DisabledHeuristics, HeuristicId } from '../../core/heuristic.js';
 import { mergeJobs, type JobNames } from '../../core/jobs.js';
+import { oncePerObject } from '../../core/memo.js';
 import { withSeparateWrites } from '../../core/protection.js';
 import type { CallNode, DoubtEffect, Gap, PublishEffect } from '../domain/effects.js';
 import type { Occurrence } from '../domain/occurrences.js';
@@ -56,7 +57,8 @@ export function classifyPublishes(
   const joined = new Set(
     findings.flatMap(({ publish }) => [publish, ...publish.path].map(({ span }) => spanKey(span))),
   );
-  const doubtful = doubtfulPlaces(entries, joined, asked);
+  const findPlace = oncePerObject((publish: Occurrence<PublishEffect>) => placeOf(publish, joined));
+  const doubtful = doubtfulPlaces(entries, findPlace, asked);
   const safe = new Map<string, SafePublish>();
   const undecided = new Map<string, Undecided>();
   // By place: one entry may have no write at all, and another only one that a rule dismisses.
@@ -65,7 +67,7 @@ export function classifyPublishes(
   for (const entry of entries) {
     for (const publish of entry.walk.publishes) {
       if (publish.effect.isRequest && publish.effect.transport === 'in-process') continue; // a call, whatever it goes through
-      const place = placeOf(publish, joined);
+      const place = findPlace(publish);
       if (place === null) continue;
       const key = spanKey(place.span);
       jobs.set(key, mergeJobs([jobs.get(key) ?? publish.effect, publish.effect]));
@@ -107,12 +109,12 @@ function toSafe(
 /** The places at which the absence of a write proves nothing. */
 function doubtfulPlaces(
   entries: readonly EntryWalk[],
-  joined: ReadonlySet<string>,
+  findPlace: (publish: Occurrence<PublishEffect>) => Undecided['place'] | null,
   { findUnseenCaller, findOutsideCaller }: Judgements,
 ): ReadonlyMap<string, Undecided> {
   const places = new Map<string, Undecided>();
   const add = (publish: Occurrence<PublishEffect>, cause: Undecided['cause']): void => {
-    const place = placeOf(publish, joined);
+    const place = findPlace(publish);
     if (place !== null && !places.has(spanKey(place.span))) places.set(spanKey(place.span), { publish, place, cause });
   };
   for (const { walk } of entries)
@@ -129,7 +131,7 @@ function doubtfulPlaces(
     for (const publish of walk.publishes) add(publish, { kind: 'cut-short', entry: ref.name });
   for (const entry of entries)
     for (const publish of entry.walk.publishes) {
-      const place = placeOf(publish, joined);
+      const place = findPlace(publish);
       if (place === null || entry.walk.paired.has(publish)) continue;
       const hint = findOutsideCaller(entry, publish);
       if (hint !== undefined)
@@ -189,7 +191,7 @@ function outsideWrappers(stack: readonly CallNode[]): readonly CallNode[] {
   const kept: CallNode[] = [];
   for (const call of stack) {
     const owner = call.home === call.callee ? -1 : kept.findLastIndex(({ caller }) => caller === call.home);
-    if (kept[owner]?.hasCallback === true) kept.length = owner;
+    if (owner >= 0 && kept[owner]?.hasCallback === true) kept.length = owner;
     else kept.push(call);
   }
   return kept;

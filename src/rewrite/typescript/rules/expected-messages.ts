@@ -137,24 +137,26 @@ const readingCallsAfter = oncePerView((code, site: ts.Node): readonly ts.CallExp
 
 /** Returns the calls that inspect a broker's messages, among `start` and the calls that it reaches. */
 const readersOf = oncePerView((code: Code, start: ts.CallExpression): readonly ts.CallExpression[] => {
-  const calls = new Set([start]);
-  const seen = new Set<ts.Node>();
-  for (let depth = 0; depth < MAX_DEPTH; depth += 1)
-    for (const fn of [...calls].flatMap((call) => calleeFunctions(code, call))) {
-      if (seen.has(fn)) continue;
-      for (const call of callsIn(fn)) calls.add(call);
-      seen.add(fn);
-    }
-  return [...calls].filter((call) => isReader(code, call));
+  const functions = new Set<ts.Node>(calleeFunctions(code, start));
+  for (let depth = 1; depth < MAX_DEPTH; depth += 1)
+    for (const fn of [...functions]) for (const callee of listCallees(code, fn)) functions.add(callee);
+  const own = isReader(code, start) ? [start] : [];
+  return [...new Set([...own, ...[...functions].flatMap((fn) => listReadersIn(code, fn))])];
 });
 
-const isReader = oncePerView((code: Code, call: ts.CallExpression): boolean => {
+const listCallees = oncePerView((code, fn: ts.Node): readonly ts.Node[] => [
+  ...new Set(callsIn(fn).flatMap((call) => calleeFunctions(code, call))),
+]);
+
+const listReadersIn = oncePerView((code, fn: ts.Node) => callsIn(fn).filter((call) => isReader(code, call)));
+
+function isReader(code: Code, call: ts.CallExpression): boolean {
   const name = methodOf(call);
   return (
     READS_CHILDREN.test(name) ||
     READERS.some(([module, method]) => method.test(name) && module.test(moduleOf(code, call)))
   );
-});
+}
 
 /** True if two calls are on queues with different literal names, as in `new Queue('mail')` and `new Queue('sms')`. */
 function isOtherQueue(code: Code, ...calls: readonly [ts.CallExpression, ts.CallExpression]): boolean {

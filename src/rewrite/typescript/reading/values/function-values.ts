@@ -125,7 +125,7 @@ function mayBePassedOnStack(fn: FunctionNode, frame: TraceFrame): boolean {
   if (!ts.isCallExpression(fn.parent) || !fn.parent.arguments.includes(fn as ts.Expression)) return true;
   if (ts.findAncestor(fn.parent, isFunctionNode) === undefined) return true;
   for (let current: TraceFrame | null = frame; current !== null; current = current.parent)
-    if (fileOf(current.fn) === fileOf(fn) && isInside(fn, current.fn)) return true;
+    if (isInside(fn, current.fn) && fileOf(current.fn) === fileOf(fn)) return true;
   return false;
 }
 
