@@ -36,7 +36,6 @@ export interface ExplicitDelivery {
   readonly inline: ts.Expression | null;
   /** Variables through which the message is acknowledged: the context, the raw message, the channel. */
   readonly handles: ReadonlySet<string>;
-  /** What the user has to know. */
 }
 
 /** Refuses a subscriber that no form of inbox can take. */
