@@ -37,6 +37,7 @@ export const everyChange = [
   'test/runtime/delivery/simulation.test.ts',
   'test/services/brokers/captured-{amqp,aws,kafka,nats,pubsub,redis,service-bus}.test.ts',
   'test/services/brokers/publisher-{bullmq,http}.test.ts',
+  'test/services/cli/demo.test.ts',
   'test/services/inbox/claims.test.ts',
   'test/services/migrations/tables.test.ts',
   'test/services/oracle/committed.test.ts',

@@ -20,7 +20,8 @@ describe.skipIf(!postgres.available)('the oracle without hooks on Node', () => {
 
   it('fails for a response that stays in the hold', async () => {
     const programs = programsFrom(0, 1).map(withHoldShapes);
-    const sabotage = (text: string): string => text.replace(/afterCommit(?=\(\(\) => s\d)/, '((call) => call())');
+    const sabotage = (text: string): string =>
+      text.replace(/afterCommit(?=\(\(\) => (?:{\s*)?s\d)/, '((call) => call())');
     const { failures } = await runBatch({ ...batch, orm: 'pg', programs, sabotage });
     // Which rule sees it first depends on whether the response overtakes a commit that succeeds.
     expect(failures.map(ruleOf)).toEqual([expect.stringMatching(/^(?:call-before-commit|other-handling)$/)]);
