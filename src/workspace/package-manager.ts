@@ -60,7 +60,7 @@ export interface Install {
 }
 
 /**
- * Returns the command that updates this lock file alone: it changes nothing in node_modules, and runs no scripts. Returns
+ * Returns the command that updates this lock file alone: it installs nothing, and runs no scripts. Returns
  * null for Yarn before 3, which has none.
  */
 export function planLockUpdate({ name }: PackageManager, lock: string): Install | null {

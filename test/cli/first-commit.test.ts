@@ -164,9 +164,9 @@ test.each([
   const { git, run, read, standIn } = open(temporaryProject({ ...service('a'), ...unusedTarball, 'yarn.lock': berry }));
   standIn('yarn', script);
   await run('init --runtime package');
-  expect(await run(migrate)).toContain(
-    `Run 'yarn install', and commit any lock file. outboxify has not, because ${cause}`,
-  );
+  const printed = await run(migrate);
+  expect(printed).toContain(`Run 'yarn install', and commit 'yarn.lock'. It could not be updated, because ${cause}`);
+  expect(printed).toContain('Next: install your dependencies, and then');
   expect(git('log', '-1', '--format=%b')).toMatch(/^Before you merge:\n- Run 'yarn install'/);
   expect([read('yarn.lock'), git('status', '--short')]).toEqual([berry, '']);
 });
@@ -175,7 +175,7 @@ test('Yarn 1 is not run, since it would install everything', async () => {
   const { run, read, standIn } = open(temporaryProject({ ...service('a'), ...unusedTarball, 'yarn.lock': '' }));
   standIn('yarn', 'echo "# installed" >> yarn.lock');
   await run('init --runtime package');
-  expect(await run(migrate)).toContain("Run 'yarn install', and commit any lock file.");
+  expect(await run(migrate)).toContain("Run 'yarn install', and commit 'yarn.lock'.");
   expect(read('yarn.lock')).toBe('');
 });
 

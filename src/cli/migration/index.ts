@@ -58,14 +58,13 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     refusals.length > 0
       ? { outcome: 'refused', reasons: refusals, files: [], patch: '' }
       : await save(context, options, setUp);
-  const needsComposer = outcome.files.some(({ path }) => path.endsWith('composer.json'));
   report(context, {
     options,
     service,
     outcome,
     edits: describeEdits(plan, service, (text) => `'${text}'`),
     next: withFileNames(
-      nextSteps(role, plan, service, { isOnlyService, needsComposer }),
+      nextSteps(role, plan, service, { isOnlyService, outcome }),
       codeStyleOf(context.workspace, service),
     ),
   });

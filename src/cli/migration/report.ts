@@ -108,9 +108,9 @@ export function nextSteps(
   table: TableRole,
   { howToMigrate, followUps, code: files }: MigrationPlan,
   { name, orm, outbox, runtime }: ServiceConfig,
-  { isOnlyService, needsComposer = false }: { readonly isOnlyService: boolean; readonly needsComposer?: boolean },
+  { isOnlyService, outcome }: { readonly isOnlyService: boolean; readonly outcome: ChangeOutcome },
 ): string {
-  const first = `Next: ${needsComposer ? "run 'composer install', and then " : ''}${howToMigrate}.`;
+  const first = `Next: ${describeInstall(outcome)}${howToMigrate}.`;
   const all = `--all${isOnlyService ? '' : ` --service ${shellWord(name)}`}`;
   if (followUps.some(({ code }) => code === 'table-only')) return first;
   if (table === 'inbox') return `${first} Then run 'outboxify inbox ${all}' to see which subscribers can get an inbox.`;
@@ -118,4 +118,9 @@ export function nextSteps(
   if (orm !== 'typeorm' && orm !== 'doctrine' && !files.some(({ file }) => /\/scope\.[jt]s$/.test(file)))
     return `${first} Then call 'store' of ${outbox}${layoutOf({ runtime }).hasEntry ? '' : '/store.ts'} in the transaction that saves, and name the type in routes.ts.`;
   return `${first} Then run 'outboxify rewrite ${all}' to see which handlers can be rewritten.`;
+}
+
+function describeInstall({ files, reasons }: ChangeOutcome): string {
+  if (files.some(({ path }) => path.endsWith('composer.json'))) return "run 'composer install', and then ";
+  return reasons.some(({ code }) => code === 'dependency-added') ? 'install your dependencies, and then ' : '';
 }

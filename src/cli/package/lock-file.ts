@@ -61,17 +61,17 @@ export async function updateLock(
     return leaveToUser(lock, 'this project has no lock file to update');
   }
   const install = planLockUpdate(manager, before);
-  if (install === null) return leaveToUser(lock, `this version of Yarn cannot update '${file}' without a full install`);
-  out.note(`Running '${install.command.join(' ')}'.`);
+  if (install === null) return leaveOutdated(lock, 'this version of Yarn would have to install everything');
+  out.note(`Running '${install.command.join(' ')}', for at most a minute.`);
   out.progress(`Updating '${file}'…`);
   diskSink(cwd).apply(manifests);
   try {
     const failure = await runLockUpdate(path.resolve(cwd, folder), install);
     if (failure !== null && failure.output !== '') out.error(failure.output);
-    if (failure !== null) return leaveToUser(lock, `${failure.cause}. Until then, '${file}' lacks the runtime`);
+    if (failure !== null) return leaveOutdated(lock, failure.cause);
     const after = readFromDisk(cwd, file) ?? '';
     if (readLockFormat(after) !== readLockFormat(before))
-      return leaveToUser(lock, `this version of '${manager.name}' writes another format of '${file}'`);
+      return leaveOutdated(lock, `this version of '${manager.name}' writes another format`);
     return {
       changes: after === before ? [] : [{ file, before, after }],
       toDo: [
@@ -99,5 +99,10 @@ function describeInstall({ manager, folder }: InstallPlace): string {
 
 function leaveToUser(place: InstallPlace, cause: string): LockUpdate {
   const message = `Run ${describeInstall(place)}, and commit any lock file. outboxify has not, because ${cause}.`;
+  return { changes: [], toDo: [{ code: 'dependency-added', message }] };
+}
+
+function leaveOutdated(lock: Lock, cause: string): LockUpdate {
+  const message = `Run ${describeInstall(lock)}, and commit '${lock.file}'. It could not be updated, because ${cause}.`;
   return { changes: [], toDo: [{ code: 'dependency-added', message }] };
 }
