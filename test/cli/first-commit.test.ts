@@ -259,10 +259,8 @@ test("the to-dos name what is not mended, then the install, and git keeps the ta
   );
   standIn('yarn', 'echo "# locked" >> yarn.lock');
   await run('init --runtime package');
-  await run(migrate);
-  expect(git('log', '-1', '--format=%b').replace(/\s+/g, ' ')).toMatch(
-    /^Before you merge: - Make .*'deploy.sh'.* - Run 'yarn install'. outboxify has only updated/,
-  );
+  expect(await run(migrate)).toMatch(/Make .*'deploy.sh'[^]*Run 'yarn install'. outboxify has only updated/);
+  expect(git('log', '-1', '--format=%b').replace(/\s+/g, ' ')).toMatch(/^Before you merge: - Make .*'deploy.sh'/);
   writeFileSync(path.join(cwd, tarball), 'a\r\nb');
   expect(git('hash-object', tarball)).toBe(git('hash-object', '--no-filters', tarball));
 });

@@ -45,7 +45,10 @@ export function findLocks(cwd: string, homes: readonly string[]): Lock[] {
 
 export interface LockUpdate {
   readonly changes: readonly Change[];
+  /** What has to be done before the change is merged. */
   readonly toDo: readonly Reason[];
+  /** What is left to do in this checkout alone. */
+  readonly local?: Reason;
 }
 
 /** Locks the changed manifests, and installs nothing. Afterwards they and the lock file are as before, also after a failure or Ctrl-C. */
@@ -74,9 +77,11 @@ export async function updateLock(
       return leaveOutdated(lock, `this version of '${manager.name}' writes another format`);
     return {
       changes: after === before ? [] : [{ file, before, after }],
-      toDo: [
-        { code: 'dependency-added', message: `Run ${describeInstall(lock)}. outboxify has only updated '${file}'.` },
-      ],
+      toDo: [],
+      local: {
+        code: 'dependency-added',
+        message: `Run ${describeInstall(lock)}. outboxify has only updated '${file}'.`,
+      },
     };
   } finally {
     out.progress(null);

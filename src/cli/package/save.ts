@@ -64,7 +64,7 @@ export async function saveWithPackage(
       description: withToDo(description, toDo),
     }),
   );
-  return { ...outcome, reasons: toDo };
+  return { ...outcome, reasons: [...toDo, ...updates.flatMap(({ local }) => local ?? [])] };
 }
 
 function describeUnmended({ tarball, unmended = [] }: Packing): Reason[] {
