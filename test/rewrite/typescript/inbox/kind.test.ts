@@ -205,7 +205,7 @@ NestFactory.createMicroservice(Prices, { transport: Transport.NATS, options: { $
     const { run } = await inboxProject(files, {
       packages: ['@nestjs/core', '@nestjs/microservices', 'nats', 'typescript'],
     });
-    const { outcome, questions = [] } = await run('inbox', 'Prices.forget');
+    const { outcome, questions = [] } = await run('inbox', 'Prices.forget', '--answer', 'early-ack=accept-loss');
     expect(questions.map(({ text }) => text.includes('to every replica'))).toEqual(asks ? [true] : []);
     expect(outcome === 'dry-run').toBe(!asks);
   },
