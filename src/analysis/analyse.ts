@@ -174,6 +174,7 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
       safe: found.safe.filter(isSelected),
       subscribers: found.subscribers.filter(isSelected),
       stored: found.stored,
+      eventFaults: found.eventFaults,
       unresolved: found.unresolved.filter(isSelected),
       skipped: [...workspace.skipped(), ...brokenManifests(workspace), ...reader.skipped, ...notAnalysed],
       unread: unreadImports(facts.values(), links, workspace),

@@ -137,7 +137,7 @@ export interface Finding {
   readonly stage: Stage;
   /** Missing if its scope commits all or nothing, and without a scope. */
   readonly partialCommits?: readonly PartialCommit[];
-  /** Set if a default scope stores its message. With a gap, it is still a finding at outbox-only. */
+  /** Set if a default scope or an `outboxEvent` stores its message. With a gap, it is still a finding at outbox-only. */
   readonly protection?: Protection;
   /** On Node: what that scope's options state, which may be more than `protection`. Internal. */
   readonly statedProtection?: Protection;
@@ -151,6 +151,37 @@ export interface Finding {
   readonly logWrites?: readonly Span[];
   /** Its default scope states `all-writes`, and the code gives only `last-write`. Internal. */
   readonly isProtectionLowered?: true;
+  /** Set in the explicit form. Internal. */
+  readonly event?: StoringEvent;
+}
+
+/** The `outboxEvent` whose `store` runs a publish. */
+export interface StoringEvent {
+  /** Its call. */
+  readonly span: Span;
+  /** What the code gives, whatever the event's options state. */
+  readonly protection: Protection;
+  /** What keeps it from `all-writes`. */
+  readonly culprit?: Pick<EventFault, 'cause' | 'span' | 'line'>;
+}
+
+/** A mistake in a handler of the explicit form. */
+export interface EventFault extends Place {
+  readonly cause:
+    | 'write-without-handle'
+    | 'query-without-handle'
+    | 'earlier-write'
+    | 'handle-unknown'
+    | 'store-not-awaited'
+    | 'send-missing'
+    | 'send-in-transaction'
+    | 'publisher-waits'
+    | 'not-captured'
+    | 'no-route';
+  /** The call that is wrong, and its text in short. */
+  readonly span: Span;
+  readonly text: string;
+  readonly handler: string;
 }
 
 /** How a scope can commit a write without its event: after an error, or in the middle of its work. */

@@ -1,4 +1,4 @@
-import type { Finding, SafePublish, StoredEvent, Subscriber, Unresolved } from './finding.js';
+import type { EventFault, Finding, SafePublish, StoredEvent, Subscriber, Unresolved } from './finding.js';
 import type { Place } from './place.js';
 import type { OutboxSeen } from './outbox.js';
 import type { StacksSeen } from './stacks.js';
@@ -52,6 +52,8 @@ export interface ScanResult {
   readonly unresolved: readonly Unresolved[];
   /** Internal. */
   readonly stored?: readonly StoredEvent[];
+  /** Internal. */
+  readonly eventFaults?: readonly EventFault[];
   readonly skipped: readonly SkippedFile[];
   readonly unread: readonly UnreadImport[];
   readonly otherLanguages?: readonly OtherLanguage[];

@@ -208,11 +208,38 @@ export interface GuardEffect extends At {
   readonly transaction: TransactionRef | null;
 }
 
+/** A query that changes nothing. It counts as no effect, and stays in the tree without the calls that lead to it. */
+export interface ReadEffect extends Omit<At, 'awaited'> {
+  readonly kind: 'read';
+  readonly transaction: TransactionRef;
+}
+
+/** The `store` of an outbox event. */
+export interface EventStore extends At {
+  readonly kind: 'event-store';
+  /** The call of `outboxEvent`. */
+  readonly event: Span;
+  /** The named function that contains the `store`. */
+  readonly home: FunctionRef;
+  readonly transaction: TransactionRef | 'unknown';
+  /** What its publisher does. */
+  readonly body: readonly Node[];
+}
+
+/** The `send` of an outbox event. */
+export interface EventSend extends Omit<At, 'awaited'> {
+  readonly kind: 'event-send';
+  readonly event: Span;
+}
+
 export type Effect = WriteEffect | StagedEffect | PublishEffect | StoreEffect | DoubtEffect | GuardEffect;
 
 /** What a run of a function does, in order, with the callees inlined. Shared between runs: never changed. */
 export type Node =
   | Effect
+  | ReadEffect
+  | EventStore
+  | EventSend
   | {
       readonly kind: 'open' | 'commit' | 'rollback';
       readonly transaction: Transaction;
@@ -346,7 +373,8 @@ const BIT = {
   undo: 32,
   doubt: 64,
   staged: 128,
-} as const satisfies Record<Effect['kind'] | 'transaction' | 'undo', number>;
+  event: 256,
+} as const satisfies Record<Effect['kind'] | 'transaction' | 'undo' | 'event', number>;
 
 /** A set of kinds of effect. */
 export type Kinds = number;
@@ -386,6 +414,10 @@ function kindsOf(node: Node): Kinds {
       return kindsOfCall(node.body);
     case 'scope':
       return BIT.transaction | kindsIn(node.body);
+    case 'event-store':
+      return BIT.event | kindsIn(node.body);
+    case 'event-send':
+      return BIT.event;
     case 'exit':
     case 'risk':
       return NO_KINDS;
@@ -407,6 +439,7 @@ export function childrenOf(node: Node): readonly (readonly Node[])[] {
     case 'loop':
     case 'inline':
     case 'unawaited':
+    case 'event-store':
       return [node.body];
     case 'choice':
       return node.arms;

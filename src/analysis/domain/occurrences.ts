@@ -49,4 +49,20 @@ export interface Pair {
   readonly commit: Commit | null;
   /** A scope stores the message in the transaction of the write. */
   readonly isStored?: boolean;
+  /** The call of `outboxEvent` whose `store` runs the publish. `isLate`: the publisher queries or sends before that. */
+  readonly storedBy?: { readonly event: Span; readonly cover: Cover; readonly isLate: boolean };
 }
+
+/** How a write relates to the transaction in which an outbox event is stored. */
+export type Cover =
+  /** It is part of it. */
+  | 'shared'
+  /** It commits by itself, and a shared write follows it. */
+  | 'earlier'
+  /** The same, but it has a message of its own. */
+  | 'announced'
+  /** It commits by itself, and no shared write follows it. */
+  | 'apart'
+  /** It follows the send. */
+  | 'later'
+  | 'unknown';

@@ -17,6 +17,7 @@ import { toSkippedFile } from '../interpreter/internal-errors.js';
 import { combineModels, type Model } from '../interpreter/model.js';
 import type { InterpreterState, Project } from '../interpreter/state.js';
 import { busState } from '../models/bus/state.js';
+import { outboxEventsOf } from '../models/libraries/outbox-events.js';
 import { scopeCallsOf } from '../models/libraries/scope-calls.js';
 import { nearest } from '../symbols/candidates.js';
 import { spanKey } from '../symbols/keys.js';
@@ -28,11 +29,12 @@ import { runEntries } from './entries.js';
 import { findingGroups, type EntryWalk } from './findings.js';
 import { noteMissedSubscriptions } from './missed-subscriptions.js';
 import { observedEvents } from './observers.js';
+import { listEventFaults } from './outbox-events.js';
 import { outsideCallers } from './outside-callers.js';
 import { classifyPublishes } from './safe.js';
 import { findJoinedPools } from './joined-pools.js';
 import { isCompoundWrite } from './compound-writes.js';
-import { applyScopes, withOwnPartialCommits } from './scoped.js';
+import { applyScopes, isCaptured, withOwnPartialCommits } from './scoped.js';
 import { isShortcutIn } from './shortcuts.js';
 import { specialFunctions } from './special-functions.js';
 import { findStoredEvents, withStoredJobs } from './stored-events.js';
@@ -44,7 +46,7 @@ import { unseenCallers } from './unseen-callers.js';
 /** What the functions of a project do, all files and those beside it included. Plain data. */
 export interface ProgramAnalysis extends Pick<
   ScanResult,
-  'findings' | 'safe' | 'subscribers' | 'stored' | 'unresolved'
+  'findings' | 'safe' | 'subscribers' | 'stored' | 'unresolved' | 'eventFaults'
 > {
   readonly calls: readonly ResolvedCall[];
   /** Code that nests too deeply, and functions in which the analysis failed. */
@@ -134,7 +136,7 @@ export function analyseProgram({
     // `withInbox` records the delivery and then calls the work, whose publishes are the subscriber's own matter.
     findings.filter(({ handler }) => !(isGenerated(handler.file) && /\/with-inbox\.[jt]s$/.test(handler.file))),
     scopeCallsOf(state),
-    { joinsAtPool, isCompound: (write) => isCompoundWrite(state, workspace, write) },
+    { joinsAtPool, events: outboxEventsOf(state), isCompound: (write) => isCompoundWrite(state, workspace, write) },
   );
   const unresolved = unresolvedOf(entries, findings, { safe, undecided, isRelay });
   const rest = listRest(
@@ -149,6 +151,9 @@ export function analyseProgram({
     safe: [...safe.map((each) => withOwnPartialCommits(each, scopeCallsOf(state))), ...staged.safe, ...rest.safe],
     subscribers,
     stored: [...findStoredEvents(entries), ...withStoredJobs(staged.stored, entries, scopeCallsOf(state))],
+    eventFaults: listEventFaults(outboxEventsOf(state), { entries, findings }, { textOf }, ({ publish }) =>
+      isCaptured(publish, scopeCallsOf(state)),
+    ),
     unresolved: [...unresolved, ...rest.unresolved, ...cutShort(state, entries)].sort((a, b) =>
       a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line,
     ),

@@ -24,6 +24,7 @@ import { outboxesOf } from '../models/bus/relays.js';
 import { busState } from '../models/bus/state.js';
 import { isSubscriber } from '../models/bus/subscribed.js';
 import { resolveInjectedArguments } from '../models/injection/injection.js';
+import { outboxEventsOf } from '../models/libraries/outbox-events.js';
 import { followRoutes } from '../models/middleware/behind-routes.js';
 import { hookCompletions } from '../models/middleware/completed-jobs.js';
 import { pairsThroughFramework } from '../models/middleware/framework-calls.js';
@@ -279,6 +280,7 @@ function aroundOf(state: InterpreterState, candidates: readonly Candidate[]): Ar
   const deliver = deliveryOf(state);
   return {
     deliver,
+    hasOutboxEvents: outboxEventsOf(state).size > 0,
     isInDoubt,
     bodyToFollow:
       state.isJavaScript || state.disabledHeuristics.has(LOOKUP_FUNCTION.id)

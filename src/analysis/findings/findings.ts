@@ -26,6 +26,7 @@ import { atDepths, depthsOf, isCallersWrite, meetingDepth } from './depths.js';
 import { whereWritten } from './kept-callbacks.js';
 import type { IsObserved } from './observers.js';
 import { oneOfEach, type Way } from './one-of-several.js';
+import { findStoringEvent } from './outbox-events.js';
 import { hasScope, hasStoredCall, splitPairs, writesApart } from './publisher-writes.js';
 import type { IsShortcut } from './shortcuts.js';
 import { isBehindLookup, isIncidental, isOfUnitOfWork } from './units-of-work.js';
@@ -308,6 +309,7 @@ function toFinding(
       (pair) => pair.write.isElsewhere === true || pair.write.effect.isHandedIn || pair.write.effect.isPerhaps === true,
     );
   const byName = publish.effect.transport === 'unknown' || decisive.every((pair) => pair.write.effect.isGuess === true);
+  const event = findStoringEvent(handler.span, pairs, scopeCalls);
   return {
     id: fingerprint(handler, out, ordinals),
     kind: isLost ? 'lost-event' : 'phantom-event',
@@ -318,6 +320,7 @@ function toFinding(
     ...withSeparateWrites(protection, hasSeparateWrites),
     ...(hasSeparateWrites && { hasSeparateWrites }),
     ...(isLost && decisive.some((pair) => isPendingInAnotherRun(pair, pairs)) && { mayBeUncommitted: true }),
+    ...(event !== undefined && { event }),
     ...(logWrites !== undefined && { logWrites }),
     ...(isShortcut && { bypassesOwnOutbox: true }),
     severity:

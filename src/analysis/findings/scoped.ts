@@ -13,7 +13,9 @@ import type { Protection } from '../../core/outcome.js';
 import { isWithin, sideOf, type Span } from '../../core/place.js';
 import { weakestOf, canLoseEvent, withSeparateWrites } from '../../core/protection.js';
 import { hasJoinedPool, type JoinsAtPool } from './joined-pools.js';
+import type { OutboxEvent } from '../models/libraries/outbox-events.js';
 import type { ScopeCall, ScopeCalls } from '../models/libraries/scope-calls.js';
+import { spanKey } from '../symbols/keys.js';
 
 export interface Staged {
   readonly findings: readonly Finding[];
@@ -25,30 +27,37 @@ export interface Staged {
 const NOTHING_LOST = 'a crash here loses nothing: the event is in the outbox';
 const SOMETIMES_LOST = 'a crash here loses the event only in a run whose write commits early';
 
-/** Gives a finding the stage of the `withOutbox` scope that captures its publish and holds all of its writes. */
+interface Surroundings {
+  readonly joinsAtPool: JoinsAtPool;
+  readonly events: ReadonlyMap<string, OutboxEvent>;
+  readonly isCompound: (write: Write) => boolean;
+}
+
+/** Gives a finding the stage of the outbox event that stores it, or of the scope that captures its publish and holds all of its writes. */
 export function applyScopes(
   all: readonly Finding[],
   calls: ScopeCalls,
-  { joinsAtPool, isCompound }: { readonly joinsAtPool: JoinsAtPool; readonly isCompound: (write: Write) => boolean },
+  { joinsAtPool, events, isCompound }: Surroundings,
 ): Staged {
   const findings: Finding[] = [];
   const safe: SafePublish[] = [];
   const stored: StoredEvent[] = [];
   for (const finding of all) {
-    const whole = defaultScopeOf(finding, calls, joinsAtPool) ?? scopeOf(finding, calls, joinsAtPool);
-    const scope = whole ?? scopeOf(withinRound(finding, calls), calls, joinsAtPool);
+    const event = finding.event && events.get(spanKey(finding.event.span));
+    const scope = event === undefined ? findScope(finding, calls, joinsAtPool) : toScope(event, finding, calls);
     if (scope === undefined) {
       findings.push(finding);
       continue;
     }
     const { handler, publish, witness } = finding;
-    const protection = protectionOf(finding, scope, joinsAtPool);
+    const protection = event === undefined ? protectionOf(finding, scope, joinsAtPool) : scope.protection;
     const partialCommits = protection === undefined ? findPartialCommits(finding, scope, calls) : [];
+    const hasSeparateWrites = finding.hasSeparateWrites === true || finding.writes.some(isCompound);
     const partial = {
       ...(partialCommits.length === 0 ? {} : { partialCommits }),
-      ...withSeparateWrites(protection, finding.hasSeparateWrites === true || finding.writes.some(isCompound)),
+      ...withSeparateWrites(protection, event === undefined && hasSeparateWrites),
     };
-    const statedProtection = findStatedFor(publish, scope) ?? scope.protection;
+    const statedProtection = event === undefined ? (findStatedFor(publish, scope) ?? scope.protection) : undefined;
     const staged = { ...finding, ...partial, ...(statedProtection !== undefined && { statedProtection }) };
     const place = { file: scope.span.file, line: scope.line };
     // The routes are in the service whose scope lists them, which may be that of a helper in a shared package.
@@ -84,6 +93,17 @@ export function applyScopes(
     });
   }
   return { findings, safe, stored };
+}
+
+function findScope(finding: Finding, calls: ScopeCalls, joinsAtPool: JoinsAtPool): ScopeCall | undefined {
+  const whole = defaultScopeOf(finding, calls, joinsAtPool) ?? scopeOf(finding, calls, joinsAtPool);
+  return whole ?? scopeOf(withinRound(finding, calls), calls, joinsAtPool);
+}
+
+/** An event stores only what its publisher captures, by a route. It has the protection that it states, or less if the code shows that. */
+function toScope(event: OutboxEvent, finding: Finding, calls: ScopeCalls): ScopeCall | undefined {
+  if (event.events.length === 0 || !isCaptured(finding.publish, calls)) return undefined;
+  return { ...event, handsOverExit: false, protection: weakestOf([event.protection, finding.event?.protection]) };
 }
 
 /** With a joined pool, a default scope of the handler stores a message wherever its writes are. If it lists no events, a helper's scope does. */
@@ -132,7 +152,7 @@ function holds(scope: ScopeCall, effect: Publish | Write): boolean {
 }
 
 /** A wrapper may be captured at its entry. */
-function isCaptured(publish: Publish, { captured }: ScopeCalls): boolean {
+export function isCaptured(publish: Publish, { captured }: ScopeCalls): boolean {
   return [...captured.values()].some((span) =>
     [publish, ...publish.path].some((site) => beginsWith(site.span, span) || isWithin(site.span, span)),
   );

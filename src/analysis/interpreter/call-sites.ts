@@ -19,7 +19,8 @@ const callIndexes = new WeakMap<InterpreterState['program'], ReadonlySet<string>
 
 /**
  * True if some file has this call. `name` is a package's static method, optionally with its first argument (`sequelize:Sequelize.useCLS`,
- * `mongoose:default.set('debug')`), a method on any receiver (`.mergeObjectContext`), or a key from `thisCallKey` or `instanceArgumentKey`.
+ * `mongoose:default.set('debug')`), a method on any receiver (`.mergeObjectContext`), a function (`outboxEvent()`),
+ * or a key from `thisCallKey` or `instanceArgumentKey`.
  */
 export function isCalledAnywhere(state: InterpreterState, name: string): boolean {
   return getOrMake(callIndexes, state.program, () => indexCalls(state)).has(name);
@@ -29,7 +30,9 @@ function indexCalls({ program, catalog }: InterpreterState): Set<string> {
   const names = new Set<string>();
   for (const facts of program.files.values()) {
     visitFile(facts, (expression) => {
-      if (expression.kind !== 'call' || expression.callee.kind !== 'member') return;
+      if (expression.kind !== 'call') return;
+      if (expression.callee.kind === 'name') names.add(`${expression.callee.name}()`);
+      if (expression.callee.kind !== 'member') return;
       names.add(`.${expression.callee.name}`);
       if (expression.callee.object.kind === 'this') names.add(thisCallKey(facts.file, expression.callee.name));
       else if (hasOneInstanceArgument(expression)) names.add(instanceArgumentKey(facts.file, expression.callee.name));

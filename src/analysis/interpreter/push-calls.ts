@@ -20,10 +20,11 @@ import type { Frame, InterpreterState } from './state.js';
 /** The node for "something may throw here". */
 const RISK: Node = { kind: 'risk' };
 
-/** Adds a call of a project function to the frame. A call that writes and is not awaited is wrapped in an `unawaited` node. */
+/** Adds a call of a project function to the frame. A call that writes or stores and is not awaited is wrapped in an `unawaited` node. */
 export function pushCall(frame: Frame, fact: CallFact, node: CallNode, isAsync: boolean): void {
+  const kinds = kindsOfCall(node.body);
   if (hasNoEffects(node.body)) pushEffectFreeCall(frame, node.body, isAsync && fact.awaited);
-  else if (hasKind(kindsOfCall(node.body), 'write')) pushWithAwaitState(frame, fact, node);
+  else if (hasKind(kinds, 'write') || hasKind(kinds, 'event')) pushWithAwaitState(frame, fact, node);
   else frame.nodes.push(node);
 }
 
@@ -35,8 +36,19 @@ export function hasNoEffects(body: readonly Node[]): boolean {
 
 /** Adds a call without effects as a possible throw, if its body may throw or it is awaited inside a `try`. */
 export function pushEffectFreeCall(frame: Frame, body: readonly Node[], isWaited: boolean): void {
+  frame.nodes.push(...listReads(body));
   if (frame.nodes.at(-1) !== RISK && ((isWaited && frame.tries > 0) || mayThrow(body))) frame.nodes.push(RISK);
 }
+
+/** More reads than this in one call without effects are dropped. */
+const MOST_READS = 8;
+
+const listReads = oncePerObject((nodes: readonly Node[]): readonly Node[] =>
+  [...new Set(nodes.flatMap((node) => (node.kind === 'read' ? node : childrenOf(node).flatMap(listReads))))].slice(
+    0,
+    MOST_READS,
+  ),
+);
 
 /** Returns the first change of a body that only changes entities in memory, as a setter does. Null if it does more. */
 export function changeOfSetter(body: readonly Node[]): StagedEffect | null {
@@ -72,10 +84,11 @@ export function pushChange(
 const MAY_THROW: readonly Node[] = [RISK];
 const RETURNS: readonly Node[] = [{ kind: 'exit', by: 'return' }];
 
-/** Reduces a body without effects to whether it may throw. */
+/** Reduces a body without effects to its reads, and whether it may throw. */
 export function simplifyIdleBody(body: readonly Node[]): readonly Node[] {
   if (body.length === 0 || !hasNoEffects(body)) return body;
-  return mayThrow(body) ? MAY_THROW : RETURNS;
+  const end = mayThrow(body) ? MAY_THROW : RETURNS;
+  return listReads(body).length === 0 ? end : [...listReads(body), ...end];
 }
 
 /** Whether code does nothing but branch and leave: `(item) => item.id`. Paths go through it unchanged. */

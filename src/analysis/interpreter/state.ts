@@ -20,7 +20,7 @@ import { returnedClosures } from './returned-closures.js';
 
 /** A function with a fixed meaning: generated outbox code, or a wrapper named in the configuration. */
 export type SpecialFunction =
-  | { readonly kind: 'store' | 'store-all' | 'guard' | 'event' | ScopeFunction }
+  | { readonly kind: 'store' | 'store-all' | 'guard' | 'event' | 'outbox-event' | 'transaction' | ScopeFunction }
   | { readonly kind: 'publish'; readonly transport: 'broker' | 'in-process' | 'same-database'; readonly name: string }
   | { readonly kind: 'write'; readonly name: string };
 

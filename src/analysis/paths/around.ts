@@ -12,6 +12,8 @@ export type StoredBy = (effect: PublishEffect) => WriteEffect | null;
 /** What is known of events beside the runs that publish them. */
 export interface Around extends Outboxes {
   readonly deliver: Deliver;
+  /** The project calls `outboxEvent`. */
+  readonly hasOutboxEvents: boolean;
   readonly bodyToFollow: BodyToFollow;
   /** As much of the body of a call as a walk has to see. */
   readonly condensed: (body: readonly Node[]) => readonly Node[];

@@ -1,6 +1,7 @@
 import type { HeuristicId } from '../../core/heuristic.js';
 import type { DoubtEffect, PublishEffect, StoreEffect, WriteEffect } from '../domain/effects.js';
 import type { Occurrence, Pair } from '../domain/occurrences.js';
+import type { WalkFault } from './outbox-events.js';
 
 export interface Walk {
   /** Events that only the entry itself hears. They are not among its publishes. */
@@ -25,6 +26,7 @@ export interface Walk {
   readonly doubted: ReadonlyMap<Occurrence<PublishEffect>, Occurrence<DoubtEffect>>;
   /** Calls of which it isn't known whether they publish: those joined with a write, or with a call that may be one, and those that are likely. */
   readonly unclear: ReadonlySet<Occurrence<DoubtEffect>>;
+  readonly eventFaults: readonly WalkFault[];
   /** The tree was larger than what is looked at. */
   readonly isCut: boolean;
 }

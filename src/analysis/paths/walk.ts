@@ -5,6 +5,7 @@ import {
   kindsIn,
   type CallNode,
   type DoubtEffect,
+  type EventStore,
   type Node,
   type PublishEffect,
   type StoreEffect,
@@ -20,6 +21,7 @@ import type { Around } from './around.js';
 import { capturedBy, endedBy, insideScope, isStoredAtOnce, outermostTransaction, withoutStored } from './connection.js';
 import { Ends } from './ends.js';
 import { caughtOf, failedIn, isOfFailure, isTakenBack, noteDealtWith, publishMayFail } from './failures.js';
+import { EventTracker } from './outbox-events.js';
 import {
   begin,
   committedElsewhere,
@@ -86,7 +88,11 @@ export function walk(nodes: readonly Node[], { begun, isShared }: Manner, around
     if (walker.marked.has(publish)) return OUTBOX_RELAY.id;
     return isStored && isSentToRelay(publish, disabledHeuristics) ? OUTBOX_WAKE_UP.id : undefined;
   };
-  const { pairs, hiddenBy } = relatedPairs(walker.pairs, { isSafe, findRelayRule }, disabledHeuristics);
+  const { pairs, hiddenBy } = relatedPairs(
+    walker.events?.withCovers(walker.pairs) ?? walker.pairs,
+    { isSafe, findRelayRule },
+    disabledHeuristics,
+  );
   for (const [publish, rule] of walker.assumedRelay) if (!isSafe(publish)) hiddenBy.set(publish, rule);
   const paired = new Set(pairs.map(({ publish }) => publish));
   // Kept for every entry until the scan ends, except for the pairs and the writes.
@@ -108,6 +114,7 @@ export function walk(nodes: readonly Node[], { begun, isShared }: Manner, around
     acrossRounds,
     doubted,
     unclear,
+    eventFaults: walker.events?.listFaults() ?? [],
     isCut,
   };
 }
@@ -128,6 +135,7 @@ class Walker {
   readonly acrossRounds = new Set<PublishEffect>();
   readonly doubted = new Map<Occurrence<PublishEffect>, Occurrence<DoubtEffect>>();
   readonly unclear = new Set<Occurrence<DoubtEffect>>();
+  readonly events: EventTracker | null;
   isCut = false;
   /** What the pairs publish. */
   private told = new Set<PublishEffect>();
@@ -143,7 +151,9 @@ class Walker {
   constructor(
     private readonly around: Around,
     private readonly isShared: boolean,
-  ) {}
+  ) {
+    this.events = around.hasOutboxEvents ? new EventTracker() : null;
+  }
 
   /** State behind the nodes; null when no path gets there. */
   run(nodes: readonly Node[], start: State, outer: Context): State | null {
@@ -180,6 +190,14 @@ class Walker {
           stack: context.stack,
           transaction: transactionOf(node.transaction, state, context),
         });
+        return state;
+      case 'event-store':
+        return this.eventStore(node, mayThrow(state, context), context);
+      case 'event-send':
+        this.events?.send(node, state, this.visited);
+        return publishMayFail(state, context);
+      case 'read':
+        this.events?.query(node, transactionOf(node.transaction, state, context), state);
         return state;
       case 'doubt':
         return this.around.isInDoubt(node)
@@ -246,7 +264,9 @@ class Walker {
       case 'chain':
         return this.chain(node, state, context);
       case 'unawaited': {
+        const stores = this.events?.stores.length ?? 0;
         const end = this.run(node.body, state, deriveContext(context, { thrown: null }));
+        if (node.until === null) this.events?.noteUnawaited(stores, state);
         return end === null ? null : notWaitedFor(end, state, node.until);
       }
       case 'settled':
@@ -266,6 +286,14 @@ class Walker {
         return null;
       }
     }
+  }
+
+  /** The publisher counts as called by the function that contains the `store`, whoever has called that back. */
+  private eventStore(node: EventStore, state: State, context: Context): State {
+    const depth = context.stack.findLastIndex(({ caller }) => caller === node.home);
+    const stack = depth < 0 ? context.stack : context.stack.slice(0, depth);
+    const inner = deriveContext(context, { stack, thrown: null });
+    return this.events?.store(node, state, context, () => this.run(node.body, state, inner)) ?? state;
   }
 
   /** What a call wrote or published only on ways that it did not go has not happened. */
@@ -344,6 +372,7 @@ class Walker {
       committedBefore: findCommittedBefore({ effect, transaction }, state, context),
     };
     this.writes.push(occurrence);
+    this.events?.write(occurrence, state);
     for (const publish of state.publishes.keys) {
       // A message that is sent ahead of all writes announces those that follow.
       if (publish.lastWrite === undefined)
@@ -433,6 +462,7 @@ class Walker {
       splitDepth: findSplitDepth(state.writes.keys, context),
     };
     this.publishes.push(occurrence);
+    this.events?.publish(occurrence, state);
     if (captured?.store != null) this.stores.push({ ...captured.store, transaction, publish: occurrence });
     if (captured?.isSent === false) this.onlyStored.add(occurrence);
     if (state.writes.values.some((status) => status.kind === 'pending' && isStoredIn(occurrence, status.transaction)))

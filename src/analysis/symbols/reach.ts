@@ -6,6 +6,7 @@ import { isCode, isPath, packageName, type ModuleLinks } from '../../ir/modules.
 import { isDeclaration } from '../../workspace/paths.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
 import { specifiersOf } from './declarations.js';
+import { endsLikeModule } from '../../workspace/runtime-modules.js';
 import { isPackageSource } from '../../workspace/runtime-package.js';
 
 interface Reach extends Pick<ModuleLinks, 'resolve'>, Pick<Frontend, 'isSource'> {
@@ -33,10 +34,12 @@ export function readReached(
     facts.set(file, found);
     const specifiers = specifiersOf(found);
     const mayBeForwarder = specifiers.length === 1;
-    if (isRuntime?.(file) === true && !mayBeForwarder) continue;
+    const isModelled = isRuntime?.(file) === true && !mayBeForwarder;
+    if (isModelled && !endsLikeModule(file, 'outbox-event')) continue;
     for (const specifier of specifiers) {
       const target = resolve(specifier, file);
-      if (target === null) continue;
+      // That module passes on the function `transaction`.
+      if (target === null || (isModelled && !endsLikeModule(target, 'scope/explicit/transaction'))) continue;
       if (own.has(target) || (isBeside(target) && isSource(target)) || isDeclaration(target) || isPackageSource(target))
         asked.add(target);
     }

@@ -1,5 +1,6 @@
 /** Evaluates JavaScript's built-in calls and all unresolved ones. `isOf(call, 'JSON')` tests the name of the receiver. */
 import { harmless } from '../../../adapters/harmless.js';
+import { hasKind, kindsIn, type Node } from '../../domain/effects.js';
 import { putInto } from '../../domain/lists.js';
 import { madeOfText } from '../../domain/strings.js';
 import {
@@ -263,8 +264,10 @@ function runOverItems(state: InterpreterState, frame: Frame, object: Value, call
       results.push(runCallbacks(state, frame, call, isFold ? [call.args[1] ?? UNKNOWN, item] : [item]));
   });
   const result = union(...results);
-  if (body.length > 0)
-    frame.nodes.push({ kind: 'loop', body, rows: rowsOf(object), ...readAt(frame, call.receiver), hasItems: true });
+  const loop: Node = { kind: 'loop', body, rows: rowsOf(object), ...readAt(frame, call.receiver), hasItems: true };
+  // `forEach` does not wait for the `store` of an outbox event.
+  const dropsStore = call.method === 'forEach' && hasKind(kindsIn(body), 'event');
+  if (body.length > 0) frame.nodes.push(dropsStore ? { kind: 'unawaited', body: [loop], until: null } : loop);
   // Pairs, `names.map((name) => [name, load(name)])`, are kept apart.
   if (call.method === 'flatMap') return flattened(results);
   if (call.method === 'map')

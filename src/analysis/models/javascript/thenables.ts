@@ -17,14 +17,14 @@ function isThenable(state: InterpreterState, value: Value): boolean {
   return value.kind === 'object' && value.fields.get('then')?.kind === 'function';
 }
 
-/** Calls the `then` method of an awaited object of the project, also inside `Promise.all([…])`. Returns the result of the `await`. */
-export function awaitThenables(state: InterpreterState, frame: Frame, { operand, value }: Operand): Value {
+/** Calls the `then` method of an awaited object of the project, also inside `Promise.all([…])`. Returns the result of the `await`, or null if there is no such object. */
+export function awaitThenables(state: InterpreterState, frame: Frame, { operand, value }: Operand): Value | null {
   const settle = (each: Value): Value =>
     isThenable(state, each) ? callThen(state, frame, { operand, value: each }) : each;
   const hasThenable = (each: Value): boolean => alternatives(each).some((one) => isThenable(state, one));
   if (value.kind === 'array' && isPromiseCall(operand) && value.items.some(hasThenable))
     return { ...value, items: value.items.map((item) => mapAlternatives(item, settle)) };
-  return hasThenable(value) ? mapAlternatives(value, settle) : value;
+  return hasThenable(value) ? mapAlternatives(value, settle) : null;
 }
 
 function isPromiseCall(e: Expression): boolean {

@@ -144,11 +144,9 @@ export function callExternal(state: InterpreterState, frame: Frame, receiver: Ex
 
 /** Moves the receiver variable into the transaction that the call names. */
 function joinReceiver(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): void {
-  if (
-    call.receiver?.kind !== 'name' ||
-    state.catalog.type(`${receiver.module}:${receiver.type}`)?.adopts?.includes(call.method as string) !== true
-  )
-    return;
+  const shape = state.catalog.type(`${receiver.module}:${receiver.type}`);
+  const methods = shape?.isQuery === true ? shape.joins : shape?.adopts;
+  if (call.receiver?.kind !== 'name' || methods?.includes(call.method as string) !== true) return;
   const joined = joinedTransaction(call, null) ?? joinedTransaction(call, 'session');
   if (joined === null) return;
   changeReceiver(frame, call, (known) => within(known, joined.transaction));

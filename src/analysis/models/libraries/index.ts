@@ -2,6 +2,7 @@ import { UNKNOWN } from '../../domain/values.js';
 import type { Model } from '../../interpreter/model.js';
 import { callExternal, callSymbol } from './calls.js';
 import { externalInstance, subscribesBase } from './constructions.js';
+import { callOutboxEvent } from './outbox-events.js';
 import { callPipe } from './pipes.js';
 import { noteDecoratedScope, withCapturedArguments } from './scope-calls.js';
 import { callSpecial } from './special-calls.js';
@@ -14,7 +15,9 @@ export const librariesModel: Model = {
   call(state, frame, target, call) {
     switch (target.kind) {
       case 'method':
-        return callExternal(state, frame, target.receiver, call);
+        return (
+          callOutboxEvent(state, frame, target.receiver, call) ?? callExternal(state, frame, target.receiver, call)
+        );
       case 'export':
         return callSymbol(state, frame, target.module, target.name, call);
       case 'special':

@@ -15,7 +15,7 @@ import { moduleFrame } from '../../interpreter/modules.js';
 import { summarizeFunction } from '../../interpreter/summaries.js';
 import { enclosingLoopSpan } from './scope-rounds.js';
 
-/** A call that opens a scope, or a method with its decorator. */
+/** A call that opens a scope, a method with its decorator, or the `store` of an outbox event. */
 export interface ScopeCall {
   readonly span: Span;
   readonly line: number;
@@ -153,7 +153,7 @@ export function noteDecoratedScope(state: InterpreterState, { file, home }: Fram
   if (mayKeep(options)) keeping.set(spanKey(span), span);
 }
 
-function eventsOf(routes: Value): ScopeCall['events'] {
+export function eventsOf(routes: Value): ScopeCall['events'] {
   return (routes.kind === 'object' ? [routes] : itemsOf(routes)).map((route) => ({
     type: textOf(fieldOf(route, 'type')),
     transport: textOf(fieldOf(route, 'transport')),
@@ -210,7 +210,7 @@ function readOptions(
   };
 }
 
-function protectionOf(options: Value): Protection {
+export function protectionOf(options: Value): Protection {
   const stated = textOf(fieldOf(options, 'protection'));
   if (protectionByTypeOf(options) !== undefined) return 'gap';
   return stated === 'gap' || stated === 'conditional' || stated === 'last-write' ? stated : 'all-writes';

@@ -4,6 +4,8 @@ import type { Frame, InterpreterState, SpecialFunction } from '../../interpreter
 import { spanOf } from '../../symbols/keys.js';
 import { eventOf, pushWrapperPublish } from '../bus/publishes.js';
 import { pushWrapperWrite } from '../orm/writes.js';
+import { createOutboxEvent } from './outbox-events.js';
+import { callRuntimeTransaction } from './runtime-transaction.js';
 import { callScopeFunction } from './scope-calls.js';
 
 /** Evaluates a call of generated outbox code, such as `store(tx, event, { type })`, or of a publisher or writer listed in outboxify.json. */
@@ -24,6 +26,10 @@ export function callSpecial(state: InterpreterState, frame: Frame, special: Spec
   switch (special.kind) {
     case 'event':
       return { kind: 'event', id: `${at.span.file}:${at.span.start}`, of: first ?? UNKNOWN };
+    case 'outbox-event':
+      return createOutboxEvent(state, frame, call);
+    case 'transaction':
+      return callRuntimeTransaction(state, frame, call);
     case 'guard':
       frame.nodes.push({ kind: 'guard', ...at, transaction });
       return UNKNOWN;

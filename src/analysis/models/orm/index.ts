@@ -8,6 +8,7 @@ import { moveIntoBatches } from './batches.js';
 import { asNewRow } from './entities.js';
 import { withPropagation } from './propagation.js';
 import { continueQuery } from './queries.js';
+import { noteAwaitedQuery } from './reads.js';
 import { withFinalFlush } from './unit-of-work.js';
 
 /** Models query builders, new outbox rows, batches, and transaction decorators such as `@Transactional()`. */
@@ -19,6 +20,7 @@ export const ormModel: Model = {
     return state.catalog.type(`${callee.module}:${callee.type}`)?.isEntity === true ? asNewRow(state, callee) : null;
   },
   instance: asNewRow,
+  await: noteAwaitedQuery,
   finish(state, frame, fact) {
     if (frame.batches.length > 0) moveIntoBatches(frame, fact.body);
     const wrapped = withDecorators(state, frame, fact);

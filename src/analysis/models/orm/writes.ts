@@ -29,10 +29,12 @@ import { noteClaimed } from '../bus/relays.js';
 import { entityValue } from './entities.js';
 import { implicitTransactionOf } from './implicit-transactions.js';
 import { returnedQueryBuilder } from './queries.js';
+import { noteRead } from './reads.js';
 import { transactionOfValue } from './request-transactions.js';
 import { classifyWrite } from './row-changes.js';
 import { holdsEvent, isNewEvent, storedEvent } from './stored-events.js';
 
+const SELECT = /^\s*(?:select|with)\b/i;
 const INSERT = /^\s*insert\b/i;
 /** Deletes that return the deleted rows: `DELETE FROM outbox … RETURNING *`, `findOneAndDelete(…)`. */
 const DELETE_RETURNING = /\bdelete\s+from\b[^]*\breturning\b/i;
@@ -52,8 +54,9 @@ export function pushWrite(
     frame.reads = true;
     if (matcher.stages !== undefined && stagesOf(call).some(({ kind }) => kind !== 'object'))
       noteUnknownSql(frame, call);
-    const { transaction } = transactionOfCall(state, matcher, receiver, call);
-    const found = foundValue(state, frame, { matcher, receiver, call, transaction }) ?? UNKNOWN;
+    const joined = transactionOfCall(state, matcher, receiver, call);
+    const found = foundValue(state, frame, { matcher, receiver, call, transaction: joined.transaction }) ?? UNKNOWN;
+    noteRead(state, frame, { receiver, call, joined });
     runCompletionCallback(state, frame, receiver, call, found);
     return found;
   }
@@ -81,6 +84,9 @@ export function pushWrite(
       });
     if (sql === null) {
       frame.reads = true;
+      // Other SQL may be a fragment of a statement.
+      if (statements.some((statement) => SELECT.test(statement)))
+        noteRead(state, frame, { receiver, call, joined: transactionOfCall(state, matcher, receiver, call) });
       runCompletionCallback(state, frame, receiver, call, UNKNOWN);
       return rowsValue(matcher, statements[0] === undefined ? null : language.targetOf(statements[0]));
     }
