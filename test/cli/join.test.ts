@@ -1,26 +1,52 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { analyse } from '../../src/analysis/analyse.js';
+import { findUnsupported, planJoin } from '../../src/set-up/join/plan-join.js';
 import { removeEnlist } from '../../src/set-up/join/remove-enlist.js';
+import { defaultConfig } from '../../src/workspace/config.js';
+import { resolveServices } from '../../src/workspace/services.js';
+import { findTenantSwitches } from '../../src/workspace/tenants.js';
+import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 import { orderProject } from './project.js';
 
 // test/services/cli/demo.test.ts and ../services/release/node.test.ts run what set-up and update write.
 
-function project(packages, files) {
+function listFiles(packages, files) {
   const dependencies = Object.fromEntries(
     [...packages, 'kafkajs'].map((name) => name.split(/(?<=.)@/)).map(([name, version = '*']) => [name, version]),
   );
   const main = Object.keys(files)
     .map((file) => `import './${path.basename(file, '.ts')}';\n`)
     .join('');
-  const cwd = temporaryProject({
+  return {
     'package.json': JSON.stringify({ name: 'orders', dependencies }),
     'tsconfig.json': '{ "compilerOptions": { "target": "ES2022" } }',
     'src/main.ts': main,
     ...files,
-  });
+  };
+}
+
+/** The project in memory, for a test of one rule. */
+function readProject(packages, files) {
+  const workspace = memoryWorkspace(listFiles(packages, files));
+  const [service] = resolveServices(workspace, defaultConfig);
+  return { input: { workspace, config: defaultConfig, analysis: analyse(workspace, defaultConfig) }, service };
+}
+
+/** Returns the text of a file with the join, or why there is none. */
+function join(packages, source) {
+  const { input, service } = readProject(packages, { 'src/db.ts': source });
+  const plan = planJoin(input, service);
+  return typeof plan === 'string'
+    ? { obstacle: plan }
+    : { text: plan.changes.find(({ file }) => file === 'src/db.ts')?.after };
+}
+
+function project(packages, files) {
+  const cwd = temporaryProject(listFiles(packages, files));
   const run = async (...args) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
   const tool =
     packages.includes('mongoose') || packages.includes('mongodb')
@@ -123,22 +149,18 @@ describe('the first set-up', () => {
       ),
       'inject: [STORE]',
     ],
-  ])('joins the pool of %j: %#', async (packages, source, joined) => {
-    const { setUp, read } = project(packages, { 'src/db.ts': `${source}\n` });
-    expect(await setUp()).toMatchObject({ outcome: 'written' });
-    expect(read('src/db.ts')).toContain(joined);
-    expect(read('src/db.ts')).toContain("import { joinPool } from './outbox';");
+  ])('joins the pool of %j: %#', (packages, source, joined) => {
+    const { text } = join(packages, `${source}\n`);
+    expect(text).toContain(joined);
+    expect(text).toContain("import { joinPool } from './outbox';");
   });
 
   it.each([
     ['mongoose', 'MongooseModule', '@nestjs/mongoose', "forRoot('x', { connectionName: 'default' })"],
     ['drizzle-orm', 'DrizzlePGModule', '@knaadh/nestjs-drizzle-pg', "register({ pg: { connection: 'client' } })"],
     ['drizzle-orm', 'DrizzlePGModule', '@knaadh/nestjs-drizzle-pg', 'register({ ...options })'],
-  ])('leaves a module of %s alone whose token or pool is not the usual one: %#', async (orm, name, from, call) => {
-    const source = nest(name, from).replace('forRoot({})', call);
-    const { setUp, read } = project([orm, from], { 'src/db.ts': source });
-    expect(await setUp()).toMatchObject({ outcome: 'written' });
-    expect(read('src/db.ts')).toBe(source);
+  ])('leaves a module of %s alone whose token or pool is not the usual one: %#', (orm, name, from, call) => {
+    expect(join([orm, from], nest(name, from).replace('forRoot({})', call))).toHaveProperty('obstacle');
   });
 
   const typeorm = ['typeorm', '@nestjs/typeorm', 'pg', 'mysql2'];
@@ -224,8 +246,18 @@ describe('the first set-up', () => {
     expect(read('src/db.ts')).toContain('joinPool(');
   });
 
+  it('leaves two pools alone, and says so', async () => {
+    const source = `${pool}export const db = new Pool({ database: 'other' });\n`;
+    const { setUp, read } = project(['pg'], { 'src/db.ts': source });
+    const { outcome, reasons } = await setUp();
+    expect(reasons).toContainEqual({
+      code: 'pool-not-joined',
+      message: expect.stringContaining('it makes several pools'),
+    });
+    expect([outcome, read('src/db.ts')]).toEqual(['written', source]);
+  });
+
   it.each([
-    ['two pools', `${pool}export const db = new Pool({ database: 'other' });\n`, 'it makes several pools'],
     [
       'a factory that runs twice',
       "import { Pool } from 'pg';\nconst open = (database) => new Pool({ database });\nexport const pool = open('a'), db = open('b');\n",
@@ -236,10 +268,8 @@ describe('the first set-up', () => {
       "import type { Pool } from 'pg';\nexport const pool: Pool = globalThis.pool;\n",
       'was not found',
     ],
-  ])('leaves %s alone, and says so', async (_, source, why) => {
-    const { setUp, read } = project(['pg'], { 'src/db.ts': source });
-    expect((await setUp()).reasons).toContainEqual({ code: 'pool-not-joined', message: expect.stringContaining(why) });
-    expect(read('src/db.ts')).toBe(source);
+  ])('leaves %s alone', (_, source, why) => {
+    expect(join(['pg'], source).obstacle).toContain(why);
   });
 
   it('leaves JavaScript that the compiler does not see alone', async () => {
@@ -377,11 +407,17 @@ describe('a service with tenants or replicas', () => {
     ['open({ url: process.env.URL, options: `-c search_path=${tenant}` })', true],
     ["query('SET search_path TO shop, public')", false],
     ['query(`SET search_path TO ${process.env.SCHEMA}`)', false],
-  ])('names the schema of the tables after %s: %s', async (call, isNamed) => {
-    const { run, setUp, read } = project(['pg'], { 'src/db.ts': switching(call), 'src/place.ts': handler });
+  ])("takes %s for a switch to a tenant's schema: %s", (call, isSwitch) => {
+    const { input, service } = readProject(['pg'], { 'src/db.ts': switching(call) });
+    expect(findTenantSwitches(input.workspace, service).map(({ kind }) => kind)).toEqual(isSwitch ? ['schema'] : []);
+  });
+
+  it('names the schema of the tables after such a switch', async () => {
+    const source = switching("query('SET search_path = ' + tenant)");
+    const { run, setUp, read } = project(['pg'], { 'src/db.ts': source, 'src/place.ts': handler });
     await run('init');
-    expect(codesOf(await setUp()).includes('tenants')).toBe(isNamed);
-    expect(JSON.parse(read('outboxify.json')).tables?.schema ?? null).toBe(isNamed ? 'public' : null);
+    expect(codesOf(await setUp())).toContain('tenants');
+    expect(JSON.parse(read('outboxify.json')).tables.schema).toBe('public');
     expect((await run(...rewrite)).outcome).toBe('written');
   });
 
@@ -410,24 +446,30 @@ export const enter = (client, tenant) => client.query('USE ' + tenant);`;
     expect((await run('check')).problems).toEqual([]);
   });
 
-  it.each([
-    ['database: tenant', 'id', 'refused'],
-    ['options: `-c search_path=${tenant}`', 'id', 'written'],
-    ['database: tenant', "'main'", 'written'],
-  ])('with a pool of { %s } for each %s, the set-up is %s', async (options, key, outcome) => {
-    const { setUp, run } = project(['pg'], {
-      'src/db.ts': `import { Pool } from 'pg';
+  const withPools = (options, key) => ({
+    'src/db.ts': `import { Pool } from 'pg';
 const pools = new Map<string, Pool>();
 export function pool(tenant: string): Pool {
   if (!pools.has(tenant)) pools.set(tenant, new Pool({ ${options} }));
   return pools.get(tenant)!;
 }
 `,
-      'src/place.ts': handler.replace('pool.query', `pool(${key}).query`),
-    });
+    'src/place.ts': handler.replace('pool.query', `pool(${key}).query`),
+  });
+
+  it.each([
+    ['database: tenant', 'id', 'refused'],
+    ['options: `-c search_path=${tenant}`', 'id', 'written'],
+  ])('with a pool of { %s } for each %s, the set-up is %s', async (options, key, outcome) => {
+    const { setUp, run } = project(['pg'], withPools(options, key));
     expect((await setUp()).outcome).toBe(outcome);
     expect((await setUp('--manual')).outcome).toBe('written');
     expect((await run(...rewrite)).outcome).toBe(outcome);
+  });
+
+  it('supports a pool for each database if only one is asked for', () => {
+    const { input, service } = readProject(['pg'], withPools('database: tenant', "'main'"));
+    expect(findUnsupported(input, service)).toBeNull();
   });
 
   it('refuses a memoized pool for each database', async () => {

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Problem } from '../../src/core/problem.js';
-import { project, saveAnswers } from '../rewrite/typescript/publish-kit.js';
+import { plannedProject, project, saveAnswers } from '../rewrite/typescript/publish-kit.js';
 import { toCommonJs } from '../drivers/runtime.js';
 import { copyOfProject } from '../project.js';
 import { copyProject, editFile, fifthPackageRelease, releases } from '../release/fixture.js';
@@ -82,8 +82,8 @@ exports.takeBack = async function takeBack(id) {
   let rewritten: string;
   const withHelper = (body: string, cwd = rewritten): string => edit(cwd, ['src/after-save.js', 'return id;', body]);
 
-  beforeAll(async () => {
-    const made = await project(
+  async function rewriteBoth(make: typeof plannedProject): Promise<string> {
+    const made = await make(
       {
         'src/db.js': "const knex = require('knex');\nexports.db = knex({ client: 'pg' });\n",
         'src/after-save.js': helper,
@@ -93,7 +93,11 @@ exports.takeBack = async function takeBack(id) {
     );
     await made.rewrite('lend');
     await made.rewrite('takeBack');
-    rewritten = made.cwd;
+    return made.cwd;
+  }
+
+  beforeAll(async () => {
+    rewritten = await rewriteBoth(plannedProject);
   });
 
   it('passes without one', async () => {
@@ -195,9 +199,9 @@ exports.takeBack = async function takeBack(id) {
   });
 
   /** Gives `takeBack` the patch that 0.8.0 wrote for it. */
-  function withMarks(): string {
+  async function addMarks(): Promise<string> {
     const cwd = edit(
-      rewritten,
+      await rewriteBoth(project),
       ['src/loans.js', "protection: 'last-write'", "protection: 'last-write', holdsOnly: 'saveReturn'"],
       ['src/loans.js', "db('returns').insert({ id })", "holdWrites('saveReturn', () => db('returns').insert({ id }))"],
       ['src/loans.js', 'dualPublish,', 'dualPublish, holdWrites,'],
@@ -213,12 +217,13 @@ exports.takeBack = async function takeBack(id) {
   }
 
   const MARKED = /await holdWrites\(.*\);/;
+  let marked: Promise<string> | undefined;
   it.each([
     ['a removed holdWrites', MARKED, "await db('returns').insert({ id });", /outside holdWrites/],
     ['an unmarked write after it', /(?<=await holdWrites\(.*\);)/, " await db('audit').insert({ id });", /'audit'/],
     ['a write before the scope', /(?=await dualPublish\()/, "await db('audit').insert({ id }); ", /several writes/],
   ])('fails for %s', async (_, from, to, message) => {
-    const { code, problems } = await check(edit(withMarks(), ['src/loans.js', from, to]));
+    const { code, problems } = await check(edit(await (marked ??= addMarks()), ['src/loans.js', from, to]));
     expect(problems).toMatchObject([{ rule: 'protection-untrue', message: expect.stringMatching(message) as string }]);
     expect(code).toBe(1);
   });

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { nest, nestPackages, project, save, script } from '../rewrite/typescript/publish-kit.js';
+import { nest, nestPackages, plannedProject, project, save, script } from '../rewrite/typescript/publish-kit.js';
 import { linkPackages } from '../services/example-app.js';
 import { freshDatabase } from '../services/service.js';
 import { outboxify } from './in-process.js';
@@ -12,8 +12,8 @@ import { createRepository, valueOf } from './repository.js';
 const database = await freshDatabase();
 const PREPARING = 'outboxify/prepare-dual-publish';
 
-async function open(files, packages) {
-  const made = await project({ ...files, '.gitignore': 'node_modules\n' }, packages);
+async function open(files, packages, make = plannedProject) {
+  const made = await make({ ...files, '.gitignore': 'node_modules\n' }, packages);
   await made.run('check', '--update-baseline');
   const repository = createRepository(made.cwd);
   const run = async (line) => {
@@ -30,7 +30,10 @@ async function open(files, packages) {
 }
 
 /** Each handler has a file of its own, and all share the publishers. */
-function openLibrary(handlers = { lend: 'await tell(id);', renew: 'await tell(id);', close: 'await bill(id);' }) {
+function openLibrary(
+  handlers = { lend: 'await tell(id);', renew: 'await tell(id);', close: 'await bill(id);' },
+  make = plannedProject,
+) {
   const publisher = (name) => `exports.${name} = async function ${name}(id) {
   await producer.send({ topic: '${name}', messages: [{ value: JSON.stringify({ id }) }] });
 };
@@ -48,7 +51,7 @@ ${publisher('tell')}
 ${publisher('bill')}`,
     ...Object.fromEntries(Object.entries(handlers).map(toFile)),
   };
-  return open(files, ['kafkajs']);
+  return open(files, ['kafkajs'], make);
 }
 
 /** Runs the three handlers, and returns the topics that were sent and the types that were stored. */
@@ -93,7 +96,7 @@ describe.skipIf(process.platform === 'win32')('the shared edits of --all', () =>
   });
 
   test.skipIf(!database.available)('store nothing until a handler is merged', async () => {
-    const { all, git, cwd } = await openLibrary();
+    const { all, git, cwd } = await openLibrary(undefined, project);
     const rows = await all('--branch');
     linkPackages(cwd, ['test/tools']);
     git('merge', PREPARING);
