@@ -69,6 +69,37 @@ export function toCommonJs(text: string): string {
   return transpile(text, { compilerOptions });
 }
 
+function writeFiles(folder, files, style): void {
+  for (const { file, content } of files) {
+    const text = inLanguage([{ file, content }], style)[0]?.content ?? '';
+    mkdirSync(path.join(folder, file, '..'), { recursive: true });
+    writeFileSync(path.join(folder, file.replace(/\.ts$/, '.js')), text);
+  }
+}
+
+/** Returns a folder with the runtime of a service that has only the explicit form. The caller removes it. */
+export function placeExplicitRuntime(orm: OrmId, database: Engine, { tool = undefined, ...versions } = {}): string {
+  const folder = createFolder(tool);
+  const service = { orm, database, outbox: '.', databaseUrlEnv: 'DATABASE_URL' } as ServiceConfig;
+  const style = { ...versions, importExtension: '', quotes: 'single', language: 'cjs' } as const;
+  const names = [
+    'outbox-event',
+    'register-database',
+    'scope',
+    'capture',
+    'skip-duplicates',
+    'buses/call',
+    'recovery/start',
+    'recovery/resend/call',
+  ];
+  const files = placeWithImports(
+    { service, tables: defaultTables, style },
+    names.map((name) => `${name}.ts`),
+  );
+  writeFiles(folder, files, style);
+  return folder;
+}
+
 /** The files are those that a JavaScript service gets. */
 export function placeRuntime(
   orm: OrmId,
@@ -89,6 +120,7 @@ export function placeRuntime(
     'skip-duplicates.ts',
     'harmless.ts',
     'join.ts',
+    'outbox-event.ts',
     'recovery/start.ts',
   ];
   const surroundings = { service, tables: defaultTables, style };
@@ -102,11 +134,7 @@ export function placeRuntime(
       ...variants.flatMap(({ file, content }) => importsOf(file, content)),
     );
   const has = (name: string): boolean => variants.some(({ file }) => file === name);
-  for (const { file, content } of [...variants, ...placeWithImports({ ...surroundings, has }, names)]) {
-    const text = inLanguage([{ file, content }], style)[0]?.content ?? '';
-    mkdirSync(path.join(folder, file, '..'), { recursive: true });
-    writeFileSync(path.join(folder, file.replace(/\.ts$/, '.js')), text);
-  }
+  writeFiles(folder, [...variants, ...placeWithImports({ ...surroundings, has }, names)], style);
   forgetRuntimes();
   const load = createRequire(path.join(folder, 'package.json'));
   return {

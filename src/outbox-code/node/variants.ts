@@ -71,9 +71,9 @@ export function variantOf(name: string, stack: Stack): string {
     case 'database.ts':
       return variants?.database ?? name;
     case 'driver.ts':
-      return orm === null || orm === 'typeorm' ? name : `driver.${orm}.ts`;
+    case 'libraries.ts':
     case 'check/open.ts':
-      return orm === null || orm === 'typeorm' ? name : `check/open.${orm}.ts`;
+      return orm === null || orm === 'typeorm' ? name : name.replace(/ts$/, `${orm}.ts`);
     case 'check/tables.ts':
       return database === 'mongodb' ? 'check/tables.mongodb.ts' : name;
     case 'run.ts':

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { placeRuntime } from '../../drivers/runtime.js';
+import { placeExplicitRuntime, placeRuntime } from '../../drivers/runtime.js';
 import { createDatabase } from '../../drivers/server.js';
 import { repetitions } from '../../repetitions.js';
 import { service } from '../service.js';
@@ -15,8 +15,7 @@ const readTables = (text) =>
   );
 const [ofNode, listed] = [readTables(page.split('\n## ')[1]), readTables(page)];
 
-async function prepare(library, engine, tool) {
-  const { folder } = placeRuntime(library.toLowerCase(), engine, tool);
+async function prepare(library, engine, tool, folder = placeRuntime(library.toLowerCase(), engine, tool).folder) {
   const database = await createDatabase('postgresql', postgres.url);
   onTestFinished(() => database.drop().then(() => rmSync(folder, { recursive: true })));
   const args = ['test/services/output/hosts/list-hooks.cjs', folder, library, database.url];
@@ -30,6 +29,12 @@ describe.skipIf(!postgres.available)('the page of hooks', () => {
 
     expect(await listHooks()).toEqual({ replaced: { ...ofNode, pg, amqplib, kafkajs, nats }, stacks: 0 });
     expect((await listHooks({ OUTBOX_NODE_HOOKS: 'off' })).replaced).toEqual({ pg, amqplib, kafkajs, nats });
+  });
+
+  it('has nothing to list for the explicit form', async () => {
+    const listHooks = await prepare('pg', 'postgresql', undefined, placeExplicitRuntime('pg', 'postgresql'));
+
+    expect(await listHooks({ FORM: 'explicit' })).toEqual({ replaced: {}, signals: [], rows: [{ status: 'sent' }] });
   });
 
   it.for([

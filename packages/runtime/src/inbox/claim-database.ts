@@ -1,11 +1,11 @@
-// Runs the statements of claims on the joined pool. A connection goes back as soon as they have answered.
+// Runs the statements of claims on the service's pool. A connection goes back as soon as they have answered.
 
 import { systemClock } from '../common/clock.js';
 import { isTestRun } from '../common/mocks.js';
 import type { Pool } from '../scope/connection/pool.js';
 import { endsInTime, findProcessPool, runAlone } from '../scope/connection/separate-connection.js';
 import { frames, outside } from '../scope/state/frames.js';
-import { findJoin } from '../scope/state/join-link.js';
+import { findPools, isPoolJoined } from '../scope/state/join-link.js';
 import type { Handle } from '../store/run.js';
 import { isConflict, repeat } from '../store/shared/database-errors.js';
 
@@ -24,17 +24,19 @@ export const claimLimits = {
 
 /** A unit test must not be the first to connect. */
 export function isUnitTest(): boolean {
-  return isTestRun && findProcessPool() === null;
+  return isTestRun && (isPoolJoined() ? findProcessPool() === null : findPools().length === 0);
 }
 
 /** The pools take turns with each failure, since some may lead to replicas. */
 let failures = 0;
 
 export function choosePool(): Pool {
-  const pools = (findJoin()?.findPools?.(true) ?? []) as readonly Pool[];
+  const pools = findPools(true) as readonly Pool[];
   const pool = pools[failures % pools.length];
   if (pool !== undefined) return pool;
-  throw new Error('This process has no open joined pool. Call joinPool, and connect, before it takes messages.');
+  throw new Error(
+    'This process has no open database. Call registerDatabase or joinPool, and connect, before it takes messages.',
+  );
 }
 
 export function notePoolFailure(): void {

@@ -5,7 +5,7 @@ import { ignore } from '../scope/connection/pool.js';
 import type { Pool } from '../scope/connection/pool.js';
 import { endsInTime, runUrgently } from '../scope/connection/separate-connection.js';
 import { outside } from '../scope/state/frames.js';
-import { findJoin } from '../scope/state/join-link.js';
+import { findPools } from '../scope/state/join-link.js';
 import { claimStore } from '../store/claims.js';
 import type { Handle } from '../store/run.js';
 import type { NotedKey } from '../store/shared/claim-store.js';
@@ -68,7 +68,7 @@ function schedule(): void {
 
 /** Leaves closed pools alone, since Prisma and MongoDB would connect again. */
 async function keepUp(): Promise<void> {
-  const open = findJoin()?.findPools?.() ?? [];
+  const open = findPools();
   const pools = Array.from(new Set(Array.from(upkeep.keys(), ({ pool }) => pool)));
   const rounds = pools
     .filter((pool) => open.includes(pool))

@@ -14,10 +14,10 @@ function readSetting(): void {
   const text = process.env['OUTBOX_SCOPES'] ?? setting.text;
   if (text === setting.text) return;
   const [, word = '', list] = /^\s*(\w*)\s*(?::(.*[^\s,].*))?\s*$/.exec(text) ?? ['', 'invalid'];
-  const isOff = word.toLowerCase() === 'off';
+  const saysOff = word.toLowerCase() === 'off';
   setting.text = text;
-  setting.types = isOff ? (list?.split(',').map((type) => type.trim()) ?? null) : [];
-  if (isOff)
+  setting.types = saysOff ? (list?.split(',').map((type) => type.trim()) ?? null) : [];
+  if (saysOff)
     log.warn(
       `OUTBOX_SCOPES switches off ${list === undefined ? 'all scopes' : `any scope with a route of the type ${list.trim()}`}. Their handlers send without the outbox, so a crash can lose an event.`,
     );
@@ -32,20 +32,26 @@ export function areAllSwitchedOff(): boolean {
   return setting.types === null;
 }
 
+/** Whether `OUTBOX_SCOPES` switches off a scope with these events. */
+export function isOff(events: readonly { readonly type: string }[]): boolean {
+  readSetting();
+  const { types } = setting;
+  return types === null || events.some(({ type }) => types.includes(type));
+}
+
 /** Returns true, and counts the call, if `OUTBOX_SCOPES` switches off a scope with these events. */
 export function isSwitchedOff(events: readonly { readonly type: string }[]): boolean {
-  readSetting();
+  const isScopeOff = isOff(events);
   const { types } = setting;
   if (types?.length === 0) return false;
   const own = events.map(({ type }) => type);
-  const isOff = types === null || own.some((type) => types.includes(type));
   // A mistyped name shows only in this way, since no list of all types exists here.
-  const line = `the scope of '${own.join("', '")}' ${isOff ? 'is off' : 'stays on'}.`;
+  const line = `the scope of '${own.join("', '")}' ${isScopeOff ? 'is off' : 'stays on'}.`;
   if (types !== null && !loggedScopes.has(line)) {
     loggedScopes.add(line);
     log.warn(line);
   }
-  if (!isOff) return false;
+  if (!isScopeOff) return false;
   const help = 'Calls that ran without their scope because of OUTBOX_SCOPES.';
   addToCounter('outbox_scopes_off_total', help, { scope: own[0] ?? 'unnamed' }, 1);
   return true;

@@ -35,7 +35,8 @@ async function enter<T>(options: LevelOptions, work: () => Promise<T>): Promise<
   // The work of a default scope has to start at once, so its first statement waits instead.
   const check = findRunningJoinCheck();
   if (options.quiet !== true && check !== null) await check;
-  const isOff = isSwitchedOff(options.events) || (isJoinBroken() && options.stage === 'dual-publish');
+  const needsJoin = options.isUnjoined !== true && options.stage === 'dual-publish';
+  const isOff = isSwitchedOff(options.events) || (isJoinBroken() && needsJoin);
   const given = isOff ? { ...options, isOff } : options;
   if (!isTraceOn()) return open(given, work);
   const trace = new Trace(options.origin ?? findOrigin(openScope), options.events, isOff, {

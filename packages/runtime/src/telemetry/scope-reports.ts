@@ -124,6 +124,10 @@ export function reportMissingUpdate(): void {
   );
 }
 
+export function logOnce(warning: string): void {
+  if (isDue(warning, Infinity)) log.warn(warning);
+}
+
 function isDue(key: string, pauseMs: number): boolean {
   if (Date.now() - (loggedAt.get(key) ?? -Infinity) < pauseMs) return false;
   loggedAt.set(key, Date.now());

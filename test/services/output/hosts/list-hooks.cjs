@@ -61,6 +61,23 @@ async function runScopes(pool) {
   return stacks;
 }
 
+/** Prints also which signals have a listener. */
+async function runExplicitly(pool) {
+  const { outboxEvent, transaction } = load('./outbox-event');
+  load('./register-database').registerDatabase(pool);
+  load('./recovery/start').startRecovery({ relay: 'none' });
+  const event = outboxEvent({ type: 'added', transport: 'call', destinations: ['add'] });
+  const publish = () => load('./capture').capture(load('./buses/call').callBus('add'), { add: async () => undefined }).add({});
+  await transaction(pool, async (client) => {
+    await client.query('INSERT INTO items VALUES ($1)', [`${process.pid}`]);
+    await event.store(client, publish);
+  });
+  await event.send();
+  const signals = process.eventNames().filter((name) => /^SIG/.test(String(name)));
+  const { rows } = await pool.query('SELECT status FROM outbox');
+  process.stdout.write(JSON.stringify({ replaced: listReplaced(), signals, rows }), () => process.exit());
+}
+
 async function main() {
   const pool = pools[library]();
   const clients = library === 'pg' ? ['amqplib', 'kafkajs', 'nats'] : [];
@@ -77,6 +94,7 @@ async function main() {
     );
   }
   remember([pool], 2, library);
+  if (process.env.FORM === 'explicit') return runExplicitly(pool);
   load('./skip-duplicates');
   load('./join').joinPool(pool);
   if (library === 'pg') load('./recovery/start').startRecovery({ relay: 'none' });

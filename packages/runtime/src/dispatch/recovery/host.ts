@@ -3,7 +3,7 @@ import { systemClock } from '../../common/clock.js';
 import type { Clock } from '../../common/clock.js';
 import type { Pool } from '../../scope/connection/pool.js';
 import { heldRows, holdRows } from '../../scope/sends/recovery-link.js';
-import { findJoin } from '../../scope/state/join-link.js';
+import { findPools } from '../../scope/state/join-link.js';
 import type { RecoveryStore } from '../../store/shared/recovery-store.js';
 import { log } from '../../telemetry/logger.js';
 import type { Logger } from '../../telemetry/logger.js';
@@ -43,7 +43,7 @@ export const processHost: Host = {
   holdRows,
   metrics: recoveryMetrics,
   openStore(failures, findPatience) {
-    const pools = (findJoin()?.findPools?.() ?? []) as readonly Pool[];
+    const pools = findPools() as readonly Pool[];
     const pool = pools[failures % Math.max(pools.length, 1)];
     return pool === undefined ? null : openStore(pool, findPatience);
   },

@@ -1,26 +1,15 @@
 // Tells a service from a script, which recovery must not keep from ending.
 
-interface ActiveHandle {
-  readonly listening?: boolean;
-  readonly remotePort?: number;
-  readonly bytesWritten?: number;
-}
+import { findHandles, hasServer } from '../../common/active-handles.js';
+import type { ActiveHandle } from '../../common/active-handles.js';
+
+export { hasServer };
 
 /** The remote ports that are known not to be the database's. */
 const otherPorts = new Set<number | undefined>();
 
-function findHandles(): readonly ActiveHandle[] | null {
-  return (process as { _getActiveHandles?: () => readonly ActiveHandle[] })._getActiveHandles?.() ?? null;
-}
-
 function findSockets(): readonly ActiveHandle[] {
   return (findHandles() ?? []).filter(({ remotePort }) => remotePort !== undefined);
-}
-
-export function hasServer(): boolean {
-  // A worker of a cluster lives on its channel to the primary.
-  if (process.connected && process.listenerCount('disconnect') > 0) return true;
-  return findHandles()?.some(({ listening }) => listening === true) ?? true;
 }
 
 export function hasConnection(): boolean {

@@ -168,7 +168,8 @@ export class RecoveryLoop implements LaneOwner {
   async runOnce(): Promise<number> {
     const { host, settings } = this;
     const store = this.openStore();
-    if (store === null) throw new Error('recoverOnce() has no database. Call joinPool and connect before it.');
+    if (store === null)
+      throw new Error('recoverOnce() has no database. Call registerDatabase or joinPool, and connect, before it.');
     const routes = Array.from(host.routes.values());
     host.reportLacks(routes);
     const types = routes.filter(canSend).map(({ route }) => route.type);

@@ -1,4 +1,4 @@
-// Runs recovery's queries on a connection from the service's joined pool.
+// Runs recovery's queries on a connection from the service's pool.
 import { checkPool } from '../../scope/connection/pool-check.js';
 import type { Pool } from '../../scope/connection/pool.js';
 import { runAlone, runUrgently } from '../../scope/connection/separate-connection.js';

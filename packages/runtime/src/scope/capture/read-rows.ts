@@ -21,7 +21,7 @@ export interface ReadRows extends Omit<CapturedCall, 'messages'> {
   readonly mode: SendMode;
 }
 
-type SendOptions = Pick<LevelOptions, 'events' | 'send'>;
+type SendOptions = Pick<LevelOptions, 'events' | 'send' | 'aggregate'>;
 
 export function readRows(options: SendOptions, bus: Bus, call: ClientCall): ReadRows {
   const routes = options.events.filter(({ transport }) => transport === bus.transport);
@@ -32,9 +32,9 @@ export function readRows(options: SendOptions, bus: Bus, call: ClientCall): Read
   const trace = readTraceFields();
   const rows = messages.map((message) => {
     const route = routeOf(routes, message.delivery) ?? fallback;
-    const row = toRow(route, message, trace);
+    const row = toRow(route, message, trace, options);
     const { serialize } = message;
-    if (serialize !== undefined) completeLater(row, async () => toRow(route, await serialize(), trace));
+    if (serialize !== undefined) completeLater(row, async () => toRow(route, await serialize(), trace, options));
     return row;
   });
   return { rows, args, result, mode: modeOf(options, rows[0]?.type ?? fallback.type) };
@@ -67,14 +67,15 @@ function toRow(
   { type }: CapturedRoute,
   { id, payload, delivery }: CapturedMessage,
   trace: TraceFields | null,
+  { aggregate }: SendOptions,
 ): OutboxRow & { readonly delivery: string } {
   const { key, destination } = delivery;
   // A broker orders the messages of one key within a topic or queue, whatever their types.
   const aggregateType = key ? toAggregateId(destination.replace(/^.*[/:]/, '') || type) : type;
   return {
     id,
-    aggregateType,
-    aggregateId: toAggregateId(key || id),
+    aggregateType: aggregate?.type ?? aggregateType,
+    aggregateId: toAggregateId(aggregate?.id ?? (key || id)),
     type,
     payload,
     delivery: JSON.stringify(trace === null ? delivery : { ...delivery, trace }),

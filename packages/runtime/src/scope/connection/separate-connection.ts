@@ -97,9 +97,10 @@ async function runOn(connection: Connection, pool: Pool, work: WorkOn, isOneStat
 }
 
 /** Rejects if it takes too long: the caller may itself hold the last connection of the pool. */
-export async function runAloneInTime(pool: Pool, work: WorkOn): Promise<void> {
+export async function runAloneInTime(pool: Pool, work: WorkOn, isOneStatement = false): Promise<void> {
   let isLate = false;
-  isLate = !(await endsInTime(runAlone(pool, (...given) => (isLate ? Promise.resolve() : work(...given)))));
+  const workInTime: WorkOn = (...given) => (isLate ? Promise.resolve() : work(...given));
+  isLate = !(await endsInTime(runAlone(pool, workInTime, isOneStatement)));
   if (isLate) throw new Error(`The database had no connection or no answer within ${limits.patienceMs} ms.`);
 }
 

@@ -8,7 +8,7 @@ import { hasOrmTransaction } from '../state/scope.js';
 /** Returns the caller's scope, or null if there is none that a joined pool serves. */
 export function currentScope(): PoolScope | null {
   const scope = openFrame()?.scope;
-  if (scope === undefined || hasOrmTransaction(scope)) return null;
+  if (scope === undefined || hasOrmTransaction(scope) || scope.options.isUnjoined === true) return null;
   if (scope.quiet !== undefined) return quietOf(scope) as unknown as PoolScope | null;
   return (scope.joined ??= new OneTransactionScope(scope)) as OneTransactionScope;
 }

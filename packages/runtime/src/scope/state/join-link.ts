@@ -32,6 +32,16 @@ export function registerJoin(join: Join): void {
   Object.assign(joins, join, { isActive: true });
 }
 
+/** What `registerDatabase` provides. A join takes its place. */
+export function registerUnjoined(unjoined: Pick<Join, 'createQuiet' | 'findPools'>): void {
+  if (!joins.isActive) Object.assign(joins, unjoined);
+}
+
+/** Returns the joined or registered pools that are open. With `mayConnect`, also those that connect at their first command. */
+export function findPools(mayConnect?: boolean): readonly unknown[] {
+  return joins.findPools?.(mayConnect) ?? [];
+}
+
 export function isPoolJoined(): boolean {
   return joins.isActive;
 }
@@ -41,7 +51,7 @@ export function findJoin(): Partial<Join> | null {
   return joins.isActive ? joins : null;
 }
 
-/** Like `findQuiet`, but makes the object if it is missing. Returns null if no pool is joined. */
+/** Like `findQuiet`, but makes the object if it is missing. Returns null if no pool is joined or registered. */
 export function quietOf(scope: Scope): Quiet | null {
   return isQuiet(scope) ? (scope.quiet.transaction ??= joins.createQuiet?.(scope) ?? null) : null;
 }

@@ -113,6 +113,10 @@ export interface LevelOptions extends ScopeOptions {
   readonly record?: 'before' | 'last';
   /** Set for a level that `OUTBOX_SCOPES` has switched off inside an open scope. It stores no messages. */
   readonly isOff?: boolean;
+  /** Set by `outboxEvent`. A joined pool leaves such a scope alone. */
+  readonly isUnjoined?: boolean;
+  /** Set by `outboxEvent`, in place of what follows from the message. */
+  readonly aggregate?: { readonly type?: string | undefined; readonly id?: string | number | undefined };
   /** Where the application opens the scope. */
   readonly origin?: Origin;
 }

@@ -1,8 +1,10 @@
-// Reads a stored row back, so that `outboxify prove` can check that it could be delivered.
+// Reads a stored row back, to learn whether it has committed, or for `outboxify prove` whether it could be delivered.
 
 import { run } from '../run.js';
 import type { Handle } from '../run.js';
+import { hasCode } from '../shared/database-errors.js';
 import { SqlNames } from '../shared/sql-names.js';
+import type { RowState } from '../shared/types.js';
 
 const names = new SqlNames('`');
 
@@ -14,4 +16,16 @@ export async function readBack(handle: Handle, id: string): Promise<readonly str
   const select = `SELECT ${columns.join(', ')} FROM ${names.outbox} WHERE id = UNHEX(REPLACE(?, '-', ''))`;
   const { rows } = await run<Record<string, Uint8Array>>(handle, select, [id]);
   return rows.flatMap((row) => Object.values(row).map((bytes) => Buffer.from(bytes).toString()));
+}
+
+/** An uncommitted row is locked. MySQL 5.7 lacks NOWAIT, so there this rejects unless the row has committed. */
+export async function findRowState(handle: Handle, id: string): Promise<RowState> {
+  const find = `SELECT 1 AS found FROM ${names.outbox} WHERE id = UNHEX(REPLACE(?, '-', ''))`;
+  if ((await run(handle, find, [id])).rows.length > 0) return 'committed';
+  try {
+    return (await run(handle, `${find} FOR UPDATE NOWAIT`, [id])).rows.length > 0 ? 'committed' : 'gone';
+  } catch (error) {
+    if (hasCode(error, /^(?:1205|3572)$/)) return 'open';
+    throw error;
+  }
 }

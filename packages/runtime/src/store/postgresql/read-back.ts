@@ -1,8 +1,9 @@
-// Reads a stored row back, so that `outboxify prove` can check that it could be delivered.
+// Reads a stored row back, to learn whether it has committed, or for `outboxify prove` whether it could be delivered.
 
 import { run } from '../run.js';
 import type { Handle } from '../run.js';
 import { SqlNames } from '../shared/sql-names.js';
+import type { RowState } from '../shared/types.js';
 
 const names = new SqlNames('"');
 
@@ -11,4 +12,15 @@ export async function readBack(handle: Handle, id: string): Promise<readonly str
   const select = `SELECT ${names.messageType}, status::text, payload::text, delivery::text FROM ${names.outbox} WHERE id = $1::text::uuid`;
   const { rows } = await run<Record<string, string>>(handle, select, [id]);
   return rows.flatMap((row) => Object.values(row));
+}
+
+/** `transactionId` is that of the insert, which a savepoint may have undone. Without a row's `id`, its status alone counts. */
+export async function findRowState(handle: Handle, id: string | null, transactionId: string): Promise<RowState> {
+  const find = `SELECT 1 AS found FROM ${names.outbox} WHERE id = $1::text::uuid`;
+  const isVisible = async (): Promise<boolean> => (await run(handle, find, [id])).rows.length > 0;
+  if (id !== null && (await isVisible())) return 'committed';
+  const ask = 'SELECT txid_status($1::text::bigint) AS status';
+  const status = (await run<{ readonly status: string }>(handle, ask, [transactionId])).rows[0]?.status;
+  if (status === 'in progress') return 'open';
+  return status === 'committed' && (id === null || (await isVisible())) ? 'committed' : 'gone';
 }

@@ -21,3 +21,6 @@ export interface OutboxRow {
   /** The initial `last_error`, which says that the direct publish is not confirmed. */
   readonly note?: string;
 }
+
+/** What has become of the transaction that inserted a row. A row that is `gone` was rolled back, or has been deleted since. */
+export type RowState = 'committed' | 'open' | 'gone';

@@ -1,0 +1,32 @@
+// Plain transactions with Knex and Objection. `scope/explicit/library-types` describes each method.
+import type { Knex } from 'knex';
+import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { toDialect } from '../../scope/explicit/library-types.js';
+import type { Library } from '../../scope/explicit/library-types.js';
+import { throughOrm } from '../shared/orm-handle.js';
+
+interface Pool {
+  numFree(): number;
+  numUsed(): number;
+}
+
+const used = new WeakSet<object>();
+
+const knex: Library<Knex> = {
+  dialectOf: (given) =>
+    hasMethod(given, 'queryBuilder') ? toDialect(propertyOf(propertyOf(given, 'client'), 'dialect')) : null,
+  stateOf(database) {
+    if (database.isTransaction === true) return 'connected';
+    const pool = propertyOf(database.client, 'pool') as Pool | undefined;
+    if (pool === undefined) return 'closed';
+    if (pool.numFree() + pool.numUsed() > 0) used.add(pool);
+    return used.has(pool) ? 'connected' : 'idle';
+  },
+  transact: (database, body) =>
+    database.isTransaction === true ? body(database, false) : database.transaction((each) => body(each, true)),
+  withoutTransaction: (database) => database,
+  enter: (given) => (given.isTransaction === true ? { handle: throughOrm(given), attempt: given } : null),
+  borrow: (database) => ({ handle: throughOrm(database) }),
+};
+
+export const libraries = [knex] as readonly Library[];

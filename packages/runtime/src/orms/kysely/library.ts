@@ -1,0 +1,36 @@
+// Plain transactions with Kysely. `scope/explicit/library-types` describes each method.
+import type { Kysely } from 'kysely';
+import { hasMethod } from '../../common/reflection.js';
+import type { Dialect, Library } from '../../scope/explicit/library-types.js';
+import { mysql } from '../mysql/library.js';
+import { pg } from '../pg/library.js';
+import { postgresJs, stopIfLost } from '../pg/postgres-js-library.js';
+import { throughOrm } from '../shared/orm-handle.js';
+
+type Database = Kysely<unknown>;
+
+const kysely: Library<Database> = {
+  dialectOf: (given) =>
+    hasMethod(given, 'selectFrom') && hasMethod(given, 'getExecutor') ? dialectOf(given as Database) : null,
+  // It does not tell. Its pool does, which is what set-up registers.
+  stateOf: () => 'connected',
+  transact: (database, body) =>
+    database.isTransaction
+      ? body(database, false)
+      : stopIfLost(
+          (work) => database.transaction().execute(work),
+          (each) => body(each, true),
+        ),
+  withoutTransaction: (database) => database,
+  enter: (given) => (given.isTransaction ? { handle: throughOrm(given), attempt: given } : null),
+  borrow: (database) => ({ handle: throughOrm(database) }),
+};
+
+/** A bundler may rename the adapter's class. Those of SQLite and SQL Server have only one of these two features. */
+function dialectOf(database: Database): Dialect | null {
+  const { supportsReturning, supportsTransactionalDdl } = database.getExecutor().adapter;
+  if (supportsReturning !== supportsTransactionalDdl) return null;
+  return supportsReturning === true ? 'postgresql' : 'mysql';
+}
+
+export const libraries = [kysely, pg, postgresJs, mysql] as readonly Library[];

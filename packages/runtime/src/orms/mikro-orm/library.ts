@@ -1,0 +1,65 @@
+// Plain transactions with MikroORM. `scope/explicit/library-types` describes each method.
+import { TransactionEventBroadcaster } from '@mikro-orm/core';
+import type { EntityManager } from '@mikro-orm/core';
+import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { ignore } from '../../scope/connection/pool.js';
+import { toDialect } from '../../scope/explicit/library-types.js';
+import type { Library } from '../../scope/explicit/library-types.js';
+import { throughOrm } from '../shared/orm-handle.js';
+
+/** It takes the main object, an entity manager or a repository. */
+const mikroOrm: Library<object> = {
+  dialectOf(given) {
+    const manager = propertyOf(given, 'em') ?? given;
+    if (!hasMethod(manager, 'getTransactionContext') || !hasMethod(manager, 'getPlatform')) return null;
+    // Version 7 has moved this method to the platform.
+    const owners: unknown[] = [
+      (manager as EntityManager).getPlatform(),
+      (manager as EntityManager).getConnection('write'),
+    ];
+    const owner = owners.find((each) => hasMethod(each, 'getDefaultClientUrl'));
+    return toDialect((owner as { getDefaultClientUrl(): string } | undefined)?.getDefaultClientUrl());
+  },
+  stateOf(database) {
+    const connection = managerOf(database).getConnection('write');
+    return propertyOf(connection, 'connected') === false && hasMethod(connection, 'getKnex') ? 'closed' : 'connected';
+  },
+  findObstacle: (database) =>
+    propertyOf(managerOf(database), 'global') === true ? 'other requests share its global entity manager' : null,
+  // `transactional` would work on a fork, and both it and `commit` would flush what the code has not.
+  async transact(database, body) {
+    const manager = managerOf(database);
+    if (manager.isInTransaction()) return body(manager, false);
+    await manager.begin();
+    // With `disableTransactions`, that has done nothing.
+    if (!manager.isInTransaction()) return body(manager, false);
+    try {
+      await body(manager, true);
+      const broadcaster = new TransactionEventBroadcaster(manager);
+      await manager.getConnection('write').commit(manager.getTransactionContext(), broadcaster);
+    } catch (error) {
+      await manager.rollback().catch(ignore);
+      throw error;
+    } finally {
+      manager.resetTransactionContext();
+    }
+  },
+  withoutTransaction: (database) => propertyOf(database, 'em') ?? database,
+  enter(given) {
+    const manager = managerOf(given);
+    return manager.isInTransaction()
+      ? { handle: throughOrm(manager), attempt: manager.getTransactionContext<object>() }
+      : null;
+  },
+  borrow(database) {
+    const connection = managerOf(database).getConnection('write');
+    return { handle: throughOrm({ getConnection: () => connection, getTransactionContext: ignore }) };
+  },
+};
+
+/** Returns the entity manager of the current request. */
+function managerOf(given: object): EntityManager {
+  return ((propertyOf(given, 'em') ?? given) as EntityManager).getContext(false);
+}
+
+export const libraries = [mikroOrm] as readonly Library[];

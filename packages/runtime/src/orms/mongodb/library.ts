@@ -1,0 +1,103 @@
+// Plain transactions with MongoDB's driver. `scope/explicit/library-types` describes each method.
+import { hasMethod, propertyOf } from '../../common/reflection.js';
+import type { Body, Library } from '../../scope/explicit/library-types.js';
+import type { Handle } from '../../store/run.js';
+import { findOlderClient, isVersion3, olderClients } from './versions.js';
+
+export interface Session {
+  inTransaction(): boolean;
+  withTransaction(work: () => Promise<void>, options: object): Promise<unknown>;
+  endSession(): unknown;
+}
+
+interface Client {
+  startSession(): Session;
+  db(name: string): { command(command: object): Promise<{ readonly setName?: string; readonly msg?: string }> };
+}
+
+/** A transaction cannot read from a secondary, whatever the client prefers. */
+export const transactionOptions = { readPreference: 'primary' };
+
+const standalone = new WeakMap<object, boolean>();
+const known = new WeakSet<object>();
+
+/** `findClient` returns nothing for an object that has no client yet. */
+export function createLibrary(findClient: (given: unknown) => unknown): Library<object> {
+  const clientOf = (given: unknown): Client | undefined => findClient(given) as Client | undefined;
+  const start = (database: object): Session => {
+    const client = clientOf(database);
+    if (client === undefined) throw new Error('The database is not connected.');
+    return client.startSession();
+  };
+  return {
+    dialectOf: (given) => (isSession(given) || hasMethod(clientOf(given), 'startSession') ? 'mongodb' : null),
+    stateOf: (database) => (isSession(database) || propertyOf(clientOf(database), 'topology') ? 'connected' : 'closed'),
+    async findObstacle(database) {
+      if (isSession(database)) return null;
+      const client = clientOf(database);
+      if (client === undefined) return 'its database is not connected yet';
+      if (!standalone.has(client)) {
+        const { setName, msg } = await client.db('admin').command({ isMaster: 1 });
+        standalone.set(client, setName === undefined && msg !== 'isdbgrid');
+      }
+      return standalone.get(client) === true ? 'a standalone MongoDB has none' : null;
+    },
+    async transact(database, body) {
+      if (isSession(database)) return transact(database, body);
+      const session = start(database);
+      return transact(session, body).finally(() => session.endSession());
+    },
+    withoutTransaction: (database) => (isSession(database) ? database : undefined),
+    enter(session) {
+      if (!isSession(session) || !session.inTransaction()) return null;
+      // The driver makes a new one for each attempt.
+      const attempt = propertyOf(session, 'transaction');
+      const findState = (): 'open' | 'gone' | null => {
+        if (propertyOf(attempt, 'state') === 'TRANSACTION_ABORTED') return 'gone';
+        return session.inTransaction() && propertyOf(session, 'transaction') === attempt ? 'open' : null;
+      };
+      return { handle: session as unknown as Handle, attempt, findState };
+    },
+    borrow(database) {
+      const session = start(database);
+      return { handle: session as unknown as Handle, release: (): void => void session.endSession() };
+    },
+  };
+}
+
+export function isSession(given: unknown): given is Session {
+  return hasMethod(given, 'withTransaction') && hasMethod(given, 'inTransaction');
+}
+
+async function transact(session: Session, body: Body): Promise<void> {
+  if (session.inTransaction()) return body(session, false);
+  await session.withTransaction(() => body(session, true), transactionOptions);
+}
+
+/** It takes a client, a database, a collection or a data source of TypeORM. */
+function findClient(given: unknown): unknown {
+  if (hasMethod(given, 'startSession')) return remember(given as object);
+  const runner = propertyOf(propertyOf(given, 'driver'), 'queryRunner');
+  const database = propertyOf(propertyOf(given, 's'), 'db') ?? given;
+  const own = propertyOf(database, 'client') ?? propertyOf(propertyOf(database, 's'), 'client');
+  const client = own ?? propertyOf(runner, 'databaseConnection') ?? findOlderClient(given);
+  return hasMethod(client, 'startSession') ? remember(client as object) : undefined;
+}
+
+/** In version 3, a session or a collection does not lead to its client. */
+function remember(client: object): object {
+  if (!known.has(client) && isVersion3(client.constructor)) olderClients.push(() => client);
+  known.add(client);
+  return client;
+}
+
+const driver = createLibrary(findClient);
+
+const mongodb: Library<object> = {
+  ...driver,
+  // A data source has no client before it is initialized.
+  dialectOf: (given) =>
+    propertyOf(propertyOf(given, 'options'), 'type') === 'mongodb' ? 'mongodb' : driver.dialectOf(given),
+};
+
+export const libraries = [mongodb] as readonly Library[];

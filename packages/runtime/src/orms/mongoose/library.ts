@@ -1,0 +1,56 @@
+// Plain transactions with Mongoose. `scope/explicit/library-types` describes each method.
+import { hasMethod, propertyOf } from '../../common/reflection.js';
+import type { Body, Library } from '../../scope/explicit/library-types.js';
+import { repeat } from '../../store/shared/database-errors.js';
+import { createLibrary, isSession, transactionOptions } from '../mongodb/library.js';
+import type { Session } from '../mongodb/library.js';
+
+interface Connection {
+  readonly readyState: number;
+  getClient(): unknown;
+  transaction(work: (session: Session) => Promise<void>, options: object): Promise<unknown>;
+}
+
+const connected = 1;
+const driver = createLibrary((given) => connectionOf(given)?.getClient() ?? undefined);
+
+/** It takes Mongoose itself, a connection, a model or a document. */
+const mongoose: Library<object> = {
+  ...driver,
+  dialectOf: (given) => (isSession(given) || connectionOf(given) !== undefined ? 'mongodb' : null),
+  stateOf: (database) =>
+    isSession(database) || connectionOf(database)?.readyState === connected ? 'connected' : 'closed',
+  findObstacle(database) {
+    if (mongoose.stateOf(database) === 'closed') return 'its database is not connected';
+    const isTooOld = !isSession(database) && !hasMethod(connectionOf(database), 'transaction');
+    return isTooOld ? 'this version of Mongoose cannot repeat one' : (driver.findObstacle?.(database) ?? null);
+  },
+  transact(database, body) {
+    const connection = connectionOf(database);
+    return connection === undefined ? driver.transact(database, body) : transact(connection, body);
+  },
+};
+
+function connectionOf(given: unknown): Connection | undefined {
+  const candidates = [given, propertyOf(given, 'db'), propertyOf(given, 'connection')];
+  const isConnection = (each: unknown): each is Connection =>
+    hasMethod(each, 'getClient') && typeof propertyOf(propertyOf(each, 'base'), 'version') === 'string';
+  return candidates.find(isConnection);
+}
+
+/**
+ * A document that was saved in an aborted attempt counts as saved. Older versions reset it only when `transaction` fails, and
+ * not when the driver tries again. So each attempt gets a call of its own.
+ */
+async function transact(connection: Connection, body: Body): Promise<void> {
+  const again = new Error('The transaction kept failing with transient errors.');
+  const attempt = async (): Promise<void> => {
+    const sessions: Session[] = [];
+    const once = (session: Session): Promise<void> =>
+      sessions.push(session) > 1 ? Promise.reject(again) : body(session, true);
+    await connection.transaction(once, transactionOptions).finally(() => sessions[0]?.endSession());
+  };
+  await repeat(attempt, (error) => error === again);
+}
+
+export const libraries = [mongoose] as readonly Library[];

@@ -1,0 +1,87 @@
+// Plain transactions with mysql2 and mysql, with promises or callbacks. `scope/explicit/library-types` describes each method.
+import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { toHandle } from '../../scope/explicit/library-types.js';
+import type { Body, Library } from '../../scope/explicit/library-types.js';
+import type { Handle } from '../../store/run.js';
+
+type Client = Record<string, (...args: unknown[]) => unknown>;
+
+const statusInTransaction = 1; // SERVER_STATUS_IN_TRANS of the protocol
+const plainRows = { rowsAsArray: false, nestTables: false, typeCast: (_: unknown, next: () => unknown) => next() };
+const used = new WeakSet<object>();
+
+export const mysql: Library<Client> = {
+  dialectOf: (given) =>
+    hasMethod(given, 'query') && propertyOf(coreOf(given), 'config') !== undefined && hasMethod(given, 'escapeId')
+      ? 'mysql'
+      : null,
+  stateOf(database) {
+    const core = coreOf(database);
+    if (propertyOf(core, '_closed') === true) return 'closed';
+    if (propertyOf(propertyOf(core, '_allConnections'), 'length') !== 0) used.add(database);
+    return used.has(database) ? 'connected' : 'idle';
+  },
+  findObstacle: (database) =>
+    isPool(database) || hasMethod(coreOf(database), 'release') ? null : 'other requests share its single connection',
+  async transact(database, body) {
+    if (!isPool(database)) {
+      // START TRANSACTION would commit one that is open.
+      const isOpen = (Number(propertyOf(await query(database, 'DO 0'), 'serverStatus')) & statusInTransaction) !== 0;
+      return isOpen ? body(database, false) : transact(database, body);
+    }
+    const connection = (await call(database, 'getConnection')) as Client;
+    return transact(connection, body).finally(() => connection['release']?.());
+  },
+  withoutTransaction: (database) => database,
+  enter: (connection) => (isPool(connection) ? null : { handle: handleOf(connection), attempt: connection }),
+  borrow: (database) => ({ handle: handleOf(database) }),
+};
+
+function isPool(client: Client): boolean {
+  return hasMethod(client, 'getConnection');
+}
+
+/** Returns the object with callbacks below one with promises. */
+function coreOf(given: unknown): unknown {
+  return hasMethod(given, 'Promise') ? (propertyOf(given, 'pool') ?? propertyOf(given, 'connection')) : given;
+}
+
+/** Resolves to the first result. */
+function call(client: Client, method: string, ...args: unknown[]): Promise<unknown> {
+  if (hasMethod(client, 'Promise'))
+    return Promise.resolve(client[method]?.(...args)).then((all): unknown => (Array.isArray(all) ? all[0] : all));
+  return new Promise((resolve, reject) => {
+    client[method]?.(...args, (error: Error | null, result: unknown) => (error ? reject(error) : resolve(result)));
+  });
+}
+
+/** The pool's own formats for values and rows do not apply. */
+function query(client: Client, statement: string, values: readonly unknown[] = []): Promise<unknown> {
+  let next = 0;
+  const escape = (): string => String(client['escape']?.(values[next++]));
+  return call(client, 'query', {
+    sql: values.length === 0 ? statement : statement.replace(/\?/g, escape),
+    ...plainRows,
+  });
+}
+
+function handleOf(client: Client): Handle {
+  return toHandle(async (statement, values) => {
+    const answer = await query(client, statement, values);
+    if (Array.isArray(answer)) return { rows: answer as unknown[], affected: answer.length };
+    return { rows: [], affected: Number(propertyOf(answer, 'affectedRows') ?? 0) };
+  });
+}
+
+async function transact(connection: Client, body: Body): Promise<void> {
+  try {
+    await query(connection, 'START TRANSACTION');
+    await body(connection, true);
+    await query(connection, 'COMMIT');
+  } catch (error) {
+    await query(connection, 'ROLLBACK').catch(() => connection['destroy']?.());
+    throw error;
+  }
+}
+
+export const libraries = [mysql] as readonly Library[];

@@ -1,0 +1,82 @@
+// Plain transactions with node-postgres. `scope/explicit/library-types` describes each method.
+import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { toHandle } from '../../scope/explicit/library-types.js';
+import type { Body, Library } from '../../scope/explicit/library-types.js';
+import type { Handle } from '../../store/run.js';
+
+interface Queryable extends Pick<NodeJS.EventEmitter, 'on' | 'removeListener'> {
+  query(text: string, values?: unknown[]): Promise<{ rows?: unknown[]; rowCount?: number; command?: string }>;
+}
+
+interface Pool extends Queryable {
+  connect(): Promise<Queryable & { release(isBroken: boolean): void }>;
+}
+
+const used = new WeakSet<object>();
+
+export const pg: Library<Queryable> = {
+  dialectOf: (given) => (isPgPool(given) || hasMethod(given, 'escapeIdentifier') ? 'postgresql' : null),
+  stateOf(database) {
+    if (propertyOf(database, 'ending') === true) return 'closed';
+    if (propertyOf(database, 'totalCount') !== 0) used.add(database);
+    return used.has(database) ? 'connected' : 'idle';
+  },
+  findObstacle: (database) =>
+    isPgPool(database) || hasMethod(database, 'release') ? null : 'other requests share its single Client',
+  transact: (database, body) =>
+    isPgPool(database) ? withClient(database, (client) => transact(client, body)) : transact(database, body),
+  withoutTransaction: (database) => database,
+  enter: (client) => (isPgPool(client) ? null : { handle: handleOf(client), attempt: client }),
+  borrow: (database) => ({ handle: handleOf(database) }),
+};
+
+export function isPgPool(value: unknown): value is Pool {
+  return hasMethod(value, 'connect') && typeof propertyOf(value, 'idleCount') === 'number';
+}
+
+function handleOf(client: Queryable): Handle {
+  return toHandle(async (statement, values) => {
+    const { rows = [], rowCount } = await client.query(statement, values.slice());
+    return { rows, affected: rowCount ?? 0 };
+  });
+}
+
+/** The clients whose transaction may still be open. */
+const broken = new WeakSet<object>();
+
+/** Checks a client out. Without a listener, a connection that is lost meanwhile would end the process. */
+export async function withClient<T>(pool: Pool, work: (client: Queryable) => PromiseLike<T>): Promise<T> {
+  const client = await pool.connect();
+  const markBroken = (): void => void broken.add(client);
+  client.on('error', markBroken);
+  try {
+    return await work(client);
+  } finally {
+    const isBroken = broken.delete(client);
+    client.release(isBroken);
+    if (!isBroken) client.removeListener('error', markBroken);
+  }
+}
+
+async function transact(client: Queryable, body: Body): Promise<void> {
+  let isNew = true;
+  // The server answers a BEGIN inside a transaction with this warning.
+  const onNotice = (notice: unknown): void => void (isNew &&= propertyOf(notice, 'code') !== '25001');
+  client.on('notice', onNotice);
+  try {
+    await client.query('BEGIN').finally(() => client.removeListener('notice', onNotice));
+  } catch (error) {
+    broken.add(client);
+    throw error;
+  }
+  if (!isNew) return body(client, false);
+  try {
+    await body(client, true);
+    const { command } = await client.query('COMMIT');
+    if (command === 'ROLLBACK')
+      throw new Error('The transaction was rolled back, because a statement in it had failed.');
+  } catch (error) {
+    await client.query('ROLLBACK').catch(() => broken.add(client));
+    throw error;
+  }
+}

@@ -1,0 +1,52 @@
+// Plain transactions with TypeORM. `scope/explicit/library-types` describes each method.
+import type { DataSource, EntityManager } from 'typeorm';
+import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { toDialect, toHandle, usualLevel } from '../../scope/explicit/library-types.js';
+import type { Library, Runs } from '../../scope/explicit/library-types.js';
+import { run } from '../../store/shared/database.js';
+import { throughOrm } from '../shared/orm-handle.js';
+
+/** It takes a data source, an entity manager, a repository or a query runner. */
+const typeorm: Library<object> = {
+  dialectOf: (given) => (hasMethod(managerOf(given), 'transaction') ? toDialect(optionOf(given, 'type')) : null),
+  stateOf(database) {
+    const source = sourceOf(database);
+    return (propertyOf(source, 'isInitialized') ?? propertyOf(source, 'isConnected')) === true ? 'connected' : 'closed';
+  },
+  transact(database, body) {
+    const manager = managerOf(database);
+    if (manager.queryRunner?.isTransactionActive === true) return body(manager, false);
+    const work = (each: EntityManager): Promise<void> => body(each, true);
+    if (optionOf(database, 'isolationLevel') === undefined) return manager.transaction(work);
+    return manager.transaction(usualLevel(typeorm.dialectOf(database)), work);
+  },
+  withoutTransaction: managerOf,
+  enter(given) {
+    const manager = managerOf(given);
+    const runner = manager.queryRunner;
+    return runner?.isTransactionActive === true ? { handle: throughOrm(manager), attempt: runner } : null;
+  },
+  borrow(database) {
+    // Only a query runner reports how many rows have changed.
+    const runAlone: Runs = async (statement, values) => {
+      const runner = sourceOf(database).createQueryRunner('master');
+      return run(runner.manager, statement, values).finally((): void => void runner.release());
+    };
+    return { handle: toHandle(runAlone) };
+  },
+};
+
+function managerOf(given: unknown): EntityManager {
+  return (propertyOf(given, 'manager') ?? given) as EntityManager;
+}
+
+function sourceOf(given: unknown): DataSource {
+  const manager = managerOf(given);
+  return (propertyOf(manager, 'dataSource') ?? propertyOf(manager, 'connection')) as DataSource;
+}
+
+function optionOf(given: unknown, name: string): unknown {
+  return propertyOf(propertyOf(sourceOf(given), 'options'), name);
+}
+
+export const libraries = [typeorm] as readonly Library[];

@@ -1,0 +1,65 @@
+// What the explicit form needs of a database library. The folders in `orms/` implement it, and replace nothing in it.
+import type { Handle, Runner } from '../../store/run.js';
+import type { Result } from '../../store/shared/types.js';
+import type { Pool } from '../connection/pool.js';
+
+export type Dialect = Pool['dialect'];
+
+/** `isNew` is false if the transaction was open already, so that somebody else ends it. */
+export type Body = (transaction: unknown, isNew: boolean) => Promise<void>;
+
+/** A transaction of the application, as the outbox's statements need it. */
+export interface Entered {
+  readonly handle: Handle;
+  /** The same value for all stores in one attempt of the transaction, and if possible for no other. */
+  readonly attempt: unknown;
+  /** For a library that can tell: whether this attempt is still running, or was aborted. Otherwise it returns null. */
+  readonly findState?: () => 'open' | 'gone' | null;
+  /** True if the client cannot send two statements at once. */
+  readonly preparesAll?: boolean;
+  /** For a library that rolls back after any error outside a savepoint of its own. */
+  readonly inSavepoint?: ((work: (handle: Handle) => Promise<void>) => Promise<unknown>) | undefined;
+}
+
+/** A connection outside any transaction of the application. */
+export interface Borrowed {
+  readonly handle: Handle;
+  release?(): void;
+}
+
+/** `Given` is a pool, a client or a transaction of the library. */
+export interface Library<Given = unknown> {
+  /** Returns null for anything else, such as a mock, and for a database that has no outbox, such as SQLite. */
+  dialectOf(given: unknown): Dialect | null;
+  /** An `idle` one has no connection now, and opens one when it is used. A `closed` one must be left alone. */
+  stateOf(database: Given): 'connected' | 'idle' | 'closed';
+  /** Resolves to the reason if no transaction can be opened on it. */
+  findObstacle?(database: Given): Promise<string | null> | string | null;
+  /** Commits when `body` resolves, and rolls back when it rejects. Only on MongoDB is `body` called again. */
+  transact(database: Given, body: Body): PromiseLike<unknown>;
+  /** Returns what a write gets in place of a transaction. */
+  withoutTransaction(database: Given): unknown;
+  /** Returns null if it is known to have no open transaction. */
+  enter(transaction: Given): Entered | null;
+  borrow(database: Given): Borrowed;
+}
+
+export type Runs = (statement: string, values: readonly unknown[]) => Promise<Result<unknown>>;
+
+/** Returns a handle on which the outbox's SQL runs through this function. */
+export function toHandle(run: Runs): Handle {
+  const runner: unknown = { runStatement: run } as Runner;
+  return runner as Handle;
+}
+
+/** Returns the dialect for a library's own name of it. */
+export function toDialect(name: unknown): Dialect | null {
+  if (typeof name !== 'string') return null;
+  if (/postgres|cockroach/i.test(name)) return 'postgresql';
+  return /mysql|mariadb/i.test(name) ? 'mysql' : null;
+}
+
+/** A library's default level must not apply to a write that had no transaction, so it gets the database's usual one. */
+export function usualLevel(dialect: Dialect | null): 'READ COMMITTED' | 'REPEATABLE READ' {
+  return dialect === 'mysql' ? 'REPEATABLE READ' : 'READ COMMITTED';
+}

@@ -1,0 +1,126 @@
+// Tells the runtime where the outbox is, without hooking anything.
+import { AsyncResource } from 'async_hooks';
+import { isTestRun } from '../../common/mocks.js';
+import { processWide } from '../../common/process-wide.js';
+import type { Handle, Runner } from '../../store/run.js';
+import { log } from '../../telemetry/logger.js';
+import { ignore, poolBelow, resolved } from '../connection/pool.js';
+import type { Connection, Pool } from '../connection/pool.js';
+import { findProcessPool } from '../connection/separate-connection.js';
+import { isPoolJoined, registerUnjoined } from '../state/join-link.js';
+import { libraries } from './libraries.js';
+import type { Dialect, Library } from './library-types.js';
+import { UnjoinedScope } from './unjoined-scope.js';
+
+export interface Recognized {
+  readonly library: Library;
+  readonly dialect: Dialect;
+}
+
+/** The newest first. A process that makes clients again and again must not keep them all. */
+const registered = processWide<(Pool & Pick<Recognized, 'library'>)[]>('databases', []);
+const maxRegistered = 8;
+
+const state = processWide('registration', { join: null as (<Given>(given: Given) => Given) | null });
+
+/** The runtime's own statements must not find an ambient transaction of the request that has caused them. */
+const noRequest = new AsyncResource('OutboxDatabase');
+// The resource stays usable, and Jest no longer reports it as an open handle.
+noRequest.emitDestroy();
+
+/**
+ * Names the database that has the outbox and the inbox, for `outboxEvent`, recovery and `skipDuplicates`. Call it once at
+ * start-up with your pool, client or data source. Use the value that it returns. It hooks nothing, unless the
+ * outbox's entry exports `joinsPool`.
+ */
+export function registerDatabase<Database>(given: Database): Database {
+  if (state.join !== null) return state.join(given);
+  const database = recognize(given) === null ? poolBelow(given) : given;
+  const found = recognize(database);
+  if (found === null) {
+    if (!isTest())
+      log.warn(
+        'registerDatabase takes the pool, client or data source of the outbox, and got something else. Events will be sent without being stored.',
+      );
+    return given;
+  }
+  if (registered.some((each) => each.database === database)) return given;
+  const acquire = (): Promise<Connection> => resolved.then(() => connect(found, database));
+  registered.unshift({ ...found, database: database as object, acquire });
+  registered.splice(maxRegistered);
+  registerUnjoined({ findPools: findRegistered, createQuiet: (scope) => new UnjoinedScope(scope, findDatabase()) });
+  return given;
+}
+
+export function joinWhenRegistered(join: <Given>(given: Given) => Given): void {
+  state.join = join;
+}
+
+export function recognize(given: unknown): Recognized | null {
+  for (const library of libraries) {
+    const dialect = given === null || given === undefined ? null : library.dialectOf(given);
+    if (dialect !== null) return { library, dialect };
+  }
+  return null;
+}
+
+export function isTest(): boolean {
+  return isTestRun || process.env['NODE_ENV'] === 'test';
+}
+
+/** Returns the pool of the outbox, or null if there is none. A unit test must not be the first to connect. */
+export function findDatabase(): Pool | null {
+  return isPoolJoined() ? findProcessPool() : (findRegistered()[0] ?? findRegistered(true)[0] ?? null);
+}
+
+/** With `mayConnect`, a client counts that would connect at its first command. */
+function findRegistered(mayConnect = false): readonly Pool[] {
+  return registered.filter(({ library, database }) => {
+    const state = library.stateOf(database);
+    return isTestRun ? state === 'connected' : mayConnect || state !== 'closed';
+  });
+}
+
+const rollBack = new Error('The transaction is rolled back.');
+
+/** On SQL, each statement takes a connection for itself, unless a transaction has begun. */
+function connect({ library, dialect }: Recognized, database: unknown): Connection {
+  const borrowed = library.borrow(database);
+  let current = borrowed.handle;
+  let finish: ((isCommit: boolean) => Promise<unknown>) | null = null;
+  const runStatement = <Row>(statement: string, values: readonly unknown[]): Promise<{ rows: readonly Row[] }> =>
+    noRequest.runInAsyncScope(() => (current as unknown as Runner).runStatement<Row>(statement, values));
+  const end = async (isCommit: boolean): Promise<void> => {
+    const ending = finish?.(isCommit);
+    [current, finish] = [borrowed.handle, null];
+    await (isCommit ? ending : ending?.catch(ignore));
+  };
+  const begin = (): Promise<void> =>
+    new Promise((resolve, reject) => {
+      const hold = (transaction: unknown): Promise<void> =>
+        new Promise((commit, abort) => {
+          current = library.enter(transaction)?.handle ?? current;
+          finish = (isCommit) => {
+            if (isCommit) commit();
+            else abort(rollBack);
+            return ended;
+          };
+          resolve();
+        });
+      const ended = noRequest.runInAsyncScope(async () => await library.transact(database, hold));
+      ended.catch(reject);
+    });
+  const release = (): void => {
+    void end(false);
+    borrowed.release?.();
+  };
+  const common = { begin, commit: () => end(true), rollBack: () => end(false), release };
+  if (dialect === 'mongodb') return { ...common, handle: borrowed.handle };
+  const control = async (statements: readonly string[]): Promise<boolean> => {
+    for (const statement of statements) await runStatement(statement, []);
+    return true;
+  };
+  const select = async <Row>(statement: string, values: readonly unknown[]): Promise<readonly Row[]> =>
+    (await runStatement<Row>(statement, values)).rows;
+  return { ...common, handle: { runStatement } as unknown as Handle, sql: { control, select } };
+}

@@ -1,0 +1,101 @@
+// Opens a plain transaction of the service's own library, wherever that is safe.
+import { findMock, isTestRun } from '../../common/mocks.js';
+import type { Runner } from '../../store/run.js';
+import { logOnce } from '../../telemetry/scope-reports.js';
+import { areAllSwitchedOff } from '../off-switch.js';
+import { openFrame } from '../state/frames.js';
+import { isPoolJoined } from '../state/join-link.js';
+import { findQuiet } from '../state/scope.js';
+import { runAttempt } from './attempts.js';
+import { libraries } from './libraries.js';
+import { decidesCommit } from './outer-scope.js';
+import { findDatabase, isTest, recognize } from './register.js';
+import type { Recognized } from './register.js';
+
+/**
+ * What the callback of `transaction` gets: TypeORM's entity manager, Sequelize's transaction or MongoDB's session. For the
+ * other libraries it has the type of the database itself, and is meant for queries only.
+ */
+export type TransactionOf<Database> = Database extends { readonly $transaction: unknown }
+  ? Database
+  : Database extends { readonly manager: infer Manager }
+    ? Manager
+    : Database extends { getQueryInterface(): unknown; transaction(): PromiseLike<infer Transaction> }
+      ? Transaction | undefined
+      : Database extends { startSession(): infer Session }
+        ? (Session extends PromiseLike<infer Value> ? Value : Session) | undefined
+        : Database extends { dropIndex: unknown } | { dropCollection: unknown }
+          ? Database extends { aggregate(pipeline: never[], options?: infer Options): unknown }
+            ? NonNullable<Options> extends { session?: infer Session }
+              ? Session | undefined
+              : never
+            : never
+          : Database;
+
+/**
+ * Runs `work` in a transaction, which commits if it resolves and rolls back if it rejects. It joins one that is open already.
+ * On MongoDB, `work` runs again after a transient error. No transaction is opened if the outbox is switched off or has no
+ * database, as in a unit test: `work` then gets what makes its queries run on `database` itself.
+ */
+export async function transaction<Database, Result>(
+  database: Database,
+  work: (transaction: TransactionOf<Database>) => PromiseLike<Result> | Result,
+): Promise<Result> {
+  const run = async (handle: unknown): Promise<Result> => await work(handle as TransactionOf<Database>);
+  const found = recognize(database);
+  const runPlainly = (): Promise<Result> => run(withoutTransaction(database));
+  if (areAllSwitchedOff() || decidesCommit(openFrame(), null)) return runPlainly();
+  const obstacle = found === null ? 'it got no pool, client or data source' : await findObstacle(found, database);
+  if (found === null || obstacle !== null) {
+    if (!isTest()) logOnce(`transaction() opens none, because ${obstacle ?? ''}. A crash can lose an event.`);
+    return runPlainly();
+  }
+  // The write that a caller's scope holds must not be taken for an open transaction.
+  const outer = findQuiet(openFrame()?.scope);
+  if (outer !== null) await outer.commitSoFar();
+  let hasBegun = false;
+  try {
+    return await runAttempt(found.library, database, (handle) => {
+      hasBegun = true;
+      return run(handle);
+    });
+  } catch (error) {
+    // A test that mocks the write may have no database.
+    if (isTestRun && !hasBegun) return runPlainly();
+    throw error;
+  }
+}
+
+function withoutTransaction(database: unknown): unknown {
+  return (recognize(database)?.library ?? libraries[0])?.withoutTransaction(database);
+}
+
+async function findObstacle(found: Recognized, database: unknown): Promise<string | null> {
+  const { library } = found;
+  if (!isPoolJoined() && findDatabase() === null) return "no database was passed to 'registerDatabase'";
+  if (isTestRun && (library.stateOf(database) !== 'connected' || isMocked(database))) return 'this is a unit test';
+  const obstacle = (await library.findObstacle?.(database)) ?? null;
+  if (obstacle !== null || !isTest() || library.enter(database) !== null) return obstacle;
+  return (await isLeftOpen(found, database)) ? 'the test has begun one' : null;
+}
+
+function isMocked(database: unknown): boolean {
+  return ['query', 'execute', 'connect', 'transaction', '$transaction'].some((name) => findMock(database, name));
+}
+
+/** A test may begin a transaction on the only connection of a pool, behind the library's back, and roll it back later. */
+async function isLeftOpen({ library, dialect }: Recognized, database: unknown): Promise<boolean> {
+  if (dialect === 'mongodb') return false;
+  const runner = library.borrow(database).handle as unknown as Runner;
+  const run = async (statement: string): Promise<string> =>
+    JSON.stringify((await runner.runStatement(statement, [])).rows);
+  const readStart = (): Promise<string> => run('SELECT now()::text AS began');
+  try {
+    if (dialect === 'postgresql') return (await readStart()) === (await readStart());
+    await run('SAVEPOINT outbox_probe');
+    await run('RELEASE SAVEPOINT outbox_probe');
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,206 @@
+import { rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { joined, placeExplicitRuntime, placeRuntime } from '../../drivers/runtime.js';
+import { createDatabase } from '../../drivers/server.js';
+import { forgetRuntimes } from '../../new-process.js';
+import { service } from '../service.js';
+
+const postgres = await service('postgres');
+const bus = {
+  transport: 'test',
+  read: ({ args }, newId) => ({
+    messages: [{ id: newId(), payload: JSON.stringify(args), delivery: { destination: 'items', encoding: 'json' } }],
+    args,
+    result: Promise.resolve(),
+  }),
+};
+const route = { type: 'item.added', transport: 'test', destinations: ['items'] };
+
+describe.skipIf(!postgres.available).for(['registered', 'joined'])('the explicit form with a %s pool', (kind) => {
+  let database, pool, load, runtime, sent;
+  const send = async (id) => {
+    const isCommitted = (await database.rows('items')).some((row) => row.id === id.replace('+', ''));
+    sent.push(isCommitted ? id : `${id} early`);
+    return id;
+  };
+  const publish = (id, client = { send }) => runtime.capture(bus, client).send(id);
+  const insert = (on, id) => on.query('INSERT INTO items (id) VALUES ($1)', [id]);
+  async function place(id, { db = pool, client = undefined, ...options } = {}) {
+    const event = runtime.outboxEvent(route, options);
+    await runtime.transaction(db, async (tx) => {
+      await insert(tx, id);
+      await event.store(tx, () => publish(id, client), { aggregateId: options.aggregateId });
+    });
+    return event.send();
+  }
+  /** For each row of the outbox: its message, and whether it has committed with an item. A savepoint has an id of its own. */
+  const stored = async () =>
+    (
+      await database.query(`SELECT payload ->> 0 AS id, EXISTS (SELECT 1 FROM together WHERE together.id = outbox.id) AS whole
+        FROM outbox ORDER BY 1`)
+    ).map(({ id, whole }) => (whole ? id : `${id} apart`));
+
+  beforeAll(async () => {
+    const withJoin = kind === 'joined' ? joined(placeRuntime('pg', 'postgresql')) : null;
+    const folder = withJoin?.folder ?? placeExplicitRuntime('pg', 'postgresql');
+    if (withJoin === null) forgetRuntimes();
+    load = createRequire(`${folder}/package.json`);
+    runtime = {
+      ...load('./outbox-event.js'),
+      ...load('./capture.js'),
+      ...load('./scope.js'),
+      ...load('./send-notes.js'),
+    };
+    database = await createDatabase('postgresql', postgres.url);
+    await database.query(`ALTER TABLE items ADD writer bigint DEFAULT txid_current(); CREATE TABLE together (id uuid);
+      CREATE FUNCTION note() RETURNS trigger AS $$ BEGIN
+        INSERT INTO together SELECT NEW.id FROM items WHERE writer = txid_current(); RETURN NEW; END $$ LANGUAGE plpgsql;
+      CREATE TRIGGER note AFTER INSERT ON outbox FOR EACH ROW EXECUTE FUNCTION note()`);
+    pool = new (load('pg').Pool)({ connectionString: database.url, max: 1 });
+    (withJoin?.join ?? load('./register-database.js').registerDatabase)(pool);
+    load('./scope/explicit/attempts.js').probeLimits.pauseMs = 0;
+    await pool.query('SELECT 1');
+    return async () => {
+      await pool.end();
+      await database.drop();
+      rmSync(folder, { recursive: true });
+    };
+  });
+  beforeEach(() => ((sent = []), database.reset()));
+  afterEach(async () => {
+    await runtime.flushSendNotes();
+    vi.unstubAllEnvs();
+    vi.restoreAllMocks();
+    expect(await database.openTransactions()).toBe(0);
+  });
+
+  it('stores the aggregate that it is given, and at outbox-only sends nothing', async () => {
+    expect(await place('a', { aggregateType: 'item', aggregateId: 7 })).toBe('a');
+    await place('b', { storeOnly: true });
+    expect([sent, await stored()]).toEqual([['a'], ['a', 'b']]);
+    expect((await database.rows('outbox'))[0]).toMatchObject({ aggregate_type: 'item', aggregate_id: '7' });
+  });
+
+  it('leaves the lock timeout of the transaction as it was', async () => {
+    const event = runtime.outboxEvent(route);
+    const { rows } = await runtime.transaction(pool, async (tx) => {
+      await tx.query("SET LOCAL lock_timeout = '77s'");
+      await event.store(tx, () => publish('seed'));
+      return tx.query('SHOW lock_timeout');
+    });
+    expect(rows).toEqual([{ lock_timeout: '77s' }]);
+  });
+
+  it('throws in a transaction that an error has aborted, before or after the store', async () => {
+    for (const isBefore of [true, false]) {
+      const event = runtime.outboxEvent(route);
+      const running = runtime.transaction(pool, async (tx) => {
+        const fail = () => insert(tx, 'seed').catch(() => undefined);
+        await insert(tx, 'a');
+        if (isBefore) await fail();
+        await event.store(tx, () => publish('a'));
+        await fail();
+      });
+      await expect(running).rejects.toThrow(/aborted|rolled back/);
+      await event.send();
+    }
+    expect([sent, await stored()]).toEqual([[], []]);
+  });
+
+  it("never commits a test's transaction, and sends at once in it", async () => {
+    await pool.query('BEGIN');
+    await place('a');
+    const client = await pool.connect();
+    await place('b', { db: client });
+    client.release();
+    await runtime.flushSendNotes();
+    await pool.query('ROLLBACK');
+    expect([sent, await stored(), (await database.rows('items')).length]).toEqual([['a early', 'b early'], [], 1]);
+  });
+
+  it('sends while the caller still has the only connection', async () => {
+    const [client, event] = [await pool.connect(), runtime.outboxEvent(route)];
+    await client.query('BEGIN');
+    await insert(client, 'a');
+    await event.store(client, () => publish('a'));
+    await client.query('COMMIT');
+    await event.send().finally(() => client.release());
+    expect([sent, await stored()]).toEqual([['a'], ['a']]);
+  });
+
+  it('runs the write and the publish as they were if it is switched off, or has a mock for a database', async () => {
+    const db = { query: vi.fn() };
+    const client = { send: vi.fn(async () => 'mocked') };
+    expect(await place('a', { db, client })).toBe('mocked');
+    expect([db.query.mock.calls.length, client.send.mock.calls]).toEqual([1, [['a']]]);
+    vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+    for (const [id, setting] of Object.entries({ b: 'off', c: 'off:item.added' })) {
+      vi.stubEnv('OUTBOX_SCOPES', setting);
+      await place(id);
+    }
+    vi.stubEnv('OUTBOX_SCOPES', 'on');
+    await place('d');
+    expect([sent, await stored()]).toEqual([['b', 'c', 'd'], ['d']]);
+  });
+
+  it('stores a row by itself for a handle without a transaction, and for a scope with a gap', async () => {
+    vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+    const event = runtime.outboxEvent(route);
+    await insert(pool, 'a');
+    await event.store(pool, () => publish('a'));
+    await event.send();
+    await runtime.dualPublish(route, { protection: 'gap', holds: 'none' }, () =>
+      insert(pool, 'b').then(() => publish('b')),
+    );
+    expect([sent, await stored()]).toEqual([
+      ['a', 'b'],
+      ['a apart', 'b apart'],
+    ]);
+  });
+
+  it('lets a publisher that waits before its capture go on at the send', async () => {
+    vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+    const event = runtime.outboxEvent(route);
+    await runtime.transaction(pool, async (tx) => {
+      await insert(tx, 'a');
+      await event.store(tx, () => pool.query('SELECT 1').then(() => publish('a')));
+    });
+    expect([await event.send(), sent, await stored()]).toEqual(['a', ['a'], ['a apart']]);
+  });
+
+  describe.runIf(kind === 'joined')('inside a scope', () => {
+    const idle = { idleMs: Infinity };
+
+    it("commits with its own write, and leaves the caller's events with theirs", async () => {
+      await runtime.dualPublish(route, idle, async () => {
+        await insert(pool, 'a');
+        await publish('a');
+        await place('b');
+        await insert(pool, 'c');
+        await publish('c');
+      });
+      expect([sent, await stored()]).toEqual([
+        ['a', 'b', 'c'],
+        ['a', 'b', 'c'],
+      ]);
+    });
+
+    it("obeys the caller's 'defer', so that a later message shares its write", async () => {
+      await runtime.dualPublish(route, { ...idle, defer: true }, () => place('a').then(() => publish('a+')));
+      expect([sent, await stored()]).toEqual([
+        ['a', 'a+'],
+        ['a', 'a+'],
+      ]);
+    });
+
+    it('is rolled back with a scope of one transaction', async () => {
+      const options = { stage: 'dual-publish', events: [route] };
+      await expect(
+        runtime.withOutbox(options, () => place('a').then(() => Promise.reject(new Error('no')))),
+      ).rejects.toThrow('no');
+      await runtime.withOutbox(options, () => place('b'));
+      expect([sent, await stored()]).toEqual([['b'], ['b']]);
+    });
+  });
+});
