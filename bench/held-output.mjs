@@ -6,11 +6,11 @@ import { once } from 'node:events';
 import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { Agent, get } from 'node:http';
 import { register } from 'node:module';
-import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { atRate } from './held-output/at-rate.cjs';
+import { startNetwork } from './held-output/network.mjs';
 import { refuse, startKeeper } from './oracle-kit.mjs';
 
 register('./test-hooks.mjs', import.meta.url);
@@ -29,17 +29,12 @@ const scratch = mkdtempSync(path.join(tmpdir(), 'outboxify-bench-'));
 const ask = await startKeeper();
 const [postgres, redis] = [new URL(await ask('postgres')), await ask('redis')];
 
-const network = createServer({ noDelay: true }, (near) => {
-  const far = connect({ host: postgres.hostname, port: postgres.port, noDelay: true });
-  near.pipe(far).on('data', (bytes) => setTimeout(() => near.write(bytes), 1));
-  for (const socket of [near, far]) socket.on('error', () => [near.destroy(), far.destroy()]);
-});
-await once(network.listen(0, '127.0.0.1'), 'listening');
+const networkPort = await startNetwork(postgres);
 
 function rewriteWith(cli) {
   const cwd = mkdtempSync(path.join(scratch, 'service-'));
   for (const name of ['src', 'package.json']) cpSync(path.join(example, name), path.join(cwd, name), { recursive: true });
-  for (const command of ['init', 'migration outbox --tool sql --database postgresql --write', 'rewrite placeOrder --to dual-publish --write'])
+  for (const command of ['init', 'migration outbox --form captured --tool sql --database postgresql --write', 'rewrite placeOrder --to dual-publish --write'])
     execFileSync(process.execPath, [path.resolve(cli), ...command.split(' ')], { cwd, stdio: 'pipe' });
   symlinkSync(path.join(root, 'node_modules'), path.join(cwd, 'node_modules'), 'junction');
   return cwd;
@@ -48,7 +43,7 @@ function rewriteWith(cli) {
 async function startService(name, folder) {
   const database = await createDatabase('postgresql', postgres.href);
   await database.reset();
-  const url = Object.assign(new URL(database.url), { port: network.address().port });
+  const url = Object.assign(new URL(database.url), { port: networkPort });
   const env = { DATABASE_URL: url.href, REDIS_URL: redis };
   const child = fork(path.join(root, 'bench/held-output/host.cjs'), [path.join(folder, 'src'), name], { env, execArgv: [], execPath: values.node });
   const [port] = await once(child, 'message');

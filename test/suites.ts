@@ -40,10 +40,11 @@ export const everyChange = [
   'test/services/cli/demo.test.ts',
   'test/services/inbox/claims.test.ts',
   'test/services/migrations/tables.test.ts',
-  'test/services/oracle/committed.test.ts',
+  'test/services/oracle/{committed,explicit}.test.ts',
   'test/services/recovery/recovery.test.ts',
   'test/services/relay/relay.test.ts',
-  'test/services/scope/{default-scope,every-orm,joined,postgres-js}.test.ts',
+  'test/services/rewrite/without-hooks.test.ts',
+  'test/services/scope/{default-scope,every-orm,explicit,joined,postgres-js}.test.ts',
   'test/services/symfony/{default-scope,inbox,rabbitmq}.test.ts',
 ];
 

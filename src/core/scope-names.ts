@@ -21,3 +21,18 @@ export const SCOPE_CALL = new RegExp(
 export function findImpliedStage(name: string): 'dual-publish' | 'outbox-only' | null {
   return STAGES.get(name) ?? null;
 }
+
+/** The functions to which a service passes its pool. Each returns it. Only `joinPool` hooks it. */
+export type PoolCall = 'joinPool' | 'registerDatabase';
+
+/** Matches the name of either. */
+export const POOL_CALL = '(?:joinPool|registerDatabase)';
+
+export function isPoolCall(name: string): name is PoolCall {
+  return name === 'joinPool' || name === 'registerDatabase';
+}
+
+/** Whether a text has this pattern, in which `%` stands for the name of either. */
+export function hasPoolCall(text: string, pattern: string): boolean {
+  return ['joinPool', 'registerDatabase'].some((name) => text.includes(pattern.replace('%', name)));
+}

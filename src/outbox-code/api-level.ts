@@ -38,6 +38,7 @@ const FEATURES = {
   phpConfirms: 10,
   phpBeforeFlush: 10,
   phpMails: 10,
+  explicitForm: 11,
   unheldBranches: 11,
 } as const;
 

@@ -1,7 +1,7 @@
 import type { ServiceConfig } from '../core/config.js';
 import { invocation } from '../core/invocation.js';
 import { joinCommand, canJoin, hasLostJoin, LOST_JOIN } from '../outbox-code/node/join.js';
-import { findScope, findUnjoinedRouter, isJoined } from '../workspace/joins.js';
+import { findScope, findUnjoinedRouter, hasDatabase } from '../workspace/joins.js';
 import { joinPath } from '../workspace/paths.js';
 import { findUnqualifiedTables } from '../workspace/tenants.js';
 import type { Workspace } from '../workspace/workspace.js';
@@ -20,7 +20,7 @@ export function joinProblems(workspace: Workspace, service: ServiceConfig): read
     const place = { object: file, file, line, key: service.root, handler: service.name };
     problems.push({ rule: rule.id, severity: rule.severity, subject: 'code', ...place, message, fix });
   };
-  const scope = canJoin(workspace, service) && !isJoined(workspace, service) ? findScope(workspace, service) : null;
+  const scope = canJoin(workspace, service) && !hasDatabase(workspace, service) ? findScope(workspace, service) : null;
   if (scope !== null)
     report(
       poolNotJoined,

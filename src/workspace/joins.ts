@@ -1,7 +1,8 @@
 import type { ServiceConfig } from '../core/config.js';
 import { getOrMake, oncePerObject, oncePerPair } from '../core/memo.js';
 import { lineIn, type Place } from '../core/place.js';
-import { SCOPE_CALL } from '../core/scope-names.js';
+import { isExported } from './entry.js';
+import { SCOPE_CALL, type PoolCall } from '../core/scope-names.js';
 import { isInFolder, isOfTests } from './paths.js';
 import { toSourcePath } from './runtime-modules.js';
 import { filesIn, type Workspace } from './workspace.js';
@@ -11,22 +12,48 @@ import { pathInLayout } from './layout.js';
 
 type Service = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
 
-/** A call of `joinPool`, or a provider of Nest that names it, outside a comment. */
-const JOIN =
-  /^(?!\s*(?:\/\/|\/?\*))(?:(?!\/\/).)*(?:(?<!function |host\.)\bjoinPool\(|\.then\(joinPool\)|\buseFactory:\s*joinPool\b)/m;
-const UNJOINED_ROUTER = /^(?!\s*(?:\/\/|\/?\*)).*(?<!joinPool\(\s*)\bwithReplicas\(/m;
+/** Matches a call, or a provider of Nest that names the function, outside a comment. */
+const toCall = (name: string): RegExp =>
+  new RegExp(
+    String.raw`^(?!\s*(?://|/?\*))(?:(?!//).)*(?:(?<!function |host\.)\b${name}\(|\.then\(${name}\)|\buseFactory:\s*${name}\b)`,
+    'm',
+  );
+const JOIN = toCall('joinPool');
+const REGISTRATION = toCall('registerDatabase');
+const UNJOINED_ROUTER = /^(?!\s*(?:\/\/|\/?\*)).*(?<!(?:joinPool|registerDatabase)\(\s*)\bwithReplicas\(/m;
 const MONGODB_CLIENT = /\bMongoClient(?:\.connect)?\(|['"](?:mongojs|mongoist|[\w@/-]+[/-]mongodb?)['"]/;
 const SCOPE = new RegExp(String.raw`^(?!\s*(?://|/?\*)).*${SCOPE_CALL.source}`, 'm');
 
 const knownOf = oncePerObject((_: Workspace) => new Map<string, boolean>());
 
-/** Whether a service has the generated `joinPool`, and its own code uses that. */
+/** Whether a service has the generated `joinPool`, and its own code uses that, or its entry lets `registerDatabase` do so. */
 export function isJoined(workspace: Workspace, service: Service): boolean {
   return getOrMake(
     knownOf(workspace),
     `${service.root} ${service.outbox}`,
-    () => hasJoinCode(workspace, service) && callsJoin(workspace, service),
+    () =>
+      hasJoinCode(workspace, service) &&
+      (callsJoin(workspace, service) ||
+        (isExported(workspace, service, 'joinsPool') && isRegistered(workspace, service))),
   );
+}
+
+/** Whether a service passes its pool to the generated `registerDatabase`. Its first scope then adds the join. */
+export function isRegistered(workspace: Workspace, service: Service): boolean {
+  return getOrMake(
+    knownOf(workspace),
+    `registered ${service.root} ${service.outbox}`,
+    () => isExported(workspace, service, 'registerDatabase') && callsRegistration(workspace, service),
+  );
+}
+
+export function callsRegistration(workspace: Workspace, service: Service): boolean {
+  return findUse(workspace, service, REGISTRATION) !== null;
+}
+
+/** Whether the runtime knows the service's database, as the explicit form, recovery and claims need it. */
+export function hasDatabase(workspace: Workspace, service: Service): boolean {
+  return isJoined(workspace, service) || isRegistered(workspace, service);
 }
 
 function callsJoin(workspace: Workspace, service: Service): boolean {
@@ -39,8 +66,8 @@ function callsJoin(workspace: Workspace, service: Service): boolean {
 }
 
 /** For a workspace that stands for the project after its set-up. */
-export function assumeJoined(workspace: Workspace, service: Service): void {
-  knownOf(workspace).set(`${service.root} ${service.outbox}`, true);
+export function assumeJoined(workspace: Workspace, service: Service, call: PoolCall = 'joinPool'): void {
+  knownOf(workspace).set(`${call === 'joinPool' ? '' : 'registered '}${service.root} ${service.outbox}`, true);
   assumedIn(workspace).add(service.outbox);
 }
 
@@ -64,7 +91,7 @@ export function findScope(workspace: Workspace, service: Service): Place | null 
 export const findUnjoinedRouter = oncePerPair((workspace: Workspace, service: ServiceConfig): Place | null => {
   const maker = { ...service, root: sharedPoolOf(workspace, service) ?? service.root };
   const found = service.orm === 'drizzle' ? findUse(workspace, maker, UNJOINED_ROUTER) : null;
-  return found !== null && findUse(workspace, maker, JOIN) !== null ? found : null;
+  return found !== null && [JOIN, REGISTRATION].some((each) => findUse(workspace, maker, each) !== null) ? found : null;
 });
 
 /** Mongoose is joined at its driver, so `Model.collection` takes part too. A client of the project's own would not. */
@@ -85,7 +112,8 @@ function findUse(workspace: Workspace, { root, outbox, runtime = outbox }: Servi
     )
       continue;
     const text = workspace.read(file) ?? '';
-    const found = /joinPool|withReplicas/.test(text) || SCOPE_CALL.test(text) ? pattern.exec(text) : null;
+    const found =
+      /joinPool|registerDatabase|withReplicas/.test(text) || SCOPE_CALL.test(text) ? pattern.exec(text) : null;
     if (found !== null) return { file, line: lineIn(text, found.index + found[0].length) };
   }
   return null;

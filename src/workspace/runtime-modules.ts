@@ -41,6 +41,12 @@ export function isEntryPoint(name: string): boolean {
   return readTable('entry-points').has(name.replace(/\.[jt]s$/, ''));
 }
 
+/** Returns the public module that exports a value of this name, or null. The names of types begin with a capital letter. */
+export function findEntryPoint(name: string): string | null {
+  const isValue = /^(?:[a-z]|DualPublish$|StoreOnly$|WithOutbox$)/.test(name);
+  return [...readTable('entry-points')].find(([, names]) => isValue && toStrings(names).includes(name))?.[0] ?? null;
+}
+
 /** Whether a file's path ends like that of one of these modules, in any layout. */
 export function endsLikeModule(file: string, ...names: readonly string[]): boolean {
   const stem = /^(.*)\.[jt]s$/.exec(`/${file}`)?.[1] ?? '';

@@ -1,7 +1,7 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { planJoin } from '../../set-up/join/plan-join.js';
 import type { RewriteInput } from '../../rewrite/engine/context.js';
-import { canJoin } from '../../outbox-code/node/join.js';
+import { choosePoolCall } from '../../outbox-code/node/join.js';
 import { findCodeFile } from '../../outbox-code/common/language.js';
 import { assumeJoined } from '../../workspace/joins.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -15,10 +15,10 @@ export function expectJoins(project: RewriteInput, withCode: Workspace): (servic
     if (service === null || withCode === workspace || seen.has(service)) return;
     seen.add(service);
     const isFirst = ['rows', 'scope'].every((name) => findCodeFile(workspace, service, name) === null);
-    const isWanted = isFirst && service.form !== 'explicit' && canJoin(workspace, service);
-    const plan = isWanted ? planJoin(project, service) : null;
+    const call = isFirst ? choosePoolCall(workspace, service) : null;
+    const plan = call === null ? null : planJoin(project, service, call);
     if (plan === null || typeof plan === 'string') return;
-    assumeJoined(withCode, service);
+    assumeJoined(withCode, service, plan.call);
     if (plan.sharedPool !== null) assumeSharedPool(withCode, service, plan.sharedPool);
   };
 }

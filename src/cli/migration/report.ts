@@ -10,7 +10,8 @@ import { usesPackage } from '../../workspace/runtime-package.js';
 import type { CommandContext } from '../context.js';
 import type { MigrationOptions } from '../options.js';
 import { layoutOf } from '../../outbox-code/older-layouts/layouts.js';
-import { hooksNotice } from '../../outbox-code/node/runtime-notes.js';
+import { joinExports } from '../../outbox-code/node/join.js';
+import { hooksNotice, registrationNotice } from '../../outbox-code/node/runtime-notes.js';
 import { adviseNext } from '../embedding.js';
 
 interface Result {
@@ -84,7 +85,7 @@ function readablePatch(service: ServiceConfig, { patch, files }: ChangeOutcome):
 
 /** Says what the set-up changes in code that the team wrote. */
 export function describeEdits(
-  { joinedIn = [], followUps }: MigrationPlan,
+  { joinedIn = [], followUps, code }: MigrationPlan,
   { outbox }: ServiceConfig,
   quote: (text: string) => string,
 ): readonly string[] {
@@ -94,10 +95,14 @@ export function describeEdits(
         `Importing ${quote(outbox)} also starts recovery, which polls the outbox table. OUTBOX_RECOVERY=off turns it off.`,
       ]
     : [];
+  const purpose =
+    joinExports(code)[0]?.stem === 'register-database'
+      ? `registerDatabase, ${registrationNotice}`
+      : `joinPool, so that the queries of a rewritten handler can share the outbox's transaction. ${hooksNotice}`;
   const tests = joinedIn.filter(isTestFile);
   const ofTests = `Tests make their own connection in ${tests.map(quote).join(', ')}. Run the migration on the database of these and any other tests too.`;
   return [
-    `This edits your code: ${joinedIn.map(quote).join(', ')} ${joinedIn.length === 1 ? 'passes' : 'pass'} the database connection to joinPool, so that the queries of a rewritten handler can share the outbox's transaction. ${hooksNotice}`,
+    `This edits your code: ${joinedIn.map(quote).join(', ')} ${joinedIn.length === 1 ? 'passes' : 'pass'} the database connection to ${purpose}`,
     ...(tests.length === 0 ? [] : [ofTests]),
     ...recovery,
   ];

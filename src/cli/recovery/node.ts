@@ -14,7 +14,7 @@ import { toChanges } from '../../rewrite/engine/verification.js';
 import { recoverEarlierScopes } from '../../rewrite/typescript/earlier-scopes.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { readGenerated, tablesOf } from '../../workspace/generated.js';
-import { isJoined } from '../../workspace/joins.js';
+import { hasDatabase } from '../../workspace/joins.js';
 import type { Change } from '../../workspace/sink.js';
 import { analyseProject } from '../analyse.js';
 import type { CommandContext } from '../context.js';
@@ -104,7 +104,7 @@ async function findObstacles(context: CommandContext, service: ServiceConfig): P
         message: `Recovery sends the events of 'withOutbox', which '${name}' does not have. Run '${upgradeCommand(service)}' first.`,
       },
     ];
-  return isJoined(workspace, service)
+  return hasDatabase(workspace, service)
     ? []
     : [
         {

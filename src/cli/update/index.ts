@@ -18,7 +18,7 @@ import { planTarballUpgrade } from '../../set-up/sharing/tarball-upgrade.js';
 import type { Dependency } from '../../set-up/sharing/runtime-dependency.js';
 import { serviceNamed } from '../service.js';
 import { findDeploySteps, withDeploySteps } from './deploy-steps.js';
-import { withJoin } from './join.js';
+import { withJoin, withRegistration } from './join.js';
 import { findWaitingHandlers } from '../../set-up/update/held-output.js';
 import { generatedLibraries } from '../../set-up/update/libraries.js';
 import { nameLossyInboxes } from '../../set-up/update/lossy-inboxes.js';
@@ -66,7 +66,7 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
     if (move !== null)
       config = { ...config, services: config.services.map((each) => (each === given ? service : each)) };
     const updated = move ?? (await planUpdate(current, service, generated, options));
-    const plan = options.join === true ? await withJoin({ ...current, config }, service, updated) : updated;
+    const plan = await (options.join === true ? withJoin : withRegistration)({ ...current, config }, service, updated);
     plans.push({ service, ...plan });
     planned = chain(planned, plan.changes);
   }

@@ -1,21 +1,46 @@
+import { type PoolCall } from '../../core/scope-names.js';
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
-import { joinCommand, canJoin, joinExports } from '../../outbox-code/node/join.js';
+import { joinCommand, canJoin, canRegister, joinExports } from '../../outbox-code/node/join.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import type { CommandContext } from '../context.js';
 import { chain, withChanges } from '../../workspace/changes.js';
-import { prepareJoin, removeEnlistCalls } from '../../set-up/join/prepare-join.js';
+import { prepareJoin, removeEnlistCalls, toRegisterByHand } from '../../set-up/join/prepare-join.js';
 import type { UpdatePlan } from '../../set-up/update/plan.js';
 import { recordFiles } from '../../set-up/update/record.js';
 import { planEntry } from '../../outbox-code/node/entry.js';
 import { joinPath } from '../../workspace/paths.js';
 import { findFilesBelow } from '../../outbox-code/older-layouts/api-level.js';
 import { layoutOf } from '../../outbox-code/older-layouts/layouts.js';
+import { isExported } from '../../workspace/entry.js';
+import { hasDatabase } from '../../workspace/joins.js';
 import { analyserOf } from '../analyse.js';
 
-const WHAT_CHANGES =
-  "Every query below a scope now takes part in its transaction, also those of hooks and libraries. A scope that sends no statement for 5 s commits early: give it 'idleMs' if it waits for a slow call.";
+const WHAT_CHANGES = {
+  registerDatabase:
+    "The service now passes its pool to 'registerDatabase', which hooks nothing. New patches in the explicit form need that.",
+  joinPool:
+    "Every query below a scope now takes part in its transaction, also those of hooks and libraries. A scope that sends no statement for 5 s commits early: give it 'idleMs' if it waits for a slow call.",
+};
+
+/** A service that was set up for the explicit form of an earlier release has not told the runtime its database. */
+export async function withRegistration(
+  context: CommandContext,
+  given: ServiceConfig,
+  plan: UpdatePlan,
+): Promise<UpdatePlan> {
+  const service = { ...given, ...plan.generated.stack };
+  const workspace = withChanges(context.workspace, plan.changes);
+  const isWanted =
+    service.form === 'explicit' &&
+    canRegister(service) &&
+    isExported(workspace, service, 'capture') &&
+    !hasDatabase(workspace, service) &&
+    plan.generated.apiLevel !== undefined &&
+    plan.reasons.every(({ code }) => code !== 'conflict' && code !== 'runtime-outdated');
+  return isWanted ? addPoolCall(context, service, plan, 'registerDatabase') : plan;
+}
 
 /** Adds to an update: the service's pool is joined, and `enlist` is taken out. */
 export async function withJoin(context: CommandContext, given: ServiceConfig, plan: UpdatePlan): Promise<UpdatePlan> {
@@ -28,13 +53,23 @@ export async function withJoin(context: CommandContext, given: ServiceConfig, pl
   const [older] = plan.generated.apiLevel === undefined ? findFilesBelow(workspace, service, 3) : [];
   if (older !== undefined)
     return stop(`'${older}' is not that of this version. Move it away, run this again, and copy your edits.`);
+  return addPoolCall(context, service, plan, 'joinPool');
+}
+
+async function addPoolCall(
+  context: CommandContext,
+  service: ServiceConfig,
+  plan: UpdatePlan,
+  call: PoolCall,
+): Promise<UpdatePlan> {
+  const workspace = withChanges(context.workspace, plan.changes);
   const { tables } = plan.generated;
   const {
     changes,
     code,
     obstacle,
     notes = [],
-  } = await prepareJoin(analyserOf(context), { ...context, workspace }, service, tables);
+  } = await prepareJoin(analyserOf(context), { ...context, workspace }, service, tables, call);
   const missing = code.filter(({ file }) => workspace.read(file) === null);
   const added = await formatNewChanges(
     workspace,
@@ -44,10 +79,11 @@ export async function withJoin(context: CommandContext, given: ServiceConfig, pl
   const called = [...added, ...changes];
   const joined = chain(called, planEntry(withChanges(workspace, called), service, joinExports(code)));
   const removals =
-    obstacle === null
+    obstacle === null && call === 'joinPool'
       ? await removeEnlistCalls({ ...context, workspace: withChanges(workspace, joined) }, service)
       : [];
-  const done = changes.length + removals.length > 0 ? [{ code: 'pool-joined', message: WHAT_CHANGES }] : [];
+  const done = changes.length + removals.length > 0 ? [{ code: 'pool-joined', message: WHAT_CHANGES[call] }] : [];
+  const byHand = call === 'joinPool' ? toJoinByHand : toRegisterByHand;
   return {
     changes: chain(chain(plan.changes, joined), removals),
     generated: {
@@ -58,7 +94,7 @@ export async function withJoin(context: CommandContext, given: ServiceConfig, pl
           .concat([...plan.generated.files]),
       ),
     },
-    reasons: [...plan.reasons, ...notes, ...(obstacle === null ? done : [toJoinByHand(service, obstacle)])],
+    reasons: [...plan.reasons, ...notes, ...(obstacle === null ? done : [byHand(service, obstacle)])],
   };
 }
 

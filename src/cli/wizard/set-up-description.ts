@@ -2,7 +2,7 @@ import { diffLines } from 'diff';
 import type { ServiceConfig } from '../../core/config.js';
 import { count } from '../../report/figures.js';
 import { baselineFile } from '../../workspace/baseline.js';
-import { hooksNotice } from '../../outbox-code/node/runtime-notes.js';
+import { hooksNotice, registrationNotice } from '../../outbox-code/node/runtime-notes.js';
 import { isRuntimeFile, ownRuntime } from '../../workspace/layout.js';
 import { isLockFile } from '../../workspace/lock-files.js';
 import { isInFolder } from '../../workspace/paths.js';
@@ -24,7 +24,7 @@ export interface SetUp {
   readonly notices: readonly string[];
 }
 
-const JOIN = /\bjoinPool\(|useFactory: joinPool\b/;
+const JOIN = /\b(?:joinPool|registerDatabase)\(|useFactory: (?:joinPool|registerDatabase)\b/;
 const RECORD = /(?:^|\/)(?:\.generated\.json$|\.outboxify\/)/;
 
 /** `base` is the branch of outboxify that it builds on. */
@@ -76,14 +76,17 @@ export function summariseSetUp(setUp: SetUp): string {
 }
 
 function describeJoins({ services, changes }: SetUp, quote: Quote): readonly string[] {
-  const files = changes
+  const edited = changes
     .filter(({ file }) => !RECORD.test(file) && !services.some((service) => isRuntimeFile(service, file)))
-    .filter(({ before, after }) => before !== null && !JOIN.test(before) && JOIN.test(after ?? ''))
-    .map(({ file }) => quote(file));
+    .filter(({ before, after }) => before !== null && !JOIN.test(before) && JOIN.test(after ?? ''));
+  const files = edited.map(({ file }) => quote(file));
   if (files.length === 0) return [];
   const named = files.length > 2 ? `${files.length} files` : files.join(' and ');
+  const passes = `${named} now ${files.length === 1 ? 'passes' : 'pass'} the database client to`;
+  if (edited.every(({ after }) => after?.includes('joinPool') !== true))
+    return [`${passes} ${quote('registerDatabase')}, ${registrationNotice}`];
   return [
-    `${named} now ${files.length === 1 ? 'passes' : 'pass'} the database client to ${quote('joinPool')}, so that a rewritten handler's queries can share its transaction. That may hook private members of the ORM or driver: test again when you upgrade it. ${hooksNotice}`,
+    `${passes} ${quote('joinPool')}, so that a rewritten handler's queries can share its transaction. That may hook private members of the ORM or driver: test again when you upgrade it. ${hooksNotice}`,
   ];
 }
 

@@ -2,25 +2,45 @@ import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
-import { isJoined } from '../../workspace/joins.js';
+import type { PoolCall } from '../../core/scope-names.js';
+import { supports } from '../api-level.js';
+import { findScope, isJoined } from '../../workspace/joins.js';
 import { findOldestVersion } from '../../workspace/versions.js';
 import type { Exported } from './entry.js';
 import { inLanguage } from './javascript/convert.js';
-import { placeWithImports } from './place.js';
+import { endsLikeModule } from '../../workspace/runtime-modules.js';
+import { placeWithImports, renderWithImports } from './place.js';
 import { hasScopeFor } from './variants.js';
 import { sharedPoolOf } from '../../workspace/shared-pools.js';
-import { inLayout, withoutExtension } from './layout.js';
+import { inLayout } from './layout.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
 import { layoutOf } from '../older-layouts/layouts.js';
 import { shellWord, invocation } from '../../core/invocation.js';
 
+/** Whether `registerDatabase` is written for a service's stack. */
+export function canRegister(service: ServiceConfig): boolean {
+  const { orm, database } = service;
+  if (!hasScopeFor(service) || database === null || database === 'sqlite') return false;
+  return (database === 'mongodb') === (orm === 'mongoose' || dataLayerOf(service) === 'mongodb');
+}
+
 /** Whether `joinPool` is written for a service's stack. MikroORM 7 no longer runs on Knex. */
 export function canJoin(workspace: Workspace, service: ServiceConfig): boolean {
-  const { orm, database, root } = service;
-  if (!hasScopeFor(service) || database === null || database === 'sqlite') return false;
-  if ((database === 'mongodb') !== (orm === 'mongoose' || dataLayerOf(service) === 'mongodb')) return false;
-  return orm !== 'mikro-orm' || (findOldestVersion(workspace, root, '@mikro-orm/core')?.[0] ?? 7) < 7;
+  if (!canRegister(service)) return false;
+  return service.orm !== 'mikro-orm' || (findOldestVersion(workspace, service.root, '@mikro-orm/core')?.[0] ?? 7) < 7;
 }
+
+/** Returns the function to which set-up passes a service's pool, or null if there is none for it. */
+export function choosePoolCall(workspace: Workspace, service: ServiceConfig): PoolCall | null {
+  const hasHookless =
+    canRegister(service) && layoutOf(service).hasEntry && supports(workspace, service, 'explicitForm');
+  const hasScope = (): boolean => canJoin(workspace, service) && findScope(workspace, service) !== null;
+  if (service.form === 'explicit') return hasScope() ? 'joinPool' : hasHookless ? 'registerDatabase' : null;
+  return canJoin(workspace, service) ? 'joinPool' : null;
+}
+
+/** With this export of its entry, a service's `registerDatabase` joins the pool. */
+export const joinsPool = { stem: 'join-registered', names: ['joinsPool'] } as const satisfies Exported;
 
 export const LOST_JOIN =
   "MikroORM 7 cannot be joined, so the service's scopes protect no event and its claims skip no copy. Go back to MikroORM 6. Or undo the rewrites and inboxes, remove the call of 'joinPool', and run them again.";
@@ -47,12 +67,22 @@ export function renderJoinFiles(
   return inLayout(service, inLanguage(pool === null ? files : withPoolName(files, pool), style), style);
 }
 
-/** Returns the export of `joinPool`, if these files have it. */
+/** Returns `registerDatabase`, the functions of the explicit form, and all that they import. */
+export function renderRegistrationFiles(workspace: Workspace, service: ServiceConfig, tables: TablesConfig): NewFile[] {
+  const names = ['register-database.ts', 'outbox-event.ts', 'capture.ts'];
+  return renderWithImports({ service, tables, style: codeStyleOf(workspace, service) }, names);
+}
+
+/** Returns the exports of `joinPool`, or of `registerDatabase` and the explicit form, if these files have them. */
 export function joinExports(code: readonly NewFile[]): readonly Exported[] {
-  const stem = ['join-shared', 'join'].find((name) =>
-    code.some(({ file }) => withoutExtension(file).endsWith(`/${name}`)),
-  );
-  return stem === undefined ? [] : [{ stem, names: ['joinPool'] }];
+  const has = (name: string): boolean => code.some(({ file }) => endsLikeModule(file, name));
+  const stem = ['join-shared', 'join'].find(has);
+  if (stem !== undefined) return [{ stem, names: ['joinPool'] }];
+  if (!has('register-database')) return [];
+  return [
+    { stem: 'register-database', names: ['registerDatabase'] },
+    { stem: 'outbox-event', names: ['outboxEvent', 'transaction'] },
+  ];
 }
 
 export function withPoolName(files: readonly NewFile[], pool: string): NewFile[] {

@@ -8,6 +8,9 @@ import { usesPackage } from '../../workspace/runtime-package.js';
 export const hooksNotice =
   "It also hooks Node's sockets, to delay that handler's own output, and a query on the written table waits for its commit: see outboxify's docs/hooks.md.";
 
+/** Follows the name `registerDatabase` at set-up. */
+export const registrationNotice = 'which tells the outbox where its table is, and hooks nothing.';
+
 /** Returns the runtime's README, and the attributes that collapse its files in a review. */
 export function renderRuntimeNotes({ runtime, orm }: ServiceConfig): NewFile[] {
   if (runtime === undefined || orm === null || usesPackage({ runtime })) return [];

@@ -40,6 +40,8 @@ export interface CodemodContext {
   readonly integrationEvent?: boolean;
   /** What recovery is left with after its edits have failed the verification. By default it gets the service's own client. */
   readonly recovery?: 'no-client' | 'none';
+  /** True if the plan must do without the join that a scope would add to a service with `registerDatabase`. */
+  readonly avoidsHooks?: boolean;
   readonly disabledGuesses?: readonly GuessId[];
   /** The calls of the project's publishers that are stored in place of their messages. */
   readonly storedCalls?: readonly Span[];

@@ -4,6 +4,7 @@ import { shellWord } from '../../core/invocation.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import { subscriberSubject } from '../../core/subject.js';
 import { supports } from '../../outbox-code/api-level.js';
+import { hasDatabase } from '../../workspace/joins.js';
 import type { CodemodContext, Planned, SubscriberCodemod } from '../engine/codemod.js';
 import { chooseInbox, inPlaceOfClaim, isAnsweredIdempotent } from '../engine/inbox-kind.js';
 import { isJavaScript } from '../engine/languages.js';
@@ -25,7 +26,8 @@ import { Code } from './reading/code/code.js';
 import { withExplicitCode } from './reading/code/generated-imports.js';
 import { inboxCodemods, hasInboxCodemod } from './reading/stacks/supported.js';
 
-export function planNodeInbox(subscriber: Subscriber, context: CodemodContext): Planned {
+export function planNodeInbox(subscriber: Subscriber, given: CodemodContext): Planned {
+  const context = { ...given, avoidsHooks: true };
   if (subscriber.unread !== undefined)
     return { codemod: inboxScope.id, result: guarded(() => planUnread(subscriber, context)) };
   const code = new Code(context, true);
@@ -62,8 +64,8 @@ const HOLDS_CONNECTION =
   'This inbox is one transaction around all of the work, which holds a connection meanwhile and rolls back after an error.';
 
 /** Returns why the service's runtime cannot claim a message, or null if it can. */
-function explainWhyNoClaim({ context: { workspace, service, advise }, isJoined }: Code): string | null {
-  if (!isJoined) return 'A claim would leave the work as it is, but needs a joined pool.';
+function explainWhyNoClaim({ context: { workspace, service, advise } }: Code): string | null {
+  if (!hasDatabase(workspace, service)) return 'A claim would leave the work as it is, but needs a joined pool.';
   if (supports(workspace, service, 'claims')) return null;
   return advise('update', 'A claim would leave the work as it is, but needs a newer runtime.').message;
 }

@@ -1,11 +1,13 @@
 import { findEventName, isForOutbox, type Finding } from '../../core/finding.js';
 import { supports } from '../../outbox-code/api-level.js';
-import { planEntry, withRouteSection } from '../../outbox-code/node/entry.js';
+import { planEntry, withRouteSection, type Exported } from '../../outbox-code/node/entry.js';
 import { joinExports } from '../../outbox-code/node/join.js';
 import { recoveryExports } from '../../outbox-code/node/recovery.js';
 import { routeStem } from '../../outbox-code/node/route-file.js';
 import { hasTableCode, tableExports } from '../../outbox-code/node/table-code.js';
 import { chain, withChanges } from '../../workspace/changes.js';
+import { endsLikeModule } from '../../workspace/runtime-modules.js';
+import { findImported } from './imported.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 
 /** Adds the exports of the planned code to the module that handlers import. */
@@ -22,7 +24,8 @@ export async function withEntry(
   // A runtime that another service has brought may be older.
   if (wanted.some(({ stem }) => stem === 'scope') && supports(changed, service, 'dualPublish'))
     wanted.push({ stem: 'scope', names: ['dualPublish', 'storeOnly'] });
-  const [change] = planEntry(changed, service, wanted);
+  const isPlanned = ({ stem }: Exported): boolean => plan.code.some(({ file }) => endsLikeModule(file, stem));
+  const [change] = planEntry(changed, service, [...wanted, ...findImported(workspace, service).filter(isPlanned)]);
   if (change?.after == null) return plan;
   if (role === 'inbox' || hasTableCode(workspace, service, role))
     return { ...plan, changes: chain(plan.changes, [change]) };

@@ -1,12 +1,14 @@
-import { joinCommand, canJoin } from '../../outbox-code/node/join.js';
+import { hasPoolCall } from '../../core/scope-names.js';
+import { canJoin, choosePoolCall, joinCommand } from '../../outbox-code/node/join.js';
 import { findCodeFile } from '../../outbox-code/common/language.js';
 import { chain, withChanges } from '../../workspace/changes.js';
-import { prepareJoin } from '../join/prepare-join.js';
+import { prepareJoin, toRegisterByHand } from '../join/prepare-join.js';
+import { findImported } from './imported.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 import type { Analyser } from '../project.js';
 
-/** The first set-up of a service joins its pool, unless the service is to use the explicit form. */
+/** The first set-up of a service registers or joins its pool. */
 export async function withJoin(
   analyser: Analyser,
   { workspace, config, service: given, role, isManual }: MigrationRequest,
@@ -15,8 +17,10 @@ export async function withJoin(
   const service = { ...given, database: plan.database };
   const isFirst = ['rows', 'scope'].every((name) => findCodeFile(workspace, service, name) === null);
   const hasScope = role === 'inbox' || plan.code.some(({ file }) => /\/scope\.[jt]s$/.test(file));
-  const isWanted = isFirst && hasScope && service.form !== 'explicit' && plan.code.length > 0;
-  if (!isWanted || plan.refusals.length > 0 || !canJoin(workspace, service)) return plan;
+  if (!isFirst || !hasScope || plan.code.length === 0 || plan.refusals.length > 0) return plan;
+  const importsJoin = findImported(workspace, service).some(({ stem }) => stem === 'join');
+  const call = importsJoin && canJoin(workspace, service) ? 'joinPool' : choosePoolCall(workspace, service);
+  if (call === null) return plan;
   const generated = new Set(plan.code.map(({ file }) => file));
   const edited = plan.changes.filter(({ file }) => !generated.has(file));
   const context = { workspace: withChanges(workspace, edited), config };
@@ -26,14 +30,15 @@ export async function withJoin(
     obstacle,
     notes = [],
     isUnsupported,
-  } = await prepareJoin(analyser, context, service, config.tables);
+  } = await prepareJoin(analyser, context, service, config.tables, call);
   if (isUnsupported === true)
-    return isManual === true
+    return isManual === true || service.form === 'explicit'
       ? plan
       : { ...plan, refusals: [{ code: 'several-data-sources', message: obstacle ?? '' }] };
   const more = code.filter(({ file }) => !generated.has(file));
   const taken = more.find(({ file }) => workspace.read(file) !== null && !isRuntimeFile(service, file));
-  if (obstacle !== null || taken !== undefined) {
+  const isByHand = obstacle !== null && call === 'registerDatabase' && taken === undefined;
+  if (!isByHand && (obstacle !== null || taken !== undefined)) {
     const why = obstacle ?? `'${taken?.file ?? ''}' exists`;
     const message = `The pool of '${service.name}' cannot share the outbox's transaction yet: ${why}. Until it does, there is no recovery, more handlers are refused, and rewrites wrap each query in 'enlist'. Before the first rewrite, run '${joinCommand(service)}', and add the call that it names.`;
     return { ...plan, followUps: [...plan.followUps, { code: 'pool-not-joined', message }] };
@@ -46,8 +51,8 @@ export async function withJoin(
     changes: chain([...plan.changes, ...added], changes),
     code: [...plan.code, ...more],
     joinedIn: changes
-      .filter(({ before, after }) => before !== null && /\bjoinPool\b/.test(after ?? ''))
+      .filter(({ before, after }) => before !== null && hasPoolCall(after ?? '', '%'))
       .map(({ file }) => file),
-    followUps: [...plan.followUps, ...notes],
+    followUps: [...plan.followUps, ...notes, ...(isByHand ? [toRegisterByHand(service, obstacle)] : [])],
   };
 }

@@ -41,7 +41,7 @@ export function withInboxPurge({ workspace, service, role }: MigrationRequest, p
   };
 }
 
-/** The first outbox of a service with a joined pool comes with recovery. */
+/** The first outbox of a service with a joined or registered pool comes with recovery. */
 export function withRecovery(
   { workspace, config, service: given, role }: MigrationRequest,
   plan: MigrationPlan,
@@ -59,11 +59,12 @@ export function withRecovery(
   )
     return { ...plan, followUps };
   const service = { ...given, database: plan.database };
-  const isJoined = joinExports(plan.code).length > 0 || isExported(workspace, service, 'joinPool');
+  const isJoined =
+    joinExports(plan.code).length > 0 ||
+    ['joinPool', 'registerDatabase'].some((name) => isExported(workspace, service, name));
   const isWanted =
     role === 'outbox' &&
     layoutOf(service).allowsRecovery &&
-    service.form !== 'explicit' &&
     plan.code.some(({ file }) => /\/capture\.[jt]s$/.test(file)) &&
     !hasTableCode(workspace, service, role);
   if (!isWanted || !isJoined || plan.refusals.length > 0 || !supports(workspace, service, 'recovery')) return plan;

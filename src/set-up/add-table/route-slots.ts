@@ -1,4 +1,4 @@
-import { isJoined } from '../../workspace/joins.js';
+import { hasDatabase } from '../../workspace/joins.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import { withChanges } from '../../workspace/changes.js';
@@ -18,7 +18,7 @@ export async function withSlots(
   if (
     !layoutOf(service).hasExplicitCode &&
     service.form !== 'explicit' &&
-    isJoined(withChanges(workspace, changes), service)
+    hasDatabase(withChanges(workspace, changes), service)
   )
     return changes;
   const { withRouteSlots } = await import('../../rewrite/typescript/explicit/route-slots.js');

@@ -25,6 +25,7 @@ import { withExistingCode } from './existing-code.js';
 import { inImportedLayout } from '../update/older-layouts/flat-imports.js';
 import { noteSharedDatabase } from './shared-database.js';
 import { hasOpenOrm, withWrittenOrms } from './written-orm.js';
+import { withImported } from './imported.js';
 import { withJoin } from './join.js';
 import { withListedMigrations } from './migration-lists.js';
 import { withInboxPurge, withRecovery } from './recovery.js';
@@ -155,7 +156,10 @@ async function planFor(
   const findings = (): Promise<readonly Finding[]> => findingsOfService(analyser, project, service);
   const planned = wishes.hasTests ? withTests(request, planMigration(request)) : planMigration(request);
   const joined = withoutUnusedRoutes(request, withRecovery(request, await withJoin(analyser, request, planned)));
-  const listing = await withListedMigrations(request, await withEntry(findings, request, joined));
+  const listing = await withListedMigrations(
+    request,
+    await withEntry(findings, request, withImported(request, joined)),
+  );
   const plan = withOrmDependency(request, withInboxPurge(request, listing));
   const symfony = checkSymfonyCode(request, plan);
   const code = await withExistingCode(

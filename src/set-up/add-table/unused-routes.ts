@@ -1,6 +1,6 @@
 import { codeFile } from '../../outbox-code/common/language.js';
 import { withChanges } from '../../workspace/changes.js';
-import { isJoined } from '../../workspace/joins.js';
+import { hasDatabase } from '../../workspace/joins.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 
@@ -12,7 +12,7 @@ export function withoutUnusedRoutes(
   const routes = codeFile(workspace, service, 'routes');
   if (!usesPackage(service) || workspace.read(routes) !== null) return plan;
   if (isManual === true || service.form === 'explicit') return plan;
-  if (!isJoined(withChanges(workspace, plan.changes), service)) return plan;
+  if (!hasDatabase(withChanges(workspace, plan.changes), service)) return plan;
   const isOther = ({ file }: { readonly file: string }): boolean => file !== routes;
   return { ...plan, changes: plan.changes.filter(isOther), code: plan.code.filter(isOther) };
 }

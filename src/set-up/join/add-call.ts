@@ -1,3 +1,4 @@
+import { type PoolCall } from '../../core/scope-names.js';
 import { ts } from '../../core/typescript.js';
 import type { EditSet } from '../../editing/edits.js';
 import { refuseEdit } from '../../editing/refusal.js';
@@ -7,18 +8,21 @@ import type { Token } from '../../rewrite/typescript/reading/pools/pool-makers.j
 import { keyOf } from '../../rewrite/typescript/reading/values/origins.js';
 import type { Site } from './sites.js';
 
-const COMMENT = "// OUTBOX_POOL lets queries join the outbox's transaction.";
+const COMMENTS = {
+  joinPool: "// OUTBOX_POOL lets queries join the outbox's transaction.",
+  registerDatabase: '// OUTBOX_POOL tells the outbox which database it is in.',
+};
 
-/** Passes the pool of a site to `joinPool`. The caller imports that. */
-export function addCall(edits: EditSet, site: Site): void {
-  if (site.kind === 'class') return addToConstructor(edits, site.node);
-  if (site.kind === 'module') return addProvider(edits, site.node, site.token);
-  if (site.kind === 'promise') return edits.insert(fileOf(site.node), site.node.end, '.then(joinPool)');
-  edits.insert(fileOf(site.node), site.node.getStart(), 'joinPool(');
+/** Passes the pool of a site to that function. The caller imports it. */
+export function addCall(edits: EditSet, site: Site, name: PoolCall): void {
+  if (site.kind === 'class') return addToConstructor(edits, site.node, name);
+  if (site.kind === 'module') return addProvider(edits, site.node, site.token, name);
+  if (site.kind === 'promise') return edits.insert(fileOf(site.node), site.node.end, `.then(${name})`);
+  edits.insert(fileOf(site.node), site.node.getStart(), `${name}(`);
   edits.insert(fileOf(site.node), site.node.end, ')');
 }
 
-function addToConstructor(edits: EditSet, owner: ts.ClassLikeDeclaration): void {
+function addToConstructor(edits: EditSet, owner: ts.ClassLikeDeclaration, name: PoolCall): void {
   const file = fileOf(owner);
   const { text, style } = edits.open(file);
   const { eol, indent, semicolon } = style;
@@ -29,7 +33,7 @@ function addToConstructor(edits: EditSet, owner: ts.ClassLikeDeclaration): void 
     const lines = [
       `constructor(${given.parameters}) {`,
       `${indent}super(${given.args})${semicolon}`,
-      `${indent}joinPool(this)${semicolon}`,
+      `${indent}${name}(this)${semicolon}`,
       '}',
     ];
     const end = owner.members.length === 0 ? `${eol}${outer}` : eol;
@@ -39,7 +43,7 @@ function addToConstructor(edits: EditSet, owner: ts.ClassLikeDeclaration): void 
   if (call === undefined)
     refuseEdit('helper-unresolved', `the constructor of ${describe(owner)} has no plain call of 'super'`);
   const gap = call.getText().endsWith(';') || /^\s*\n/.test(text.slice(call.end)) ? '' : ';';
-  edits.insert(file, call.end, `${gap}${eol}${indentAt(text, call.getStart())}joinPool(this)${semicolon}`);
+  edits.insert(file, call.end, `${gap}${eol}${indentAt(text, call.getStart())}${name}(this)${semicolon}`);
 }
 
 /** Nest would try to inject a parameter, and passes none to a class that declares none. */
@@ -50,8 +54,8 @@ function parametersOf(owner: ts.ClassLikeDeclaration): { readonly parameters: st
     : { parameters: '', args: '' };
 }
 
-/** Nest makes all providers before the application starts, so the pool is joined before the first request. */
-function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void {
+/** Nest makes all providers before the application starts, so the call comes before the first request. */
+function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token, name: PoolCall): void {
   const file = fileOf(forRoot);
   const { text, style } = edits.open(file);
   const imports = ts.findAncestor(
@@ -59,7 +63,7 @@ function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void
     (node) => ts.isPropertyAssignment(node) && /^(?:imports|providers)$/.test(keyOf(node)),
   );
   const metadata = imports?.parent;
-  const fields = [`provide: ${quoted(style, 'OUTBOX_POOL')}`, `inject: [${token.text}]`, 'useFactory: joinPool'];
+  const fields = [`provide: ${quoted(style, 'OUTBOX_POOL')}`, `inject: [${token.text}]`, `useFactory: ${name}`];
   const provider = `{ ${fields.join(', ')} }`;
   if (token.package !== null) edits.need(file, token.text.replace(/\(.*/, ''), token.package);
   if (imports === undefined || metadata === undefined || !ts.isObjectLiteralExpression(metadata)) {
@@ -72,7 +76,7 @@ function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void
   }
   const gapBefore = (node: ts.Node): string =>
     text.slice(node.pos, node.getStart()).includes('\n') ? `${style.eol}${indentAt(text, node.getStart())}` : ' ';
-  const commentAt = (node: ts.Node): string => (gapBefore(node) === ' ' ? '' : `${COMMENT}${gapBefore(node)}`);
+  const commentAt = (node: ts.Node): string => (gapBefore(node) === ' ' ? '' : `${COMMENTS[name]}${gapBefore(node)}`);
   /** Returns the provider for a line that begins at the indentation of `node`, plus `depth` levels. */
   const providerAt = (node: ts.Node, depth: number): string => {
     const margin = `${style.eol}${indentAt(text, node.getStart())}${style.indent.repeat(depth)}`;
@@ -98,7 +102,7 @@ function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void
     if (`${gap.replace(style.eol, '')}${providers.getText()}, ${provider},`.length > style.width) {
       const inner = `${gap}${style.indent}`;
       const item = `${inner}${provider},`.length > style.width ? providerAt(providers, 1) : provider;
-      const items = [...list.elements.map((each) => each.getText()), `${COMMENT}${inner}${item}`];
+      const items = [...list.elements.map((each) => each.getText()), `${COMMENTS[name]}${inner}${item}`];
       const lines = `[${inner}${items.join(`,${inner}`)}${style.trailingComma}${gap}]`;
       return edits.replace(file, { start: list.getStart(), end: list.end }, lines);
     }

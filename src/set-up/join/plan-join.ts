@@ -1,3 +1,4 @@
+import { type PoolCall } from '../../core/scope-names.js';
 import type { Analysis } from '../../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
 import { groupBy } from '../../core/group.js';
@@ -30,6 +31,8 @@ interface Project {
   readonly analysis: Analysis;
 }
 
+const STEMS = { joinPool: 'join', registerDatabase: 'register-database' };
+
 /** What joins the pool of a service. */
 export interface JoinPlan {
   /** Of the project's own code. */
@@ -38,11 +41,13 @@ export interface JoinPlan {
   readonly libraryFiles: () => readonly NewFile[];
   /** The name of the pool, if other packages use it too. */
   readonly sharedPool: string | null;
+  /** The function that gets the pool. One that other packages use is always joined. */
+  readonly call: PoolCall;
   readonly notes: readonly Reason[];
 }
 
-/** Returns the edits that join a service's pool, or why there are none. */
-export function planJoin(project: Project, service: ServiceConfig): JoinPlan | string {
+/** Returns the edits that join or register a service's pool, or why there are none. */
+export function planJoin(project: Project, service: ServiceConfig, wanted: PoolCall = 'joinPool'): JoinPlan | string {
   if (service.orm === null) return 'its ORM has no pool that joinPool supports';
   const code = new Code({ ...contextFor(project, service.outbox, {}), service });
   const own = findSites(code);
@@ -50,6 +55,7 @@ export function planJoin(project: Project, service: ServiceConfig): JoinPlan | s
   if (typeof sites === 'string') return sites;
   const sharing = findSharing(code, sites);
   if (typeof sharing === 'string') return sharing;
+  const call = sharing.pool === null ? wanted : 'joinPool';
   const needed = withoutCovered(code, sharing.open);
   const verdict = new Verdict({});
   const edits = new ScopeEdits(code, verdict);
@@ -57,8 +63,8 @@ export function planJoin(project: Project, service: ServiceConfig): JoinPlan | s
     const replicas = findUnjoinedReplicas(code, null).map((node): Site => ({ kind: 'value', node }));
     for (const site of [...needed, ...replicas]) {
       const isOwn = canImportOutbox(project.workspace, service, fileOf(site.node));
-      addCall(edits.set, site);
-      edits.need(site.node, 'joinPool', isOwn && sharing.pool !== null ? 'join-shared' : 'join');
+      addCall(edits.set, site, call);
+      edits.need(site.node, call, isOwn && sharing.pool !== null ? 'join-shared' : STEMS[call]);
     }
     if (sharing.pool !== null) for (const scope of findScopes(code)) edits.load(scope, 'join-shared');
     return { kind: 'edits', edits: edits.finish(), followUps: [] };
@@ -67,26 +73,27 @@ export function planJoin(project: Project, service: ServiceConfig): JoinPlan | s
   if (result.kind !== 'edits' || reason !== undefined) return reason?.message.replace(/\.$/, '') ?? '';
   const isInNest = sharing.pool === null && sites.some(({ kind }) => kind === 'module');
   return {
-    changes: [...toChanges(project.workspace, result.edits), ...(isInNest ? joinTests(code, sites) : [])],
+    changes: [...toChanges(project.workspace, result.edits), ...(isInNest ? joinTests(code, sites, call) : [])],
     libraryFiles: () =>
       sharing.pool === null
         ? []
         : edits.supportFiles().filter(({ file }) => !isInFolder(file, service.outbox) && !isRuntimeFile(service, file)),
     sharedPool: sharing.pool,
-    notes: notesOn(code, needed, sharing.pool),
+    call,
+    notes: notesOn(code, needed, sharing.pool, call),
   };
 }
 
 /** A test that cannot be edited stays as it is, and does not keep the service from being joined. */
-function joinTests(code: Code, joined: readonly Site[]): readonly Change[] {
+function joinTests(code: Code, joined: readonly Site[], call: PoolCall): readonly Change[] {
   const needed = withoutCovered(code, findTestSites(code), joined);
   return [...groupBy(needed, ({ node }) => fileOf(node)).values()].flatMap((sites) => {
     const verdict = new Verdict({});
     const edits = new ScopeEdits(code, verdict);
     const result = guarded(() => {
       for (const site of sites) {
-        addCall(edits.set, site);
-        edits.need(site.node, 'joinPool', 'join');
+        addCall(edits.set, site, call);
+        edits.need(site.node, call, STEMS[call]);
       }
       return { kind: 'edits', edits: edits.finish(), followUps: [] };
     });
@@ -110,7 +117,7 @@ function findWrongKind(code: Code): string | null {
   return `'${name}' writes to ${kind}, through ${describe(pool.at)}, and its outbox would be for ${database ?? ''}. Run this again with '--database ${kind}', and check 'migrations' of the service in outboxify.json.`;
 }
 
-function notesOn(code: Code, joined: readonly Site[], sharedPool: string | null): readonly Reason[] {
+function notesOn(code: Code, joined: readonly Site[], sharedPool: string | null, call: PoolCall): readonly Reason[] {
   const { name, root } = code.context.service;
   const {
     chosen: [first],
@@ -121,7 +128,7 @@ function notesOn(code: Code, joined: readonly Site[], sharedPool: string | null)
   if (first !== undefined && others.length > 0)
     notes.push({
       code: 'pool-chosen',
-      message: `The source of '${name}' has several connections, and ${module === undefined ? describe(first.at) : `the default connection of '${fileOf(module.node)}'`} is passed to 'joinPool'. Run the migration on its database, or move 'joinPool' to the right pool.`,
+      message: `The source of '${name}' has several connections, and ${module === undefined ? describe(first.at) : `the default connection of '${fileOf(module.node)}'`} is passed to '${call}'. Run the migration on its database, or move '${call}' to the right pool.`,
     });
   if (sharedPool !== null && sharedPool !== root)
     notes.push({

@@ -1,15 +1,18 @@
+import { type PoolCall } from '../../core/scope-names.js';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
 import { formatChanges, formatNewChanges } from '../../editing/format.js';
 import { projectOf } from '../../editing/project.js';
 import { findUnsupported, planJoin } from './plan-join.js';
 import { removeEnlist } from './remove-enlist.js';
-import { renderJoinFiles } from '../../outbox-code/node/join.js';
-import { isJoined } from '../../workspace/joins.js';
+import { joinsPool, renderJoinFiles, renderRegistrationFiles } from '../../outbox-code/node/join.js';
+import { callsRegistration, isJoined, isRegistered } from '../../workspace/joins.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
 import { overlay } from '../../workspace/workspace.js';
+import { planEntry } from '../../outbox-code/node/entry.js';
+import { renderSupportFiles } from '../../outbox-code/node/support-files.js';
 import { recordLibraries } from '../update/libraries.js';
 import { editUndoRecords } from '../update/undo-records.js';
 import { findEntry } from '../../workspace/entry.js';
@@ -19,7 +22,7 @@ import type { Analyser, Project } from '../project.js';
 export interface Join {
   /** Of the service's own code, and of the library that makes its pool. Empty if the call has to be written by hand, or is there. */
   readonly changes: readonly Change[];
-  /** `joinPool` and what it imports, be they there or not. */
+  /** The function that gets the pool and what it imports, be they there or not. */
   readonly code: readonly NewFile[];
   /** Why the call has to be written by hand; null if it is there after the changes. */
   readonly obstacle: string | null;
@@ -33,15 +36,21 @@ export async function prepareJoin(
   context: Project,
   service: ServiceConfig,
   tables: TablesConfig,
+  call: PoolCall = 'joinPool',
 ): Promise<Join> {
   const { workspace } = context;
-  const code = renderJoinFiles(workspace, service, tables);
+  if (call === 'joinPool' && isRegistered(workspace, service)) {
+    const code = renderSupportFiles(workspace, service, tables, 'join-registered.ts');
+    return { changes: planEntry(workspace, service, [joinsPool]), code, obstacle: null };
+  }
+  const code = (call === 'joinPool' ? renderJoinFiles : renderRegistrationFiles)(workspace, service, tables);
   // The call may have been written before its file.
-  if (isJoined(overlay(workspace, new Map(code.map(({ file, content }) => [file, content]))), service))
+  const withCode = overlay(workspace, new Map(code.map(({ file, content }) => [file, content])));
+  if (call === 'joinPool' ? isJoined(withCode, service) : callsRegistration(workspace, service))
     return { changes: [], code, obstacle: null };
   const analysis = await analyser.analyse(context);
   analyser.progress('Looking for the connection pool…');
-  const planned = planJoin({ ...context, analysis }, service);
+  const planned = planJoin({ ...context, analysis }, service, call);
   analyser.progress(null);
   const unsupported = findUnsupported({ ...context, analysis }, service);
   if (unsupported !== null) return { changes: [], code, obstacle: unsupported, isUnsupported: true };
@@ -84,4 +93,9 @@ export async function removeEnlistCalls(
   });
   const records = await editUndoRecords(workspace, (file, text) => (own.includes(file) ? edit(file, text) : text));
   return [...(await formatChanges(workspace, changes)), ...records];
+}
+
+export function toRegisterByHand({ name, outbox }: ServiceConfig, obstacle: string): Reason {
+  const message = `The outbox of '${name}' does not know its database yet: ${obstacle}. Pass its pool or client to 'registerDatabase' of '${outbox}' where it is made, before the first rewrite.`;
+  return { code: 'pool-not-joined', message };
 }

@@ -47,8 +47,8 @@ function toSharing(code: Code, sites: readonly Site[]): Sharing | string {
 }
 
 function isDone({ kind, node }: Site): boolean {
-  if (kind === 'module') return /\buseFactory:\s*joinPool\b/.test(node.getSourceFile().text);
-  return isJoinedAt(node) || node.getText().startsWith('joinPool(');
+  if (kind === 'module') return /\buseFactory:\s*(?:joinPool|registerDatabase)\b/.test(node.getSourceFile().text);
+  return isJoinedAt(node) || /^(?:joinPool|registerDatabase)\(/.test(node.getText());
 }
 
 /** Whether another service imports the service's pool, or is a library that is handed it. */

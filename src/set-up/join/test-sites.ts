@@ -10,7 +10,7 @@ import { cannotImportOutbox, toSite, type Site } from './sites.js';
 
 /** A database that no migration makes has no outbox table, and a mocked module may lack what the provider needs. */
 const STAND_IN =
-  /sqlite|sqljs|:memory:|pg-mem|pglite|MemoryServer|\b(?:synchronize|dropSchema):\s*true|\b(?:jest|vi)\.(?:do)?[mM]ock\(|\bjoinPool\b/;
+  /sqlite|sqljs|:memory:|pg-mem|pglite|MemoryServer|\b(?:synchronize|dropSchema):\s*true|\b(?:jest|vi)\.(?:do)?[mM]ock\(|\b(?:joinPool|registerDatabase)\b/;
 
 /** Returns the Nest modules of tests that make a connection of their own, one for each list of `imports`. */
 export function findTestSites(code: Code): readonly Site[] {

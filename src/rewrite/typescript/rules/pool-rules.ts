@@ -18,7 +18,7 @@ import { sharedLibraryQuestion } from '../../engine/questions/databases.js';
 import { questionId } from '../../engine/verdict.js';
 import { Code } from '../reading/code/code.js';
 import { findImportingServices } from '../reading/code/peers.js';
-import { isInSources, oncePerService } from '../reading/code/sources.js';
+import { isInSources, passesPool, oncePerService } from '../reading/code/sources.js';
 import { describe, fileOf, type QueryStep } from '../reading/code/steps.js';
 import { choosePool, isPassedToJoin, namesReplica } from '../reading/pools/pool-choice.js';
 import type { PoolInstance } from '../reading/pools/pool-instances.js';
@@ -36,7 +36,7 @@ export function areOnJoinedPool({ code, region }: PlanState, queries: readonly Q
   if (chosen.length === 0 || !isSingle || hasRival || isInSources(code, '.useDb(')) return false;
   if (others.length === 0) return true;
   // A hand-written `joinPool` call may join any of the pools.
-  if (!chosen.some(isPassedToJoin) && isInSources(code, 'joinPool(')) return false;
+  if (!chosen.some(isPassedToJoin) && passesPool(code)) return false;
   const callers = pathsTo(code, region.statements[0] ?? region.fn);
   // True for a replica's pool, or one that stays local to a function that does not lead to the handler.
   const isUnrelated = ({ at, name, lifetime }: PoolInstance): boolean =>
@@ -56,7 +56,7 @@ export function areOnJoinedPool({ code, region }: PlanState, queries: readonly Q
 export function pointsToOtherPool({ code }: PlanState, queries: readonly QueryStep[], needsFact: boolean): boolean {
   const { chosen, others, isSingle, hasRival, hasTwin } = choosePool(code);
   if (chosen.length === 0) return !needsFact;
-  if (!chosen.some(isPassedToJoin) && isInSources(code, 'joinPool(')) return true;
+  if (!chosen.some(isPassedToJoin) && passesPool(code)) return true;
   if (needsFact ? hasTwin : !isSingle || hasRival) return true;
   return queries.some((step) => {
     const root = rootOf(code, step);

@@ -17,7 +17,7 @@ import type { CodemodContext } from '../../engine/codemod.js';
 import { poolQuestion } from '../../engine/questions/databases.js';
 import { questionId, type Decision, type Verdict } from '../../engine/verdict.js';
 import type { Code } from '../reading/code/code.js';
-import { isInSources, sourcesWith, type Source } from '../reading/code/sources.js';
+import { passesPool, sourcesWith, type Source } from '../reading/code/sources.js';
 import {
   describe,
   fileOf,
@@ -246,7 +246,7 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
     );
   const pools = code.isJoined ? filesOfPools(code, orm) : findPools(code, orm);
   const isNamed = one !== undefined && one !== 'default';
-  if (code.isJoined && isNamed && !isInSources(code, 'joinPool('))
+  if (code.isJoined && isNamed && !passesPool(code))
     return verdict.refuse(
       'several-data-sources',
       `The handler uses the connection ${one}, and only the default one is joined. Store the event by hand, in an outbox of that database.`,

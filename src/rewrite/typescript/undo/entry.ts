@@ -35,7 +35,7 @@ export function undoEntry(
   const isUsed = (name: string): boolean => {
     // A shared library reaches the service's `enlist` if that is loaded.
     const servesLibrary = name === 'enlist' && libraryOutboxes(workspace).length > 0;
-    if (servesLibrary && SCOPE_NAMES.some(isUsed)) return true;
+    if ((servesLibrary || name === 'joinsPool') && SCOPE_NAMES.some(isUsed)) return true;
     const present = projectOf(workspace)
       .filesMentioning(name)
       .map((each) => ({ file: each, before: workspace.read(each) }));

@@ -2,6 +2,7 @@
  * Makes sure that a subscriber's process has the joined pool, from which a claim gets its connections. A worker that
  * only sends mail may be a process of its own, and may never have loaded the database.
  */
+import { isPoolCall, POOL_CALL } from '../../../../core/scope-names.js';
 import { note } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
 import { callsIn, enclosingFunction } from '../../../../editing/ast.js';
@@ -32,8 +33,9 @@ function listLoaders(code: Code, files: readonly string[]): ReadonlySet<string> 
 
 export function loadPool({ code: own, fn, subscriber }: Work, edits: ScopeEdits, verdict: Verdict): void {
   const code = own.withLibraries();
-  const joins = findInSources(code, /\bjoinPool\b/, ts.isIdentifier).filter(({ text }) => text === 'joinPool');
-  if (joins.length === 0) return;
+  const joins = findInSources(code, new RegExp(POOL_CALL), ts.isIdentifier).filter(({ text }) => isPoolCall(text));
+  const call = joins[0]?.text;
+  if (call === undefined) return;
   const joined = listLoaders(code, joins.map(fileOf));
   const { sandbox } = subscriber;
   const loaders = listLoaders(code, [fileOf(fn)]);
@@ -55,11 +57,11 @@ export function loadPool({ code: own, fn, subscriber }: Work, edits: ScopeEdits,
   if (sandbox !== undefined) {
     verdict.refuse(
       'no-data-source',
-      `'${sandbox}' runs in a process of its own, which has no joined pool for the inbox. Connect to the database and call 'joinPool' in that file, or in one that it imports.`,
+      `'${sandbox}' runs in a process of its own, which has no database for the inbox. Connect to the database and call '${call}' in that file, or in one that it imports.`,
     );
     return;
   }
-  const text = `'${entry}' loads '${subscriber.name}', but not the call of 'joinPool'. If it runs as a process of its own, connect to the database and call 'joinPool' there too. Until then no duplicate is skipped, and an error is logged.`;
+  const text = `'${entry}' loads '${subscriber.name}', but not the call of '${call}'. If it runs as a process of its own, connect to the database and call '${call}' there too. Until then no duplicate is skipped, and an error is logged.`;
   verdict.notes.add(note('warning', text));
 }
 
@@ -77,7 +79,9 @@ function runsAtLoad(node: ts.Node): boolean {
 function onlyDeclares(source: ts.SourceFile): boolean {
   const isSetUp = ({ expression }: ts.ExpressionStatement): boolean => {
     if (!ts.isCallExpression(expression)) return ts.isBinaryExpression(expression) || ts.isStringLiteral(expression);
-    return /^(?:joinPool|require)$|\.(?:\$?on|config|setTypeParser)$/.test(expression.expression.getText());
+    return /^(?:joinPool|registerDatabase|require)$|\.(?:\$?on|config|setTypeParser)$/.test(
+      expression.expression.getText(),
+    );
   };
   return source.statements.filter(ts.isExpressionStatement).every(isSetUp) && !source.text.includes('.listen(');
 }

@@ -13,7 +13,8 @@ import type { Span } from '../../../../core/place.js';
 import type { ts } from '../../../../core/typescript.js';
 import { findCall, findFunction, type FunctionNode } from '../../../../editing/ast.js';
 import { projectOf, type Project } from '../../../../editing/project.js';
-import { isJoined } from '../../../../workspace/joins.js';
+import { canJoin } from '../../../../outbox-code/node/join.js';
+import { isJoined, isRegistered } from '../../../../workspace/joins.js';
 import { sharesRuntime } from '../../../../workspace/layout.js';
 import { libraryOutboxes } from '../../../../workspace/library-outboxes.js';
 import { endsLikeModule } from '../../../../workspace/runtime-modules.js';
@@ -114,7 +115,9 @@ export class Code {
     readonly hasLibraries = false,
   ) {
     const { workspace, service, analysis } = context;
-    this.isJoined = hasScope && isJoined(workspace, service);
+    const mayJoin = (): boolean =>
+      context.avoidsHooks !== true && isRegistered(workspace, service) && canJoin(workspace, service);
+    this.isJoined = hasScope && (isJoined(workspace, service) || mayJoin());
     this.project = projectOf(workspace);
     this.functionAt = getFunctionFinder(this.project);
     this.resolve = getCallResolver(analysis);

@@ -141,3 +141,8 @@ export function oncePerService<Key, Fact>(find: (code: Code, key: Key) => Fact):
     return getOrMake(facts, key, () => find(code, key));
   };
 }
+
+/** Whether the sources call `joinPool` or `registerDatabase` themselves, and not through a provider. */
+export function passesPool(code: Code): boolean {
+  return isInSources(code, 'joinPool(') || isInSources(code, 'registerDatabase(');
+}

@@ -11,6 +11,7 @@
  * Of a `PoolInstance`, `maker` is the expression that creates the pool, such as `new Pool()`, and `at` is that or the
  * call of the outermost factory around it.
  */
+import { hasPoolCall } from '../../../../core/scope-names.js';
 import { ts } from '../../../../core/typescript.js';
 import { baseOf, enclosingFunction, findIn } from '../../../../editing/ast.js';
 import { isInFolder } from '../../../../workspace/paths.js';
@@ -155,8 +156,8 @@ function hasManyObjects(code: Code, node: ts.Node): boolean {
 /** True if the source already passes a pool to `joinPool`. */
 export function isPassedToJoin({ maker, at, name }: PoolInstance): boolean {
   return (
-    at.getText().startsWith('joinPool(') ||
-    at.getSourceFile().text.includes(`joinPool(${name})`) ||
+    /^(?:joinPool|registerDatabase)\(/.test(at.getText()) ||
+    hasPoolCall(at.getSourceFile().text, `%(${name})`) ||
     isJoinedAt(maker) ||
     isJoinedAt(at)
   );
@@ -164,9 +165,10 @@ export function isPassedToJoin({ maker, at, name }: PoolInstance): boolean {
 
 /** True for `joinPool(node)`, for `node.then(joinPool)`, and for a class that calls `joinPool(this)`. */
 export function isJoinedAt(node: ts.Node): boolean {
-  if (ts.isClassLike(node)) return node.getText().includes('joinPool(this)');
+  if (ts.isClassLike(node)) return hasPoolCall(node.getText(), '%(this)');
   const { parent } = node;
-  if (ts.isPropertyAccessExpression(parent)) return parent.parent.getText().endsWith('.then(joinPool)');
+  if (ts.isPropertyAccessExpression(parent))
+    return /\.then\((?:joinPool|registerDatabase)\)$/.test(parent.parent.getText());
   // The only call that `bare` removes is `joinPool`.
   const isWrapped = bare(parent) === bare(node);
   return isWrapped && (ts.isCallExpression(parent) || isJoinedAt(parent));

@@ -166,7 +166,8 @@ export function nameOf(code: Code, node: Maker): string {
   if (ts.isIdentifier(callee) && prismaAliasesIn(node.getSourceFile()).includes(callee.text)) return ':PrismaClient';
   if (findPgPromiseSetUp(code, node) !== undefined) return 'pg-promise:Database';
   const isMember = ts.isPropertyAccessExpression(callee) && ts.isCallOrNewExpression(callee.expression);
-  const isMethodOfResult = isMember && !/^require\(|^joinPool\(\w+\)$/.test(callee.expression.getText());
+  const isMethodOfResult =
+    isMember && !/^require\(|^(?:joinPool|registerDatabase)\(\w+\)$/.test(callee.expression.getText());
   const found = isMethodOfResult ? null : packageExportOf(code, callee);
   if (found === null || isRequire(node)) return '';
   return `${found.module}:${found.name}`;

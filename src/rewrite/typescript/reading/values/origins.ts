@@ -9,6 +9,7 @@
  * - `endsOf(db)` goes on until nothing resolves further, and gives `new Pool(config)`. These results are called ends.
  * - `originOf(db)` collects all that the value depends on, and so also has `config` and its definition.
  */
+import { isPoolCall } from '../../../../core/scope-names.js';
 import { getOrMake } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode, isInside, unwrap, walk } from '../../../../editing/ast.js';
@@ -84,7 +85,7 @@ function dedupeIfLong(values: readonly ts.Node[]): readonly ts.Node[] {
  */
 export function bare(node: ts.Node): ts.Node {
   const inner = ts.isExpression(node) ? unwrap(node) : node;
-  const [joined] = ts.isCallExpression(inner) && inner.expression.getText() === 'joinPool' ? inner.arguments : [];
+  const [joined] = ts.isCallExpression(inner) && isPoolCall(inner.expression.getText()) ? inner.arguments : [];
   if (joined !== undefined) return bare(joined);
   return ts.isAwaitExpression(inner) ? bare(inner.expression) : inner;
 }
@@ -161,7 +162,7 @@ export const calleeFunctions = oncePerView((code: Code, node: ts.Node): readonly
 export const packageExportOf = oncePerView(
   (code: Code, callee: ts.Expression): { readonly module: string; readonly name: string } | null => {
     const node = unwrap(callee);
-    const [joined] = ts.isCallExpression(node) && node.expression.getText() === 'joinPool' ? node.arguments : [];
+    const [joined] = ts.isCallExpression(node) && isPoolCall(node.expression.getText()) ? node.arguments : [];
     if (joined !== undefined) return packageExportOf(code, joined);
     if (ts.isPropertyAccessExpression(node)) {
       const object = packageExportOf(code, node.expression);

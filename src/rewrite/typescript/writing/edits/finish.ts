@@ -10,12 +10,15 @@ import type { CodemodResult, NewFile } from '../../../../core/outcome.js';
 import type { MessageRecord, RewriteRecord, Sender } from '../../../../core/rewrite-record.js';
 import { codeFile, findCodeFile } from '../../../../outbox-code/common/language.js';
 import { isRecovered, readRecovery } from '../../../../outbox-code/node/recovery.js';
+import { joinsPool } from '../../../../outbox-code/node/join.js';
+import { hooksNotice } from '../../../../outbox-code/node/runtime-notes.js';
+import { isJoined } from '../../../../workspace/joins.js';
 import type { HandlerFindings } from '../../../engine/codemod.js';
 import { describeRecord } from '../../../engine/record-notes.js';
 import { listSharedEdits } from '../../../engine/shared-edits.js';
 import type { Verdict } from '../../../engine/verdict.js';
 import type { Code } from '../../reading/code/code.js';
-import { describe, type PublishStep } from '../../reading/code/steps.js';
+import { describe, isQuery, type PublishStep, type TraceStep } from '../../reading/code/steps.js';
 import { writeOffers, type Offer } from '../recovery/offer.js';
 import { planRecovery } from '../recovery/plan-recovery.js';
 import type { StatementRegion } from '../../reading/region/region.js';
@@ -100,6 +103,7 @@ export function finishScopes(
       wrapRegion(edits.set, wrapped, toCall, edits.isDefault && !edits.isWrapped(region.fn, 'async'));
     }
   }
+  addJoin({ code, findings, verdict, edits }, scopes, { form, options, recordMessages, protection });
   const finished = edits.finish();
   const record: RewriteRecord = {
     form,
@@ -123,6 +127,32 @@ export function finishScopes(
     answers,
     protection,
   };
+}
+
+const ADDS_JOIN = note(
+  'deploy',
+  `This is the service's first scope, so its outbox now exports 'joinsPool', and 'registerDatabase' hooks private members of the ORM or driver. ${hooksNotice}`,
+);
+
+/** Hooks come only with a handler that they protect. A patch with a gap stores its rows without them. */
+function addJoin({ code, verdict, edits }: Rewrite, scopes: readonly FinishedScope[], planned: PlannedRecord): void {
+  const { workspace, service } = code.context;
+  const [first] = scopes;
+  if (first === undefined || !code.isJoined || isJoined(workspace, service)) return;
+  const isOnlyGap =
+    planned.form === 'default-scope' &&
+    planned.recordMessages(() => 'recovery').every(({ protection }) => protection === 'gap') &&
+    planned.options.every((each) => each === 'withdraw' || each === 'sendFirst') &&
+    scopes.every(
+      ({ state }) => state.findings.every(({ kind }) => kind === 'lost-event') && !state.steps.some(isOfTransaction),
+    );
+  if (isOnlyGap) return;
+  edits.load(first.region.fn, joinsPool.stem, joinsPool.names[0]);
+  verdict.notes.add(ADDS_JOIN);
+}
+
+function isOfTransaction(step: TraceStep): boolean {
+  return isQuery(step) && (step.action === 'transaction' || step.enlistment === 'session');
 }
 
 /**
