@@ -1,10 +1,14 @@
-import type { Config } from '../../core/config.js';
-import { hasJoinCode, hasOnlyMongooseClient, isJoined } from '../../workspace/joins.js';
+import type { Config, ServiceConfig } from '../../core/config.js';
+import { hasJoinCode, hasOnlyMongooseClient, isJoined, isRegistered } from '../../workspace/joins.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
-/** Whether a write takes part in the scopes of a file without `enlist`. */
-export type JoinsAtPool = (scopeFile: string, write: { readonly orm: string }) => boolean;
+export interface JoinsAtPool {
+  /** Whether a write takes part in the scopes of a file without `enlist`. */
+  (scopeFile: string, write: { readonly orm: string }): boolean;
+  /** Whether the service of a file calls `registerDatabase`. */
+  isRegistered(scopeFile: string): boolean;
+}
 
 /** The adapters whose writes go through the pool of another ORM. */
 const BELOW: Readonly<Record<string, string>> = {
@@ -23,13 +27,19 @@ export function hasJoinedPool(file: string, joinsAtPool: JoinsAtPool): boolean {
 }
 
 export function findJoinedPools(workspace: Workspace, config: Config, outboxes: readonly string[]): JoinsAtPool {
-  if (!outboxes.some((outbox) => hasJoinCode(workspace, { outbox }))) return () => false;
-  const services = resolveServices(workspace, config);
-  return (file, { orm }) => {
-    const service = serviceOf(services, file);
+  const mayBeJoined = outboxes.some((outbox) => hasJoinCode(workspace, { outbox }));
+  let services: readonly ServiceConfig[] | undefined;
+  const findService = (file: string): ServiceConfig | null => serviceOf((services ??= resolveServices(workspace, config)), file);
+  const hasRegistration = (file: string): boolean => {
+    const service = findService(file);
+    return service !== null && isRegistered(workspace, service);
+  };
+  const joins = (file: string, { orm }: { readonly orm: string }): boolean => {
+    const service = mayBeJoined ? findService(file) : null;
     if (service === null) return false;
     const isOwn =
       (BELOW[orm] ?? orm) === service.orm || (orm === 'mongodb' && hasOnlyMongooseClient(workspace, service));
     return (isOwn || GUESSED.test(orm)) && isJoined(workspace, service);
   };
+  return Object.assign(joins, { isRegistered: hasRegistration });
 }

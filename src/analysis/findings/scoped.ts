@@ -118,7 +118,9 @@ function defaultScopeOf(
       protection !== undefined && (isWithin(span, handler.span) || isDecoratorOf(span, handler.span)),
   );
   const listing = own?.events.length === 0 ? around.find(({ events }) => events.length > 0) : own;
-  if (own === undefined || listing === undefined || !hasJoinedPool(handler.file, joinsAtPool)) return undefined;
+  if (own === undefined || listing === undefined) return undefined;
+  // A scope with a gap needs no join. Any other has a gap without one, which `protectionOf` finds.
+  if (!hasJoinedPool(handler.file, joinsAtPool) && !joinsAtPool.isRegistered(handler.file)) return undefined;
   return isCaptured(publish, calls) ? { ...own, events: listing.events } : undefined;
 }
 

@@ -26,7 +26,6 @@ const GENERATED = [
   { file: 'scope', name: 'afterCommit', kind: 'after-commit' },
   { file: 'enlist', name: 'enlist', kind: 'enlist' },
   { file: 'join', name: 'joinPool', kind: 'join-pool' },
-  { file: 'register-database', name: 'registerDatabase', kind: 'join-pool' },
   { file: 'join-shared', name: 'joinPool', kind: 'join-pool' },
   { file: 'capture', name: 'capture', kind: 'capture' },
   { file: 'capture', name: 'captureCall', kind: 'capture-call' },

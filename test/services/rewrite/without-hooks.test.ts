@@ -41,8 +41,8 @@ describe.skipIf(!postgres.available || !redis.available)('a service that is set 
     const database = await createDatabase('postgresql', postgres.url);
     onTestFinished(() => database.drop());
     const run = async (command) => {
-      const { stdout, exitCode } = await outboxify([...command.split(' '), '--format', 'json'], { cwd });
-      expect({ command, exitCode, stdout }).toMatchObject({ exitCode: 0 });
+      const { stdout, code } = await outboxify([...command.split(' '), '--format', 'json'], { cwd });
+      expect({ command, code, stdout }).toEqual({ command, code: 0, stdout: code === 0 ? stdout : "" });
       return stdout;
     };
     const hasJoinCode = () =>
