@@ -159,7 +159,9 @@ export interface Finding {
 export interface StoringEvent {
   /** Its call. */
   readonly span: Span;
-  /** What the code gives, whatever the event's options state. */
+  /** Its publisher queries or sends before this publish, which is then not stored in the transaction. */
+  readonly isLate: boolean;
+  /** What its writes allow, whatever the event's options state. */
   readonly protection: Protection;
   /** What keeps it from `all-writes`. */
   readonly culprit?: Pick<EventFault, 'cause' | 'span' | 'line'>;
@@ -325,6 +327,14 @@ export function otherPublishes(result: {
   readonly unresolved: readonly Unresolved[];
 }): readonly SafePublish[] {
   return [...result.safe, ...result.unresolved.flatMap(({ unpaired }) => unpaired ?? [])];
+}
+
+/** Returns the findings, with those that a scope or an outbox event has made safe at outbox-only. */
+export function listAllFindings(result: {
+  readonly findings: readonly Finding[];
+  readonly safe: readonly SafePublish[];
+}): readonly Finding[] {
+  return [...result.findings, ...result.safe.flatMap(({ finding }) => finding ?? [])];
 }
 
 /** What the analysis says of a call inside a function, for the codemods. */

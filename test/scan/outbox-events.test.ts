@@ -291,6 +291,16 @@ await db.query(${SELECT}); ${SEND}`;
     expect(judge(PG, body)).toBe('all-writes');
   });
 
+  test('is read before its imports are there', () => {
+    const source = `import { Queue } from 'bullmq'; ${KNEX}
+export async function lend(id) {
+  const lent = outboxEvent([]);
+  ${inTransaction(`${WRITE} await lent.store(tx, () => new Queue('lent').add('lent', {}));`)}
+}`;
+    const { findings } = analyse(memoryWorkspace({ 'package.json': '{}', 'loans.ts': source }), defaultConfig).result;
+    expect(findings).toMatchObject([{ stage: 'legacy', event: { protection: 'all-writes' } }]);
+  });
+
   test('may write on the connection that `transaction` gets', () => {
     const body = `const client = await db.connect(); ${inTransaction(`await client.query(${INSERT}); ${STORE}`, 'client')}`;
     expect(judge(PG, body)).toBe('all-writes');
@@ -302,4 +312,69 @@ await db.query(${SELECT}); ${SEND}`;
     expect(findings).toMatchObject([{ id: before?.id, kind: 'lost-event', severity: 'warning' }]);
     expect(stored).toMatchObject([{ type: 'lent', jobs: ['lent'] }]);
   });
+});
+
+const TYPEORM =
+  "import { DataSource, Repository } from 'typeorm'; class Loan {} declare const loans: Repository<Loan>; const db = new DataSource({});";
+const MONGOOSE = "import mongoose from 'mongoose'; const Loan = mongoose.model('Loan', new mongoose.Schema({}));";
+const SEQUELIZE =
+  "import { Sequelize } from 'sequelize'; const db = new Sequelize(''); const Loan = db.define('loan', {});";
+
+test.each([
+  ['a repository', TYPEORM, inTransaction(`await tx.withRepository(loans).save({ id }); ${STORE}`, 'loans')],
+  [
+    'an optional manager',
+    `${TYPEORM} const add = (id, tx?) => (tx?.withRepository(loans) ?? loans).save({ id });`,
+    inTransaction(`await add(id, tx); ${STORE}`, 'loans.manager'),
+  ],
+  [
+    'a query runner',
+    TYPEORM,
+    `const tx = db.createQueryRunner(); await tx.startTransaction(); await tx.manager.save(Loan, { id }); ${STORE} await tx.commitTransaction(); ${SEND}`,
+  ],
+  [
+    'withTransaction',
+    MONGOOSE,
+    `const tx = await mongoose.startSession(); await tx.withTransaction(async () => { await new Loan({ id }).save({ session: tx }); ${STORE} }); ${SEND}`,
+  ],
+  [
+    "Mongoose's connection",
+    MONGOOSE,
+    inTransaction(
+      `await Loan.updateOne({ id }, {}).session(tx ?? null); await Loan.find({}, null, { session: tx }).exec(); ${STORE}`,
+      'mongoose.connection',
+    ),
+  ],
+  [
+    'a session on a condition',
+    MONGOOSE,
+    inTransaction(`await Loan.updateOne({ id }, {}, { ...(tx && { session: tx }) }); ${STORE}`, 'Loan.db'),
+  ],
+  [
+    "Sequelize's CLS",
+    `${SEQUELIZE} Sequelize.useCLS(namespace);`,
+    inTransaction(`await Loan.create({ id }); await Loan.count(); ${STORE}`),
+  ],
+  [
+    'options that are spread',
+    `${SEQUELIZE} const add = (id, ...tx) => Loan.create({ id }, ...tx.map((transaction) => ({ transaction })));`,
+    inTransaction(`await add(id, tx); ${STORE}`),
+  ],
+  [
+    'options that are passed down',
+    `${SEQUELIZE} const add = (id, options = {}) => Loan.create({ id }, { hooks: false, ...options });`,
+    inTransaction(`await add(id, { transaction: tx }); ${STORE}`),
+  ],
+  [
+    'a database of unknown type',
+    SEQUELIZE,
+    inTransaction(`await Loan.create({ id }, { transaction: tx }); ${STORE}`, 'globalThis.models.sequelize'),
+  ],
+  [
+    "mysql2's own transaction",
+    "import { createPool } from 'mysql2/promise'; const db = createPool({});",
+    `const tx = await db.getConnection(); await tx.beginTransaction(); await tx.query(${INSERT}); ${STORE} await tx.commit(); ${SEND}`,
+  ],
+])('an outbox event protects all writes with %s', (_, head, body) => {
+  expect(judge(head, body)).toBe('all-writes');
 });

@@ -87,13 +87,14 @@ export function analyseProgram({
   const serviceOf = nearest(findParts(workspace));
   const isTogether = togetherIn(program, serviceOf);
   const isGenerated = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/`));
+  const isRuntime = runtimeFileTest(workspace);
   const state = createState({
     program,
     catalog,
     model: combineModels(models),
     disabledHeuristics: new Set(config.disabledHeuristics),
     isGenerated,
-    ...specialFunctions({ program, config, outboxes, isRuntime: runtimeFileTest(workspace), isDependency }),
+    ...specialFunctions({ program, config, outboxes, isRuntime, isDependency }),
     packageOf,
     serviceOf,
     isTogether,
@@ -138,7 +139,9 @@ export function analyseProgram({
     scopeCallsOf(state),
     { joinsAtPool, events: outboxEventsOf(state), isCompound: (write) => isCompoundWrite(state, workspace, write) },
   );
-  const unresolved = unresolvedOf(entries, findings, { safe, undecided, isRelay });
+  const unresolved = unresolvedOf(entries, findings, { safe, undecided, isRelay }).filter(
+    ({ file }) => !isRuntime(file),
+  );
   const rest = listRest(
     (state.model.dispatches(state) ?? []).filter(({ span }) => !isGenerated(span.file)),
     findings,

@@ -3,7 +3,7 @@ import type { EventFault, Finding, StoringEvent } from '../../core/finding.js';
 import type { Protection } from '../../core/outcome.js';
 import { isWithin, type Span } from '../../core/place.js';
 import { isWeaker } from '../../core/protection.js';
-import type { PublishEffect, WriteEffect } from '../domain/effects.js';
+import type { WriteEffect } from '../domain/effects.js';
 import type { Cover, Pair } from '../domain/occurrences.js';
 import type { OutboxEvent } from '../models/libraries/outbox-events.js';
 import type { ScopeCalls } from '../models/libraries/scope-calls.js';
@@ -27,25 +27,14 @@ export function findStoringEvent(handler: Span, pairs: readonly Pair[], calls: S
   const span = first.storedBy.event;
   const findWrite = (cover: Cover): WriteEffect | undefined =>
     pairs.findLast(({ storedBy }) => storedBy?.cover === cover)?.write.effect;
-  const blame = (
-    protection: Protection,
-    cause: EventFault['cause'],
-    at: WriteEffect | PublishEffect,
-  ): StoringEvent => ({
-    span,
-    protection,
-    culprit: { cause, span: at.span, line: at.line },
-  });
   if (!isWithin(span, handler) && findWrite('shared') === undefined) return undefined;
-  if (first.storedBy.isLate && !hasStoredCall(first.publish.stack, calls))
-    return blame('gap', 'publisher-waits', first.publish.effect);
-  if (pairs.every(({ storedBy }) => storedBy?.cover === 'later'))
-    return blame('gap', 'write-without-handle', first.write.effect);
+  const event = { span, isLate: first.storedBy.isLate && !hasStoredCall(first.publish.stack, calls) };
+  const isSentFirst = pairs.every(({ storedBy }) => storedBy?.cover === 'later');
   for (const [cover, protection, cause] of LEAVES) {
-    const write = findWrite(cover);
-    if (write !== undefined) return blame(protection, cause, write);
+    const write = isSentFirst ? first.write.effect : findWrite(cover);
+    if (write !== undefined) return { ...event, protection, culprit: { cause, span: write.span, line: write.line } };
   }
-  return { span, protection: 'all-writes' };
+  return { ...event, protection: 'all-writes' };
 }
 
 /** Returns each fault once. `findings` are those before `applyScopes`. */
@@ -63,8 +52,9 @@ export function listEventFaults(
     const call = event && events.get(spanKey(event.span));
     if (event === undefined || call === undefined) return [];
     if (call.events.length === 0) return [{ cause: 'no-route', span: call.span, line: call.line, event: call.span }];
-    if (!isCaptured(finding))
-      return [{ cause: 'not-captured', span: publish.span, line: publish.line, event: call.span }];
+    const atPublish = { span: publish.span, line: publish.line, event: call.span };
+    if (!isCaptured(finding)) return [{ cause: 'not-captured', ...atPublish }];
+    if (event.isLate) return [{ cause: 'publisher-waits', ...atPublish }];
     const isUntrue = isWeaker(event.protection, call.protection ?? 'all-writes');
     return isUntrue && event.culprit !== undefined ? [{ ...event.culprit, event: call.span }] : [];
   });

@@ -103,7 +103,8 @@ function findScope(finding: Finding, calls: ScopeCalls, joinsAtPool: JoinsAtPool
 /** An event stores only what its publisher captures, by a route. It has the protection that it states, or less if the code shows that. */
 function toScope(event: OutboxEvent, finding: Finding, calls: ScopeCalls): ScopeCall | undefined {
   if (event.events.length === 0 || !isCaptured(finding.publish, calls)) return undefined;
-  return { ...event, handsOverExit: false, protection: weakestOf([event.protection, finding.event?.protection]) };
+  const actual = finding.event?.isLate === true ? 'gap' : finding.event?.protection;
+  return { ...event, handsOverExit: false, protection: weakestOf([event.protection, actual]) };
 }
 
 /** With a joined pool, a default scope of the handler stores a message wherever its writes are. If it lists no events, a helper's scope does. */

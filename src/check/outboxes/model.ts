@@ -8,6 +8,8 @@ import {
   type Subscriber,
 } from '../../core/finding.js';
 import type { Problem } from '../../core/problem.js';
+import { endsLikeModule } from '../../workspace/runtime-modules.js';
+import { runtimeFileTest } from '../../workspace/shared-runtimes.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { relayOf } from './publishes.js';
 import { callsOn } from './read.js';
@@ -125,17 +127,21 @@ export function outboxModel(
   // `outbox.add('order.placed', …)` of a queue that is only called so stores nothing.
   const isOther = ({ callee, effects }: ResolvedCall): boolean =>
     callee.kind === 'project' || (effects.publish && !effects.write && !effects.store);
+  const isRuntime = runtimeFileTest(given.workspace);
   const other = new Set(
     [...analysis.calls()].flatMap((call) =>
       isOther(call) ? [`${call.span.file}:${call.span.start}:${call.span.end}`] : [],
     ),
   );
-  const called = files.flatMap((facts) =>
-    callsOn(facts, candidates, {
-      textOf: (e) => (given.workspace.read(facts.file) ?? '').slice(e.start, e.end),
-      isOther: ({ start, end }) => other.has(`${facts.file}:${start}:${end}`),
-    }),
-  );
+  // The runtime's function `outboxEvent` is no table.
+  const called = files
+    .filter(({ file }) => !isRuntime(file) || !endsLikeModule(file, 'outbox-event'))
+    .flatMap((facts) =>
+      callsOn(facts, candidates, {
+        textOf: (e) => (given.workspace.read(facts.file) ?? '').slice(e.start, e.end),
+        isOther: ({ start, end }) => other.has(`${facts.file}:${start}:${end}`),
+      }),
+    );
   const all = joined(
     [...sql.map((statement) => ({ ...statement, table: names.get(statement.table) ?? statement.table })), ...called],
     declared,

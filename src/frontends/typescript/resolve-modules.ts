@@ -70,6 +70,8 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
   const resolveIn = (directory: string, specifier: string): string | null => {
     if (specifier.startsWith('.')) {
       const path = posix.join(directory, specifier);
+      // Of the package's inner modules, the analysis needs only the one that defines `transaction`.
+      if (path === `${packagePlace.runtime}/scope/explicit/transaction.js`) return path.replace(/js$/, 'ts');
       return getOrMake(relative, path, () => findFile(find, path));
     }
     if (LAYER.test(specifier)) return endingWith(specifier.replace(LAYER, '${}/'), directory);

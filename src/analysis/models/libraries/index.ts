@@ -2,14 +2,14 @@ import { UNKNOWN } from '../../domain/values.js';
 import type { Model } from '../../interpreter/model.js';
 import { callExternal, callSymbol } from './calls.js';
 import { externalInstance, subscribesBase } from './constructions.js';
-import { callOutboxEvent } from './outbox-events.js';
+import { callOutboxEvent, callUnimported } from './outbox-events.js';
 import { callPipe } from './pipes.js';
 import { noteDecoratedScope, withCapturedArguments } from './scope-calls.js';
 import { callSpecial } from './special-calls.js';
 
 /** Calls into packages. Each call is looked up in the adapters and passed to the ORM, bus or other model that handles it. */
 export const librariesModel: Model = {
-  specialForm: callPipe,
+  specialForm: (state, frame, fact) => callPipe(state, frame, fact) ?? callUnimported(state, frame, fact),
   finish: noteDecoratedScope,
   arguments: (state, { file }, call) => withCapturedArguments(state, file, call),
   call(state, frame, target, call) {

@@ -1,5 +1,8 @@
 /** Evaluates the explicit form: `outboxEvent(routes)`, and the `store` and `send` of its result. */
+import { oncePerObject } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
+import type { CallFact, FileFacts } from '../../../ir/facts.js';
+import { dotted, visitFile } from '../../../ir/visit.js';
 import type { TransactionRef } from '../../domain/effects.js';
 import {
   alternatives,
@@ -11,11 +14,13 @@ import {
 } from '../../domain/values.js';
 import { runInPlace } from '../../interpreter/callbacks.js';
 import type { Call } from '../../interpreter/calls.js';
+import { evaluate, nameValue } from '../../interpreter/evaluate.js';
 import { modelState } from '../../interpreter/model-state.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
 import { spanKey, spanOf } from '../../symbols/keys.js';
 import { transactionOfValue } from '../orm/request-transactions.js';
+import { callRuntimeTransaction } from './runtime-transaction.js';
 import { eventsOf, protectionOf, scopeCallsOf, type ScopeCall } from './scope-calls.js';
 
 const MODULE = 'outboxify';
@@ -52,6 +57,25 @@ export function createOutboxEvent(state: InterpreterState, frame: Frame, { fact,
   });
   return external(MODULE, 'OutboxEvent', { token: spanKey(span) });
 }
+
+/** Evaluates `outboxEvent` and `transaction` in a patch by hand that has no imports yet. Such an event has no route. */
+export function callUnimported(state: InterpreterState, frame: Frame, fact: CallFact): Value | null {
+  const name = fact.callee.kind === 'name' ? fact.callee.name : '';
+  const isOfForm = name === 'outboxEvent' || (name === 'transaction' && fact.args.length === 2);
+  if (!isOfForm || nameValue(state, frame, name).kind !== 'unknown') return null;
+  if (!callsOutboxEvent(state.program.facts(frame.file))) return null;
+  const call = { fact, args: fact.args.map((arg) => evaluate(state, frame, arg)), receiver: null, method: null };
+  if (name === 'transaction') return callRuntimeTransaction(state, frame, call);
+  return createOutboxEvent(state, frame, { ...call, args: [UNKNOWN, ...call.args.slice(1)] });
+}
+
+const callsOutboxEvent = oncePerObject((facts: FileFacts): boolean => {
+  let isFound = false;
+  visitFile(facts, (each) => {
+    isFound ||= each.kind === 'call' && dotted(each.callee) === 'outboxEvent';
+  });
+  return isFound;
+});
 
 /** Evaluates a method of an event. Returns null for any other receiver. */
 export function callOutboxEvent(
