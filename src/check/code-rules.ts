@@ -30,10 +30,10 @@ export const stageRegression: CodeRule = {
 
 export const protectionUntrue: CodeRule = {
   id: 'protection-untrue',
-  title: 'A scope states more protection than its code has',
+  title: 'A scope or an outbox event states more protection than its code has',
   severity: 'error',
   problem:
-    'An edit has put a further write or an outside call before the publish, or has taken the last write out of the scope or off the joined pool. The scope commits without the event there, so a crash can lose more than its option `protection` says.',
+    'An edit has put a further write or an outside call before the publish, or has taken the last write out of the scope or off the joined pool. The scope commits without the event there, so a crash can lose more than its option `protection` says. For an outbox event: the write does not use the handle that `store` gets, or the publisher waits before its send.',
   solution:
     'Move the call after the publish, or put the writes in one transaction inside the scope. Or state the lower protection, or accept it with `outboxify check --update-baseline`.',
 };
@@ -55,6 +55,15 @@ export const unsafeScope: CodeRule = {
   problem:
     'On Node, the scope stores a message before its write or beside its transaction, enters a limiter that other requests share, or delays a message for which its transaction waits. On Symfony, a message waits for an unrelated flush, or the explicit form commits after a flush listener has called another system.',
   solution: 'Undo the rewrite and run it again. Or accept it with `outboxify check --update-baseline`.',
+};
+
+export const eventMisused: CodeRule = {
+  id: 'event-misused',
+  title: 'An outbox event is stored or sent in the wrong way',
+  severity: 'error',
+  problem:
+    'Its `store` is not awaited, its `send` is missing or inside the transaction, its publish is not captured, or a query after the write does not use the handle of the transaction.',
+  solution: 'Follow the message. Or accept it with `outboxify check --update-baseline`.',
 };
 
 export const protectionNotSure: CodeRule = {
@@ -266,6 +275,7 @@ export const codeRules: readonly CodeRule[] = [
   protectionUntrue,
   callInHold,
   unsafeScope,
+  eventMisused,
   protectionNotSure,
   staleBaseline,
   missingRoute,

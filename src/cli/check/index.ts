@@ -11,6 +11,7 @@ import type { OutboxQuery } from '../../check/outboxes/queries.js';
 import { outboxRules } from '../../check/outboxes/rules.js';
 import { codeRules, newDualWrite } from '../../check/code-rules.js';
 import { deliveryProblems } from '../../plan/delivery-problems.js';
+import { eventFaultProblems, eventSetUpProblems } from '../../plan/event-problems.js';
 import type { ProjectFacts } from '../../plan/facts.js';
 import { joinProblems } from '../../plan/join-problems.js';
 import { filesNotRead, notReadProblems } from '../../plan/not-read.js';
@@ -121,6 +122,7 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
   const input = { workspace: context.workspace, config: context.config, analysis };
   const ofScopes = [
     ...(await findScopeProblems(input)),
+    ...eventFaultProblems(result),
     ...(await findInboxProblems(input)),
     ...services.flatMap((each) => findVersionProblems(context.workspace, each)),
   ];
@@ -131,6 +133,7 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
         ...compareWithBaseline(handlers, parseBaseline(baseline), filesNotRead(result)),
         ...newFaults([...faults, ...ofScopes], parseAcceptedFaults(baseline)),
         ...deliveryProblems(facts),
+        ...eventSetUpProblems(context.workspace, result, facts),
         ...services.flatMap((each) => joinProblems(context.workspace, each)),
         ...findRuntimeProblems(context),
         ...notRead,
