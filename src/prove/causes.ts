@@ -14,7 +14,12 @@ const stubClient = "Stub the method of the broker's client instead, such as 'add
 const runMigration = "Run the outbox migration on the tests' database, and look for 'outbox:' in their output.";
 
 /** Returns null if the calls with the scope on have stored a message that can be checked. */
-export function findCause(on: readonly TraceRecord[], cite: Cite, protection?: Protection): Cause | null {
+export function findCause(
+  on: readonly TraceRecord[],
+  cite: Cite,
+  protection: Protection | undefined,
+  hasEvent: boolean,
+): Cause | null {
   const messages = messagesOf(on);
   const stubs = on.flatMap((call) => call.stubs ?? []);
   const writer = stubs.find(({ obstacle }) => obstacle === 'writes');
@@ -28,13 +33,16 @@ export function findCause(on: readonly TraceRecord[], cite: Cite, protection?: P
       reason: `a test stubs '${writer.name}'${cite(writer.site)}, which makes its write`,
       remedy: `Add a test that lets '${writer.name}' run on a real database.`,
     };
-  if (on.every(({ isJoined, statements }) => isJoined === false && statements.length === 0))
+  if (hasEvent && messages.length === 0)
+    return blocked === undefined ? explainNoMessage(on) : explainStub(blocked, cite);
+  if (hasEvent && counted.length === 0) return explainNoWrite(on);
+  if (!hasEvent && on.every(({ isJoined, statements }) => isJoined === false && statements.length === 0))
     return {
       reason: "the test process never called 'joinPool' for its database, so the scope has no pool",
       remedy:
         "If the tests make their own pool or module, pass that pool to 'joinPool' there too. If they have none, add a test on a real database.",
     };
-  if (!isGap && on.every(({ statements }) => statements.length === 0)) return explainNoStatement(on);
+  if (!isGap && !hasEvent && on.every(({ statements }) => statements.length === 0)) return explainNoStatement(on);
   if (blocked !== undefined && counted.length === 0) return explainStub(blocked, cite);
   if (messages.length === 0) return explainNoMessage(on);
   if (counted.length === 0)
@@ -55,6 +63,19 @@ export function findCause(on: readonly TraceRecord[], cite: Cite, protection?: P
       remedy: runMigration,
     };
   return { reason: 'its message went to a mock, and no outbox row was stored', remedy: runMigration };
+}
+
+function explainNoWrite(on: readonly TraceRecord[]): Cause {
+  if (on.some(({ store }) => store === 'empty'))
+    return {
+      reason: 'its transaction had written nothing when the event was stored',
+      remedy: "Pass the handle to the write, call 'store' after it, and let a test change a row.",
+    };
+  return {
+    reason: "'store' got no open transaction of a registered database",
+    remedy:
+      "Let a test run it on a pool that is passed to 'registerDatabase', outside a transaction of the test's own.",
+  };
 }
 
 function explainNoStatement(on: readonly TraceRecord[]): Cause {

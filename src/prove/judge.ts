@@ -35,6 +35,8 @@ export interface Surroundings {
   readonly unrouted: readonly string[];
   /** What the handler's scope states, if that is a default scope. */
   readonly protection?: Protection | undefined;
+  /** The handler has an `outboxEvent` in place of a scope. */
+  readonly hasEvent?: boolean;
 }
 
 const nothingStored = 'no outbox row could be stored: has the migration run on this database?';
@@ -61,7 +63,10 @@ export function judge(calls: Calls, surroundings: Surroundings): Judgement {
     );
   if (off.some(({ scope }) => scope !== 'off') || on.some(({ scope }) => scope !== 'on'))
     return notProved('the command sets OUTBOX_SCOPES itself', 'Remove that variable from it.', 'command-unreliable');
-  return findDifference(calls, surroundings) ?? findLoss(calls, surroundings) ?? judgeCrash(calls, surroundings);
+  const ofEvent = surroundings.hasEvent === true ? findLossOfEvent(on, surroundings) : null;
+  return (
+    findDifference(calls, surroundings) ?? ofEvent ?? findLoss(calls, surroundings) ?? judgeCrash(calls, surroundings)
+  );
 }
 
 function findDifference({ off, on, offAgain }: Calls, { cite }: Surroundings): Judgement | null {
@@ -83,6 +88,27 @@ function findDifference({ off, on, offAgain }: Calls, { cite }: Surroundings): J
   const [example = ''] = noise.map((each) => describe(each, 'in one run without scopes', 'in another'));
   const remedy = 'Restore its data with --reset, or leave out the tests that vary.';
   return notProved(`the command differs from itself: ${example}`, remedy, 'command-unreliable');
+}
+
+function findLossOfEvent(on: readonly TraceRecord[], { protection }: Surroundings): Judgement | null {
+  const [late] = messagesOf(on.filter(({ store }) => store === 'late'));
+  const [message] = messagesOf(on);
+  if (message === undefined || (late === undefined && protection !== 'gap')) return null;
+  const cause =
+    late === undefined
+      ? 'does not share the transaction of its write'
+      : 'was stored after the commit, since its publisher waits before its send';
+  const remedy =
+    late === undefined
+      ? "'outboxify check' names that write."
+      : "Move that wait before the transaction, or store the publisher's call.";
+  return {
+    verdict: 'loses',
+    rule: 'event-unprotected',
+    summary: `LOSES: '${(late ?? message).type}' ${cause}`,
+    remedy,
+    details: [],
+  };
 }
 
 function findLoss({ on, crash }: Calls, { cite, unrouted, protection }: Surroundings): Judgement | null {
@@ -114,8 +140,8 @@ function findLoss({ on, crash }: Calls, { cite, unrouted, protection }: Surround
   return { verdict: 'loses', rule: 'event-unprotected', summary: `LOSES: ${first}; ${losses}`, remedy, details };
 }
 
-function judgeCrash({ on, crash }: Calls, { cite, protection }: Surroundings): Judgement {
-  const cause = findCause(on, cite, protection);
+function judgeCrash({ on, crash }: Calls, { cite, protection, hasEvent = false }: Surroundings): Judgement {
+  const cause = findCause(on, cite, protection, hasEvent);
   if (cause !== null) return notProved(cause.reason, cause.remedy);
   const rows = messagesOf(crash).flatMap(({ row }) => row ?? []);
   if (rows.length === 0)
@@ -125,21 +151,29 @@ function judgeCrash({ on, crash }: Calls, { cite, protection }: Surroundings): J
     );
   if (rows.includes('unreadable'))
     return notProved('its outbox rows could not be read back', "Let the tests' database user read the outbox.");
-  const compared = on.some(({ statements }) => statements.length > 0)
-    ? 'same statements and message fields'
-    : 'no statement in its scope, same message fields';
   const apart = on.flatMap((call) => findAllowedApart(call, cite));
   const early = `${apart.length} of ${count(messagesOf(on).filter(hasRow).length, 'message')}`;
   const repeats = messagesOf(crash).filter(({ repeatedSends }) => repeatedSends !== undefined).length;
   const parts = [
-    `${compared}, values not compared`,
+    `${describeCompared(on)}, values not compared`,
     `${rows.length} of ${count(rows.length, 'outbox row')} deliverable`,
     ...(repeats > 0 ? [`${count(repeats, 'call')} repeated`] : []),
     ...describeConditions(on, cite),
     ...(protection === 'gap' ? [`its stated gap remains: ${CRASH_LEAVES.gap}`] : []),
-    ...(protection === 'conditional' ? [`its write may commit early: a crash could have lost ${early}`] : []),
+    ...(protection === 'conditional' && !hasEvent
+      ? [`its write may commit early: a crash could have lost ${early}`]
+      : []),
   ];
   return { verdict: 'proved', rule: null, summary: parts.join('; '), details: [...new Set(apart)] };
+}
+
+function describeCompared(on: readonly TraceRecord[]): string {
+  const stores = on.flatMap(({ store }) => store ?? []);
+  if (stores.includes('written')) return 'stored in a transaction that had a write; same message fields';
+  if (stores.length > 0) return 'stored in a transaction whose writes the database does not show; same message fields';
+  return on.some(({ statements }) => statements.length > 0)
+    ? 'same statements and message fields'
+    : 'no statement in its scope, same message fields';
 }
 
 /** Returns where the calls that prove a handler were unlike those of production. */

@@ -27,6 +27,11 @@ export interface TraceRecord {
   readonly stubs?: readonly TracedStub[] | null;
   /** For Node: whether the process has joined any pool. */
   readonly isJoined?: boolean;
+  /**
+   * For the `store` of an outbox event in an open transaction: whether that had a write by then, which only PostgreSQL tells for certain.
+   * `late`: the publisher had not reached its `capture`. Such a record has only the statements of the publisher.
+   */
+  readonly store?: 'written' | 'empty' | 'unknown' | 'late';
   /** For PHP: whether the entity manager has connected to a database. */
   readonly isConnected?: boolean;
   /** The longest that its transaction was open. Null if it began none. */
@@ -114,7 +119,8 @@ export interface TracedMessage {
  */
 export const crashFile = 'drop-sends.json';
 
-export function hasWritten({ statements }: TraceRecord): boolean {
+export function hasWritten({ statements, store }: TraceRecord): boolean {
+  if (store !== undefined) return store !== 'empty';
   return statements.some(({ isWrite, hasFailed, isLate }) => isWrite && hasFailed !== true && isLate !== true);
 }
 

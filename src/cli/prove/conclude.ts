@@ -60,7 +60,7 @@ export function concludeHandler(subject: Subject, evidence: Evidence): HandlerRe
   const [off, on] = [callsIn('off'), callsIn('on')];
   const offAgain = passes.some(({ kind }) => kind === 'off-again') ? callsIn('off-again') : null;
   const failure = findFailure(passes);
-  const surroundings = { ...evidence, protection: subject.protection };
+  const surroundings = { ...evidence, protection: subject.protection, hasEvent: subject.hasEvent };
   let judgement = judge({ off, on, offAgain, crash: callsIn('crash') }, surroundings);
   const stub = evidence.stubbedScopes.find(({ name }) => name === subject.name.split('.').at(-1));
   if (off.length + on.length === 0 && stub !== undefined)
@@ -70,8 +70,8 @@ export function concludeHandler(subject: Subject, evidence: Evidence): HandlerRe
     );
   if (off.length === 0 && subject.isExplicit)
     judgement = notProved(
-      'the explicit form has no scope to switch off',
-      "Undo it, and rewrite with '--form captured'.",
+      "it stores its event with 'store' alone, which cannot be switched off",
+      'Undo it, and rewrite it again.',
     );
   // A handler that the failing command never got to is not the cause.
   else if (

@@ -1,4 +1,5 @@
 import { UsageError } from '../../core/errors.js';
+import { listAllFindings } from '../../core/finding.js';
 import { invocation } from '../../core/invocation.js';
 import { getOrMake } from '../../core/memo.js';
 import type { Protection } from '../../core/outcome.js';
@@ -17,13 +18,15 @@ export interface Subject extends Target {
   readonly findingIds: readonly string[];
   /** It stores its event without a scope, so there is nothing to switch off. */
   readonly isExplicit: boolean;
-  /** Set for a default scope. */
+  readonly hasEvent: boolean;
+  /** Set for a default scope or an outbox event. */
   readonly protection?: Protection | undefined;
 }
 
 /** Returns the handlers that store an event. */
 export function findSubjects(workspace: Workspace, { analysis: { result }, facts }: ReadProject): readonly Subject[] {
   const functions = [...result.findings, ...result.safe].flatMap(({ handler }) => handler ?? []);
+  const withEvents = listAllFindings(result).flatMap(({ event, handler }) => (event === undefined ? [] : handler));
   return facts.handlers
     .filter((handler) => [handler, ...handler.findings].some(({ stage }) => stage !== 'legacy'))
     .map(({ file, line, name, label, events, findings, protection }) => {
@@ -33,6 +36,7 @@ export function findSubjects(workspace: Workspace, { analysis: { result }, facts
       const stored = (result.stored ?? []).filter(
         (each) => each.file === file && line <= each.line && each.line <= lastLine,
       );
+      const hasEvent = withEvents.some((each) => each.file === file && each.line === line);
       return {
         file,
         line,
@@ -42,8 +46,11 @@ export function findSubjects(workspace: Workspace, { analysis: { result }, facts
         events: [...events, ...stored.flatMap(({ type }) => type ?? [])],
         findingIds: findings.map(({ id }) => id),
         protection,
+        hasEvent,
         isExplicit:
-          /\bstore(?:All)?\(/.test(text.slice(start, end)) && !OUTBOX_SCOPE_NAMES.some((each) => text.includes(each)),
+          !hasEvent &&
+          /\bstore(?:All)?\(/.test(text.slice(start, end)) &&
+          !OUTBOX_SCOPE_NAMES.some((each) => text.includes(each)),
       };
     });
 }
@@ -93,6 +100,7 @@ export function createMatcher(
         events: record.events,
         findingIds: [],
         isExplicit: false,
+        hasEvent: false,
       };
       const isSource = sources.has(place.file) && !/(?:^|\/)(?:dist|build|out)\//.test(place.file);
       return matchRecord(all, record, place, isSource) ?? getOrMake(known, name, () => other);

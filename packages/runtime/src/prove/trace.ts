@@ -36,6 +36,9 @@ export interface TracedMessage {
   readonly update: UpdateStep;
 }
 
+/** What the transaction of an outbox event had at its `store`. `late`: the publisher had not reached its `capture`. */
+export type TracedStore = 'written' | 'empty' | 'unknown' | 'late';
+
 interface JoinState {
   readonly isActive: boolean;
   /** Whether what the caller sends now waits for the commit. */
@@ -131,6 +134,7 @@ export class Trace {
   private transactionMs: number | null = null;
   private workEndedAt: number | null = null;
   private lateSteps = 0;
+  private store: TracedStore | undefined;
   private ending: { readonly outcome: string; readonly error?: string } | null = null;
 
   constructor(origin: Origin, routes: readonly CapturedRoute[], isOff: boolean, joins: JoinState) {
@@ -212,6 +216,11 @@ export class Trace {
     return (statements[statements.length - 1]?.['site'] as string | undefined) ?? '';
   }
 
+  noteStore(store: TracedStore): void {
+    this.store = store;
+    this.write();
+  }
+
   noteEarlyCommit(reason: string): void {
     this.earlyCommits.push(reason);
     this.write();
@@ -232,6 +241,7 @@ export class Trace {
         ...this.steps,
         outsideCalls: tracing.stopWatching === null ? null : this.steps.outsideCalls,
         stubs: findPreload() === undefined ? null : this.steps.stubs,
+        store: this.store,
         isJoined: this.joins.isActive,
         transactionMs: this.transactionMs,
         earlyCommits: this.earlyCommits,

@@ -1,6 +1,8 @@
 // One call of `store`: a publisher that is paused at its `capture`, with its rows in a transaction of the application.
 import { isTestRun } from '../../common/mocks.js';
 import { clearTimeout, now, setImmediate, setTimeout } from '../../common/real-timers.js';
+import { currentTrace } from '../../prove/trace.js';
+import type { Trace } from '../../prove/trace.js';
 import type { OutboxRow, RowState } from '../../store/shared/types.js';
 import { reportStoreFailure } from '../../telemetry/scope-reports.js';
 import { ignore, limits } from '../connection/pool.js';
@@ -18,6 +20,7 @@ import type { Attempt } from './attempts.js';
 import { insertIn, readTransactionId } from './insert.js';
 import type { Insertion, Refusal } from './insert.js';
 import type { Entered } from './library-types.js';
+import { findWriteState } from './traced-store.js';
 import { storedIn, toRows, UnjoinedScope } from './unjoined-scope.js';
 
 export type State = RowState | 'unknown';
@@ -38,6 +41,7 @@ export class StoredPublish implements Pending {
   attempt: readonly unknown[] = [];
   /** The error of the publisher, once it has failed. */
   failure: { readonly error: unknown } | null = null;
+  private trace: Trace | undefined;
   private quiet: UnjoinedScope | null = null;
   private result: Promise<unknown> = Promise.resolve();
   private messages: readonly QuietMessage[] = [];
@@ -63,6 +67,7 @@ export class StoredPublish implements Pending {
       const work = async (): Promise<unknown> => {
         const scope = openFrame()?.scope as ScopeWithLevels;
         const quiet = (this.quiet = scope.quiet.transaction = new UnjoinedScope(scope, this.pool));
+        this.trace = currentTrace();
         quiet.pause();
         quiet.onMessage = resolve;
         try {
@@ -88,8 +93,10 @@ export class StoredPublish implements Pending {
     this.askLibrary = entered.findState;
     const rows = toRows(this.messages, null);
     const insert: Work = (handle) => insertCompleted(handle, rows);
+    const written = this.trace === undefined ? 'unknown' : await findWriteState(this.pool, entered);
     const insertion = rows.length === 0 ? null : await insertIn(this.pool, entered, insert, refusal);
     this.insertion = insertion;
+    if (insertion?.kind !== 'no-transaction') this.trace?.noteStore(this.messages.length === 0 ? 'late' : written);
     if (insertion?.kind === 'failed') reportStoreFailure(rows[0]?.type ?? '', rows.length, insertion.error);
     if (insertion?.kind === 'stored') {
       this.transactionId = insertion.transactionId;
