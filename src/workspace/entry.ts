@@ -32,8 +32,8 @@ export function isEntry(file: string, text: string | null): boolean {
     /(?:^|\/)(?:index|outboxify)\.[jt]s$/.test(file) &&
     exportsIn(text ?? '').some(
       ({ names, specifier }) =>
-        /^(?!\.\/[^/]+$).*\/(?:scope|store|inbox|with-inbox)(?:\.[jt]s)?$/.test(specifier) &&
-        names.some((name) => /^(?:withOutbox|withInbox|storeAll|isFirstDelivery)$/.test(name)),
+        /^(?!\.\/[^/]+$).*\/(?:scope|outbox-event|store|inbox|with-inbox)(?:\.[jt]s)?$/.test(specifier) &&
+        names.some((name) => /^(?:withOutbox|outboxEvent|withInbox|storeAll|isFirstDelivery)$/.test(name)),
     )
   );
 }

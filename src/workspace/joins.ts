@@ -47,6 +47,10 @@ export function isRegistered(workspace: Workspace, service: Service): boolean {
   );
 }
 
+export function callsJoinPool(workspace: Workspace, service: Service): boolean {
+  return findUse(workspace, service, JOIN) !== null;
+}
+
 export function callsRegistration(workspace: Workspace, service: Service): boolean {
   return findUse(workspace, service, REGISTRATION) !== null;
 }

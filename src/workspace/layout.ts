@@ -77,7 +77,7 @@ export function withLayout(workspace: Pick<Workspace, 'read'>, service: ServiceC
   if (service.orm === 'doctrine') return { ...withoutRuntime(service), ...symfonyLayout(workspace, service) };
   const { runtime = ownRuntime(service), runtimeImport: _, ...flat } = service;
   const hasCode = (folder: string): boolean =>
-    ['rows', 'store', 'inbox', 'scope'].some((name) =>
+    ['rows', 'store', 'inbox', 'scope', 'outbox-event'].some((name) =>
       ['ts', 'js'].some((extension) => workspace.read(joinPath(folder, `${name}.${extension}`)) !== null),
     );
   const recorded = recordedRuntime(workspace, service.outbox);

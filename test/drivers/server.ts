@@ -129,6 +129,8 @@ async function createMongodb(url: string, name: string): Promise<TestDatabase> {
   const tables = ['items', 'parts', 'outbox', 'inbox'];
   for (const table of tables) await client.db().createCollection(table);
   await collection('inbox').createIndex({ event_id: 1, consumer: 1 }, { unique: true });
+  const open = [{ $currentOp: { idleSessions: true } }, { $match: { transaction: { $exists: true }, appName: name } }];
+  const listTransactions = () => asOtherProcess(() => client.db('admin').aggregate(open).toArray());
   const toRow = ({ _id: id, ...fields }: Row): Row => ({ id, ...fields });
   return {
     engine: 'mongodb',
@@ -139,14 +141,11 @@ async function createMongodb(url: string, name: string): Promise<TestDatabase> {
       await Promise.all(tables.map((table) => collection(table).deleteMany({})));
       await collection('items').insertOne({ _id: id, amount: 1 });
     },
-    async openTransactions() {
-      const pipeline = [
-        { $currentOp: { idleSessions: true } },
-        { $match: { transaction: { $exists: true }, appName: name } },
-      ];
-      return (await asOtherProcess(() => client.db('admin').aggregate(pipeline).toArray())).length;
-    },
+    openTransactions: async () => (await listTransactions()).length,
     async drop() {
+      // The transaction of a killed process would keep its locks for a minute.
+      const sessions = (await listTransactions()).map(({ lsid }) => lsid);
+      if (sessions.length > 0) await client.db('admin').command({ killSessions: sessions });
       await client.db().dropDatabase();
       await client.close();
     },

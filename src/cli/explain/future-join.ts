@@ -1,8 +1,7 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { planJoin } from '../../set-up/join/plan-join.js';
 import type { RewriteInput } from '../../rewrite/engine/context.js';
-import { choosePoolCall } from '../../outbox-code/node/join.js';
-import { findCodeFile } from '../../outbox-code/common/language.js';
+import { choosePoolCall, isFirstSetUp } from '../../outbox-code/node/join.js';
 import { assumeJoined } from '../../workspace/joins.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { assumeSharedPool } from '../../workspace/shared-pools.js';
@@ -14,8 +13,7 @@ export function expectJoins(project: RewriteInput, withCode: Workspace): (servic
   return (service) => {
     if (service === null || withCode === workspace || seen.has(service)) return;
     seen.add(service);
-    const isFirst = ['rows', 'scope'].every((name) => findCodeFile(workspace, service, name) === null);
-    const call = isFirst ? choosePoolCall(workspace, service) : null;
+    const call = isFirstSetUp(workspace, service) ? choosePoolCall(workspace, service) : null;
     const plan = call === null ? null : planJoin(project, service, call);
     if (plan === null || typeof plan === 'string') return;
     assumeJoined(withCode, service, plan.call);

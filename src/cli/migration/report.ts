@@ -120,7 +120,7 @@ export function nextSteps(
   if (followUps.some(({ code }) => code === 'table-only')) return first;
   if (table === 'inbox') return `${first} Then run 'outboxify inbox ${all}' to see which subscribers can get an inbox.`;
   // Without withOutbox, the codemods are written for TypeORM.
-  if (orm !== 'typeorm' && orm !== 'doctrine' && !files.some(({ file }) => /\/scope\.[jt]s$/.test(file)))
+  if (orm !== 'typeorm' && orm !== 'doctrine' && !files.some(({ file }) => /\/capture\.[jt]s$/.test(file)))
     return `${first} Then call 'store' of ${outbox}${layoutOf({ runtime }).hasEntry ? '' : '/store.ts'} in the transaction that saves, and name the type in routes.ts.`;
   return `${first} Then run 'outboxify rewrite ${all}' to see which handlers can be rewritten.`;
 }

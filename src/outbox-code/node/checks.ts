@@ -6,7 +6,7 @@ import type { CodeStyle } from './code-style.js';
 import { renderWithImports } from './place.js';
 
 /** The file of the runtime that each check tests. */
-const tested = { outbox: 'capture', inbox: 'with-inbox' };
+const tested = { outbox: 'scope/open', inbox: 'with-inbox' };
 
 /** Returns the script that tests a table's `code` on the team's database. The explicit form and SQLite have none. */
 export function renderCheck(

@@ -10,7 +10,8 @@ export function hasScope(
   workspace: Pick<Workspace, 'read'>,
   service: Pick<ServiceConfig, 'outbox' | 'runtime'>,
 ): boolean {
-  return layoutOf(service).hasEntry ? isExported(workspace, service, 'withOutbox') : hasFlatScope(workspace, service);
+  if (!layoutOf(service).hasEntry) return hasFlatScope(workspace, service);
+  return ['withOutbox', 'outboxEvent'].some((name) => isExported(workspace, service, name));
 }
 
 /** Returns the command that gives an older outbox the column `delivery` and the code of `withOutbox`. */

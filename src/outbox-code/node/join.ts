@@ -3,8 +3,10 @@ import type { NewFile } from '../../core/outcome.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import type { PoolCall } from '../../core/scope-names.js';
+import { isExported } from '../../workspace/entry.js';
+import { findCodeFile } from '../common/language.js';
 import { supports } from '../api-level.js';
-import { findScope, isJoined } from '../../workspace/joins.js';
+import { callsJoinPool, findScope, isJoined } from '../../workspace/joins.js';
 import { findOldestVersion } from '../../workspace/versions.js';
 import type { Exported } from './entry.js';
 import { inLanguage } from './javascript/convert.js';
@@ -34,9 +36,21 @@ export function canJoin(workspace: Workspace, service: ServiceConfig): boolean {
 export function choosePoolCall(workspace: Workspace, service: ServiceConfig): PoolCall | null {
   const hasHookless =
     canRegister(service) && layoutOf(service).hasEntry && supports(workspace, service, 'explicitForm');
-  const hasScope = (): boolean => canJoin(workspace, service) && findScope(workspace, service) !== null;
+  const hasScope = (): boolean =>
+    canJoin(workspace, service) && (findScope(workspace, service) !== null || callsJoinPool(workspace, service));
   if (service.form === 'explicit') return hasScope() ? 'joinPool' : hasHookless ? 'registerDatabase' : null;
   return canJoin(workspace, service) ? 'joinPool' : null;
+}
+
+/** Whether a service has no generated code yet. */
+export function isFirstSetUp(workspace: Workspace, service: ServiceConfig): boolean {
+  return ['rows', 'scope'].every((name) => findCodeFile(workspace, service, name) === null);
+}
+
+/** Whether a service has its pool registered and not joined, or will after its first set-up. */
+export function isHookless(workspace: Workspace, service: ServiceConfig): boolean {
+  if (isFirstSetUp(workspace, service)) return choosePoolCall(workspace, service) === 'registerDatabase';
+  return isExported(workspace, service, 'registerDatabase') && !isJoined(workspace, service);
 }
 
 /** With this export of its entry, a service's `registerDatabase` joins the pool. */
@@ -67,22 +81,17 @@ export function renderJoinFiles(
   return inLayout(service, inLanguage(pool === null ? files : withPoolName(files, pool), style), style);
 }
 
-/** Returns `registerDatabase`, the functions of the explicit form, and all that they import. */
+/** Returns `registerDatabase` and all that it imports. */
 export function renderRegistrationFiles(workspace: Workspace, service: ServiceConfig, tables: TablesConfig): NewFile[] {
-  const names = ['register-database.ts', 'outbox-event.ts', 'capture.ts'];
-  return renderWithImports({ service, tables, style: codeStyleOf(workspace, service) }, names);
+  return renderWithImports({ service, tables, style: codeStyleOf(workspace, service) }, ['register-database.ts']);
 }
 
-/** Returns the exports of `joinPool`, or of `registerDatabase` and the explicit form, if these files have them. */
+/** Returns the export of `joinPool` or else of `registerDatabase`, if these files have it. */
 export function joinExports(code: readonly NewFile[]): readonly Exported[] {
   const has = (name: string): boolean => code.some(({ file }) => endsLikeModule(file, name));
   const stem = ['join-shared', 'join'].find(has);
   if (stem !== undefined) return [{ stem, names: ['joinPool'] }];
-  if (!has('register-database')) return [];
-  return [
-    { stem: 'register-database', names: ['registerDatabase'] },
-    { stem: 'outbox-event', names: ['outboxEvent', 'transaction'] },
-  ];
+  return has('register-database') ? [{ stem: 'register-database', names: ['registerDatabase'] }] : [];
 }
 
 export function withPoolName(files: readonly NewFile[], pool: string): NewFile[] {

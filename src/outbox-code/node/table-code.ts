@@ -15,6 +15,8 @@ export interface TableWishes {
   readonly hasDelivery?: boolean;
   /** Whether the functions of the explicit form are written before a rewrite needs them. */
   readonly isManual?: boolean;
+  /** Whether the pool is registered and not joined. A scope then comes only with a rewrite that needs one. */
+  readonly isHookless?: boolean;
 }
 
 export const capturedExports: Readonly<Record<TableRole, readonly Exported[]>> = {
@@ -24,6 +26,11 @@ export const capturedExports: Readonly<Record<TableRole, readonly Exported[]>> =
   ],
   inbox: [{ stem: 'with-inbox', names: ['withInbox'] }],
 };
+
+const hooklessExports: readonly Exported[] = [
+  { stem: 'capture', names: ['capture', 'captureCall', 'sendAs'] },
+  { stem: 'outbox-event', names: ['outboxEvent', 'transaction'] },
+];
 
 const claimExport: Exported = { stem: 'skip-duplicates', names: ['skipDuplicates'] };
 
@@ -36,20 +43,23 @@ export const explicitExports: Readonly<Record<TableRole, readonly Exported[]>> =
   inbox: [{ stem: 'inbox', names: ['isFirstDelivery'] }],
 };
 
-const mainFunctions = { outbox: ['withOutbox', 'store'], inbox: ['withInbox', 'isFirstDelivery'] } as const;
+const mainFunctions = {
+  outbox: ['withOutbox', 'outboxEvent', 'store'],
+  inbox: ['withInbox', 'isFirstDelivery'],
+} as const;
 
 /** Returns what the set-up of a table adds to the entry. */
 export function tableExports(
   service: ServiceConfig,
   role: TableRole,
-  { hasDelivery = true, isManual = false }: TableWishes = {},
+  { hasDelivery = true, isManual = false, isHookless = false }: TableWishes = {},
 ): readonly Exported[] {
-  const isExplicit = service.form === 'explicit';
+  const isExplicit = service.form === 'explicit' && !isHookless;
   const isCaptured = hasScopeFor(service) && (role === 'outbox' ? hasDelivery : !isExplicit);
   const byHand = [...explicitExports[role], { stem: 'database', names: ['inTransaction'] }];
   const enlist = isManual && isCaptured ? [{ stem: 'enlist', names: ['enlist'] }] : [];
   return [
-    ...(isCaptured ? capturedExports[role] : []),
+    ...(isCaptured ? (isHookless && role === 'outbox' && !isManual ? hooklessExports : capturedExports[role]) : []),
     ...(isCaptured && role === 'inbox' && service.database !== 'sqlite' ? [claimExport] : []),
     ...enlist,
     ...(isManual || isExplicit || !isCaptured ? byHand : []),

@@ -4,6 +4,7 @@ import { shellWord } from '../../core/invocation.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
 import { codeStyleOf } from '../../outbox-code/node/code-style.js';
 import { findCodeFile } from '../../outbox-code/common/language.js';
+import { isHookless } from '../../outbox-code/node/join.js';
 import { renderInboxFiles, renderOutboxFiles } from '../../outbox-code/node/place.js';
 import { findCodeObstacle } from '../../outbox-code/symfony/kernel-needs.js';
 import { planWiring } from '../../outbox-code/symfony/plan-wiring.js';
@@ -46,9 +47,10 @@ export function codeBeside(
   if (service.orm === 'doctrine')
     return renderSymfonyFiles({ workspace, service, tables, wiring: planWiring(workspace, service).files }, role);
   const [stack, style] = [{ ...service, database: dialect }, codeStyleOf(workspace, service)];
+  const wishes = { isManual, isHookless: isHookless(workspace, stack) };
   return role === 'outbox'
-    ? renderOutboxFiles(stack, tables, style, { hasDelivery, isManual })
-    : renderInboxFiles(stack, tables, style, { isManual });
+    ? renderOutboxFiles(stack, tables, style, { ...wishes, hasDelivery })
+    : renderInboxFiles(stack, tables, style, wishes);
 }
 
 /** Returns why a PHP service gets the table without the code, as the end of a sentence; null if it gets both. */

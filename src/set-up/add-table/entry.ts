@@ -1,7 +1,7 @@
 import { findEventName, isForOutbox, type Finding } from '../../core/finding.js';
 import { supports } from '../../outbox-code/api-level.js';
 import { planEntry, withRouteSection, type Exported } from '../../outbox-code/node/entry.js';
-import { joinExports } from '../../outbox-code/node/join.js';
+import { isHookless, joinExports } from '../../outbox-code/node/join.js';
 import { recoveryExports } from '../../outbox-code/node/recovery.js';
 import { routeStem } from '../../outbox-code/node/route-file.js';
 import { hasTableCode, tableExports } from '../../outbox-code/node/table-code.js';
@@ -19,7 +19,8 @@ export async function withEntry(
   if (plan.code.length === 0 || service.orm === 'doctrine') return plan;
   const hasDelivery = plan.code.some(({ file }) => /\/capture\.[jt]s$/.test(file));
   const recovery = plan.code.some(({ file }) => /\/recovery\.[jt]s$/.test(file)) ? recoveryExports : [];
-  const wanted = [...tableExports(service, role, { hasDelivery, isManual }), ...joinExports(plan.code), ...recovery];
+  const wishes = { hasDelivery, isManual, isHookless: isHookless(workspace, { ...service, database: plan.database }) };
+  const wanted = [...tableExports(service, role, wishes), ...joinExports(plan.code), ...recovery];
   const changed = withChanges(workspace, plan.changes);
   // A runtime that another service has brought may be older.
   if (wanted.some(({ stem }) => stem === 'scope') && supports(changed, service, 'dualPublish'))

@@ -1,9 +1,7 @@
 import { hasPoolCall } from '../../core/scope-names.js';
-import { canJoin, choosePoolCall, joinCommand } from '../../outbox-code/node/join.js';
-import { findCodeFile } from '../../outbox-code/common/language.js';
+import { choosePoolCall, isFirstSetUp, joinCommand } from '../../outbox-code/node/join.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { prepareJoin, toRegisterByHand } from '../join/prepare-join.js';
-import { findImported } from './imported.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 import type { Analyser } from '../project.js';
@@ -15,11 +13,10 @@ export async function withJoin(
   plan: MigrationPlan,
 ): Promise<MigrationPlan> {
   const service = { ...given, database: plan.database };
-  const isFirst = ['rows', 'scope'].every((name) => findCodeFile(workspace, service, name) === null);
-  const hasScope = role === 'inbox' || plan.code.some(({ file }) => /\/scope\.[jt]s$/.test(file));
-  if (!isFirst || !hasScope || plan.code.length === 0 || plan.refusals.length > 0) return plan;
-  const importsJoin = findImported(workspace, service).some(({ stem }) => stem === 'join');
-  const call = importsJoin && canJoin(workspace, service) ? 'joinPool' : choosePoolCall(workspace, service);
+  const hasCapture = role === 'inbox' || plan.code.some(({ file }) => /\/capture\.[jt]s$/.test(file));
+  if (!isFirstSetUp(workspace, service) || !hasCapture || plan.code.length === 0 || plan.refusals.length > 0)
+    return plan;
+  const call = choosePoolCall(workspace, service);
   if (call === null) return plan;
   const generated = new Set(plan.code.map(({ file }) => file));
   const edited = plan.changes.filter(({ file }) => !generated.has(file));

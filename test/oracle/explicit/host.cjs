@@ -107,6 +107,7 @@ let recoverOnce;
 const commands = {
   async run({ programs, isExplicit, patienceMs = 20_000 }) {
     limits.patienceMs = patienceMs;
+    library.forget?.();
     const outcomes = await Promise.all(programs.map((each) => toOutcome(runProgram(each, isExplicit))));
     await Promise.all(pending.splice(0));
     await flushSendNotes();

@@ -138,6 +138,6 @@ module.exports = {
     // The same document in each attempt, which has to be saved again after an abort.
     const documents = new Map();
     const insert = (_id, session) => documents.set(_id, documents.get(_id) ?? new Item({ _id })).get(_id).save({ session });
-    return { db: Item, root, insert, own: (work) => root.connection.transaction(work), close: () => root.disconnect() };
+    return { db: Item, root, insert, forget: () => documents.clear(), own: (work) => root.connection.transaction(work), close: () => root.disconnect() };
   },
 };

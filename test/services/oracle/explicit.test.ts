@@ -152,13 +152,15 @@ describe.for(stacks.map((stack) => [nameOf(stack), stack]))('the explicit form: 
           async 'is locked'(run) {
             const other = await connect(engine, database.url);
             await other.query(engine === 'postgresql' ? 'BEGIN; LOCK TABLE outbox' : 'LOCK TABLES outbox WRITE');
-            return run().finally(other.end);
+            // A poll of recovery may be waiting for the lock on the only connection.
+            const timer = setTimeout(other.end, 5_000);
+            return run().finally(() => (clearTimeout(timer), other.end().catch(() => undefined)));
           },
         };
   test.for(Object.keys(faults))('loses neither write nor send if the outbox %s', async (fault) => {
     const programs = ['new', 'own'].flatMap((form) => [
       plainProgram(`${form}1`, { form, messages: ['plain', 'stored-call'] }),
-      plainProgram(`${form}2`, { form, messages: ['outage'] }),
+      plainProgram(`${form}2`, { form, messages: ['outage'], withdraw: fault === 'is locked' }),
     ]);
     programs.push(plainProgram('retried', { ending: 'retry' }), plainProgram('caught', { ending: 'caught' }));
     expect(await observe(programs, true, faults[fault], 50)).toEqual(await observe(programs, false));

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { joined, placeExplicitRuntime, placeRuntime } from '../../drivers/runtime.js';
-import { createDatabase } from '../../drivers/server.js';
+import { connect, createDatabase } from '../../drivers/server.js';
 import { forgetRuntimes } from '../../new-process.js';
 import { service } from '../service.js';
 
@@ -168,6 +168,25 @@ describe.skipIf(!postgres.available).for(['registered', 'joined'])('the explicit
     });
     expect([await event.send(), sent, await stored()]).toEqual(['a', ['a'], ['a apart']]);
   });
+
+  it.runIf(kind === 'registered')(
+    'gives no second connection to a statement that waits for a locked outbox',
+    async () => {
+      const [other, { limits }] = [await connect('postgresql', database.url), load('./pool/pool.js')];
+      const recoverOnce = load('./recovery/start.js').startRecovery({ relay: 'none' });
+      load('./recovery/routes.js').recoverRoute(route, { client: 'test', resender: { send } });
+      load('./recover-with.js').recoverWith('test', (use) => use({}));
+      await recoverOnce();
+      const { statementMs } = limits;
+      await other.query('BEGIN; LOCK TABLE outbox');
+      limits.statementMs = 20;
+      await expect(recoverOnce()).rejects.toThrow('no answer within');
+      limits.statementMs = statementMs;
+      await expect(recoverOnce()).rejects.toThrow('still has no answer');
+      expect(pool.waitingCount).toBe(0);
+      await other.end();
+    },
+  );
 
   describe.runIf(kind === 'joined')('inside a scope', () => {
     const idle = { idleMs: Infinity };

@@ -1,78 +1,26 @@
 // Opens a scope of the kind that its options ask for, or joins the one around it.
-import { findOrigin } from '../prove/trace-text.js';
-import { isTraceOn, Trace } from '../prove/trace.js';
 import { repeat } from '../store/shared/database-errors.js';
-import { isSwitchedOff } from './off-switch.js';
-import { abandoned, join, joinedOptions, runOutermost } from './one-transaction/run.js';
+import { enterScope } from './enter.js';
+import { abandoned, commitScope, join, joinedOptions, runOutermost } from './one-transaction/run.js';
 import { ScopeTransaction } from './orm-transaction/transaction.js';
-import { runLevel } from './quiet/levels.js';
-import { frames, openFrame, outside, runIn, switchedOff } from './state/frames.js';
-import { findRunningJoinCheck, isJoinBroken, isPoolJoined, startJoinCheck } from './state/join-link.js';
 import type { LevelOptions } from './state/options.js';
-import { createEventIds, createQuietScope, createScope, findQuiet, isQuiet } from './state/scope.js';
+import { createScope } from './state/scope.js';
 import type { Frame, Scope } from './state/scope.js';
-import { runWithSharedFunctions } from './state/shared-functions.js';
+import { shareFunctions } from './state/shared-functions.js';
+
+export { leaveQuiet } from './enter.js';
 
 /** Runs `work` in a scope. If the work of a default scope is not async, what it throws at once is thrown at once. */
 export function openScope<T>(options: LevelOptions, work: () => PromiseLike<T>): Promise<T> {
-  const thrown: unknown[] = [];
-  const result = enter(options, () => {
-    try {
-      return Promise.resolve(work());
-    } catch (error) {
-      thrown.push(error);
-      throw error;
-    }
-  });
-  if (options.quiet !== true || thrown.length === 0) return result;
-  result.catch((): undefined => undefined);
-  throw thrown[0];
+  return enterScope(options, work);
 }
 
-async function enter<T>(options: LevelOptions, work: () => Promise<T>): Promise<T> {
-  startJoinCheck();
-  if (options.inbox !== undefined) return open(options, work);
-  // The work of a default scope has to start at once, so its first statement waits instead.
-  const check = findRunningJoinCheck();
-  if (options.quiet !== true && check !== null) await check;
-  const needsJoin = options.isUnjoined !== true && options.stage === 'dual-publish';
-  const isOff = isSwitchedOff(options.events) || (isJoinBroken() && needsJoin);
-  const given = isOff ? { ...options, isOff } : options;
-  if (!isTraceOn()) return open(given, work);
-  const trace = new Trace(options.origin ?? findOrigin(openScope), options.events, isOff, {
-    get isActive() {
-      return isPoolJoined();
-    },
-    get holdsOutput() {
-      return findQuiet(openFrame()?.scope)?.holdsOutput === true;
-    },
-  });
-  // Without a scope, a shared library still has to find `capture`, which records its messages.
-  return trace.run(() => open(given, () => trace.attempt(openFrame()?.scope, () => runWithSharedFunctions(work))));
-}
-
-function open<T>(options: LevelOptions, work: () => Promise<T>): Promise<T> {
-  const outer = openFrame();
-  if (outer === null ? options.quiet === true && options.isOff !== true : isQuiet(outer.scope))
-    return openQuiet(outer, options, work);
+function openTransaction<T>(outer: Frame | null, options: LevelOptions, work: () => Promise<T>): Promise<T> {
   if (outer !== null) return join({ ...outer, options: joinedOptions(outer.options, options), parent: outer }, work);
-  if (options.isOff === true)
-    return switchedOff.run({ options, eventIds: createEventIds() }, () => runWithSharedFunctions(() => outside(work)));
   let scope: Scope;
   const attempt = (): Promise<T> =>
     runOutermost((scope = createScope(options, new ScopeTransaction(options.isolation))), work);
   return options.retry === true ? repeat(attempt, () => abandoned.has(scope)) : attempt();
 }
 
-function openQuiet<T>(parent: Frame | null, options: LevelOptions, work: () => Promise<T>): Promise<T> {
-  if (options.quiet !== true || options.isOff === true) return leaveQuiet(() => open(options, work));
-  const scope = parent?.scope ?? createQuietScope(options);
-  const frame: Frame = { scope, options, parent, level: { caller: parent }, queue: { last: Promise.resolve() } };
-  return runLevel(frame, () => runIn(frame, work));
-}
-
-/** Commits the caller's default scope, and runs work outside it. That can then roll back without taking earlier writes along. */
-export async function leaveQuiet<T>(work: () => Promise<T>): Promise<T> {
-  await findQuiet(openFrame()?.scope)?.commitSoFar();
-  return frames.run(undefined as unknown as Frame, work);
-}
+shareFunctions({ openTransaction, commitScope });

@@ -6,20 +6,21 @@ import { createLibrary, isSession, transactionOptions } from '../mongodb/library
 import type { Session } from '../mongodb/library.js';
 
 interface Connection {
-  readonly readyState: number;
+  /** Missing until it has connected. */
+  readonly db?: unknown;
   getClient(): unknown;
   transaction(work: (session: Session) => Promise<void>, options: object): Promise<unknown>;
 }
 
-const connected = 1;
 const driver = createLibrary((given) => connectionOf(given)?.getClient() ?? undefined);
 
 /** It takes Mongoose itself, a connection, a model or a document. */
 const mongoose: Library<object> = {
   ...driver,
   dialectOf: (given) => (isSession(given) || connectionOf(given) !== undefined ? 'mongodb' : null),
+  // Its `readyState` is no guide: after one broken connection, that says 'disconnected' until the driver's next heartbeat.
   stateOf: (database) =>
-    isSession(database) || connectionOf(database)?.readyState === connected ? 'connected' : 'closed',
+    isSession(database) || connectionOf(database)?.db !== undefined ? driver.stateOf(database) : 'closed',
   findObstacle(database) {
     if (mongoose.stateOf(database) === 'closed') return 'its database is not connected';
     const isTooOld = !isSession(database) && !hasMethod(connectionOf(database), 'transaction');

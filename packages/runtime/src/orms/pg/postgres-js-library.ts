@@ -28,13 +28,22 @@ export const postgresJs: Library<Sql> = {
   enter(sql) {
     if (hasMethod(sql, 'begin')) return null;
     const { savepoint } = sql;
-    const inSavepoint =
-      savepoint &&
-      ((work: (handle: Handle) => Promise<void>) => stopIfLost(savepoint, (on: Sql) => work(handleOf(on))));
+    const inSavepoint = savepoint && ((work: Work) => runInSavepoint(savepoint, work));
     return { handle: handleOf(sql), attempt: sql, inSavepoint };
   },
   borrow: (sql) => ({ handle: handleOf(sql) }),
 };
+
+type Work = (handle: Handle) => Promise<void>;
+
+async function runInSavepoint(savepoint: NonNullable<Sql['savepoint']>, work: Work): Promise<void> {
+  let failure: unknown;
+  const run = (sql: Sql): Promise<void> =>
+    work(handleOf(sql)).catch((error: Error) => Promise.reject((failure = error)));
+  await stopIfLost(savepoint, run).catch((error: unknown) => {
+    if (error !== failure || isLost(error)) throw error;
+  });
+}
 
 function handleOf(sql: Sql): Handle {
   return toHandle(async (statement, values) => {

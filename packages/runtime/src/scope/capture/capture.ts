@@ -15,14 +15,13 @@ import { traceMessages } from '../../prove/traced-messages.js';
 import type { OutboxRow } from '../../store/shared/types.js';
 import { log } from '../../telemetry/logger.js';
 import { reportUnknownClient, reportUnstored } from '../../telemetry/scope-reports.js';
-import { commitScope } from '../one-transaction/run.js';
 import type { PublisherCall } from '../sends/recovered-send.js';
 import { findRecovery } from '../sends/recovery-link.js';
 import { currentEventIds, findUnscoped, frames, outside } from '../state/frames.js';
 import type { SendMode } from '../state/options.js';
 import { findQuiet, isQuiet, nameOf, track } from '../state/scope.js';
 import type { Frame } from '../state/scope.js';
-import { shareFunctions, runWithSharedFunctions } from '../state/shared-functions.js';
+import { findSharedFunction, shareFunctions, runWithSharedFunctions } from '../state/shared-functions.js';
 import { warnOfMissingId, warnOfSharedId } from './id-warnings.js';
 import { publishQuietly } from './quiet-publish.js';
 import { modeOf, newId, readRows } from './read-rows.js';
@@ -316,7 +315,8 @@ function sendUnstored(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   frame.scope.deferred.push({ rows: [], mode: 'caught', frame, run: report });
   if (!usesDatabase(frame) || findMock(call.client, call.method) !== null) return sendNow(frame, call, send);
   // It may be a wrapper of a real client, whose subscriber has to find the write committed.
-  return track(frame.scope, commitScope(frame.scope)).then(() => send(call.args));
+  const committing = findSharedFunction('commitScope')?.(frame.scope as never) ?? Promise.resolve();
+  return track(frame.scope, committing).then(() => send(call.args));
 }
 
 /** Replaces a callback that ends the arguments, so that the caller's is not called twice. */

@@ -14,8 +14,6 @@ export type Insertion =
   /** `transactionId` is empty except on PostgreSQL. */
   | { readonly kind: 'stored'; readonly transactionId: string }
   | { readonly kind: 'failed'; readonly error: unknown }
-  /** MongoDB has no savepoint, so it has aborted the transaction. The driver runs that again. */
-  | { readonly kind: 'aborted'; readonly error: unknown }
   | { readonly kind: 'no-transaction' };
 
 /** What an event remembers across the attempts of a transaction on MongoDB. */
@@ -70,13 +68,13 @@ async function insertInPostgres(
   };
   if (inSavepoint !== undefined) {
     const storeOrThrow: Work = async (on) => {
-      await runOn(on, setLimit);
-      await store(on);
+      await runOn(on, setLimit).then(
+        () => store(on),
+        (error: unknown) => failures.push(error),
+      );
       if (failures.length > 0) throw failures[0];
     };
-    await inSavepoint(storeOrThrow).catch((error: unknown) => {
-      if (!failures.includes(error)) throw error;
-    });
+    await inSavepoint(storeOrThrow);
   } else {
     const statements = ['SAVEPOINT outbox_store', setLimit];
     try {
@@ -109,6 +107,10 @@ async function insertInMysql(handle: Handle, insert: () => Promise<void>): Promi
   }
 }
 
+interface Labelled {
+  addErrorLabel?(label: string): void;
+}
+
 async function insertInMongodb(session: Handle, insert: Work, refusal: Refusal): Promise<Insertion> {
   if (refusal.failure !== undefined) return { kind: 'failed', error: refusal.failure.error };
   try {
@@ -118,9 +120,10 @@ async function insertInMongodb(session: Handle, insert: Work, refusal: Refusal):
     refusal.since ??= now();
     // A locked collection is a transient error too, for as long as the lock lasts.
     if (!isTransient(error) || now() - refusal.since > limits.patienceMs) refusal.failure = { error };
-    if (isTransient(error)) throw error;
-    const isOfServer = typeof propertyOf(error, 'code') === 'number';
-    return { kind: isOfServer ? 'aborted' : 'failed', error };
+    // MongoDB has no savepoint, so an error of the server has aborted the transaction. With this label, the driver runs that again.
+    if (typeof propertyOf(error, 'code') === 'number') (error as Labelled).addErrorLabel?.('TransientTransactionError');
+    else if (!isTransient(error)) return { kind: 'failed', error };
+    throw error;
   }
 }
 

@@ -17,7 +17,7 @@ export interface Entered {
   readonly findState?: () => 'open' | 'gone' | null;
   /** True if the client cannot send two statements at once. */
   readonly preparesAll?: boolean;
-  /** For a library that rolls back after any error outside a savepoint of its own. */
+  /** For a library that rolls back after any error outside a savepoint of its own. It rejects only if the transaction cannot go on. */
   readonly inSavepoint?: ((work: (handle: Handle) => Promise<void>) => Promise<unknown>) | undefined;
 }
 
@@ -42,6 +42,11 @@ export interface Library<Given = unknown> {
   /** Returns null if it is known to have no open transaction. */
   enter(transaction: Given): Entered | null;
   borrow(database: Given): Borrowed;
+}
+
+export interface Recognized {
+  readonly library: Library;
+  readonly dialect: Dialect;
 }
 
 export type Runs = (statement: string, values: readonly unknown[]) => Promise<Result<unknown>>;

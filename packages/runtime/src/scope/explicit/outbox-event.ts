@@ -5,7 +5,7 @@ import type { Origin } from '../../prove/trace-text.js';
 import { isTraceOn } from '../../prove/trace.js';
 import { ignore } from '../connection/pool.js';
 import { isOff } from '../off-switch.js';
-import { openScope } from '../open.js';
+import { enterScope } from '../enter.js';
 import { openFrame, outside } from '../state/frames.js';
 import { toScopeOptions } from '../state/options.js';
 import type { LevelOptions, Routes } from '../state/options.js';
@@ -121,7 +121,7 @@ class Event<Result> implements OutboxEvent<Result> {
 
   /** The publisher runs where the original code had it, in a scope that holds no write. */
   private async keepUnstored(options: LevelOptions, publish: () => unknown, attempt: unknown): Promise<void> {
-    const run = (): Promise<unknown> => openScope(options, async () => await publish());
+    const run = (): Promise<unknown> => enterScope(options, async () => await publish());
     const isInPlace = this.rollsBack && (this.isLeftToScope || isOff(options.events) || findDatabase() === null);
     const result = isInPlace ? await run() : undefined;
     const send = isInPlace ? (): Promise<unknown> => Promise.resolve(result) : run;

@@ -1,32 +1,21 @@
 // Tells the runtime where the outbox is, without hooking anything.
-import { AsyncResource } from 'async_hooks';
 import { isTestRun } from '../../common/mocks.js';
 import { processWide } from '../../common/process-wide.js';
-import type { Handle, Runner } from '../../store/run.js';
 import { log } from '../../telemetry/logger.js';
-import { ignore, poolBelow, resolved } from '../connection/pool.js';
+import { poolBelow, resolved } from '../connection/pool.js';
 import type { Connection, Pool } from '../connection/pool.js';
 import { findProcessPool } from '../connection/separate-connection.js';
 import { isPoolJoined, registerUnjoined } from '../state/join-link.js';
+import { connect } from './connection.js';
 import { libraries } from './libraries.js';
-import type { Dialect, Library } from './library-types.js';
+import type { Recognized } from './library-types.js';
 import { UnjoinedScope } from './unjoined-scope.js';
-
-export interface Recognized {
-  readonly library: Library;
-  readonly dialect: Dialect;
-}
 
 /** The newest first. A process that makes clients again and again must not keep them all. */
 const registered = processWide<(Pool & Pick<Recognized, 'library'>)[]>('databases', []);
 const maxRegistered = 8;
 
 const state = processWide('registration', { join: null as (<Given>(given: Given) => Given) | null });
-
-/** The runtime's own statements must not find an ambient transaction of the request that has caused them. */
-const noRequest = new AsyncResource('OutboxDatabase');
-// The resource stays usable, and Jest no longer reports it as an open handle.
-noRequest.emitDestroy();
 
 /**
  * Names the database that has the outbox and the inbox, for `outboxEvent`, recovery and `skipDuplicates`. Call it once at
@@ -79,48 +68,4 @@ function findRegistered(mayConnect = false): readonly Pool[] {
     const state = library.stateOf(database);
     return isTestRun ? state === 'connected' : mayConnect || state !== 'closed';
   });
-}
-
-const rollBack = new Error('The transaction is rolled back.');
-
-/** On SQL, each statement takes a connection for itself, unless a transaction has begun. */
-function connect({ library, dialect }: Recognized, database: unknown): Connection {
-  const borrowed = library.borrow(database);
-  let current = borrowed.handle;
-  let finish: ((isCommit: boolean) => Promise<unknown>) | null = null;
-  const runStatement = <Row>(statement: string, values: readonly unknown[]): Promise<{ rows: readonly Row[] }> =>
-    noRequest.runInAsyncScope(() => (current as unknown as Runner).runStatement<Row>(statement, values));
-  const end = async (isCommit: boolean): Promise<void> => {
-    const ending = finish?.(isCommit);
-    [current, finish] = [borrowed.handle, null];
-    await (isCommit ? ending : ending?.catch(ignore));
-  };
-  const begin = (): Promise<void> =>
-    new Promise((resolve, reject) => {
-      const hold = (transaction: unknown): Promise<void> =>
-        new Promise((commit, abort) => {
-          current = library.enter(transaction)?.handle ?? current;
-          finish = (isCommit) => {
-            if (isCommit) commit();
-            else abort(rollBack);
-            return ended;
-          };
-          resolve();
-        });
-      const ended = noRequest.runInAsyncScope(async () => await library.transact(database, hold));
-      ended.catch(reject);
-    });
-  const release = (): void => {
-    void end(false);
-    borrowed.release?.();
-  };
-  const common = { begin, commit: () => end(true), rollBack: () => end(false), release };
-  if (dialect === 'mongodb') return { ...common, handle: borrowed.handle };
-  const control = async (statements: readonly string[]): Promise<boolean> => {
-    for (const statement of statements) await runStatement(statement, []);
-    return true;
-  };
-  const select = async <Row>(statement: string, values: readonly unknown[]): Promise<readonly Row[]> =>
-    (await runStatement<Row>(statement, values)).rows;
-  return { ...common, handle: { runStatement } as unknown as Handle, sql: { control, select } };
 }

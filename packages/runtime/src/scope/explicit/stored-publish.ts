@@ -8,7 +8,7 @@ import { reportStoreFailure } from '../../telemetry/scope-reports.js';
 import { ignore, limits } from '../connection/pool.js';
 import type { Pool } from '../connection/pool.js';
 import type { Work } from '../connection/separate-connection.js';
-import { openScope } from '../open.js';
+import { enterScope } from '../enter.js';
 import type { Stored } from '../quiet/sends.js';
 import { holdRows, releaseRows } from '../sends/recovery-link.js';
 import { openFrame, outside } from '../state/frames.js';
@@ -81,7 +81,7 @@ export class StoredPublish implements Pending {
           resolve();
         }
       };
-      this.result = outside(() => openScope(this.options, work));
+      this.result = outside(() => enterScope(this.options, work));
       this.result.catch(ignore);
     });
   }
@@ -118,7 +118,6 @@ export class StoredPublish implements Pending {
 
   findState(): Promise<State> | State {
     const { insertion, known } = this;
-    if (insertion?.kind === 'aborted') return 'gone';
     if (known !== undefined && known.state !== 'unknown') return known.state;
     return insertion?.kind !== 'stored' && known !== undefined ? 'committed' : this.probe();
   }

@@ -10,7 +10,7 @@ import { runAttempt } from './attempts.js';
 import { libraries } from './libraries.js';
 import { decidesCommit } from './outer-scope.js';
 import { findDatabase, isTest, recognize } from './register.js';
-import type { Recognized } from './register.js';
+import type { Recognized } from './library-types.js';
 
 /**
  * What the callback of `transaction` gets: TypeORM's entity manager, Sequelize's transaction or MongoDB's session. For the

@@ -16,6 +16,9 @@ export interface SharedFunctions {
   /** From `scope/api`. */
   readonly waitFor?: AnyFunction;
   readonly afterCommit?: AnyFunction;
+  /** From `scope/open`. */
+  readonly openTransaction?: AnyFunction;
+  readonly commitScope?: (scope: never) => Promise<void>;
   /** From `scope/outside-scope`. */
   readonly outsideScope?: AnyFunction;
   /** From `scope/state/frames`. */
