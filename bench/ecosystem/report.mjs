@@ -12,6 +12,7 @@ const COLUMNS = {
   Handlers: ({ handlers }) => handlers.length,
   Rewritten: countHandlers(isMade),
   Protected: countHandlers((row) => isProtected(row.protection) && !addsNothing(row)),
+  Explicit: countHandlers((row) => isProtected(row.protection) && row.commit?.isExplicit === true),
   Conditional: countHandlers(({ protection }) => protection === 'conditional'),
   Gap: countHandlers(({ protection }) => protection === 'gap'),
   'Better alone': countHandlers(({ alone }) => alone !== undefined),

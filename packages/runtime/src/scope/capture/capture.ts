@@ -315,8 +315,7 @@ function sendUnstored(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   frame.scope.deferred.push({ rows: [], mode: 'caught', frame, run: report });
   if (!usesDatabase(frame) || findMock(call.client, call.method) !== null) return sendNow(frame, call, send);
   // It may be a wrapper of a real client, whose subscriber has to find the write committed.
-  const committing = findSharedFunction('commitScope')?.(frame.scope as never) ?? Promise.resolve();
-  return track(frame.scope, committing).then(() => send(call.args));
+  return track(frame.scope, commitScope(frame.scope)).then(() => send(call.args));
 }
 
 /** Replaces a callback that ends the arguments, so that the caller's is not called twice. */
@@ -359,4 +358,9 @@ function postpone(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
     if (typeof callback === 'function') process.nextTick(callback, null);
     return Promise.resolve();
   }
+}
+
+/** Commits a scope of one transaction. Its code is loaded wherever there is one. */
+function commitScope(scope: Frame['scope']): Promise<void> {
+  return findSharedFunction('commitScope')?.(scope as never) ?? Promise.resolve();
 }
