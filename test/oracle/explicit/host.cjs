@@ -119,8 +119,6 @@ const commands = {
     return toOutcome(recoverOnce());
   },
   claim: ({ message }) => Promise.all([1, 2, 3].map(() => skipDuplicates('billing', message, () => library.insert(message.id).then(() => 'ran')))),
-  /** Whether the library's own transaction ends the process if its connection breaks. */
-  describe: () => ({ isFragile: given.hasPostgresJs || (given.library === 'drizzle' && given.engine === 'postgresql') }),
   /** A script: it closes its pool right after its last send. */
   async finish({ program }) {
     load('./scope/sends/frozen.js').markLimit.scriptMs = 60_000;

@@ -42,6 +42,12 @@ const stacks = [
   ),
 ];
 
+/** Whether the original code ends its process if a connection breaks. With Kysely on Postgres.js, any query does. */
+function endsProcess({ library, engine, hasPostgresJs = false }, form) {
+  if (library === 'kysely') return hasPostgresJs;
+  return form === 'own' && (hasPostgresJs || (library === 'drizzle' && engine === 'postgresql'));
+}
+
 /** Starts the service. `delivered` gets each message that reaches the broker, and fails one whose write is not committed. */
 async function startHost(settings, database, delivered) {
   const env = { OUTBOX_RECOVERY_GRACE_MS: '3600000' };
@@ -169,8 +175,8 @@ describe.for(stacks.map((stack) => [nameOf(stack), stack]))('the explicit form: 
 
   test.for(['new', 'own'])(
     'delivers if and only if it has saved, wherever the connection of a %s transaction breaks',
-    async (form) => {
-      if (form === 'own' && (await host.ask({ command: 'describe' })).isFragile) return;
+    async (form, { skip }) => {
+      if (endsProcess(stack, form)) return skip();
       const programs = [plainProgram('healthy', { form })];
       await observe(programs, true);
       let statements;
@@ -180,7 +186,11 @@ describe.for(stacks.map((stack) => [nameOf(stack), stack]))('the explicit form: 
         (run) => ((statements = proxy.start(null)), run().finally(() => proxy.start(null))),
       );
       expect(statements.length).toBeGreaterThan(2);
-      for (const [index, at] of listBreaks(statements).entries()) {
+      // After a failed BEGIN, MikroORM 7 never releases the connection, in a flush of the original code too.
+      const leaks = ({ statement }) => stack.tool === 'mikro-orm-7' && statement.startsWith('BEGIN');
+      for (const [index, at] of listBreaks(statements)
+        .filter((each) => !leaks(each))
+        .entries()) {
         const broken = (run) => (proxy.start(at), run().finally(() => (proxy.start(null), proxy.settle())));
         const [{ error, isSaved, delivered: all }] = await observe(
           [plainProgram(`b${form}${index}`, { form })],

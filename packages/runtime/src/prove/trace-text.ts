@@ -9,7 +9,12 @@ export interface Origin {
 
 /** Returns the first frame above a function that is neither in a package nor in the runtime. */
 export function findOrigin(below: (...args: never[]) => unknown): Origin {
-  return readStack(captureStack(below)).find(isInApplication) ?? { site: '', caller: '' };
+  return readOrigin(captureStack(below));
+}
+
+/** Like `findOrigin`, for a stack that was captured earlier. Reading one takes far longer than capturing it. */
+export function readOrigin(stack: Error): Origin {
+  return readStack(stack).find(isInApplication) ?? { site: '', caller: '' };
 }
 
 /** @public Release 0.9.0 exports it. */
@@ -36,10 +41,10 @@ function isInApplication({ site }: Origin): boolean {
   return !site.startsWith(ownFolder) && !/^(?:node:|internal|\w+\.js:)|node_modules/.test(site);
 }
 
-export function captureStack(below: (...args: never[]) => unknown = captureStack): Error {
+export function captureStack(below: (...args: never[]) => unknown = captureStack, depth = 40): Error {
   const holder = new Error();
   const limit = Error.stackTraceLimit;
-  Reflect.set(Error, 'stackTraceLimit', 40);
+  Reflect.set(Error, 'stackTraceLimit', depth);
   Error.captureStackTrace(holder, below);
   Reflect.set(Error, 'stackTraceLimit', limit);
   return holder;

@@ -56,12 +56,12 @@ async function transact(transactor: Transactor, body: Body): Promise<void> {
   const errors: unknown[] = [];
   const keep = (error: unknown): never => {
     errors.push(error);
-    throw errors[0];
+    throw error;
   };
   await stopIfLost(
     (work) => transactor.transaction(work),
     (each) => body(each, true).catch(keep),
-  ).catch(keep);
+  ).catch((error: unknown) => keep(errors[0] ?? error));
 }
 
 export const libraries = [drizzle, ...drivers] as readonly Library[];

@@ -4,7 +4,7 @@ import { hasMethod } from '../../common/reflection.js';
 import type { Dialect, Library } from '../../scope/explicit/library-types.js';
 import { mysql } from '../mysql/library.js';
 import { pg } from '../pg/library.js';
-import { postgresJs, stopIfLost } from '../pg/postgres-js-library.js';
+import { postgresJs } from '../pg/postgres-js-library.js';
 import { throughOrm } from '../shared/orm-handle.js';
 
 type Database = Kysely<unknown>;
@@ -15,12 +15,7 @@ const kysely: Library<Database> = {
   // It does not tell. Its pool does, which is what set-up registers.
   stateOf: () => 'connected',
   transact: (database, body) =>
-    database.isTransaction
-      ? body(database, false)
-      : stopIfLost(
-          (work) => database.transaction().execute(work),
-          (each) => body(each, true),
-        ),
+    database.isTransaction ? body(database, false) : database.transaction().execute((each) => body(each, true)),
   withoutTransaction: (database) => database,
   enter: (given) => (given.isTransaction ? { handle: throughOrm(given), attempt: given } : null),
   borrow: (database) => ({ handle: throughOrm(database) }),

@@ -48,7 +48,7 @@ const mikroOrm: Library<object> = {
   enter(given) {
     const manager = managerOf(given);
     return manager.isInTransaction()
-      ? { handle: throughOrm(manager), attempt: manager.getTransactionContext<object>() }
+      ? { handle: throughOrm(manager), attempt: manager.getTransactionContext<object>(), takesOneStatement: true }
       : null;
   },
   borrow(database) {

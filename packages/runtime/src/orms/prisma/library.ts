@@ -20,7 +20,8 @@ const prisma: Library<Client> = {
   transact: (client, body) =>
     isTransaction(client) ? body(client, false) : client.$transaction((each) => body(each, true), optionsOf(client)),
   withoutTransaction: (client) => client,
-  enter: (given) => (isTransaction(given) ? { handle: throughOrm(given), attempt: given, preparesAll: true } : null),
+  enter: (given) =>
+    isTransaction(given) ? { handle: throughOrm(given), attempt: given, takesOneStatement: true } : null,
   borrow: (client) => ({ handle: throughOrm(client.$primary?.() ?? client) }),
 };
 

@@ -49,7 +49,7 @@ const restoring =
   " RETURNING set_config('lock_timeout', current_setting('outbox.lock_timeout'), true), txid_current()::text AS id";
 
 async function insertInPostgres(
-  { handle, preparesAll, inSavepoint }: Entered,
+  { handle, takesOneStatement, inSavepoint }: Entered,
   insert: Work,
   ms: number,
 ): Promise<Insertion> {
@@ -78,7 +78,7 @@ async function insertInPostgres(
   } else {
     const statements = ['SAVEPOINT outbox_store', setLimit];
     try {
-      for (const each of preparesAll === true ? statements : [statements.join('; ')]) await runOn(handle, each);
+      for (const each of takesOneStatement === true ? statements : [statements.join('; ')]) await runOn(handle, each);
     } catch (error) {
       if (hasCode(error, /^25P01$/)) return { kind: 'no-transaction' };
       throw error;

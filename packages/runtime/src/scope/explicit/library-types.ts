@@ -15,8 +15,8 @@ export interface Entered {
   readonly attempt: unknown;
   /** For a library that can tell: whether this attempt is still running, or was aborted. Otherwise it returns null. */
   readonly findState?: () => 'open' | 'gone' | null;
-  /** True if the client cannot send two statements at once. */
-  readonly preparesAll?: boolean;
+  /** True if the client cannot send two statements at once, or not read their results. */
+  readonly takesOneStatement?: boolean;
   /** For a library that rolls back after any error outside a savepoint of its own. It rejects only if the transaction cannot go on. */
   readonly inSavepoint?: ((work: (handle: Handle) => Promise<void>) => Promise<unknown>) | undefined;
 }

@@ -1,6 +1,6 @@
 // The explicit form: a handler stores its event in a plain transaction, and sends it after the commit.
 import { AsyncResource } from 'async_hooks';
-import { findOrigin } from '../../prove/trace-text.js';
+import { captureStack, readOrigin } from '../../prove/trace-text.js';
 import type { Origin } from '../../prove/trace-text.js';
 import { isTraceOn } from '../../prove/trace.js';
 import { ignore } from '../connection/pool.js';
@@ -59,23 +59,20 @@ export function outboxEvent<Result = unknown>(routes: Routes, options: EventOpti
   const stage = storeOnly === true ? 'outbox-only' : 'dual-publish';
   const base = toScopeOptions(stage, routes, protection === undefined ? { withdraw } : { withdraw, protection });
   return new Event(
-    { ...base, origin: findPlace(base), aggregate: { type: aggregateType } },
+    { ...base, aggregate: { type: aggregateType } },
     options.rollsBack === true,
+    captureStack(outboxEvent, 2),
   );
 }
 
-/** By the type of an event's first route. */
-const origins = new Map<string, { origin: Origin; isShared: boolean; uses: number }>();
+/** By an event's first route and the source text of its publisher. */
+const origins = new Map<string, Origin>();
 
-/** A stack trace is slow, so the place is only checked now and then, unless several handlers have this route. */
-function findPlace({ events }: LevelOptions): Origin {
-  const type = events[0]?.type ?? '';
-  const known = origins.get(type);
-  const isTrusted = known !== undefined && !known.isShared && (known.uses += 1) > 100 && known.uses % 16 !== 0;
-  if (isTrusted && !isTraceOn()) return known.origin;
-  const origin = findOrigin(outboxEvent);
-  if (known === undefined) origins.set(type, { origin, isShared: false, uses: 0 });
-  else known.isShared ||= known.origin.site !== origin.site;
+/** Returns where the application has called `outboxEvent`. */
+function findPlace({ events }: LevelOptions, publish: () => unknown, stack: Error): Origin {
+  const key = `${events[0]?.type ?? ''} ${String(publish)}`;
+  const origin = (isTraceOn() ? undefined : origins.get(key)) ?? readOrigin(stack);
+  if (origins.size < 10_000) origins.set(key, origin);
   return origin;
 }
 
@@ -90,8 +87,10 @@ class Event<Result> implements OutboxEvent<Result> {
 
   private readonly options: LevelOptions;
   private readonly rollsBack: boolean;
+  private readonly stack: Error;
 
-  constructor(options: LevelOptions, rollsBack: boolean) {
+  constructor(options: LevelOptions, rollsBack: boolean, stack: Error) {
+    this.stack = stack;
     this.options = options;
     this.rollsBack = rollsBack;
     this.isLeftToScope = decidesCommit(openFrame(), options.events);
@@ -103,7 +102,8 @@ class Event<Result> implements OutboxEvent<Result> {
       throw new TypeError(
         "The second argument of 'store' must be a function that publishes: store(tx, () => publish(…)).",
       );
-    const options = { ...this.options, aggregate: { ...this.options.aggregate, id: aggregateId } };
+    const origin = findPlace(this.options, publish, this.stack);
+    const options = { ...this.options, origin, aggregate: { ...this.options.aggregate, id: aggregateId } };
     const found = recognize(transaction);
     const entered = found?.library.enter(transaction) ?? null;
     // A default scope cannot hold MongoDB's transaction.
