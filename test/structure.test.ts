@@ -51,7 +51,7 @@ const kinds = ['default-scope', 'one-transaction', 'inbox', 'explicit'];
 
 /** The folders of the rewrite in each language. Each imports only from those before it; the files beside them may import all. */
 const rewriteLayers = Object.entries(sharedLayers).map(([language, shared]) => {
-  const folders = [...shared, ...kinds, 'unused-bus', 'integration', 'undo', ''];
+  const folders = [...shared, ...kinds, 'outbox-event', 'unused-bus', 'integration', 'undo', ''];
   return ['src/rewrite/engine/', ...folders.map((folder) => path.posix.join('src/rewrite', language, folder, '/'))];
 });
 

@@ -1,4 +1,4 @@
-import { dualPublishDirect } from '../../src/rewrite/typescript/explicit/dual-publish-direct.js';
+import { dualPublishDirect } from '../../src/rewrite/typescript/dual-publish-explicit.js';
 import { standalone } from '../../src/rewrite/jscodeshift.js';
 
 export { dualPublishDirect };

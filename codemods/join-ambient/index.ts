@@ -1,4 +1,4 @@
-import { joinAmbient } from '../../src/rewrite/typescript/explicit/join-ambient.js';
+import { joinAmbient } from '../../src/rewrite/typescript/dual-publish-scope.js';
 import { standalone } from '../../src/rewrite/jscodeshift.js';
 
 export { joinAmbient };

@@ -1,4 +1,4 @@
-import { joinCallback } from '../../src/rewrite/typescript/explicit/join-callback.js';
+import { joinCallback } from '../../src/rewrite/typescript/dual-publish-explicit.js';
 import { standalone } from '../../src/rewrite/jscodeshift.js';
 
 export { joinCallback };

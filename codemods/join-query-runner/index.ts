@@ -1,4 +1,4 @@
-import { joinQueryRunner } from '../../src/rewrite/typescript/explicit/join-query-runner.js';
+import { joinQueryRunner } from '../../src/rewrite/typescript/dual-publish-explicit.js';
 import { standalone } from '../../src/rewrite/jscodeshift.js';
 
 export { joinQueryRunner };

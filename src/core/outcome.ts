@@ -68,8 +68,6 @@ export type CodemodResult =
       readonly edits: readonly Edit[];
       readonly newFiles?: readonly NewFile[];
       readonly followUps: readonly GivenNote[];
-      /** The file that gets a route whose destination the user has to fill in. */
-      readonly unresolvedRouteIn?: string | undefined;
       /** The answers that the edits rest on. */
       readonly answers?: Readonly<Record<string, string>>;
       /** An inbox in a transaction needs options, or a detour to its database. It is then not chosen unasked. */

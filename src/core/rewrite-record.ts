@@ -5,7 +5,8 @@ import type { Protection } from './outcome.js';
 import { weakestOf } from './protection.js';
 
 export interface RewriteRecord {
-  readonly form: 'default-scope' | 'one-transaction' | 'explicit';
+  /** `outbox-event` is the explicit form on Node, and `explicit` the one that calls `store` alone. */
+  readonly form: 'default-scope' | 'one-transaction' | 'outbox-event' | 'explicit';
   readonly options: readonly RecordedOption[];
   /** The project's own files that it edits besides the handler's. */
   readonly sharedEdits: readonly string[];

@@ -9,7 +9,7 @@
 import type { Analysis } from '../analysis/analysis.js';
 import type { ServiceConfig } from '../core/config.js';
 import { brokerFindingOf, isNotification, type Finding, type Subscriber } from '../core/finding.js';
-import { note, toNote, type Note } from '../core/note.js';
+import { toNote, type Note } from '../core/note.js';
 import type { CodemodResult, Protection, Protections, Question, Reason } from '../core/outcome.js';
 import type { RewriteRecord } from '../core/rewrite-record.js';
 import { encodingProblems } from '../editing/encoding.js';
@@ -30,10 +30,8 @@ import { PLAIN_TRANSACTION } from './php/planner.js';
 import { breakLongLines as breakLongPhpLines } from './php/reading/source/long-lines.js';
 import { checkPhpTexts, verifyPhp } from './php/verify.js';
 import { findingsOfHandler, planInbox, planRewrite } from './planner.js';
-import { dualPublishScope } from './typescript/dual-publish-scope.js';
-import { GAINS_ID } from './typescript/writing/edits/finish.js';
 import { breakLongLines } from './typescript/writing/edits/long-lines.js';
-import { hasTests, noteExactAssertions } from './typescript/writing/project-tests/publish-tests.js';
+import { noteExactAssertions } from './typescript/writing/project-tests/publish-tests.js';
 import { withLessRecovery } from './typescript/writing/recovery/plan-recovery.js';
 import { checkScriptTexts, verifyTypescript } from './typescript/verify.js';
 import { checkCallersProtection } from './typescript/weakened-callers.js';
@@ -62,11 +60,6 @@ export interface Prepared {
   readonly typesChecked: boolean;
 }
 
-const MOCKS_NOTE =
-  "The handler now opens a transaction and writes through its manager, so a unit test with mocked repositories fails. '--form captured' keeps such tests working.";
-
-const TRY_CAPTURED_ADVICE = "Or try '--form captured', which does not edit the message.";
-
 /** Plans and verifies the rewrite of a handler. Writes nothing. */
 export async function prepareRewrite(
   input: RewriteInput,
@@ -76,28 +69,13 @@ export async function prepareRewrite(
 ): Promise<Prepared> {
   const prepared = await prepareHandler(input, findings, to, wishes);
   const { file } = findings[0].handler;
-  if (to !== 'dual-publish' || isPhp(file)) return prepared;
-  if (wishes.form == null && failsTypesAsExplicit(prepared))
-    return {
-      ...prepared,
-      reasons: prepared.reasons.map((each) => ({ ...each, message: `${each.message} ${TRY_CAPTURED_ADVICE}` })),
-    };
-  if (prepared.changes.length === 0) return prepared;
-  // The added notes say what the rewrite means for the project's tests, and for the message's body.
-  return {
-    ...prepared,
-    followUps: [
-      ...prepared.followUps,
-      ...(prepared.codemod === 'dual-publish-direct' && hasTests(file, input.workspace) ? [toNote(MOCKS_NOTE)] : []),
-      ...(prepared.codemod === dualPublishScope.id ? [] : [GAINS_ID]),
-      ...(prepared.codemod === dualPublishScope.id && !prepared.followUps.some(({ kind }) => kind === 'body-id')
-        ? []
-        : noteExactAssertions(findings, contextFor(input, file, wishes))),
-    ],
-  };
+  const hasIdInBody = prepared.changes.length > 0 && prepared.followUps.some(({ kind }) => kind === 'body-id');
+  if (to !== 'dual-publish' || isPhp(file) || !hasIdInBody) return prepared;
+  const assertions = noteExactAssertions(findings, contextFor(input, file, wishes));
+  return { ...prepared, followUps: [...prepared.followUps, ...assertions] };
 }
 
-/** Prepares a handler's rewrite. If recovery or a guessed aggregate may be why it fails, tries again without that. */
+/** Prepares a handler's rewrite. If recovery or the explicit form may be why it fails, tries again without that. */
 async function prepareHandler(
   input: RewriteInput,
   findings: HandlerFindings,
@@ -120,7 +98,7 @@ async function prepareHandler(
     const guessed = noteGuesses(first, context, (other) => planRewrite(findings, to, other).result);
     return { ...first, followUps: [...first.followUps, ...guessed] };
   }
-  const simpler = withLessRecovery(planned.result, context) ?? withoutInferredAggregate(first, context);
+  const simpler = withLessRecovery(planned.result, context) ?? withScope(first, planned.result, context);
   const second = simpler === null ? first : await prepareHandler(input, findings, to, wishes, simpler);
   return second.reasons.length === 0 ? second : first;
 }
@@ -131,22 +109,10 @@ function planForUser(findings: HandlerFindings, to: RewriteStage, context: Codem
   return withoutRefusedChoices(planned, context, (other) => planRewrite(findings, to, other).result);
 }
 
-/**
- * The explicit form guesses the id of the event's aggregate from names, which can cause a type error. Returns a context
- * in which the event's own id is used instead, or null if the guess cannot be why the rewrite failed.
- */
-function withoutInferredAggregate(failed: Prepared, context: CodemodContext): CodemodContext | null {
-  const { aggregate } = context;
-  const isInferred = aggregate.infer && aggregate.id === null;
-  if (!isInferred || !failsTypesAsExplicit(failed)) return null;
-  return { ...context, aggregate: { ...aggregate, infer: false } };
-}
-
-function failsTypesAsExplicit({ reasons, codemod }: Prepared): boolean {
-  return (
-    codemod !== dualPublishScope.id &&
-    reasons.some(({ code }) => code === 'type-errors' || code === 'message-has-event-id')
-  );
+/** Returns a context for a scope if the explicit form, which nobody has asked for, has failed its verification. */
+function withScope(failed: Prepared, result: CodemodResult, context: CodemodContext): CodemodContext | null {
+  const isExplicit = result.kind === 'edits' && result.record?.form === 'outbox-event';
+  return isExplicit && failed.failedVerification === true && context.form === null ? { ...context, form: 'captured' } : null;
 }
 
 /** Plans and verifies the rewrite of a subscriber. Writes nothing. */
@@ -265,7 +231,7 @@ async function formatAndVerify(input: RewriteInput, task: RewriteTask): Promise<
     protection: result.protection,
     protections: result.protections,
     record: result.record,
-    followUps: [...result.followUps.map(toNote), ...noteUnresolvedRoute(result.unresolvedRouteIn), ...styleNotes],
+    followUps: [...result.followUps.map(toNote), ...styleNotes],
     unverified,
     typesChecked,
   };
@@ -301,16 +267,6 @@ async function format(workspace: Workspace, changes: readonly Change[]): Promise
   // Only where no formatter has run: Prettier would keep an object expanded that it can fit in a line.
   const broken = await formatChanges(workspace, changes, (change) => breakLongLines(workspace, change));
   return formatNewChanges(workspace, broken);
-}
-
-function noteUnresolvedRoute(file: string | undefined): readonly Note[] {
-  if (file === undefined) return [];
-  return [
-    note(
-      'task',
-      `${file}: write down where the new 'unresolved' route goes, before the relay runs; it publishes nothing that has none.`,
-    ),
-  ];
 }
 
 /** Takes the plan of a second run, and returns a refusal if that would edit the result again, or fails with a bug. */

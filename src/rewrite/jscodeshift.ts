@@ -85,8 +85,10 @@ async function prepareNext(input: RewriteInput, selection: Selection): Promise<N
   const { contextFor } = await import('./engine/context.js');
   const { prepareInbox, prepareRewrite } = await import('./execute.js');
   const { findingsOfHandler, planInbox, planRewrite } = await import('./planner.js');
+  const isAmbient = selection.codemod === 'join-ambient';
+  const codemod = isAmbient ? 'dual-publish-scope' : selection.codemod;
   const wishes: RewriteWishes = {
-    form: selection.codemod.endsWith('-scope') ? 'captured' : 'explicit',
+    form: codemod.endsWith('-scope') ? 'captured' : 'explicit',
     transaction: true,
     ...(typeof selection.options['force'] === 'string' ? { force: selection.options['force'] } : {}),
   };
@@ -96,7 +98,8 @@ async function prepareNext(input: RewriteInput, selection: Selection): Promise<N
     const findings = findingsOfHandler(input.analysis, finding);
     if (file !== selection.file || selection.refused.has(name) || findings === null) continue;
     const to = finding.stage === 'legacy' ? 'dual-publish' : 'outbox-only';
-    if (planRewrite(findings, to, context).codemod !== selection.codemod) continue;
+    if (isAmbient && finding.writes.every(({ transaction }) => transaction?.style !== 'ambient')) continue;
+    if (planRewrite(findings, to, context).codemod !== codemod) continue;
     return {
       name,
       command: `rewrite ${shellWord(name)} --to ${to}`,

@@ -40,10 +40,10 @@ export function withoutPreparation(planning: Planning): Preparation {
   return { ...planning, changes: [], answers: {}, notes: new Map() };
 }
 
-/** Whether a plan gives a handler its first scope. The edits of any other kind of rewrite belong together. */
-export function addsScope({ about, prepared: { reasons, codemod } }: JobResult): boolean {
+/** Whether a plan gives a handler its first scope or event. The edits of any other kind of rewrite belong together. */
+export function addsScope({ about, prepared: { reasons, codemod, record } }: JobResult): boolean {
   if (about.stage !== 'dual-publish' || reasons.length > 0) return false;
-  return isPhp(about.file) || codemod === dualPublishScope.id;
+  return isPhp(about.file) || codemod === dualPublishScope.id || record?.form === 'outbox-event';
 }
 
 export async function prepareShared(first: Planning, wishes: Wishes): Promise<Preparation> {

@@ -77,7 +77,7 @@ function describeDualPublish(change: HandlerChange, record: RewriteRecord, quote
   if (record.messages.every(({ sender }) => sender === 'same-database'))
     return { why, changes: stored, first: [], back: null };
   const repeatsAll = change.hasRelay && change.repeatsOnRequest !== true;
-  const table = tableLine('outbox', change, quote, record.form === 'default-scope' ? null : FAILS);
+  const table = tableLine('outbox', change, quote, /^(?:default-scope|outbox-event)$/.test(record.form) ? null : FAILS);
   return {
     why,
     changes: [...stored, ...describeDelivery(change, record, quote)],

@@ -4,7 +4,7 @@
  */
 import { groupBy } from '../../core/group.js';
 import type { Span } from '../../core/place.js';
-import { SCOPE_CALL } from '../../core/scope-names.js';
+import { REWRITE_CALL } from '../../core/scope-names.js';
 import type { ts } from '../../core/typescript.js';
 import { isFunctionNode, walk } from '../../editing/ast.js';
 import { isSource, projectOf } from '../../editing/project.js';
@@ -32,7 +32,7 @@ export interface SharedEdits {
 const CAPTURE = /\bcapture(?:Call)?\(/g;
 const OFFER = /\brecoverWith\(/g;
 const WRAPPER = /\b(?:capture|captureCall|waitFor|afterCommit|commitSoFar|outsideScope|harmless|enlist|sendAs)\(/g;
-const SCOPE = new RegExp(String.raw`${SCOPE_CALL.source}|\b(?:storeAhead|holdWrites)\(`, 'g');
+const SCOPE = new RegExp(String.raw`${REWRITE_CALL.source}|\b(?:storeAhead|holdWrites)\(`, 'g');
 
 /** `inFlight` are rewrites on other branches: they add no edit, but their scopes will run these. */
 export async function findSharedEdits(

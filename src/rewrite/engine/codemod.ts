@@ -59,8 +59,6 @@ export interface CodemodContext {
     /** What the user says; null: told from the code. */
     readonly type: string | null;
     readonly id: string | null;
-    /** False: the event's own id stands for the aggregate, where the user gives none. */
-    readonly infer: boolean;
   };
 }
 

@@ -80,7 +80,7 @@ export function contextFor(
     event: wishes.event ?? null,
     force: wishes.force ?? null,
     gate: wishes.gate ?? [relayUnknown],
-    aggregate: { type: wishes.aggregateType ?? null, id: wishes.aggregateId ?? null, infer: true },
+    aggregate: { type: wishes.aggregateType ?? null, id: wishes.aggregateId ?? null },
   };
 }
 

@@ -1,19 +1,21 @@
 /**
- * The codemod for the last stage, at which a handler only stores its event and the relay delivers it. In a scope, that
- * changes one word; in the explicit form, it removes the publish:
+ * The codemod for the last stage, at which a handler only stores its event and the relay delivers it:
  *
+ *     outboxEvent(route)                         // gets { storeOnly: true }
  *     dualPublish(route, …)                      // becomes storeOnly(route, …)
  *     withOutbox({ stage: 'dual-publish', … })   // becomes stage: 'outbox-only'
  *
+ * Beside a plain `store`, as earlier releases wrote it, the publish is removed.
  * It refuses if the gate is not met (nothing shows that the relay delivers), or if the code needs the broker's answer.
  */
 import type { CodemodResult } from '../../core/outcome.js';
+import { recordOutboxOnly } from '../../core/rewrite-record.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../engine/codemod.js';
 import { guarded, refuse } from '../engine/refusal.js';
-import { removePublishes } from './explicit/outbox-only/remove-publishes.js';
+import { guardRoute, removePublishes } from './explicit/outbox-only/remove-publishes.js';
 import { checkStandIns } from './default-scope/stand-ins.js';
 import { Code } from './reading/code/code.js';
-import { findStages, toOutboxOnly } from './writing/edits/stages.js';
+import { findEvents, findStages, toOutboxOnly } from './writing/edits/stages.js';
 import { helpWithTests } from './writing/project-tests/publish-tests.js';
 import { findExpectation } from './rules/expected-messages.js';
 
@@ -24,6 +26,9 @@ export const outboxOnly = {
 } as const satisfies HandlerCodemod;
 
 function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
+  const [stages, events] = [findStages(findings, context), findEvents(findings, context)];
+  const isPlainStore = stages.length + events.length === 0;
+  if (isPlainStore) findings.forEach(guardRoute);
   const [unmet] = context.gate;
   if (unmet !== undefined && context.force === null)
     refuse('gate-not-met', `${unmet.message} Pass it with '--force <why>'; the commit will say why.`);
@@ -31,11 +36,11 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const { reasons, questions, answered: answers, notes } = checkStandIns(findings, context);
   if (reasons.length > 0 || questions.length > 0)
     return { kind: 'blocked', reasons, questions, answers, snippet: null };
-  const stages = findStages(findings, context);
-  const result = stages.length > 0 ? toOutboxOnly(stages, context) : removePublishes(findings, context);
+  const result = isPlainStore ? removePublishes(findings, context) : toOutboxOnly(stages, events, context);
   if (result.kind !== 'edits') return result;
   const { followUps, newFiles } = helpWithTests(findings, context);
-  return { ...result, newFiles, answers, followUps: [...result.followUps, ...notes, ...followUps] };
+  const record = recordOutboxOnly(findings, !isPlainStore);
+  return { ...result, record, newFiles, answers, followUps: [...result.followUps, ...notes, ...followUps] };
 }
 
 /** Refuses code that expects its message in the broker right after the publish. The relay sends it only later. */

@@ -36,7 +36,6 @@ import { packagePlace, usesPackage } from '../../workspace/runtime-package.js';
 import { WHY_A_COPY, withPossibleRuntime, checkSymfonyCode } from './symfony.js';
 import { planTenants } from './tenants.js';
 import { withoutUnusedRoutes } from './unused-routes.js';
-import { withSlots } from './route-slots.js';
 import { findUntriedVersions } from './untried-versions.js';
 import { checkMysqlVersion } from './old-mysql.js';
 import { withOrmDependency } from './orm-dependency.js';
@@ -212,7 +211,7 @@ async function planFor(
     ...result,
     changes: [
       ...symfony.changes,
-      ...chain(await withSlots(findings, request, code.changes), dependency?.changes ?? []),
+      ...chain(code.changes, dependency?.changes ?? []),
       ...(await formatNewChanges(workspace, [...kept.changes, ...records])),
     ],
     compilerNotes: typeErrors,

@@ -1,4 +1,5 @@
 /** Finds the analysed calls in a piece of code, and tells whether they use the database or a given handle. */
+import type { Finding } from '../../../core/finding.js';
 import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { findCall, isInside, unwrap } from '../../../editing/ast.js';
@@ -49,4 +50,9 @@ function isData(value: ts.Expression): boolean {
     ts.isAwaitExpression(value) ||
     (ts.isCallExpression(value) && /\.(?:create|merge|map)$/.test(value.expression.getText()))
   );
+}
+
+/** Returns the offset at which the handler publishes, or calls the helper that does. */
+export function callSite({ publish }: Finding): number {
+  return (publish.path[0] ?? publish).span.start;
 }

@@ -9,7 +9,7 @@ import type { Config } from '../../../core/config.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import { SCOPE_NAMES } from '../../../core/scope-names.js';
 import { ts } from '../../../core/typescript.js';
-import { findCall, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
+import { callsIn, enclosingFunction, findCall, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
 import { projectOf } from '../../../editing/project.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import type { CodemodContext } from '../../engine/codemod.js';
@@ -17,6 +17,7 @@ import { contextFor } from '../../engine/context.js';
 import type { Hunk } from '../../engine/hunks.js';
 import { keptStage, type UndoRecord } from '../../engine/undo-records.js';
 import { Verdict } from '../../engine/verdict.js';
+import { isEventCall } from '../reading/code/event-syntax.js';
 import { Code } from '../reading/code/code.js';
 import { findScopeDecorator, isScopeCall } from '../reading/code/scope-syntax.js';
 import { fileOf, levelsOf, rangeOf, type TraceStep } from '../reading/code/steps.js';
@@ -30,7 +31,7 @@ export function placesInScopes(
   config: Config,
   isUndone: (scope: ts.Node) => boolean,
 ): ReadonlySet<string> {
-  const callbacks = findScopes(workspace)
+  const callbacks = findRewrites(workspace)
     .filter((scope) => !isUndone(scope))
     .flatMap(workOf);
   if (callbacks.length === 0) return new Set();
@@ -65,7 +66,7 @@ export function offersClientOfScope(
     !isBorrowed &&
     fileOf(scope) !== hunkFile &&
     clients.every((client) => listOffered(scope.getSourceFile().text).includes(client));
-  return findScopes(workspace).some(
+  return findRewrites(workspace).some(
     (scope) =>
       !isUndone(scope) &&
       !hasOwnOffer(scope) &&
@@ -74,14 +75,6 @@ export function offersClientOfScope(
         .split(/[^\w$]+/)
         .some((word) => routes.includes(word)),
   );
-}
-
-/** Whether any scope runs a function. */
-export function runsInScope(span: Span, context: CodemodContext): boolean {
-  return findScopes(context.workspace)
-    .flatMap(workOf)
-    .flatMap((callback) => [...reachedFrom(callback, context)].map(rangeOf))
-    .some((reached) => isWithin(reached, span) || isWithin(span, reached));
 }
 
 /**
@@ -108,10 +101,18 @@ export function placesOfNotedSends(
   });
 }
 
-/** Returns the functions that a scope runs: the callbacks of its call, or the decorated method. */
+/** Returns the functions that a scope runs: the callbacks of its call, or the decorated method. For an event, its handler. */
 export function workOf(scope: ts.Node): readonly FunctionNode[] {
+  if (isEventCall(scope)) return [enclosingFunction(scope) ?? []].flat();
   const nodes: readonly ts.Node[] = ts.isCallExpression(scope) ? scope.arguments : [scope];
   return nodes.filter(isFunctionNode);
+}
+
+/** Returns the scopes, and the calls of `outboxEvent`. Both rely on edits in the functions that they run. */
+function findRewrites(workspace: Workspace): readonly ts.Node[] {
+  const project = projectOf(workspace);
+  const sources = project.filesMentioning('outboxEvent').flatMap((file) => project.source(file) ?? []);
+  return [...findScopes(workspace), ...sources.flatMap((source) => callsIn(source).filter(isEventCall))];
 }
 
 /** Returns the calls that open a scope, and the methods whose decorator does. */

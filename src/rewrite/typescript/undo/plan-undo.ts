@@ -8,7 +8,7 @@
  */
 import type { Config } from '../../../core/config.js';
 import { ToolError } from '../../../core/errors.js';
-import { SCOPE_CALL } from '../../../core/scope-names.js';
+import { REWRITE_CALL } from '../../../core/scope-names.js';
 import { readBytes } from '../../../workspace/folder.js';
 import { libraryOutboxes } from '../../../workspace/library-outboxes.js';
 import type { Change } from '../../../workspace/sink.js';
@@ -48,13 +48,14 @@ interface UndoOutcome {
   readonly rest: readonly UndoFile[];
 }
 
-const SCOPE = new RegExp(SCOPE_CALL, 'g');
+const SCOPE = new RegExp(REWRITE_CALL, 'g');
+const HIDING = /\b(?:private|protected) /g;
 const CAPTURE = /\bcapture(?:Call)?\(/g;
 /** The call that tells recovery, which resends stored events, how to reach a broker's client. */
 const OFFER = /\brecoverWith\(/g;
 /** The calls that mark a function as the rewritten handler or subscriber itself, and not a helper of it. */
 const SUBJECT_MARKER = new RegExp(
-  String.raw`${SCOPE_CALL.source}|\b(?:store|storeAll|isFirstDelivery|skipDuplicates)\(`,
+  String.raw`${REWRITE_CALL.source}|\b(?:store|storeAll|isFirstDelivery|skipDuplicates)\(`,
   'g',
 );
 
@@ -103,6 +104,7 @@ export function planUndo(
     const { file } = undo;
     const isOffer = removes(part.hunk, OFFER) && !subjectPlaces.has(part.place);
     if (isOffer && (keepsCapture || isOfferNeeded(file, part.hunk) || enclosesOtherOffer(part, undo))) return null;
+    if (exposesNeededField(part, neededPlaces)) return null;
     if (!neededPlaces.has(part.place)) return part.hunk;
     if (!subjectPlaces.has(part.place)) return null;
     const ofPlace = undo.parts.filter(({ place }) => place === part.place).map(({ hunk }) => hunk);
@@ -176,6 +178,13 @@ function toChanges(workspace: Workspace, texts: UndoOutcome['texts']): readonly 
 /** Whether taking a hunk back leaves fewer matches of a call. */
 function removes({ from, to }: Hunk, call: RegExp): boolean {
   return (from.join().match(call)?.length ?? 0) > (to.join().match(call)?.length ?? 0);
+}
+
+/** True for a field that was made public, in a class that another rewrite uses. Its handler may open a transaction on it. */
+function exposesNeededField({ place, hunk }: PlacedHunk, neededPlaces: ReadonlySet<string>): boolean {
+  const owner = `${place.replace(/\.constructor$/, '')}.`;
+  const isExposing = removes({ ...hunk, from: hunk.to, to: hunk.from }, HIDING);
+  return isExposing && [...neededPlaces].some((each) => each.startsWith(owner));
 }
 
 function removesScopeAt(place: string, undos: readonly FileUndo[]): boolean {
@@ -315,8 +324,9 @@ function withoutNewFiles(workspace: Workspace, record: UndoRecord, reverted: Und
 /** Takes back what is no longer needed of an earlier undo's remainder. If its lines were edited, it all stays. */
 function takeRemainder(workspace: Workspace, record: UndoRecord, neededPlaces: ReadonlySet<string>): UndoOutcome {
   const keepsCapture = editedFiles(record).some(({ parts }) => parts.some(({ place }) => neededPlaces.has(place)));
-  const choose: PartChoice = ({ place, hunk }, undo) => {
-    if (neededPlaces.has(place)) return null;
+  const choose: PartChoice = (part, undo) => {
+    const { place, hunk } = part;
+    if (neededPlaces.has(place) || exposesNeededField(part, neededPlaces)) return null;
     if (removes(hunk, OFFER) && (keepsCapture || offersClientOfScope(workspace, undo.file, hunk, () => false)))
       return null;
     if (locate(undo, workspace.read(undo.file) ?? '', [hunk]) === null) return null;

@@ -2,7 +2,6 @@
  * Prints the `isFirstDelivery` check (the guard), which records a message in the inbox and lets a duplicate skip the
  * subscriber's work. The text follows the file's own style and line width.
  */
-import { columns } from '../message/emit.js';
 import { freeName, takenNames } from '../../../../editing/scope.js';
 import { quoted } from '../../../../editing/style.js';
 import type { ExplicitDelivery, SubscriberCode } from './subscriber.js';
@@ -44,4 +43,9 @@ export function guardText(
   ];
   const check = columns(declaration) <= style.width ? declaration : broken.join(style.eol);
   return `${check}${style.eol}${indent}if (!${name}) ${leave}`;
+}
+
+/** Columns of a line; a tab counts as two. */
+function columns(line: string): number {
+  return line.replaceAll('\t', '  ').length;
 }

@@ -12,7 +12,7 @@ import { Code } from '../../reading/code/code.js';
 import { findScopeDecorator, isDefaultScope } from '../../reading/code/scope-syntax.js';
 import { findVaryingPart } from '../../subscriber-rules/varying-names.js';
 import { callsOf, type LocatedCall } from '../calls.js';
-import { readFunction } from '../handler/handler.js';
+import { readFunction } from './subscriber-code.js';
 import type { EditedFunction } from '../transaction/owner.js';
 
 /** A subscriber as the codemods see it, after the guards that all of them share. */

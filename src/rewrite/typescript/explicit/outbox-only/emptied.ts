@@ -13,8 +13,8 @@ import {
   type FunctionNode,
 } from '../../../../editing/ast.js';
 import { refuse } from '../../../engine/refusal.js';
-import { publishStatement } from '../message/publish.js';
 import { preparations } from './handed-out.js';
+import { publishStatement } from './publish-statement.js';
 
 /**
  * Returns the statement that only publishes, also where the call is the body of a callback:

@@ -12,9 +12,9 @@ import { finishEdits } from '../../../../editing/imports.js';
 import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
 import { rangeOf } from '../../reading/code/steps.js';
-import { callSite } from '../handler/handler.js';
-import { removeSendNotes } from '../message/note-send.js';
-import { guardNoOtherWork } from '../message/other-work.js';
+import { isUnroutable } from '../../reading/stacks/supported.js';
+import { callSite } from '../calls.js';
+import { guardNoOtherWork } from './other-work.js';
 import { iteratedVariables, withEmptiedStatements, statementOfPublish } from './emptied.js';
 import { removeHandedOut } from './handed-out.js';
 import { removeUnused } from './unused.js';
@@ -90,4 +90,38 @@ function keepType(edits: EditSet, file: string, fn: FunctionNode, publish: ts.St
     const target = ts.isVariableDeclaration(parent) ? parent.name : parent.left;
     if (target.getText() === name) edits.insert(file, node.expression.getEnd(), `<${type}>`);
   });
+}
+
+/** Removes `noteSendIn` from a handler's calls of `store`, once it has no legacy publish. */
+function removeSendNotes(edits: EditSet, file: string, fn: FunctionNode): void {
+  walk(fn, (node) => {
+    if (!ts.isObjectLiteralExpression(node)) return;
+    const index = node.properties.findIndex(({ name }) => name?.getText() === 'noteSendIn');
+    const [previous, property, next] = [-1, 0, 1].map((offset) => node.properties[index + offset]);
+    if (index === -1 || property === undefined) return;
+    if (previous !== undefined) edits.replace(file, { start: previous.end, end: property.end }, '');
+    else if (next !== undefined) edits.replace(file, { start: property.getStart(), end: next.getStart() }, '');
+  });
+}
+
+/**
+ * Refuses a publish that the relay has no route for: one that is only guessed from names, passes an
+ * in-process bus, or uses a bus that no codemod knows.
+ */
+export function guardRoute({ handler, publish, confidence }: Finding): void {
+  const at = `(${publish.file}:${publish.line})`;
+  if (confidence === 'low')
+    refuse(
+      'by-name',
+      `Only names say that '${publish.bus}' ${at} publishes, or that its handler writes: no adapter knows the package. Name what publishes under 'publishers', and what writes under 'writers', in outboxify.json.`,
+    );
+  const bridge = publish.path.find(({ bus }) => bus !== undefined);
+  if (bridge !== undefined)
+    refuse(
+      'bridge',
+      `Between '${handler.name}' and the publish ${at} stands '${bridge.bus ?? ''}' (${bridge.file}:${bridge.line}), an in-process bus. Publish in '${handler.name}' itself, or store the event there by hand.`,
+    );
+  const byHand = "Take this publish away by hand, once 'outboxify plan' shows the gates of outbox-only as met.";
+  if (isUnroutable(publish))
+    refuse('no-codemod', `'${publish.bus}' ${at} is a bus whose publishes no codemod rewrites yet. ${byHand}`);
 }

@@ -81,6 +81,23 @@ export function readQuery(code: Code, chain: Chain, frame: TraceFrame, verdict: 
   return { kind: 'query', node, orm, action, root, isLazy, locksTable, enlistment, frame };
 }
 
+const SESSION_ACTIONS: Readonly<Record<string, QueryStep['action']>> = {
+  startSession: 'session',
+  transaction: 'transaction',
+  withTransaction: 'transaction',
+  startTransaction: 'transaction',
+  commitTransaction: 'commit',
+  abortTransaction: 'rollback',
+  endSession: 'rollback',
+};
+
+/** Returns the step for a call that controls a session or a transaction of MongoDB. Otherwise null. */
+export function readSessionCall({ node, orm, receiver, links }: Chain, frame: TraceFrame): QueryStep | null {
+  const action = /^mongo/.test(orm.id) ? SESSION_ACTIONS[links.at(-1)?.method ?? ''] : undefined;
+  if (action === undefined) return null;
+  return { kind: 'query', node, orm, action, root: receiver, isLazy: false, enlistment: 'session', frame };
+}
+
 type Query = Pick<QueryStep, 'action' | 'root' | 'isLazy' | 'locksTable' | 'enlistment'>;
 
 const knownQueries = oncePerView((_code, _isSession: boolean) => new Map<Chain, Query | 'unsupported' | null>());

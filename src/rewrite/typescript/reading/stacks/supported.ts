@@ -62,11 +62,6 @@ export function hasCodemod(finding: Finding): boolean {
   return isCapturable && writes.every(isEnlistable);
 }
 
-/** Whether the explicit form knows the language and the libraries of a finding. */
-export function hasExplicitCodemod({ handler, publish, writes, confidence }: Finding): boolean {
-  return confidence !== 'low' && !isJavaScript(handler.file) && !isUnroutable(publish) && writes.every(isRewritable);
-}
-
 /** Whether the explicit form supports a write's ORM. */
 export function isRewritable({ orm }: Write): boolean {
   return orm === 'typeorm';

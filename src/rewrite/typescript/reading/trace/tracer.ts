@@ -30,6 +30,7 @@ import { findGetters, isKeptConnect, isLazyRelation, isPlainList } from '../call
 import { isNewPromise } from '../code/bluebird.js';
 import { argumentsOf, findChain, isInvocation, type Chain } from '../code/chains.js';
 import { Code } from '../code/code.js';
+import { findEventOf, listStoredPublishers } from '../code/event-syntax.js';
 import { checkActionCount, MAX_HELPER_ACTIONS, type Budget } from '../code/limits.js';
 import { methodOf } from '../code/method-name.js';
 import { isDefaultScope } from '../code/scope-syntax.js';
@@ -51,7 +52,7 @@ import { isRejection, useOf } from '../code/uses.js';
 import { isForOtherDatabase, writesToDynamoDb } from '../pools/other-databases.js';
 import { inferQuery } from '../queries/inferred-queries.js';
 import { isHandedQuery } from '../queries/library-reads.js';
-import { readQuery } from '../queries/queries.js';
+import { readQuery, readSessionCall } from '../queries/queries.js';
 import { callbackOfQuery, settlesPromise } from '../queries/query-callbacks.js';
 import { isTask } from '../queries/tasks.js';
 import { ormRewriters } from '../stacks/orms.js';
@@ -100,6 +101,7 @@ export class Tracer {
   /** What the running helper may still take, if it is on none of them. */
   private actionsLeft = Infinity;
   private listsCommits = false;
+  private followsSessions = false;
   private maySkip = true;
   /** False once a write of a finding has turned out to lie only in skipped branches. */
   private maySkipWrites = true;
@@ -135,6 +137,12 @@ export class Tracer {
   /** Records each `commitSoFar()` as an outside call, for a check of code that has its scope already. */
   listingCommits(): this {
     this.listsCommits = true;
+    return this;
+  }
+
+  /** Records MongoDB's sessions and transactions like those of SQL. A scope cannot hold them, but `store` takes them. */
+  followingSessions(): this {
+    this.followsSessions = true;
     return this;
   }
 
@@ -339,6 +347,7 @@ export class Tracer {
     const ahead = ts.isCallExpression(node) ? findCallbackAhead(this.code, node) : null;
     if (ahead !== null && this.findings.length > 0)
       return this.visit(ahead.body, { parent: frame, fn: ahead, site: node, kind: 'call', isAhead: true });
+    if (ts.isCallExpression(node) && this.visitEventCall(node, frame)) return;
     const { chain, generated, call, operands, isRejected } = readCall(this.code, node);
     if (chain !== null) {
       const isElsewhere = this.isSubscriber && isForOtherDatabase(chain.orm, this.code.context.service);
@@ -368,7 +377,8 @@ export class Tracer {
     // The generated runtime defers Sequelize's hook until the real commit.
     const isCommitHook = this.code.isJoined && chain.links[0].method === 'afterCommit';
     if (isCommitHook && this.testFindings((findings) => isIndependentOfEvents(chain.node, findings))) return;
-    const query = readQuery(this.code, chain, frame, this.verdict);
+    const ofSession = this.followsSessions ? readSessionCall(chain, frame) : null;
+    const query = ofSession ?? readQuery(this.code, chain, frame, this.verdict);
     const isBatch = query?.action === 'transaction';
     this.visit(chain.receiver, frame);
     if (!isBatch) for (const argument of given) this.visit(argument, frame);
@@ -440,6 +450,13 @@ export class Tracer {
     this.steps.push({ kind: 'external', role: 'other', node, frame });
   }
 
+  /** Traces a helper in the explicit form as it was before: its publishers run at `send`. False for any other call. */
+  private visitEventCall(node: ts.CallExpression, frame: TraceFrame): boolean {
+    const event = findEventOf(node, 'send');
+    for (const publisher of event === null ? [] : listStoredPublishers(event)) this.enter(publisher, node, frame, 'call');
+    return event !== null || findEventOf(node, 'store') !== null;
+  }
+
   /** Traces a call of the generated outbox API, which an earlier rewrite has left. */
   private visitGenerated(name: string, node: ts.CallExpression, frame: TraceFrame): void {
     const callback = node.arguments.find(isCallback);
@@ -448,7 +465,7 @@ export class Tracer {
     for (const argument of node.arguments) this.visit(argument, frame);
     if (OUTBOX_SCOPE_NAMES.includes(name) && callback !== undefined)
       this.enter(callback, node, frame, this.isForDefaultScope && isDefaultScope(node) ? 'call' : 'scope');
-    if (/^(?:sendAs|holdWrites|harmless)$/.test(name) && callback !== undefined)
+    if (/^(?:sendAs|holdWrites|harmless|transaction)$/.test(name) && callback !== undefined)
       this.enter(callback, node, frame, 'call');
     if (name === 'captureCall' && callback !== undefined)
       findIn(callback, (each) => ts.isCallExpression(each) && this.visitPublish(each, node, frame));

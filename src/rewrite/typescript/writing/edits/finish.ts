@@ -46,6 +46,11 @@ export interface FinishedScope {
   readonly renderOptions: (isDecorator: boolean) => string;
 }
 
+/** A scope or an `outboxEvent`, whose own edits come after all others. */
+export interface PlannedEdits extends Pick<FinishedScope, 'state' | 'events'> {
+  readonly write: () => void;
+}
+
 export type FindSender = (publishes: readonly PublishStep[]) => Sender;
 
 /** The part of a rewrite's record that is known before its routes are written. */
@@ -63,21 +68,42 @@ export function refuseRegion([{ handler }]: HandlerFindings, verdict: Verdict): 
 }
 
 /** Writes the scopes, unless a refusal or a question blocks them. */
-export function finishScopes(
+export function finishScopes(rewrite: Rewrite, scopes: readonly FinishedScope[], record: PlannedRecord): CodemodResult {
+  return finishRewrite(rewrite, scopes.map((scope) => planScopeEdits(rewrite, scope)), record);
+}
+
+function planScopeEdits({ code, edits }: Rewrite, scope: FinishedScope): PlannedEdits {
+  const { state, region, events, onError, callee, renderOptions } = scope;
+  const isDecorated =
+    state.kind === 'handler' && onError === null && 'list' in region && canDecorate(code, region, DECORATORS[callee]);
+  edits.needFunction(region.fn, isDecorated ? DECORATORS[callee] : callee);
+  const bluebird = keepBluebird(state, region);
+  const write = (): void => {
+    const options = renderOptions(isDecorated);
+    const toCall = (work: string): string => {
+      const call = `${callee}(${options}, ${work})`;
+      const scope = onError === null ? call : `${call}.catch(${onError})`;
+      return bluebird === null ? scope : `${bluebird}.resolve(${scope})`;
+    };
+    if (isDecorated) return decorate(edits.set, region.fn, `${DECORATORS[callee]}(${options})`);
+    const wrapped = 'list' in region && onError === null ? withTrailingReturn(region) : region;
+    if ('list' in region && needsAsync(region)) edits.allowAwait(region.fn);
+    wrapRegion(edits.set, wrapped, toCall, edits.isDefault && !edits.isWrapped(region.fn, 'async'));
+  };
+  return { state, events, write };
+}
+
+/** Makes the planned edits of either form, and adds their routes, unless a refusal or a question blocks them. */
+export function finishRewrite(
   { code, findings, verdict, edits }: Rewrite,
-  scopes: readonly FinishedScope[],
+  scopes: readonly PlannedEdits[],
   { form, options, protection, recordMessages }: PlannedRecord,
 ): CodemodResult {
   const { context } = code;
-  const placed = scopes.map((scope) => {
-    const { state, region, events, onError, callee } = scope;
-    const isDecorated =
-      state.kind === 'handler' && onError === null && 'list' in region && canDecorate(code, region, DECORATORS[callee]);
-    edits.needFunction(region.fn, isDecorated ? DECORATORS[callee] : callee);
-    edits.loadForLibraries(region.fn, state.steps);
-    for (const event of events) edits.needRoute(region.fn, event);
-    return { ...scope, isDecorated, bluebird: keepBluebird(state, region) };
-  });
+  for (const { state, events } of scopes) {
+    edits.loadForLibraries(state.region.fn, state.steps);
+    for (const event of events) edits.needRoute(state.region.fn, event);
+  }
   if (verdict.reasons.length === 0) checkOutbox(context, verdict);
   const { reasons, questions, answered: answers } = verdict;
   if (reasons.length > 0) return { kind: 'blocked', reasons, questions, snippet: renderSnippet(findings, context) };
@@ -89,21 +115,8 @@ export function finishScopes(
   const unrecovered = hasRecovery ? addToRecovery(scopes, routes) : [];
   if (findCodeFile(context.workspace, context.service, 'relay/relay') !== null && routes.size > 0)
     verdict.notes.add(note('task', "Run 'outboxify relay --write' to add the new route to the relay's whitelist."));
-  for (const { region, callee, renderOptions, onError, isDecorated, bluebird } of placed) {
-    const options = renderOptions(isDecorated);
-    const toCall = (work: string): string => {
-      const call = `${callee}(${options}, ${work})`;
-      const scope = onError === null ? call : `${call}.catch(${onError})`;
-      return bluebird === null ? scope : `${bluebird}.resolve(${scope})`;
-    };
-    if (isDecorated) decorate(edits.set, region.fn, `${DECORATORS[callee]}(${options})`);
-    else {
-      const wrapped = 'list' in region && onError === null ? withTrailingReturn(region) : region;
-      if ('list' in region && needsAsync(region)) edits.allowAwait(region.fn);
-      wrapRegion(edits.set, wrapped, toCall, edits.isDefault && !edits.isWrapped(region.fn, 'async'));
-    }
-  }
-  addJoin({ code, findings, verdict, edits }, scopes, { form, options, recordMessages, protection });
+  for (const { write } of scopes) write();
+  if (form !== 'outbox-event') addJoin({ code, findings, verdict, edits }, scopes, { form, options, recordMessages, protection });
   const finished = edits.finish();
   const record: RewriteRecord = {
     form,
@@ -120,7 +133,7 @@ export function finishScopes(
     record,
     newFiles: [...routes.values(), ...edits.supportFiles()],
     followUps: [
-      ...(form === 'default-scope' ? describeRecord(record) : []),
+      ...(form === 'one-transaction' ? [] : describeRecord(record)),
       ...verdict.notes,
       ...payloadNotes(code, findings),
     ],
@@ -135,7 +148,7 @@ const ADDS_JOIN = note(
 );
 
 /** Hooks come only with a handler that they protect. A patch with a gap stores its rows without them. */
-function addJoin({ code, verdict, edits }: Rewrite, scopes: readonly FinishedScope[], planned: PlannedRecord): void {
+function addJoin({ code, verdict, edits }: Rewrite, scopes: readonly PlannedEdits[], planned: PlannedRecord): void {
   const { workspace, service } = code.context;
   const [first] = scopes;
   if (first === undefined || !code.isJoined || isJoined(workspace, service)) return;
@@ -147,7 +160,7 @@ function addJoin({ code, verdict, edits }: Rewrite, scopes: readonly FinishedSco
       ({ state }) => state.findings.every(({ kind }) => kind === 'lost-event') && !state.steps.some(isOfTransaction),
     );
   if (isOnlyGap) return;
-  edits.load(first.region.fn, joinsPool.stem, joinsPool.names[0]);
+  edits.load(first.state.region.fn, joinsPool.stem, joinsPool.names[0]);
   verdict.notes.add(ADDS_JOIN);
 }
 
@@ -159,7 +172,7 @@ function isOfTransaction(step: TraceStep): boolean {
  * Tells recovery how to get each route's client. Updates the new files in `routes`, and edits existing route files that
  * lack this. Returns the publishes whose route recovery cannot serve.
  */
-function addToRecovery(scopes: readonly FinishedScope[], routes: Map<string, NewFile>): readonly PublishStep[] {
+function addToRecovery(scopes: readonly PlannedEdits[], routes: Map<string, NewFile>): readonly PublishStep[] {
   const unrecovered: PublishStep[] = [];
   const texts = new Map([...routes.values()].map(({ file, content }) => [file, content]));
   const offers: Offer[] = [];

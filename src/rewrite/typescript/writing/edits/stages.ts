@@ -4,12 +4,13 @@ import type { CodemodResult } from '../../../../core/outcome.js';
 import { isWithin } from '../../../../core/place.js';
 import { findImpliedStage, OUTBOX_SCOPE_NAMES } from '../../../../core/scope-names.js';
 import { ts } from '../../../../core/typescript.js';
-import { walk } from '../../../../editing/ast.js';
+import { callsIn, walk } from '../../../../editing/ast.js';
 import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
 import { Verdict } from '../../../engine/verdict.js';
 import { Code } from '../../reading/code/code.js';
+import { findEventOf } from '../../reading/code/event-syntax.js';
 import { findScopeDecorator } from '../../reading/code/scope-syntax.js';
-import { fileOf, rangeOf } from '../../reading/code/steps.js';
+import { describe, fileOf, rangeOf } from '../../reading/code/steps.js';
 import { findTransactionCallers } from '../../reading/region/callers.js';
 import { propertyOf } from '../../reading/values/constants.js';
 import { replaceImport } from './replace-import.js';
@@ -39,6 +40,14 @@ export function findStages(findings: HandlerFindings, context: CodemodContext): 
   return stages;
 }
 
+/** Returns the calls of `outboxEvent` whose `store` runs a publish of a handler. */
+export function findEvents(findings: HandlerFindings, context: CodemodContext): readonly ts.CallExpression[] {
+  const handler = new Code(context).functionAt(findings[0].handler.span);
+  const sites = findings.flatMap(({ publish }) => [...publish.path, publish]);
+  const stores = (handler === null ? [] : callsIn(handler)).filter((call) => sites.some(({ span }) => isWithin(span, rangeOf(call))));
+  return [...new Set(stores.flatMap((call) => findEventOf(call, 'store') ?? []))];
+}
+
 function findStage(code: Code, node: ts.Node): StageNode | null {
   const call = ts.isCallExpression(node) ? node : findScopeDecorator(node);
   if (call?.arguments[0] === undefined) return null;
@@ -50,9 +59,10 @@ function findStage(code: Code, node: ts.Node): StageNode | null {
 }
 
 /** Changes only the stages. A wrapper around the client keeps its direct publish, which its other callers still use. */
-export function toOutboxOnly(stages: readonly StageNode[], context: CodemodContext): CodemodResult {
+export function toOutboxOnly(stages: readonly StageNode[], events: readonly ts.CallExpression[], context: CodemodContext): CodemodResult {
   const verdict = new Verdict(context.answers);
   const edits = new ScopeEdits(new Code(context), verdict);
+  for (const event of events) addStoreOnly(edits, verdict, event);
   for (const { file, start, end } of stages.filter(ts.isStringLiteralLike).map(rangeOf))
     edits.set.replace(file, { start: start + 1, end: end - 1 }, 'outbox-only');
   const callees = stages.filter(
@@ -68,4 +78,17 @@ export function toOutboxOnly(stages: readonly StageNode[], context: CodemodConte
   }
   if (verdict.reasons.length > 0) return { kind: 'blocked', reasons: verdict.reasons, questions: [], snippet: null };
   return { kind: 'edits', edits: edits.finish(), followUps: [] };
+}
+
+function addStoreOnly({ set }: ScopeEdits, verdict: Verdict, event: ts.CallExpression): void {
+  const [routes = event, options] = event.arguments;
+  const file = fileOf(event);
+  if (options === undefined) return set.insert(file, routes.end, ', { storeOnly: true }');
+  if (!ts.isObjectLiteralExpression(options))
+    return verdict.refuse('no-codemod', `Add 'storeOnly: true' to ${describe(options)} by hand.`);
+  const present = options.properties.find(({ name }) => name?.getText() === 'storeOnly');
+  const last = options.properties.at(-1);
+  if (present !== undefined) set.replace(file, rangeOf(present), 'storeOnly: true');
+  else if (last === undefined) set.replace(file, rangeOf(options), '{ storeOnly: true }');
+  else set.insert(file, last.end, ', storeOnly: true');
 }

@@ -75,13 +75,8 @@ export function noteExactAssertions(findings: HandlerFindings, context: CodemodC
   ];
 }
 
-/** True if a test file seems to import `file`. */
-export function hasTests(file: string, workspace: Workspace): boolean {
-  return projectOf(workspace).filesMentioning(importedAs(file)).some(isTestFile);
-}
-
 /** Returns how an import of a file ends: `/orders.service` for `src/orders.service.ts`. */
-function importedAs(file: string): string {
+export function importedAs(file: string): string {
   return `/${file.replace(/^.*\/|(?:\/index)?\.\w+$/g, '')}`;
 }
 

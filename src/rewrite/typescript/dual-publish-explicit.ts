@@ -1,0 +1,50 @@
+/**
+ * The codemods that take a handler to dual-publish in the explicit form (`outbox-event/`). They share one planner, and
+ * differ only in the transaction that it finds for the event.
+ */
+import type { CodemodResult } from '../../core/outcome.js';
+import { supports } from '../../outbox-code/api-level.js';
+import type { CodemodContext, HandlerCodemod, HandlerFindings, Planned } from '../engine/codemod.js';
+import { guarded, refuse } from '../engine/refusal.js';
+import { questionId } from '../engine/verdict.js';
+import { guardAbsentWrites } from './default-scope/absent-writes.js';
+import { planWithStoredCalls } from './default-scope/stored-calls.js';
+import { planOutboxEvents } from './outbox-event/outbox-event.js';
+import type { Placement } from './outbox-event/placement.js';
+import { Code } from './reading/code/code.js';
+import { checkPublishCount } from './reading/code/limits.js';
+
+function toCodemod(id: string, title: string): HandlerCodemod {
+  return { id, title, plan: (findings, context) => planExplicitForm(findings, context).result };
+}
+
+export const dualPublishDirect = toCodemod('dual-publish-direct', 'Open a transaction for the write and its event');
+export const joinCallback = toCodemod('join-callback', "Store the event in a transaction's callback");
+export const joinQueryRunner = toCodemod('join-query-runner', 'Store the event before a commit by hand');
+
+const CODEMODS = { new: dualPublishDirect, callback: joinCallback, 'by-hand': joinQueryRunner };
+
+export function planExplicitForm(findings: HandlerFindings, context: CodemodContext): Planned {
+  const [{ handler, writes }] = findings;
+  let kind: Placement['kind'] = writes.some(({ transaction }) => transaction !== null) ? 'callback' : 'new';
+  const result = guarded((): CodemodResult => {
+    checkPublishCount(findings);
+    const code = new Code(context, true);
+    const fn = code.functionAt(handler.span);
+    if (fn === null) refuse('publish-not-found', `The function '${handler.name}' (${handler.file}:${handler.line}) was not found.`);
+    checkRuntime(code);
+    guardAbsentWrites(code, fn, findings);
+    if (findings.length > 1 && context.aggregate.id !== null)
+      refuse('several-publishes', `'${handler.name}' publishes several events, and '--aggregate-id' gives one id.`);
+    return planWithStoredCalls(code, findings, questionId('gap', handler.file, handler.name), (trial) =>
+      planOutboxEvents(trial, fn, findings, (found) => (kind = found)),
+    );
+  });
+  return { codemod: CODEMODS[kind].id, result };
+}
+
+function checkRuntime({ isJoined, context: { workspace, service, advise } }: Code): void {
+  if (!supports(workspace, service, 'unheldBranches'))
+    refuse('no-outbox', advise('update', `The code in '${service.outbox}' is too old for 'outboxEvent'.`));
+  if (!isJoined) refuse('no-outbox', advise('outbox', `'${service.name}' has not registered its database.`));
+}

@@ -1,0 +1,56 @@
+/**
+ * Chooses the form of a handler's rewrite. It is the explicit one if that fits, protects no less than a scope, asks no
+ * more, and lowers no caller's protection. `--form` and the service's `form` overrule this.
+ */
+import type { Finding } from '../../core/finding.js';
+import type { CodemodResult } from '../../core/outcome.js';
+import { isWithin } from '../../core/place.js';
+import { isWeaker } from '../../core/protection.js';
+import type { CodemodContext, HandlerFindings, Planned } from '../engine/codemod.js';
+import { PUBLISH_FIRST } from '../engine/questions/protection.js';
+import { isMove, isRefused } from '../engine/results.js';
+import { planExplicitForm } from './dual-publish-explicit.js';
+import { dualPublishScope } from './dual-publish-scope.js';
+
+export function planInBestForm(findings: HandlerFindings, context: CodemodContext): Planned {
+  const { form, service, aggregate, answers } = context;
+  const planScope = (): Planned => ({ codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) });
+  // Only the explicit form takes an aggregate.
+  const wanted = form ?? (aggregate.id !== null || aggregate.type !== null ? 'explicit' : service.form);
+  if (wanted === 'captured' || (wanted !== 'explicit' && servesCaller(findings, context))) return planScope();
+  const explicit = planExplicitForm(findings, context);
+  if (isRefused(explicit.result)) {
+    const mayMove = Object.values(answers).includes(PUBLISH_FIRST);
+    const scope = form === null || mayMove ? planScope() : null;
+    if (scope === null || (form !== null && !isMove(scope.result))) return explicit;
+    return wanted === 'explicit' ? withReason(scope, explicit.result) : scope;
+  }
+  if (wanted === 'explicit' || (explicit.result.kind === 'edits' && explicit.result.protection === 'all-writes'))
+    return explicit;
+  const scope = planScope();
+  return isBetter(scope.result, explicit.result, findings) ? scope : explicit;
+}
+
+/** True if another handler's write or publish lies in this one. Only scopes let the caller decide when to commit. */
+function servesCaller([{ handler }]: HandlerFindings, { analysis: { result } }: CodemodContext): boolean {
+  const passesHandler = ({ handler: caller, publish, writes }: Finding): boolean =>
+    !isWithin(caller.span, handler.span) &&
+    [publish, ...writes].some((effect) => [effect, ...effect.path].some(({ span }) => isWithin(span, handler.span)));
+  return [...result.findings, ...result.safe.flatMap(({ finding }) => finding ?? [])].some(passesHandler);
+}
+
+function isBetter(scope: CodemodResult, explicit: CodemodResult, findings: HandlerFindings): boolean {
+  if (isRefused(scope) || !('protection' in scope) || !('protection' in explicit)) return isMove(scope);
+  const protectsMore = ({ id }: Finding): boolean =>
+    isWeaker(explicit.protections?.[id] ?? 'gap', scope.protections?.[id] ?? scope.protection ?? 'gap');
+  const countQuestions = (result: CodemodResult): number => (result.kind === 'blocked' ? result.questions.length : 0);
+  return findings.some(protectsMore) || countQuestions(scope) < countQuestions(explicit);
+}
+
+function withReason(scope: Planned, refusal: CodemodResult): Planned {
+  const { result } = scope;
+  if (result.kind !== 'edits' || isMove(result) || refusal.kind === 'edits') return scope;
+  const reason = refusal.kind === 'blocked' ? refusal.reasons[0] : refusal.reason;
+  const text = `This is a scope, since the explicit form does not fit. ${reason?.message ?? ''}`;
+  return { ...scope, result: { ...result, followUps: [...result.followUps, text] } };
+}

@@ -1,0 +1,179 @@
+/**
+ * Opens a transaction around the last write and the stores alone. No read and no outside call moves into it, and
+ * nothing in it catches the write's error or throws after the write.
+ */
+import { ts } from '../../../core/typescript.js';
+import { findIn, isInside } from '../../../editing/ast.js';
+import { moduleNames } from '../../../editing/scope.js';
+import { isJavaScript } from '../../engine/languages.js';
+import { refuse } from '../../engine/refusal.js';
+import { catchesAt, findErrorName, statementsOf, type Catch } from '../default-scope/catches.js';
+import { isAfterHook } from '../default-scope/hook-effects.js';
+import { loopsAround, runsWith } from '../default-scope/order.js';
+import { describeHook, findUnreadHook, listWriteHooks } from '../default-scope/triggered-hooks.js';
+import { sourcesWith } from '../reading/code/sources.js';
+import {
+  describe,
+  fileOf,
+  isInFailurePath,
+  isUnder,
+  isWrite,
+  levelsOf,
+  type Level,
+  type QueryStep,
+  type TraceFrame,
+  type TraceStep,
+} from '../reading/code/steps.js';
+import { alwaysFails, useOf } from '../reading/code/uses.js';
+import { cannotFollow } from '../reading/trace/branches.js';
+import { indexOf, stepsUnder } from '../reading/trace/step-index.js';
+import { importOf } from '../reading/values/client-source.js';
+import { findCommitHooks, stepsOf } from '../rules/hooks.js';
+import { findQueryingValidators } from '../transaction-rules/validators.js';
+import { readBinding, type Binding } from './bindings.js';
+import { reachDatabase } from './database-access.js';
+import { findCallAfter, findLastingChange, isComputation } from './inert-code.js';
+import {
+  addArgument,
+  addParameter,
+  checkNewParameter,
+  findOmittedParameter,
+  readPlainCall,
+} from './parameters.js';
+import { checkArgumentTests } from './project-tests.js';
+import type { FormState } from './sites.js';
+import { chooseName } from './statements.js';
+
+/** A binding on its way up to the handler. */
+interface Passing extends Binding {
+  /** The name of the handle in the handler. */
+  readonly handle: string;
+  /** The function of `frame` does not write, but calls the one that does. */
+  readonly isPassedOn: boolean;
+}
+
+/** Checks the statement that moves into the transaction, and returns its writes. They exclude each other. */
+export function checkWriteStatement(state: FormState, statement: Level): readonly [QueryStep, ...QueryStep[]] {
+  const inside = stepsUnder(state.steps, statement);
+  const [first, ...rest] = inside.filter(isWrite);
+  const writes = first === undefined ? [] : [first, ...rest];
+  const second = writes.find((each, at) => writes.slice(0, at).some((other) => !cannotFollow(other, each)));
+  if (first === undefined || second !== undefined)
+    refuse('mixed-transactions', `${describe(statement.node)} makes several writes, which commit one by one today.`);
+  if (!runsWith(first, statement, writes) && indexOf(state.steps).writes.before(first).length > 0)
+    refuse('conditional-publish', `Some runs of ${describe(statement.node)} write nothing, and still reach the publish.`);
+  const isOnWay = ({ frame, node }: TraceStep): boolean =>
+    writes.flatMap(levelsOf).some((level) => level.frame === frame && isInside(level.node, node));
+  const other = inside.find((step) => !isWrite(step) && !isComputation(state, step) && !(step.kind === 'await' && isOnWay(step)));
+  const call = other ?? state.unclear.find((each) => isUnder(each, statement));
+  if (call !== undefined)
+    refuse('external-await', `${describe(call.node)} would run in the transaction of ${describe(first.node)}.`);
+  for (const write of writes) checkWrite(state, statement, write);
+  const isMongodb = state.code.context.service.database === 'mongodb';
+  const change = isMongodb ? findLastingChange(state.code, findIn(statement.node, ts.isAwaitExpression) ?? statement.node) : undefined;
+  if (change !== undefined) refuse('reassigned-variable', `${describe(change)} would run again with each attempt of the transaction.`);
+  return [first, ...rest];
+}
+
+function checkWrite(state: FormState, statement: Level, write: QueryStep): void {
+  const { positionOf } = indexOf(state.steps);
+  for (const level of levelsOf(write).filter((each) => isUnder(each, statement))) {
+    const use = useOf(level.node);
+    const isInHelper = level.frame !== statement.frame;
+    const isAwaited = use.kind === 'awaited' || (isInHelper && use.kind === 'returned');
+    // The array form of Mongoose's `create` ends in such a link.
+    const isUnpacked = use.node.getText().endsWith('.then(([created]) => created)');
+    if (!isAwaited || (use.isStarted && !isUnpacked) || (!isInHelper && !isInside(use.node, statement.node)))
+      refuse('write-not-awaited', `${describe(level.node)} is not awaited directly.`);
+    if (!isInHelper) continue;
+    const handler = catchesAt(level).find((each) => !passesOtherErrorsOn(state, each));
+    if (handler !== undefined)
+      refuse('catch-in-span', `The 'catch' of ${describe(handler.node)} would not get the error of the commit.`);
+    if (loopsAround(level).some(({ frame }) => frame === level.frame))
+      refuse('mixed-transactions', `${describe(level.node)} runs in a loop, whose writes commit one by one today.`);
+  }
+  const throwing = stepsUnder(state.steps, statement).find(
+    (step) => step.kind === 'throw' && positionOf(step) > positionOf(write) && !isInFailurePath(step) && !cannotFollow(write, step),
+  );
+  const [later] = levelsOf(write)
+    .filter((each) => isUnder(each, statement))
+    .flatMap((level) => findCallAfter(state.code, level, level.frame === statement.frame ? statement.node : level.frame.fn) ?? []);
+  const failing = throwing?.node ?? later;
+  if (failing !== undefined) refuse('exit-in-span', `${describe(failing)} may throw after the write, which would undo it.`);
+  checkHooks(state, write);
+}
+
+/** True for a `catch` that translates some errors of a statement. MongoDB's retry needs to see them all. */
+function passesOtherErrorsOn({ code }: FormState, handler: Catch): boolean {
+  const statements = statementsOf(handler);
+  const last = statements.at(-1);
+  const rethrows = last !== undefined && ts.isThrowStatement(last) && last.expression.getText() === findErrorName(handler);
+  const translates = statements.slice(0, -1).some((each) => findIn(each, ts.isThrowStatement) !== undefined);
+  const isFailing = ts.isBlock(handler.body) && alwaysFails(handler.body);
+  return rethrows && isFailing && !(translates && code.context.service.database === 'mongodb');
+}
+
+function checkHooks(state: FormState, write: QueryStep): void {
+  const { code } = state;
+  const { orm } = write;
+  const isUnfit = (hook: Parameters<typeof stepsOf>[1]): boolean =>
+    orm.id === 'mongoose' ||
+    orm.id === 'prisma' ||
+    stepsOf(code, hook).some((step) => isAfterHook(hook) || (step.kind !== 'await' && !isComputation(state, step)));
+  const hook = listWriteHooks(state, write).find(isUnfit);
+  if (hook !== undefined) refuse('hook', `${describe(write.node)} may run ${describeHook(code, hook)} inside the transaction.`);
+  const validators = /^(?:mongoose|sequelize)$/.test(orm.id) ? findQueryingValidators(code, null) : [];
+  const [unread] = [findUnreadHook(code, write) ?? [], validators, findCommitHooks(code, null)].flat();
+  if (unread !== undefined) refuse('hook', `${describe(write.node)} may run ${describe(unread)} inside the transaction.`);
+  const [extension] = orm.id === 'prisma' ? sourcesWith(code, /\$extends\([^]*\bquery\s*:/) : [];
+  if (extension !== undefined) refuse('hook', `'${extension.file}' extends Prisma's queries, which would run inside the transaction.`);
+  // The runtime finds Sequelize's ambient transaction, and no other.
+  const [ambient] = orm.ambient === undefined || orm.id === 'sequelize' ? [] : sourcesWith(code, orm.ambient);
+  if (ambient !== undefined)
+    refuse('transaction-handed-in', `'${ambient.file}' sets up an ambient transaction, which a caller may have open.`);
+}
+
+/** Makes a write use the handle of `host`. Returns the database object, as that function can name it. */
+export function passHandle(state: FormState, host: TraceFrame, write: QueryStep, handle: string): string {
+  const binding = readBinding(state, host, write);
+  const { frame, database, suffix, parameter, method } = binding;
+  if (parameter === null && method !== null) checkArgumentTests(state.code, fileOf(write.node), method);
+  const name = frame === host ? handle : provideHandle(state, host, { ...binding, handle, isPassedOn: false });
+  if (parameter === null && state.edits.isNew(write.node, 'handle')) binding.bind(name, frame !== host);
+  return reachDatabase(state, host, frame, database, suffix);
+}
+
+/** Returns the parameter by which a frame's function gets the handle, and makes its callers pass it. */
+function provideHandle(state: FormState, host: TraceFrame, binding: Passing): string {
+  const { code, edits } = state;
+  const { frame, parameter, handle } = binding;
+  const { fn, parent } = frame;
+  const call = readPlainCall(code, frame);
+  const name = parameter?.name.getText() ?? chooseName(fn, 'tx');
+  if (parameter === null) {
+    checkNewParameter(code, fn);
+    if (edits.isNew(fn, 'handle')) addParameter(edits.set, fn, renderParameter(state, binding, name));
+  }
+  const at = parameter === null ? fn.parameters.length : fn.parameters.indexOf(parameter);
+  const given = call.arguments[at];
+  const passedOn = given === undefined || parent === null ? null : findOmittedParameter(parent, given);
+  if (parent === null || (given !== undefined && (passedOn === null || parent === host)))
+    refuse('transaction-handed-in', `${describe(call)} is given a transaction already.`);
+  if (parent !== host && passedOn === null && binding.type === null && !isJavaScript(fileOf(parent.fn)))
+    refuse('helper-not-plain', `The type of the transaction is not known in the function around ${describe(call)}.`);
+  const outer = parent === host ? handle : provideHandle(state, host, { ...binding, frame: parent, parameter: passedOn, isPassedOn: true });
+  if (given === undefined && edits.isNew(call, 'handle')) addArgument(edits.set, call, at, outer);
+  return name;
+}
+
+function renderParameter(state: FormState, binding: Passing, name: string): string {
+  const { frame, type, database } = binding;
+  const source = frame.fn.getSourceFile();
+  if (type === null && !binding.isPassedOn) return `${name} = ${database.getText()}`;
+  if (type === null || isJavaScript(source.fileName)) return name;
+  const present = importOf(state.code, source, type.name);
+  if (present !== null && 'package' in present && present.package === type.package) return `${name}?: ${type.name}`;
+  if (moduleNames(source).has(type.name)) return `${name}?: import('${type.package}').${type.name}`;
+  state.edits.import(frame.fn, type);
+  return `${name}?: ${type.name}`;
+}

@@ -1,0 +1,26 @@
+/** Finds the project's tests that a handle, as a further argument or in place of a mock, would break. */
+import { isTestFile } from '../../../editing/project.js';
+import { refuse } from '../../engine/refusal.js';
+import type { Code } from '../reading/code/code.js';
+import { importedAs } from '../writing/project-tests/publish-tests.js';
+
+const ASSERTS_ARGUMENTS = /called\w*With|\.mock\.calls|\.args\b|\bverify\(/i;
+
+function listTests({ project }: Code, file: string): readonly string[] {
+  return project.filesMentioning(importedAs(file)).filter(isTestFile);
+}
+
+export function hasMockingTests(code: Code, file: string): boolean {
+  return listTests(code, file).some((test) => /mock|stub|\.fn\(|useValue/i.test(code.project.text(test) ?? ''));
+}
+
+/** Refuses if a test of `file` may compare the arguments with which that file calls a method. */
+export function checkArgumentTests(code: Code, file: string, method: string): void {
+  const name = new RegExp(String.raw`(?<![\w$])${method.replaceAll('$', '\\$')}(?![\w$(])`);
+  const test = listTests(code, file).find((each) => {
+    const text = code.project.text(each) ?? '';
+    return ASSERTS_ARGUMENTS.test(text) && name.test(text);
+  });
+  if (test !== undefined)
+    refuse('helper-not-plain', `'${test}' may compare the arguments of '${method}', which would get one more.`);
+}
