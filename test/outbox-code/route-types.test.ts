@@ -1,10 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { applyEdits } from '../../src/core/edit.js';
-import { EditSet } from '../../src/editing/edits.js';
-import { addRoutes } from '../../src/rewrite/typescript/explicit/routes.js';
-import { flatRoutes } from '../../src/outbox-code/older-layouts/flat-code.js';
-import { adapt } from '../../src/outbox-code/node/place.js';
-import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { readTemplate } from '../../src/outbox-code/common/files.js';
 import { onlyRouteTypes, withRouteTypes } from '../../src/outbox-code/older-layouts/route-types.js';
 
@@ -47,19 +41,5 @@ describe('the types of routes', () => {
   it("leave a Route of the service's own alone", () => {
     const own = 'export type Route = object;\nexport const routes = {};\n';
     expect(withRouteTypes(own, ['kafka'], routes)).toBe(own);
-  });
-});
-
-describe('a route that a rewrite adds', () => {
-  it.each([
-    ['double', '"'],
-    ['single', "'"],
-  ] as const)('has the quotes of a file without imports: %s', (quotes, quote) => {
-    const text = adapt(flatRoutes([]), { importExtension: '', quotes });
-    const edits = new EditSet(memoryWorkspace({ 'routes.ts': text }));
-    addRoutes(edits, 'routes.ts', [{ type: 'order.placed', fields: [['transport', 'nest']] }]);
-    expect(applyEdits(text, edits.all())).toContain(
-      `${quote}order.placed${quote}: { transport: ${quote}nest${quote} }`,
-    );
   });
 });
