@@ -30,6 +30,7 @@ export interface Batch {
   readonly isJavaScript?: boolean;
   /** Whether set-up has joined the pool. */
   readonly isJoined?: boolean;
+  readonly form?: 'explicit';
   /** Gives the pool hooks that set and reset a tenant, on PostgreSQL. */
   readonly tenancy?: Tenancy;
   readonly poolTimeout?: PoolTimeout;
@@ -81,7 +82,7 @@ export const ruleOf = ({ difference }: Failure): string =>
 /** Returns the stated protection of a rewrite with default scopes. */
 function protectionOf({ changes, protection }: Exclude<Rewrite, { refusal: string }>): Protection | undefined {
   const isQuiet = Object.entries(changes).some(
-    ([file, text]) => file.startsWith('src/case-') && /\b[dD]ualPublish\(/.test(text),
+    ([file, text]) => file.startsWith('src/case-') && /\b(?:[dD]ualPublish\(|outboxEvent[(<])/.test(text),
   );
   return isQuiet ? protection : undefined;
 }
@@ -115,7 +116,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
   const { engine, sabotage = (text) => text, isJavaScript = false, prisma = '', shrink = 0 } = batch;
   const programs = batch.programs.map((each) => ({ ...each, triggers: findTriggers(engine, each.triggers) }));
   const syntax = toSyntax(batch);
-  const setting = { syntax, engine, isJavaScript, isJoined: batch.isJoined === true };
+  const setting = { syntax, engine, isJavaScript, isJoined: batch.isJoined === true, form: batch.form };
   const intact = baseFiles(setting, programs[0]?.subscription !== undefined);
   // A joined pool is made once, with the runtime of the shared files.
   const base = setting.isJoined
@@ -182,7 +183,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
         told,
         protection,
         claims: rewrite.claims,
-        withdraws: Object.values(after).some((text) => /\b(?:withdraw|recover): |\b[dD]ualPublish\(/.test(text)),
+        withdraws: Object.values(after).some((text) => /\b(?:withdraw|recover): |\b[dD]ualPublish\(|\boutboxEvent\b/.test(text)),
         hasTransactions: syntax.own !== undefined,
         hasTimeouts: hasTimeouts(syntax),
       },

@@ -94,7 +94,8 @@ function seesOtherRows(runs: Runs, old: Outcome): boolean {
 /** Prisma's message for a deferred constraint names the scope's check in place of the write. That is a stated limit. */
 function describeError({ error, errorCode }: Outcome, { fault }: Runs): unknown {
   const prismaName = fault?.kind === 'deferred-constraint' ? /^PrismaClient\w+/.exec(error ?? '')?.[0] : undefined;
-  return [prismaName ?? error, errorCode];
+  // Prisma quotes the source around a failed call, with its file and lines.
+  return [prismaName ?? error?.replace(/^Invalid `[^]*^→.*$/m, '') ?? null, errorCode];
 }
 
 /** A protection is stated for the writes that the tool can resolve. */

@@ -34,6 +34,8 @@ export interface Setting {
   readonly isJavaScript: boolean;
   /** Whether set-up has joined the pool. If not, each query is enlisted. */
   readonly isJoined: boolean;
+  /** The form of a handler's rewrite. The default is a scope. */
+  readonly form?: 'explicit';
 }
 
 export type Rewrite =
@@ -163,6 +165,7 @@ export function createPlanner(
   const input = {
     workspace,
     config: defaultConfig,
+    form: setting.form ?? 'captured',
     analysis: analyse(workspace, { ...defaultConfig, disabledHeuristics }),
   };
   const withoutGuesses = { ...input, config: { ...defaultConfig, disabledHeuristics: guessIds } };
@@ -172,6 +175,8 @@ export function createPlanner(
     mayGuess ? rewriteOf(program) : plan(withoutGuesses, program, answersOf(program));
 }
 
+type Input = RewriteInput & { readonly form: 'explicit' | 'captured' };
+
 /** What a result may hold besides edits. */
 interface Obstacles {
   readonly reason?: { readonly code: string; readonly message: string };
@@ -179,7 +184,7 @@ interface Obstacles {
   readonly questions?: readonly { readonly id: string; readonly choices: readonly { readonly value: string }[] }[];
 }
 
-function planOnce(input: RewriteInput, program: Program, answers: Readonly<Record<string, string>>): Planned | null {
+function planOnce(input: Input, program: Program, answers: Readonly<Record<string, string>>): Planned | null {
   const isOwn = ({ file }: { readonly file: string }): boolean => file.startsWith(`${folderOf(program)}/`);
   const wishes = { answers, gate: [], transaction: true };
   if (program.subscription !== undefined) {
@@ -190,11 +195,11 @@ function planOnce(input: RewriteInput, program: Program, answers: Readonly<Recor
   const findings = own === undefined ? null : findingsOfHandler(input.analysis, own);
   return findings === null
     ? null
-    : planRewrite(findings, 'dual-publish', contextFor(input, findings[0].handler.file, wishes));
+    : planRewrite(findings, 'dual-publish', contextFor(input, findings[0].handler.file, { ...wishes, form: input.form }));
 }
 
 /** Answers each question with its first choice, or as the program's `answerSeed` says. */
-function plan(input: RewriteInput, program: Program, answers: Readonly<Record<string, string>>): Rewrite {
+function plan(input: Input, program: Program, answers: Readonly<Record<string, string>>): Rewrite {
   const planned = planOnce(input, program, answers);
   if (planned === null) return { refusal: 'no-finding' };
   const { codemod, result } = planned;

@@ -44,7 +44,7 @@ export function planExplicitForm(findings: HandlerFindings, context: CodemodCont
 }
 
 function checkRuntime({ isJoined, context: { workspace, service, advise } }: Code): void {
-  if (!supports(workspace, service, 'unheldBranches'))
+  if (!supports(workspace, service, 'explicitForm'))
     refuse('no-outbox', advise('update', `The code in '${service.outbox}' is too old for 'outboxEvent'.`));
   if (!isJoined) refuse('no-outbox', advise('outbox', `'${service.name}' has not registered its database.`));
 }

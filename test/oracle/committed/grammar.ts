@@ -133,6 +133,62 @@ await ${write('tx', `attempt === 1 ? 'seed' : ${row('b')}`)};
   ],
 };
 
+/** What a plain transaction gets wrong unless a rule of the explicit form prevents it, and what those rules allow. */
+const faults = {
+  helperWrites: ({ write }, pick) => [
+    `async function save(id) {\n${pick('await', 'return')} ${write('db', row('a'))};\n}\nconst keep = (id) => save(id);`,
+    `await ${pick('save', 'keep')}(id);\nawait ${send('a')};`,
+  ],
+  helperOwnsTransaction: ({ write, transact }) => [
+    `async function save(id) {\n${transact(`await ${write('tx', row('a'))};`)}\n}`,
+    `await save(id);\nawait ${send('a')};`,
+  ],
+  helperCatches: ({ write }) => [
+    `async function save(id) {\ntry {\nawait ${write('db', "'seed'")};\n} catch (error) {\nconsole.error(error);\n}\n}`,
+    `await ${write('db', row('a'))};\nawait save(id);\nawait ${send('a')};`,
+  ],
+  helperThrows: ({ write }, pick) => [
+    `async function save(id, fails) {\nawait ${write('db', row('a'))};\n${pick("if (fails) throw new Error('late');", "JSON.parse(fails ? '' : '1');")}\n}`,
+    `await save(id, fails);\nawait ${send('a')};`,
+  ],
+  messageThrows: ({ write }, pick) => [
+    "function toJob(id, fails) {\nif (fails) throw new Error('invalid');\nreturn { about: id + '.a' };\n}",
+    `await ${write('db', row('a'))};\n${pick("await queue.add('saved', toJob(id, fails));", "const job = toJob(id, fails);\nawait queue.add('saved', job);")}`,
+  ],
+  alternatives: ({ write }) => [
+    '',
+    `if (fails) {\nawait ${write('db', row('b'))};\n} else {\nawait ${write('db', row('a'))};\n}\nawait queue.add('saved', { about: id + (fails ? '.b' : '.a') });`,
+  ],
+  guarded: ({ write }, pick) => [
+    '',
+    `await ${write('db', row('a'))};\n${pick("if (fails) throw new Error('refused');\n", 'if (fails) return;\n', 'if (!fails) ')}await ${send('a')};`,
+  ],
+  severalMessages: ({ write }, pick) => [
+    '',
+    `const all = [1, 2, 3];\nawait ${write('db', row('a'))};\n${pick(`for (const each of all) await ${send('a')};`, `await ${send('a')};\nawait ${send('a')};`)}`,
+  ],
+  failsInBetween: ({ write }) => [
+    "async function check(fails) {\nawait new Promise(setImmediate);\nif (fails) throw new Error('refused');\n}",
+    `await ${write('db', row('a'))};\nawait check(fails);\nawait ${send('a')};`,
+  ],
+  publisherReads: ({ write, read }) => [
+    `async function tell(id) {\nawait ${read};\nawait ${send('a')};\n}`,
+    `await ${write('db', row('a'))};\nawait tell(id);`,
+  ],
+  publisherTakesTurns: ({ write }) => [
+    `let turn = Promise.resolve();\nasync function tell(id) {\nconst earlier = turn;\nlet end;\nturn = new Promise((resolve) => (end = resolve));\nawait earlier;\ntry {\nawait ${send('a')};\n} finally {\nend();\n}\n}`,
+    `await ${write('db', row('a'))};\nawait tell(id);`,
+  ],
+  publisherConnects: ({ write }) => [
+    `async function tell(id, fails) {\nawait (fails ? Promise.reject(new Error('down')) : queue.waitUntilReady());\nawait ${send('a')};\n}`,
+    `await ${write('db', row('a'))};\nawait tell(id, fails);`,
+  ],
+  callsHandler: ({ write }) => [
+    `async function first(id) {\nawait ${write('db', row('a'))};\nawait ${send('a')};\n}\nexports.first = first;`,
+    `await first(id);\nawait queue.add('counted', { about: ${row('a')} });`,
+  ],
+};
+
 /** A listener joins the transaction that the project keeps in its own async context. */
 function inAmbient({ write, begin }, join) {
   return (
@@ -167,11 +223,11 @@ function abortedBy({ write, packages }, pick, place) {
 }
 
 /** Returns a service with one handler of each shape, in a file of that name. */
-export function drawService(name, seed) {
+export function drawService(name, seed, hasFaults = false) {
   const random = createRandom(seed);
   const pick = (...choices) => choices[Math.floor(random() * choices.length)];
   const library = libraries[name];
-  const handlers = Object.entries(shapes).flatMap(([shape, draw]) => {
+  const handlers = Object.entries(hasFaults ? { ...shapes, ...faults } : shapes).flatMap(([shape, draw]) => {
     const [helpers, body] = draw(library, pick) ?? [];
     const head = "const { db } = require('./db');\nconst { queue } = require('./queue');";
     return body === undefined
@@ -179,7 +235,7 @@ export function drawService(name, seed) {
       : [
           [
             shape,
-            `${head}\n${helpers}\nasync function ${shape}(id, fails) {\n${body}\n}\nmodule.exports = { ${shape} };\n`,
+            `${head}\n${helpers}\nasync function ${shape}(id, fails) {\n${body}\n}\nexports.${shape} = ${shape};\n`,
           ],
         ];
   });

@@ -5,13 +5,16 @@ const folder = `./${process.argv[2]}`;
 const { queue } = require(`${folder}/queue`);
 const add = queue.add.bind(queue);
 const sent = [];
+let isDoomed = false;
 queue.add = (name, job, options) => {
+  if (isDoomed) process.kill(process.pid, 'SIGKILL');
   sent.push(job.about);
   return add(name, job, options);
 };
 
 /** Work that a handler does not await is over when the test has seen no further statement for a while. */
-process.on('message', async ({ name, ids, fails }) => {
+process.on('message', async ({ name, ids, fails, dies = false }) => {
+  isDoomed = dies;
   if (name === undefined) return pause(20).then(() => process.send({ sent: sent.splice(0) }));
   const hangs = () => pause(60_000, null, { ref: false }).then(() => Promise.reject(new Error('It hangs.')));
   const call = (id) => Promise.race([require(`${folder}/${name}`)[name](id, fails), hangs()]);

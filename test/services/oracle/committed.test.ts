@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { outboxify } from '../../cli/in-process.js';
 import { generateClient } from '../../drivers/prisma-client.js';
 import { createDatabase } from '../../drivers/server.js';
@@ -18,8 +18,10 @@ const { OUTBOXIFY_TEST_SEEDS: range, OUTBOXIFY_TEST_TOOL: tool } = process.env;
 const [first, last] = (range ?? (isLong() ? '1-4' : '0-1')).split('-').map(Number);
 const services = await Promise.all((['postgres', 'mongodb', 'prisma', 'redis'] as const).map(service));
 const [postgres, mongodb, prisma, redis] = services;
+/** With `explicit`, a service has that form wherever it fits, and scopes for the rest. */
+const forms = ['captured', 'explicit'];
 const cases = Array.from({ length: last - first }, (_, at) => first + at).flatMap((seed) =>
-  ['pg', 'knex', 'prisma', 'mongodb'].map((library, at) => ({ library, seed: seed * 4 + at })),
+  ['pg', 'knex', 'prisma', 'mongodb'].flatMap((library, at) => forms.map((form) => ({ library, form, seed: seed * 4 + at }))),
 );
 
 async function runTool(cwd, ...args) {
@@ -29,11 +31,12 @@ async function runTool(cwd, ...args) {
 }
 
 /** Returns a service whose code is there twice, as `original` and as `src`, and the protection of each rewritten handler. */
-async function prepareService(library, files) {
+async function prepareService(library, files, form) {
   const cwd = temporaryProject(files);
   await runTool(cwd, 'init');
-  await runTool(cwd, 'migration', 'outbox', '--write', ...(library === 'pg' ? ['--tool', 'sql'] : []));
-  const { results } = await runTool(cwd, 'rewrite', '--all', '--write', '--answer', 'gap=as-is');
+  await runTool(cwd, 'migration', 'outbox', '--write', '--form', form, ...(library === 'pg' ? ['--tool', 'sql'] : []));
+  const answers = ['gap=as-is', ...(form === 'explicit' ? ['entry=yes'] : [])].flatMap((each) => ['--answer', each]);
+  const { results } = await runTool(cwd, 'rewrite', '--all', '--write', ...answers);
   const made = results.filter(({ status }) => status === 'made');
   const stated = Object.fromEntries(made.map(({ name, protection }) => [name, protection]));
   const { problems } = await runTool(cwd, 'check');
@@ -57,9 +60,9 @@ function linkPackages(cwd, library) {
 }
 
 /** Returns a function that runs requests in one version of the service, and tells what they have left behind. */
-async function startHost(cwd, folder, database) {
+async function startHost(cwd, folder, database, graceMs = 3_600_000) {
   const proxy = await createProxy(database);
-  const env = { DATABASE_URL: proxy.url, REDIS_URL: redis.url, OUTBOX_RECOVERY_GRACE_MS: '3600000' };
+  const env = { DATABASE_URL: proxy.url, REDIS_URL: redis.url, OUTBOX_RECOVERY_GRACE_MS: String(graceMs) };
   const child = fork('host.cjs', [folder], { cwd, env, execArgv: [], stdio: ['ignore', 'ignore', 'ignore', 'ipc'] });
   const ended = once(child, 'exit').then(() => Promise.reject(new Error(`'${folder}' has ended`)));
   ended.catch(() => undefined);
@@ -93,7 +96,7 @@ async function startHost(cwd, folder, database) {
       statements: [...statements],
     };
   };
-  return Object.assign(request, { stop: () => [child.kill('SIGKILL'), proxy.close()] });
+  return Object.assign(request, { ask, stop: () => [child.kill('SIGKILL'), proxy.close()] });
 }
 
 /** The faults that a handler's twin meets as well. Each is called with the function that makes the request. */
@@ -184,13 +187,16 @@ const expected = {
   rareBranch: 'conditional',
 };
 
+/** The handlers that have to get the explicit form with every library. */
+const fitting = 'ownTransaction publishInTransaction helperWrites helperOwnsTransaction messageThrows alternatives guarded severalMessages publisherReads'.split(' ');
+
 describe.skipIf(services.some(({ available }) => !available)).each(cases)(
-  'with $library and seed $seed',
-  ({ library, seed }) => {
-    const { names, files } = drawService(library, seed);
-    let stated, database, old, rewritten;
+  'with $library, the form $form and seed $seed',
+  ({ library, form, seed }) => {
+    const { names, files } = drawService(library, seed, form === 'explicit');
+    let prepared, stated, database, old, rewritten;
     beforeAll(async () => {
-      const prepared = await prepareService(library, files);
+      prepared = await prepareService(library, files, form);
       const isMongodb = library === 'mongodb';
       stated = prepared.stated;
       database = await createDatabase(isMongodb ? 'mongodb' : 'postgresql', (isMongodb ? mongodb : postgres).url);
@@ -212,6 +218,26 @@ describe.skipIf(services.some(({ available }) => !available)).each(cases)(
         [],
       );
       expect(stated[name]).toEqual(expected[name] ?? expect.any(String));
+    });
+
+    it.runIf(form === 'explicit')('recovery sends the event of each explicit handler that was killed after its commit', async () => {
+      const explicit = names.filter((name) => readFileSync(path.join(prepared.cwd, `src/${name}.js`), 'utf8').includes('outboxEvent('));
+      expect(explicit).toEqual(expect.arrayContaining(fitting));
+      await database.reset();
+      for (const name of explicit) {
+        const host = await startHost(prepared.cwd, 'src', database);
+        await expect(host.ask({ name, ids: [name], dies: true })).rejects.toThrow('has ended');
+        host.stop();
+      }
+      const items = (await database.rows('items')).map(({ id }) => id);
+      const host = await startHost(prepared.cwd, 'src', database, 1);
+      onTestFinished(host.stop);
+      for (const name of explicit) await host.ask({ name, ids: [] });
+      const sent = new Set();
+      const listSent = async () => ((await host.ask({})).sent.forEach((about) => sent.add(about)), [...sent]);
+      const listUnsent = async () => explicit.filter((name) => ![...sent].some((about) => about.startsWith(`${name}.`)));
+      await expect.poll(() => listSent().then(listUnsent), { timeout: 30_000 }).toEqual([]);
+      expect(items).toEqual(expect.arrayContaining([...sent]));
     });
   },
 );

@@ -2,6 +2,7 @@
 import { ts } from '../../../core/typescript.js';
 import { findPropertyValue, isFunctionNode, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
+import { isJavaScript } from '../../engine/languages.js';
 import { refuse } from '../../engine/refusal.js';
 import { findChain, isInvocation, type Chain, type Link } from '../reading/code/chains.js';
 import { isInSources } from '../reading/code/sources.js';
@@ -95,7 +96,8 @@ function bindRoot(
     const ofRepository = isCustom ? `${handle}.getRepository(${text}.target)` : `${handle}.withRepository(${text})`;
     const bound = typeorm === 'Repository' ? ofRepository : handle;
     const mayLack = typeorm !== null && (isOptional || hasMockingTests(code, fileOf(root)));
-    edits.set.replace(fileOf(root), rangeOf(root), mayLack ? `(${handle} ? ${bound} : ${text})` : bound);
+    const either = bound === handle ? `(${handle} ${isJavaScript(fileOf(root)) ? '||' : '??'} ${text})` : `(${handle} ? ${bound} : ${text})`;
+    edits.set.replace(fileOf(root), rangeOf(root), mayLack ? either : bound);
   };
   const type = typeorm === null ? null : { name: 'EntityManager', package: 'typeorm' };
   return { frame, database: root, suffix: '', parameter: null, type, method: null, bind, ...optional };

@@ -27,7 +27,7 @@ export function reachDatabase(state: FormState, host: TraceFrame, frame: TraceFr
   const variable = ts.isIdentifier(base) ? findVariable(base, base.text) : null;
   const { parent, site } = frame;
   if (frame === host || parent === null || site === null || !ts.isCallExpression(site)) {
-    if (variable !== null && enclosingFunction(variable) !== null && !ts.isVariableDeclaration(variable) && HANDLE.test(base.getText()))
+    if (variable !== null && enclosingFunction(variable) !== null && mayBeHandle(variable))
       refuse('transaction-handed-in', `Callers can pass their own transaction as ${describe(base)}.`);
     return value.getText() + rest;
   }
@@ -47,6 +47,13 @@ export function reachDatabase(state: FormState, host: TraceFrame, frame: TraceFr
     refuse('no-data-source', `The handler has no access to ${describe(value)}, which would open the transaction.`);
   if (field !== undefined) expose(state, field);
   return reachDatabase(state, host, parent, outer, path);
+}
+
+/** True for a parameter that is named like a transaction, and for `given ?? db`. */
+function mayBeHandle(variable: ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement): boolean {
+  if (!ts.isVariableDeclaration(variable)) return HANDLE.test(variable.name.getText());
+  const value = variable.initializer && unwrap(variable.initializer);
+  return value !== undefined && (ts.isBinaryExpression(value) || ts.isConditionalExpression(value));
 }
 
 /** Returns `this` of `this.db.manager`, or `getDb` of `getDb()`. Null if the expression may do more than name an object. */

@@ -73,8 +73,12 @@ export function planEvent(shared: FormState, site: PlacedSite, taken: Set<string
   const callee = result === undefined ? 'outboxEvent' : `outboxEvent<${renderResultType(state, result)}>`;
   edits.need(start, 'outboxEvent', 'outbox-event');
   const write = (): void => {
+    const declare = (): void => edits.insertBefore(start, [`const ${name} = ${callee}(${given.flat().join(', ')})`]);
+    // Insertions at one offset keep their order, and a statement that is replaced would take this one along.
+    const isFirst = site.kind === 'by-hand' && around === null;
+    if (isFirst) declare();
     site.write(name);
-    edits.insertBefore(start, [`const ${name} = ${callee}(${given.flat().join(', ')})`]);
+    if (!isFirst) declare();
   };
   return { state, events, options: withdraws ? ['withdraw'] : [], write };
 }

@@ -36,9 +36,15 @@ export function isComputation({ code }: FormState, step: TraceStep): boolean {
   return step.kind === 'external' && useOf(step.node).kind !== 'awaited' && isCallOnLocalValue(code, step);
 }
 
+/** Like `changedBy`, but a write and a publish change no value, whatever their names. */
+function findChanged(code: Code, node: ts.Node): ts.Node | null {
+  const effects = ts.isCallExpression(node) ? code.resolved(node)?.effects : undefined;
+  return effects?.write === true || effects?.publish === true ? null : changedBy(node);
+}
+
 /** True if a node computes a value at once, and changes no variable. It may throw. */
 export function isPure(state: FormState, level: Level): boolean {
-  const hasEffect = (node: ts.Node): boolean => ts.isAwaitExpression(node) || changedBy(node) !== null;
+  const hasEffect = (node: ts.Node): boolean => ts.isAwaitExpression(node) || findChanged(state.code, node) !== null;
   return (
     findIn(level.node, hasEffect) === undefined &&
     stepsUnder(state.steps, level).every((step) => isComputation(state, step)) &&
@@ -57,7 +63,7 @@ export function findLastingChange(code: Code, root: ts.Node): ts.Node | undefine
   const roots = new Set([root]);
   for (const each of roots) {
     const change = findIn(each, (node) => {
-      const target = changedBy(node);
+      const target = findChanged(code, node);
       const variable = target && findVariable(target, /^[\w$]*/.exec(target.getText())?.[0] ?? '');
       return target !== null && (variable === null || ts.isParameter(variable) || !isInside(variable, each));
     });

@@ -130,9 +130,9 @@ function coversWrites({ findings, steps }: FormState, { sends, around }: Site): 
 
 /** Checks that the writes which share a transaction with a message go to the database of the outbox. */
 function checkService(state: FormState, sites: readonly PlacedSite[]): void {
-  const shared = sites.flatMap(({ writes, sends }) => [...writes, ...sends.map(({ step }) => step)]);
+  const shared = sites.flatMap(({ writes, sends, opener }) => [...writes, opener, ...sends.map(({ step }) => step)]);
   const held = { ...state, steps: state.steps.filter((step) => shared.some((each) => each === step)) };
-  checkDatabase(held, { isDefault: true });
+  checkDatabase(held, { isDefault: sites.every(({ opener }) => opener === null) });
   checkCallers(state);
   if (state.code.context.service.database !== 'mongodb' || sites.every(({ kind }) => kind !== 'new')) return;
   checkCollections(held);

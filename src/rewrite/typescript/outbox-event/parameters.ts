@@ -2,10 +2,11 @@
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, findIn, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import type { EditSet } from '../../../editing/edits.js';
+import { findOverride } from '../../../editing/overrides.js';
 import { assignedNames, findVariable } from '../../../editing/scope.js';
 import { refuse } from '../../engine/refusal.js';
 import type { Code } from '../reading/code/code.js';
-import { findInSources } from '../reading/code/sources.js';
+import { findInSources, importsOf } from '../reading/code/sources.js';
 import { describe, fileOf, type TraceFrame } from '../reading/code/steps.js';
 import { calleeFunctions } from '../reading/values/origins.js';
 import { checkArgumentTests } from './project-tests.js';
@@ -52,12 +53,14 @@ export function checkNewParameter(code: Code, fn: FunctionNode): void {
     findIn(fn, (node) => ts.isIdentifier(node) && node.text === 'arguments') !== undefined;
   const hasType = (ts.isVariableDeclaration(holder) || ts.isPropertyDeclaration(holder)) && holder.type !== undefined;
   if (name === '' || takesAny || hasType) refuse('helper-not-plain', `${describe(named ?? fn)} cannot take another parameter.`);
+  const override = ts.isMethodDeclaration(fn) ? findOverride(code.context.workspace, fileOf(fn), fn) : null;
+  if (override !== null) refuse('helper-not-plain', `${describe(override.node)} overrides '${name}'.`);
   const mentions = findInSources(code, new RegExp(name.replaceAll('$', '\\$')), ts.isIdentifier).filter(({ text }) => text === name);
   const signature = mentions.find(({ parent }) => declaresSignature(parent, fn));
   if (signature !== undefined) refuse('helper-not-plain', `${describe(signature.parent)} declares the same function.`);
   const fillsIt = (call: ts.CallExpression): boolean =>
     call.arguments.length > fn.parameters.length || call.arguments.some(ts.isSpreadElement);
-  const passing = mentions.find(isPassedAsValue)?.parent ?? code.callersOf(fn).find(fillsIt);
+  const passing = mentions.find((each) => mayName(code, each, fn) && isPassedAsValue(each))?.parent ?? code.callersOf(fn).find(fillsIt);
   if (passing !== undefined)
     refuse('helper-referenced', `'${name}' is also used in ${describe(passing)}, which may fill a further parameter.`);
 }
@@ -67,14 +70,17 @@ function declaresSignature(node: ts.Node, fn: FunctionNode): boolean {
   const isMember = ts.isMethodSignature(node) || ts.isPropertySignature(node) || ts.isMethodDeclaration(node);
   if (node === fn || (!isMember && !ts.isFunctionDeclaration(node))) return false;
   if (node.parent === fn.parent) return true;
-  const [own, other] = [ts.findAncestor(fn, ts.isClassLike), node.parent];
-  const nameOf = (type: ts.Node | undefined): string =>
-    ts.getNameOfDeclaration((type && ts.isTypeLiteralNode(type) ? type.parent : type) as ts.Declaration)?.getText() ?? '';
-  const inherits = (type: ts.Node | undefined, base: string): boolean =>
-    type !== undefined &&
-    ts.isClassLike(type) &&
-    type.heritageClauses?.some(({ types }) => types.some(({ expression }) => expression.getText() === base)) === true;
-  return isMember && own !== undefined && (inherits(own, nameOf(other)) || inherits(other, nameOf(own)));
+  const owner = ts.isTypeLiteralNode(node.parent) ? node.parent.parent : node.parent;
+  const base = ts.getNameOfDeclaration(owner as ts.Declaration)?.getText();
+  const clauses = ts.findAncestor(fn, ts.isClassLike)?.heritageClauses;
+  return isMember && clauses?.some(({ types }) => types.some(({ expression }) => expression.getText() === base)) === true;
+}
+
+/** A method is named as a property, and a function in its own file or in one that imports it. */
+function mayName({ project }: Code, name: ts.Identifier, fn: FunctionNode): boolean {
+  const { fileName: file, text } = name.getSourceFile();
+  if (ts.isPropertyAccessExpression(name.parent) && name.parent.name === name) return true;
+  return !ts.isMethodDeclaration(fn) && (file === fileOf(fn) || importsOf(project, { file, text }).includes(fileOf(fn)));
 }
 
 function isPassedAsValue(name: ts.Identifier): boolean {

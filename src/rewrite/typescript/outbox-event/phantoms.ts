@@ -17,7 +17,7 @@ import type { FormState, Site } from './sites.js';
 import { chooseName, indentOf, readAwaiting, replaceNode } from './statements.js';
 import { renderStore } from './stores.js';
 
-export function placePhantoms(state: FormState, { frame, head, sends }: Site, own: OwnTransaction): Omit<Placement, 'kind' | 'writes'> {
+export function placePhantoms(state: FormState, { frame, head, sends }: Site, own: OwnTransaction): Pick<Placement, 'publications' | 'start' | 'write'> {
   const { edits } = state;
   const isByHand = own.commit !== null && own.wrapper === null;
   const publications = sends.map((send) => readPublication(state, own.body, send));

@@ -24,6 +24,8 @@ import { listUses, readTail, type Tail } from './tail.js';
 
 export interface Placement {
   readonly kind: 'new' | 'callback' | 'by-hand';
+  /** What begins a transaction of the code's own. */
+  readonly opener: QueryStep | null;
   /** The writes that the messages commit with. */
   readonly writes: readonly QueryStep[];
   readonly publications: readonly Publication[];
@@ -57,7 +59,7 @@ export function placeSite(state: FormState, site: Site): Placement {
   return { ...checked, publications: tail.publications, start: head, write };
 }
 
-function checkOwn(state: FormState, own: OwnTransaction): Pick<Placement, 'kind' | 'writes'> {
+function checkOwn(state: FormState, own: OwnTransaction): Pick<Placement, 'kind' | 'opener' | 'writes'> {
   checkOwnTransaction(state, own);
   const writes = listQueriesIn(state, own).filter((each) => isWrite(each) && !isInFailurePath(each));
   const found = state.findings.flatMap((finding) => finding.writes);
@@ -68,7 +70,7 @@ function checkOwn(state: FormState, own: OwnTransaction): Pick<Placement, 'kind'
   const outside = writes.find(bypasses);
   if (writes.length === 0 || outside !== undefined)
     refuse('mixed-transactions', `${describe((outside ?? own.opener).node)} is not seen to write with the handle '${own.handle}'.`);
-  return { kind: own.commit === null ? 'callback' : 'by-hand', writes };
+  return { kind: own.commit === null ? 'callback' : 'by-hand', opener: own.opener, writes };
 }
 
 /**
@@ -101,7 +103,7 @@ function placeInNewTransaction(state: FormState, site: Site, statements: readonl
     const stores = moveTail(state, tail, { event, handle }, statements.map(indentOf));
     wraps.forEach((wrap, at) => wrap(stores[at] ?? []));
   };
-  return { kind: 'new', writes: lasts.flatMap(({ writes }) => writes), publications: tail.publications, start: head, write };
+  return { kind: 'new', opener: null, writes: lasts.flatMap(({ writes }) => writes), publications: tail.publications, start: head, write };
 }
 
 /** Returns the edit that puts one statement, and the stores after it, into `transaction(db, …)`. */

@@ -53,10 +53,15 @@ export function readPublication(state: FormState, frame: TraceFrame, send: Send)
     refuse('publish-result-used', `${describe(node)} is part of a larger expression. Await it in a statement of its own.`);
   for (const level of inner) checkPublisherFrame(send, level);
   const goesOn = checkSteps(state, send, { frame, node: expression });
-  const isPromise = !send.isSynchronous || use.isStarted || inner.some((level) => isAsync(level.frame.fn));
+  const isPromise = !returnsAtOnce(send) || use.isStarted || inner.some((level) => isAsync(level.frame.fn));
   const dropped = isPromise ? 'unawaited' : 'synchronous';
   const isRead = !ts.isExpressionStatement(holder) && !ts.isVoidExpression(holder);
   return { send, expression, statement, timing: use.kind === 'discarded' ? dropped : 'awaited', isRead, goesOn };
+}
+
+/** Nest's `emit` returns an observable, and sends whether or not anything subscribes to it. */
+function returnsAtOnce({ step, isSynchronous }: Send): boolean {
+  return isSynchronous || (step.bus.transport === 'nest' && !levelsOf(step).some(({ node }) => useOf(node).isStarted));
 }
 
 /** Returns the statement that does nothing with a value but drop, keep or return it. Null for any other use. */
@@ -69,7 +74,7 @@ function findHoldingStatement(holder: ts.Node): ts.Statement | null {
 }
 
 /** `level` is the send, or the call that leads to it, in one function of the publisher. */
-function checkPublisherFrame({ step, isSynchronous }: Send, level: Level): void {
+function checkPublisherFrame(send: Send, level: Level): void {
   const { frame, node } = level;
   const site = describe(frame.site ?? node);
   if (frame.kind !== 'call' || isInside(frame.fn, frame.site ?? undefined))
@@ -82,8 +87,9 @@ function checkPublisherFrame({ step, isSynchronous }: Send, level: Level): void 
   const span = callsIn(frame.fn).find((call) => call.end <= node.pos && isTelemetry(call) && /span/i.test(call.getText()));
   if (span !== undefined) refuse('publisher-does-more', `${describe(span)} would stay open across the commit.`);
   const { kind } = useOf(node);
-  const isPromise = node === step.node ? !isSynchronous : step.bus.isAsync || kind !== 'discarded';
-  if (isPromise && kind !== 'awaited' && kind !== 'returned')
+  const isBlock = node === send.step.node && send.block !== null;
+  const isDirect = kind === 'awaited' || kind === 'returned' || (kind === 'discarded' && (returnsAtOnce(send) || isBlock));
+  if (!isDirect)
     refuse('publisher-does-more', `The publisher does not await ${describe(node)} directly.`);
 }
 
@@ -97,7 +103,7 @@ function checkSteps(state: FormState, send: Send, level: Level): boolean {
     (step) => step !== send.step && !send.parts.has(step) && !isComputation(state, step),
   );
   const isEarly = (step: TraceStep): boolean =>
-    send.isSynchronous || isInFailurePath(step) || positionOf(step) < positionOf(send.step);
+    returnsAtOnce(send) || isInFailurePath(step) || positionOf(step) < positionOf(send.step);
   const work = others.filter((step) => step.kind !== 'await');
   const pause = others.find((step) => step.kind === 'await' && positionOf(step) < positionOf(send.step) && !isOnWay(step));
   const obstacle =

@@ -73,10 +73,10 @@ export function renderStore(state: FormState, publication: Publication, { event,
 
 /** A client that returns at once is called at `send`, which must not throw an error that the code never got. */
 function findMode({ send: { isSynchronous, mode, flow, step }, expression }: Publication): string | null {
-  if (!isSynchronous && step.bus.transport !== 'nest') return null;
+  if (!isSynchronous) return null;
   if (mode === 'unawaited') return mode;
   const isCaughtInside = flow.swallowers.some((each) => isUnder(step, each) && !isInside(expression, each.node));
-  return isSynchronous && isCaughtInside ? 'caught' : null;
+  return isCaughtInside ? 'caught' : null;
 }
 
 function renderStatement({ edits }: FormState, statement: ts.Statement, indent: string): readonly string[] {

@@ -43,7 +43,7 @@ const onKnex = {
   unawaitedMayThrow: ['publish-result-used', `${save}\nqueue.add('lent', { id: flag.id }).catch(console.error);`],
   publisherValidates: [NEW, `${save}\nawait tell(id);`, teller(`if (!id) throw new Error('no id');\n${send}`)],
   publisherReads: ['asks entry', `${save}\nawait tell(id);`, teller(`await db('loans').first();\n${send}`)],
-  publisherRaces: ['publisher-does-more', `${save}\nawait tell(id);`, teller("await Promise.race([queue.add('lent', { id }), id]);")],
+  publisherRaces: ['asks entry', `${save}\nawait tell(id);`, teller("await Promise.race([queue.add('lent', { id }), id]);")],
   ownTransaction: [CALLBACK, `${inTransaction("await trx('fees').insert({ id });")}\n${send}`],
   ownTransactionExits: ['exit-in-span', `${inTransaction("if (flag) return;\nawait trx('fees').insert({ id });")}\n${send}`],
   ownTransactionHides: ['name-taken', `${inTransaction("const flag = 1;\nawait trx('fees').insert({ flag });")}\nawait queue.add('lent', { flag });`],

@@ -37,6 +37,7 @@ const API_MODULES = [
   'skip-duplicates',
   'integration-event',
   'legacy-send',
+  'explicit/transaction',
 ];
 
 const callsByFile = oncePerObject((analysis: Analysis) => groupBy([...analysis.calls()], ({ span }) => span.file));
