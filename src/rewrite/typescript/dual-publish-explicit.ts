@@ -4,6 +4,7 @@
  */
 import type { CodemodResult } from '../../core/outcome.js';
 import { supports } from '../../outbox-code/api-level.js';
+import { hasTableCode } from '../../outbox-code/node/table-code.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings, Planned } from '../engine/codemod.js';
 import { guarded, refuse } from '../engine/refusal.js';
 import { questionId } from '../engine/verdict.js';
@@ -46,5 +47,5 @@ export function planExplicitForm(findings: HandlerFindings, context: CodemodCont
 function checkRuntime({ isJoined, context: { workspace, service, advise } }: Code): void {
   if (!supports(workspace, service, 'explicitForm'))
     refuse('no-outbox', advise('update', `The code in '${service.outbox}' is too old for 'outboxEvent'.`));
-  if (!isJoined) refuse('no-outbox', advise('outbox', `'${service.name}' has not registered its database.`));
+  if (!isJoined) refuse('no-outbox', advise(hasTableCode(workspace, service, 'outbox') ? 'update' : 'outbox', `'${service.name}' has not registered its database.`));
 }

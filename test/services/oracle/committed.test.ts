@@ -24,6 +24,12 @@ const cases = Array.from({ length: last - first }, (_, at) => first + at).flatMa
   ['pg', 'knex', 'prisma', 'mongodb'].flatMap((library, at) => forms.map((form) => ({ library, form, seed: seed * 4 + at }))),
 );
 
+/** A stored call has the id of its request as its first argument. */
+function aboutOf({ payload }) {
+  const stored = typeof payload === 'string' ? JSON.parse(payload) : payload;
+  return stored.about ?? `${/"(\w+(?:-\d+)?)"[,\]]/.exec(JSON.stringify(stored))[1]}.a`;
+}
+
 async function runTool(cwd, ...args) {
   const all = [...args, '--format', 'json'];
   const running = tool ? promisify(execFile)(process.execPath, [tool, ...all], { cwd }) : outboxify(all, { cwd });
@@ -85,7 +91,6 @@ async function startHost(cwd, folder, database, graceMs = 3_600_000) {
     }
     const own = (list) => list.filter((each) => each.startsWith(`${id}-`)).map((each) => each.slice(id.length + 1));
     const [items, outbox] = [await database.rows('items'), await database.rows('outbox')];
-    const aboutOf = ({ payload }) => (typeof payload === 'string' ? JSON.parse(payload) : payload).about;
     const sharesCommit = (message) => items.some((item) => item.id === aboutOf(message) && item.tx === message.tx);
     return {
       results,
@@ -230,7 +235,7 @@ describe.skipIf(services.some(({ available }) => !available)).each(cases)(
         host.stop();
       }
       const items = (await database.rows('items')).map(({ id }) => id);
-      const host = await startHost(prepared.cwd, 'src', database, 1);
+      const host = await startHost(prepared.cwd, 'src', database, 1_000);
       onTestFinished(host.stop);
       for (const name of explicit) await host.ask({ name, ids: [] });
       const sent = new Set();

@@ -17,6 +17,7 @@ interface Sending {
   readonly isQuiet: boolean;
   /** Whether the caller gets the broker's real response instead of a placeholder. */
   readonly isAnswered: boolean;
+  readonly hasIdInBody?: boolean;
 }
 
 /** Set by `scope/state/shared-functions`. This file cannot import that, because it also works where there are no scopes. */
@@ -46,9 +47,10 @@ export function sending(): Sending {
   return shared[runtimesKey]?.getStore()?.sending?.() ?? { isQuiet: false, isAnswered: false };
 }
 
-/** Returns the id to add to the body of a message that also has it elsewhere. A default scope adds none. */
+/** Returns the id to add to the body of a message that also has it elsewhere. A default scope adds none, unless asked. */
 export function idForBody(id: string | null): string | null {
-  return sending().isQuiet ? null : id;
+  const { isQuiet, hasIdInBody } = sending();
+  return isQuiet && hasIdInBody !== true ? null : id;
 }
 
 /**

@@ -37,6 +37,7 @@ import type { ScopeEvent, ScopeState } from '../writing/edits/scope-edits.js';
 import { askAboutCompensation } from '../rules/compensating-catches.js';
 import { defer, isDeferrable } from '../rules/deferral.js';
 import { checkExpectations } from '../rules/expected-messages.js';
+import { needsIdInBody } from '../rules/id-place.js';
 import { handlerQuestionId } from '../rules/plan-state.js';
 import { writeLimiters } from '../writing/capture/shared-limiters.js';
 import { flowOf } from '../reading/trace/flow.js';
@@ -140,6 +141,8 @@ export function writeScope(state: ScopeState, part: Part): DefaultScope {
     fields.push(deferredTypes.length === events.length ? 'defer: true' : `defer: ${types}`);
   }
   fields.push(failedSend.option);
+  const isBesideExplicitForm = state.code.context.service.form === 'explicit' && edits.hasFeature('explicitForm', []);
+  if (isBesideExplicitForm && needsIdInBody(state.code, findings)) fields.push('idInBody: true');
   // The runtime would take a transaction of work that nothing awaits for the handler's, and drop the message with it.
   const ignoresTransactions = keepsPhantoms || (!sendsInTransaction && startsOtherWork(draft));
   if (isInOuterTransaction || ignoresTransactions) fields.push(`inTransaction: ${String(!ignoresTransactions)}`);

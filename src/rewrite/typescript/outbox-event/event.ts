@@ -14,6 +14,7 @@ import { describe, fileOf, isStoredCall } from '../reading/code/steps.js';
 import { calleeFunctions } from '../reading/values/origins.js';
 import { askAboutCompensation } from '../rules/compensating-catches.js';
 import { checkExpectations } from '../rules/expected-messages.js';
+import { needsIdInBody } from '../rules/id-place.js';
 import { checkCapturable, writeCaptures } from '../writing/capture/publish-rules.js';
 import { checkResult } from '../writing/capture/result-rules.js';
 import { planEvents } from '../writing/capture/routes.js';
@@ -37,7 +38,7 @@ export function planEvent(shared: FormState, site: PlacedSite, taken: Set<string
   for (const { step, block, flow, isSynchronous } of sends) {
     checkCapturable(state, step, block);
     if (callbackOf(step) !== undefined) refuse('publish-options', `${describe(step.call)} reports its outcome to a callback.`);
-    if (isSynchronous) checkResult(state, step, flow, { isInBlock: block !== null });
+    if (isSynchronous || around !== null) checkResult(state, step, flow, { isInBlock: block !== null });
     if (around !== null) askAboutCompensation(state, step);
   }
   const blocks = new Map(sends.map(({ step, block }) => [step, block]));
@@ -50,7 +51,7 @@ export function planEvent(shared: FormState, site: PlacedSite, taken: Set<string
     for (const { expression } of publications)
       verdict.notes.addAbout(
         describe(expression),
-        (calls) => `A message that was sent inside a transaction now follows the commit: ${calls}. A failed send does not roll that transaction back.`,
+        (calls) => `A message that was sent inside a transaction now follows the commit: ${calls}. A failed send does not roll that transaction back: it is logged, and the message stays in the outbox.`,
       );
   }
   writeCaptures(state, blocks);
@@ -65,7 +66,8 @@ export function planEvent(shared: FormState, site: PlacedSite, taken: Set<string
   const fields = [
     ...(site.protection === 'all-writes' ? [] : [`protection: ${quoted(style, site.protection)}`]),
     ...(withdraws ? ['withdraw: true'] : []),
-    ...(around === null ? [] : ['rollsBack: true']),
+    ...(around === null ? [] : ['inTransaction: true']),
+    ...(needsIdInBody(code, state.findings) ? ['idInBody: true'] : []),
     ...(type === null ? [] : [`aggregateType: ${quoted(style, type)}`]),
   ];
   const given = [routes.length === 1 ? routes.join('') : `[${routes.join(', ')}]`, fields.length === 0 ? [] : `{ ${fields.join(', ')} }`];

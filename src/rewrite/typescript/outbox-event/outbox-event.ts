@@ -32,7 +32,7 @@ import { cite, isQuery, isStoredCall, levelsOf, rangeOf } from '../reading/code/
 import { anchorsOf, openersOf } from '../reading/region/region.js';
 import { rootFrame } from '../reading/region/sync-region.js';
 import { Tracer } from '../reading/trace/tracer.js';
-import { hasIdInBody } from '../rules/id-place.js';
+import { hasIdInBody, needsIdInBody } from '../rules/id-place.js';
 import { checkCollections, checkReplicaSet } from '../rules/mongodb-rules.js';
 import { checkDatabase } from '../rules/service-rules.js';
 import { checkFound } from '../writing/capture/publish-rules.js';
@@ -76,7 +76,7 @@ export function planOutboxEvents(
   checkService(state, sites);
   const taken = new Set<string>();
   const events = sites.map((site) => planEvent(state, site, taken));
-  const withIdInBody = findings.filter(({ publish }) => hasIdInBody(code.project, publish));
+  const withIdInBody = findings.filter(({ publish }) => needsIdInBody(code, findings) || hasIdInBody(code.project, publish));
   for (const note of bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
   const result = finishRewrite({ ...state, findings }, events, {
     form: 'outbox-event',

@@ -3,11 +3,14 @@
  *
  * An id in the body changes what subscribers receive. An id beside it is lost to an inbox that is given only the body.
  */
-import type { Finding, Publish } from '../../../core/finding.js';
+import type { Finding, Publish, Subscriber } from '../../../core/finding.js';
 import { OUTBOX_SCOPE_NAMES } from '../../../core/scope-names.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, findCall } from '../../../editing/ast.js';
 import { isTestFile, type Project } from '../../../editing/project.js';
+import type { Code } from '../reading/code/code.js';
+import { findEventOf, isEventCall } from '../reading/code/event-syntax.js';
+import { isInSources } from '../reading/code/sources.js';
 import { isDefaultScope } from '../reading/code/scope-syntax.js';
 
 /** Buses that have headers, attributes or job options in every message. */
@@ -48,6 +51,18 @@ export function hasNestHeaders(project: Project): boolean {
   );
 }
 
+/**
+ * True if an inbox may look for an id in the body alone, as those of the explicit form do. A service that calls
+ * `integrationEvent` has always put it there, so it may have such subscribers in other repositories too.
+ */
+export function needsIdInBody(code: Code, findings: readonly Finding[]): boolean {
+  const { project } = code;
+  if (findings.every(({ publish }) => hasIdInBody(project, publish) && publish.bus !== 'nest-clientproxy')) return false;
+  const isOwn = (file: string): boolean => !code.isGenerated(file) && !isTestFile(file);
+  const readsBody = ({ file }: Subscriber): boolean => isOwn(file) && /\bisFirstDelivery\(/.test(project.text(file) ?? '');
+  return isInSources(code, /\bintegrationEvent[(<]/) || code.context.analysis.result.subscribers.some(readsBody);
+}
+
 /** True if a rewritten handler's message may carry its id only outside the body, such as in a header. */
 export function mayHaveIdOnlyInHeader(project: Project, finding: Finding): boolean {
   const { publish, stage } = finding;
@@ -55,7 +70,7 @@ export function mayHaveIdOnlyInHeader(project: Project, finding: Finding): boole
   return publish.bus === 'nest-clientproxy' || !hasIdInBody(project, publish);
 }
 
-/** True if the innermost scope around the publish is a default scope. */
+/** True if the innermost scope around the publish is a default scope or an event's `store`, without `idInBody`. */
 function isInDefaultScope(project: Project, { publish }: Finding): boolean {
   const scopes = [...publish.path, publish].flatMap(({ span }) => {
     const source = project.source(span.file);
@@ -66,11 +81,14 @@ function isInDefaultScope(project: Project, { publish }: Finding): boolean {
     if (scope === undefined) return [];
     return findScopeCall(scope) ?? [];
   });
-  return scopes.slice(-1).some(isDefaultScope);
+  const hasOption = ({ arguments: [, options] }: ts.CallExpression): boolean => /^\{[^]*\bidInBody: true\b/.test(options?.getText() ?? '');
+  return scopes.slice(-1).some((scope) => (isEventCall(scope) || isDefaultScope(scope)) && !hasOption(scope));
 }
 
 /** Returns the node if it is a call that opens a scope, or such a call among a method's decorators. */
 function findScopeCall(node: ts.Node): ts.CallExpression | undefined {
+  const event = ts.isCallExpression(node) ? findEventOf(node, 'store') : null;
+  if (event !== null) return event;
   const calls = ts.isMethodDeclaration(node) ? decoratorsOf(node).map(({ expression }) => expression) : [node];
   return calls
     .filter(ts.isCallExpression)

@@ -25,6 +25,10 @@ export interface EventOptions {
   readonly withdraw?: boolean;
   /** An error of the publisher before its `capture` is thrown by `store`, and so rolls the write back. Otherwise `send` throws it. */
   readonly rollsBack?: boolean;
+  /** For a publish that stood inside the transaction. Like `rollsBack`, and since the commit is final, a failed send is only logged. */
+  readonly inTransaction?: boolean;
+  /** Also adds `eventId` to a JSON body where the message has headers. An inbox that reads only the body needs that. */
+  readonly idInBody?: boolean;
   /** The stage `outbox-only`: the relay sends a stored message, and its publisher gets a placeholder. */
   readonly storeOnly?: boolean;
   /** States that earlier writes commit without the event. It affects only reports. */
@@ -53,14 +57,17 @@ export interface OutboxEvent<Result = unknown> {
   send(): Promise<Result>;
 }
 
+/** The publisher gets a placeholder at once, and `send` throws no error of the client. */
+const loggedLater = { defer: true, send: 'caught' } as const;
+
 /** Returns an event to store in a transaction and to send after it. After a crash in between, recovery sends it. */
 export function outboxEvent<Result = unknown>(routes: Routes, options: EventOptions = {}): OutboxEvent<Result> {
-  const { storeOnly, withdraw = false, protection, aggregateType } = options;
+  const { storeOnly, withdraw = false, protection, aggregateType, inTransaction = false, idInBody = false } = options;
   const stage = storeOnly === true ? 'outbox-only' : 'dual-publish';
   const base = toScopeOptions(stage, routes, protection === undefined ? { withdraw } : { withdraw, protection });
   return new Event(
-    { ...base, aggregate: { type: aggregateType } },
-    options.rollsBack === true,
+    { ...base, ...(inTransaction ? loggedLater : {}), aggregate: { type: aggregateType }, idInBody },
+    options.rollsBack === true || inTransaction,
     captureStack(outboxEvent, 2),
   );
 }

@@ -67,13 +67,13 @@ export function openFrame(): Frame | null {
 }
 
 /** Tells a bus whether its call is in a default scope, and whether the code gets the client's own answer. */
-function describeSending(): { readonly isQuiet: boolean; readonly isAnswered: boolean } {
+function describeSending(): { readonly isQuiet: boolean; readonly isAnswered: boolean; readonly hasIdInBody?: boolean } {
   const frame = sendingFrame();
   if (frame === null && findRunningCall() !== null) return { isQuiet: true, isAnswered: true };
   const isQuiet = (frame ?? findUnscoped())?.options.quiet === true;
   // In place means that the message is sent where the code publishes it, and is neither deferred nor only stored.
   const isInPlace = frame === null || (frame.scope.options.quiet === true && frame.options.stage === 'dual-publish');
-  return { isQuiet, isAnswered: isQuiet && isInPlace };
+  return { isQuiet, isAnswered: isQuiet && isInPlace, hasIdInBody: frame?.options.idInBody === true };
 }
 
 shareFunctions({ eventIds: currentEventIds, sending: describeSending });

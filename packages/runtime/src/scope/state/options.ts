@@ -103,7 +103,10 @@ export interface ScopeOptions extends CommonOptions, QuietOptions, TransactionOp
 export type IfDeclared<Given> = Given & (keyof ScopeOptions extends keyof Given ? unknown : never);
 
 /** The options of `dualPublish` and `storeOnly`, which open a default scope. */
-export interface HandlerOptions extends QuietOptions, Pick<CommonOptions, 'send' | 'idleMs'> {}
+export interface HandlerOptions extends QuietOptions, Pick<CommonOptions, 'send' | 'idleMs'> {
+  /** Also adds `eventId` to a JSON body where the message has headers. An inbox that reads only the body needs that. */
+  readonly idInBody?: boolean;
+}
 
 /** The options of one level of a scope as the runtime reads them, with those that it sets itself. */
 export interface LevelOptions extends ScopeOptions {
@@ -117,6 +120,8 @@ export interface LevelOptions extends ScopeOptions {
   readonly isUnjoined?: boolean;
   /** Set by `outboxEvent`, in place of what follows from the message. */
   readonly aggregate?: { readonly type?: string | undefined; readonly id?: string | number | undefined };
+  /** See `HandlerOptions`. */
+  readonly idInBody?: boolean;
   /** Where the application opens the scope. */
   readonly origin?: Origin;
 }
