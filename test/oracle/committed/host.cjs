@@ -17,7 +17,8 @@ process.on('message', async ({ name, ids, fails, dies = false }) => {
   isDoomed = dies;
   if (name === undefined) return pause(20).then(() => process.send({ sent: sent.splice(0) }));
   const hangs = () => pause(60_000, null, { ref: false }).then(() => Promise.reject(new Error('It hangs.')));
-  const call = (id) => Promise.race([require(`${folder}/${name}`)[name](id, fails), hangs()]);
+  const handler = require(`${folder}/${name}`)[name];
+  const call = (id) => Promise.race([handler(id, fails), hangs()]);
   const results = await Promise.allSettled(ids.map(call));
   process.send({ results: results.map(({ status }) => status) });
 });

@@ -161,7 +161,7 @@ async function judge(name, protection, { old, rewritten, faults }) {
     // Each attempt of a transaction repeats a send that does not wait for its commit, as in the original.
     const mayRepeat = (run) => (isPromised ? run : { ...run, sent: [...new Set(run.sent)] });
     for (const [fault, during] of Object.entries(faults))
-      compare(fault, before, mayRepeat(await during(() => rewritten(name, { expectedSends }))));
+      compare(fault, mayRepeat(before), mayRepeat(await during(() => rewritten(name, { expectedSends }))));
     if (mayBeLate || name === 'parallel') continue;
     const requests = 5 * POOL_SIZE;
     const crowd = await rewritten(name, { requests });

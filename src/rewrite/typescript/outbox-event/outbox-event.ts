@@ -31,6 +31,7 @@ import { Budget } from '../reading/code/limits.js';
 import { cite, isQuery, isStoredCall, levelsOf, rangeOf } from '../reading/code/steps.js';
 import { anchorsOf, openersOf } from '../reading/region/region.js';
 import { rootFrame } from '../reading/region/sync-region.js';
+import { framesOf } from '../reading/trace/step-index.js';
 import { Tracer } from '../reading/trace/tracer.js';
 import { hasIdInBody, needsIdInBody } from '../rules/id-place.js';
 import { checkCollections, checkReplicaSet } from '../rules/mongodb-rules.js';
@@ -102,7 +103,7 @@ function traceHandler(code: Code, fn: FunctionNode, findings: HandlerFindings): 
   const steps = tracer.trace(rootFrame(fn, statements));
   const hidden = traced.reasons.find((reason) => traced.hidesWork(reason));
   if (hidden !== undefined) refuse('write-in-closure', hidden.message);
-  const opened = steps.filter(isQuery).map(({ node }) => rangeOf(node));
+  const opened = [...framesOf(steps)].map((frame) => rangeOf(frame.fn.body ?? frame.fn));
   const isOuter = ({ mayBeUncommitted, writes }: Finding): boolean =>
     mayBeUncommitted === true ||
     writes.flatMap(transactionsOf).some((site) => site !== null && !opened.some((span) => isWithin(site.span, span)));
