@@ -168,7 +168,7 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .addOption(
       new Option(
         '--form <form>',
-        "'explicit' writes out the transaction and a call of 'store', 'captured' wraps the existing code in a scope; by default a scope if the service calls 'joinPool'",
+        "'explicit' stores the event in a plain transaction, 'captured' wraps the existing code in a scope; by default the first where it fits and is no worse",
       ).choices(['explicit', 'captured']),
     )
     .option(
@@ -177,11 +177,11 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     )
     .option(
       '--aggregate-type <name>',
-      "explicit form: type of the event's aggregate, such as Order; by default it is inferred",
+      "explicit form: type of the event's aggregate, such as Order; by default the event's type",
     )
     .option(
       '--aggregate-id <expression>',
-      "explicit form: expression for the aggregate's id, such as order.id; by default it is inferred",
+      "explicit form: expression for the aggregate's id, such as order.id; by default the message's key or id",
     )
     .action((handler, options) => run(commands.rewrite)({ ...options, handler }));
   change(program.command('inbox').argument('[subscriber]', 'Class.method, Class.method#job, or file:line'))

@@ -112,7 +112,9 @@ function planForUser(findings: HandlerFindings, to: RewriteStage, context: Codem
 /** Returns a context for a scope if the explicit form, which nobody has asked for, has failed its verification. */
 function withScope(failed: Prepared, result: CodemodResult, context: CodemodContext): CodemodContext | null {
   const isExplicit = result.kind === 'edits' && result.record?.form === 'outbox-event';
-  return isExplicit && failed.failedVerification === true && context.form === null ? { ...context, form: 'captured' } : null;
+  return isExplicit && failed.failedVerification === true && context.form === null
+    ? { ...context, form: 'captured' }
+    : null;
 }
 
 /** Plans and verifies the rewrite of a subscriber. Writes nothing. */

@@ -26,7 +26,14 @@ it.each(readdirSync(fixtures).filter((name) => name !== '_base'))('%s', async (n
   const folder = path.join(fixtures, name);
   const { setUp, command } = JSON.parse(readFileSync(path.join(folder, 'case.json'), 'utf8'));
   const own = readTree(path.join(folder, 'before'));
-  base ??= await setUpProject(readTree(path.join(fixtures, '_base')), ['migration', 'outbox', '--tool', 'sql']);
+  base ??= await setUpProject(readTree(path.join(fixtures, '_base')), [
+    'migration',
+    'outbox',
+    '--tool',
+    'sql',
+    '--form',
+    'captured',
+  ]);
   const files = setUp === undefined ? [...base, ...own] : await setUpProject(own, setUp);
   const cwd = temporaryProject(Object.fromEntries(files));
   const run = (...args) => runIn(cwd, args);

@@ -8,7 +8,7 @@ it("the commands of the codemods' index turn each before into its after", async 
   const [handler, rewritten, subscriber, claimed] = page.match(/(?<=```js\n)[^]*?(?=^```)/gm);
   const db = "const db = require('knex')({ client: 'pg' });\nmodule.exports = { db };\n";
   const files = { 'src/db.js': db, 'src/orders.js': handler, 'src/receipts.js': subscriber };
-  const { run, read } = await plannedProject(files, ['bullmq']);
+  const { run, read } = await plannedProject(files, ['bullmq'], null);
   await run('migration', 'inbox', '--write');
   for (const command of page.match(/(?<=`outboxify )[^`]+--write/g))
     expect(await run(...command.split(' '))).toMatchObject({ outcome: 'written' });

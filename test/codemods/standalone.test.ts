@@ -1,17 +1,27 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { createProject, fixtures, readCases, root } from './harness.js';
+import { plannedProject } from '../rewrite/typescript/publish-kit.js';
+import { readCases, root } from './harness.js';
 
-const saveThenEmit = () => {
-  const found = readCases().find(({ codemod, name }) => codemod === 'dual-publish-direct' && name === 'save-then-emit');
-  if (found === undefined) throw new Error('the fixture save-then-emit is missing');
-  return found;
-};
-const source = 'src/parcels.service.ts';
-const expected = path.join(fixtures, 'dual-publish-direct/save-then-emit/expected');
+const source = 'src/loans.js';
+
+/** With `hasRoute`, an earlier rewrite has left the route and the exports that the next one needs. */
+async function createProject(hasRoute: boolean) {
+  const handler = (name: string) =>
+    `exports.${name} = async function ${name}(id) {\n  await db('loans').insert({ id });\n  await queue.add('lent', { id });\n};\n`;
+  const head =
+    "const { Queue } = require('bullmq');\nconst { db } = require('./db');\nconst queue = new Queue('loans');\n";
+  const files = {
+    'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n",
+    [source]: head + handler('lend') + handler('renew'),
+  };
+  const project = await plannedProject(files, ['bullmq']);
+  if (hasRoute) await project.rewrite('lend', '--form', 'explicit');
+  return project;
+}
 
 async function transform(
   folder: string,
@@ -30,64 +40,20 @@ async function transform(
 
 describe('a codemod alone', () => {
   it('leaves the file alone when another one would have to change, and says which', async () => {
-    const project = createProject(saveThenEmit(), 'plain', false);
-    try {
-      const { text, reports } = await transform(project.folder);
-      expect(text).toBeUndefined();
-      expect(reports).toEqual([
-        "ParcelsService.pack: 'src/outbox/routes.ts' would change, too. Run 'outboxify rewrite ParcelsService.pack --to dual-publish'.",
-      ]);
-    } finally {
-      project.remove();
-    }
+    const { text, reports } = await transform((await createProject(false)).cwd);
+    expect(text).toBeUndefined();
+    expect(reports[0]).toMatch(
+      /^lend: 'src\/outbox\/\S+' would change, too. Run 'outboxify rewrite lend --to dual-publish'.$/,
+    );
   });
 
-  it('rewrites the file when all edits fall in it', async () => {
-    const project = createProject(saveThenEmit(), 'plain', false);
-    try {
-      writeFileSync(
-        path.join(project.folder, 'src/outbox/routes.ts'),
-        readFileSync(path.join(expected, 'src/outbox/routes.ts')),
-      );
-      const { text, reports } = await transform(project.folder);
-      expect(reports).toEqual([]);
-      expect(text).toBe(readFileSync(path.join(expected, source), 'utf8'));
-    } finally {
-      project.remove();
-    }
+  it('runs with the jscodeshift command, and rewrites the file when all edits fall in it', async () => {
+    const { cwd, stages } = await createProject(true);
+    const command = path.join(root, 'node_modules/jscodeshift/bin/jscodeshift.js');
+    const entry = path.join(root, 'dist/codemods/dual-publish-direct/index.js');
+    execFileSync(process.execPath, [command, '--no-babel', '--run-in-band', '-t', entry, path.join(cwd, source)]);
+    expect(await stages()).toEqual(['lend dual-publish', 'renew dual-publish']);
   });
-
-  it.runIf(existsSync(path.join(root, 'dist/codemods/dual-publish-direct/index.js')))(
-    'runs with the jscodeshift command',
-    () => {
-      const project = createProject(saveThenEmit(), 'plain', false);
-      try {
-        writeFileSync(
-          path.join(project.folder, 'src/outbox/routes.ts'),
-          readFileSync(path.join(expected, 'src/outbox/routes.ts')),
-        );
-        const command = path.join(root, 'node_modules/jscodeshift/bin/jscodeshift.js');
-        execFileSync(
-          process.execPath,
-          [
-            command,
-            '--no-babel',
-            '--extensions=ts',
-            '--run-in-band',
-            '-t',
-            path.join(root, 'dist/codemods/dual-publish-direct/index.js'),
-            path.join(project.folder, source),
-          ],
-          { encoding: 'utf8' },
-        );
-        expect(readFileSync(path.join(project.folder, source), 'utf8')).toBe(
-          readFileSync(path.join(expected, source), 'utf8'),
-        );
-      } finally {
-        project.remove();
-      }
-    },
-  );
 });
 
 describe.each(readdirSync(path.join(root, 'codemods')).filter((name) => name !== 'README.md'))('%s', (id) => {
@@ -105,8 +71,8 @@ describe.each(readdirSync(path.join(root, 'codemods')).filter((name) => name !==
       expect(page).toContain(`\n## ${heading}\n`);
   });
 
-  // The captured form needs the generated runtime, so its cases are in scope.test.ts and inbox-scope.test.ts.
-  it.skipIf(id.endsWith('-scope'))('has fixtures that rewrite and fixtures that refuse', () => {
+  // The others need the generated runtime, so their cases are in test/rewrite.
+  it.runIf(/^inbox-(?!scope)|^outbox-only/.test(id))('has fixtures that rewrite and fixtures that refuse', () => {
     const names = readCases()
       .filter(({ codemod }) => codemod === id)
       .map(({ name }) => name);

@@ -183,7 +183,9 @@ export async function runBatch(batch: Batch): Promise<Report> {
         told,
         protection,
         claims: rewrite.claims,
-        withdraws: Object.values(after).some((text) => /\b(?:withdraw|recover): |\b[dD]ualPublish\(|\boutboxEvent\b/.test(text)),
+        withdraws: Object.values(after).some((text) =>
+          /\b(?:withdraw|recover): |\b[dD]ualPublish\(|\boutboxEvent\b/.test(text),
+        ),
         hasTransactions: syntax.own !== undefined,
         hasTimeouts: hasTimeouts(syntax),
       },

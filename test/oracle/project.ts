@@ -195,7 +195,11 @@ function planOnce(input: Input, program: Program, answers: Readonly<Record<strin
   const findings = own === undefined ? null : findingsOfHandler(input.analysis, own);
   return findings === null
     ? null
-    : planRewrite(findings, 'dual-publish', contextFor(input, findings[0].handler.file, { ...wishes, form: input.form }));
+    : planRewrite(
+        findings,
+        'dual-publish',
+        contextFor(input, findings[0].handler.file, { ...wishes, form: input.form }),
+      );
 }
 
 /** Answers each question with its first choice, or as the program's `answerSeed` says. */

@@ -32,7 +32,8 @@ export function planExplicitForm(findings: HandlerFindings, context: CodemodCont
     checkPublishCount(findings);
     const code = new Code(context, true);
     const fn = code.functionAt(handler.span);
-    if (fn === null) refuse('publish-not-found', `The function '${handler.name}' (${handler.file}:${handler.line}) was not found.`);
+    if (fn === null)
+      refuse('publish-not-found', `The function '${handler.name}' (${handler.file}:${handler.line}) was not found.`);
     checkRuntime(code);
     guardAbsentWrites(code, fn, findings);
     if (findings.length > 1 && context.aggregate.id !== null)
@@ -47,5 +48,12 @@ export function planExplicitForm(findings: HandlerFindings, context: CodemodCont
 function checkRuntime({ isJoined, context: { workspace, service, advise } }: Code): void {
   if (!supports(workspace, service, 'explicitForm'))
     refuse('no-outbox', advise('update', `The code in '${service.outbox}' is too old for 'outboxEvent'.`));
-  if (!isJoined) refuse('no-outbox', advise(hasTableCode(workspace, service, 'outbox') ? 'update' : 'outbox', `'${service.name}' has not registered its database.`));
+  if (!isJoined)
+    refuse(
+      'no-outbox',
+      advise(
+        hasTableCode(workspace, service, 'outbox') ? 'update' : 'outbox',
+        `'${service.name}' has not registered its database.`,
+      ),
+    );
 }

@@ -34,7 +34,11 @@ export const dualPublishScope = {
 } as const satisfies HandlerCodemod;
 
 /** No statement follows the commit of `@Transactional()`, so only a scope can send after it. */
-export const joinAmbient = { ...dualPublishScope, id: 'join-ambient', title: "Store the event in a decorator's transaction" } as const;
+export const joinAmbient = {
+  ...dualPublishScope,
+  id: 'join-ambient',
+  title: "Store the event in a decorator's transaction",
+} as const;
 
 /** Matches `kind=value` of the answers that only mean something for one transaction around all of the work. */
 const ONE_TRANSACTION_ANSWER = /^(?:external=(?:after|inside)|(?:throw|failure)=roll-back)$/;

@@ -26,7 +26,9 @@ export function checkScriptTexts(changes: VerificationInput['changes'], promised
     if (errors[0] !== undefined) return failed('syntax-error', `'${file}' would not parse: ${errors[0]}.`);
   }
   const lost = changes
-    .flatMap((change) => lostCalls(change).filter((name) => !isMergedErrorCallback(name, change) && !isReplacedByHandle(name, change)))
+    .flatMap((change) =>
+      lostCalls(change).filter((name) => !isMergedErrorCallback(name, change) && !isReplacedByHandle(name, change)),
+    )
     .find((name) => !mayBeRemoved(name, promised));
   if (lost !== undefined)
     return failed(
@@ -69,7 +71,10 @@ function isMergedErrorCallback(callback: string, { before, after }: Verification
 
 /** True for Knex's `db(…)`, which is `tx(…)` in a transaction that is opened on `db`, or where `db` is its default. */
 function isReplacedByHandle(name: string, { before, after }: VerificationInput['changes'][number]): boolean {
-  const handle = new RegExp(String.raw`(?:\btransaction\(\s*|\btx\d* = )(?:[\w$]+\.)*${name.replaceAll('$', '\\$')}\b`, 'g');
+  const handle = new RegExp(
+    String.raw`(?:\btransaction\(\s*|\btx\d* = )(?:[\w$]+\.)*${name.replaceAll('$', '\\$')}\b`,
+    'g',
+  );
   return (after?.match(handle)?.length ?? 0) > (before?.match(handle)?.length ?? 0);
 }
 

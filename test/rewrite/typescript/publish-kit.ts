@@ -26,20 +26,21 @@ export function saveAnswers(cwd: string, answers: Readonly<Record<string, string
 }
 
 /** For a test that does not run or edit the runtime. With its package, commands take a third of the time. */
-export function plannedProject(files: Readonly<Record<string, string>>, packages: readonly string[]) {
-  return project({ ...unusedTarball, ...files }, packages, ['--runtime', 'package']);
+export function plannedProject(files: Readonly<Record<string, string>>, packages: readonly string[], form?: null) {
+  return project({ ...unusedTarball, ...files }, packages, ['--runtime', 'package'], form);
 }
 
-/** A service on Knex that has its outbox, by default with a copy of the runtime. */
+/** A service on Knex that has its outbox, by default with a copy of the runtime and with scopes. */
 export async function project(
   files: Readonly<Record<string, string>>,
   packages: readonly string[],
   initFlags: readonly string[] = [],
+  form: 'captured' | null = 'captured',
 ) {
   const dependencies = Object.fromEntries(['knex', 'pg', ...packages].map((name) => [name, '*']));
   const cwd = await preparedProject({ 'package.json': JSON.stringify({ name: 'library', dependencies }), ...files }, [
     ['init', ...initFlags],
-    ['migration', 'outbox', '--write'],
+    ['migration', 'outbox', ...(form === null ? [] : ['--form', form]), '--write'],
   ]);
   const run = async (...args: string[]) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
   const findings = async () => (await run('scan')).findings;

@@ -21,7 +21,9 @@ const [postgres, mongodb, prisma, redis] = services;
 /** With `explicit`, a service has that form wherever it fits, and scopes for the rest. */
 const forms = ['captured', 'explicit'];
 const cases = Array.from({ length: last - first }, (_, at) => first + at).flatMap((seed) =>
-  ['pg', 'knex', 'prisma', 'mongodb'].flatMap((library, at) => forms.map((form) => ({ library, form, seed: seed * 4 + at }))),
+  ['pg', 'knex', 'prisma', 'mongodb'].flatMap((library, at) =>
+    forms.map((form) => ({ library, form, seed: seed * 4 + at })),
+  ),
 );
 
 /** A stored call has the id of its request as its first argument. */
@@ -193,7 +195,10 @@ const expected = {
 };
 
 /** The handlers that have to get the explicit form with every library. */
-const fitting = 'ownTransaction publishInTransaction helperWrites helperOwnsTransaction messageThrows alternatives guarded severalMessages publisherReads'.split(' ');
+const fitting =
+  'ownTransaction publishInTransaction helperWrites helperOwnsTransaction messageThrows alternatives guarded severalMessages publisherReads'.split(
+    ' ',
+  );
 
 describe.skipIf(services.some(({ available }) => !available)).each(cases)(
   'with $library, the form $form and seed $seed',
@@ -225,24 +230,32 @@ describe.skipIf(services.some(({ available }) => !available)).each(cases)(
       expect(stated[name]).toEqual(expected[name] ?? expect.any(String));
     });
 
-    it.runIf(form === 'explicit')('recovery sends the event of each explicit handler that was killed after its commit', async () => {
-      const explicit = names.filter((name) => readFileSync(path.join(prepared.cwd, `src/${name}.js`), 'utf8').includes('outboxEvent('));
-      expect(explicit).toEqual(expect.arrayContaining(fitting));
-      await database.reset();
-      for (const name of explicit) {
-        const host = await startHost(prepared.cwd, 'src', database);
-        await expect(host.ask({ name, ids: [name], dies: true })).rejects.toThrow('has ended');
-        host.stop();
-      }
-      const items = (await database.rows('items')).map(({ id }) => id);
-      const host = await startHost(prepared.cwd, 'src', database, 1_000);
-      onTestFinished(host.stop);
-      for (const name of explicit) await host.ask({ name, ids: [] });
-      const sent = new Set();
-      const listSent = async () => ((await host.ask({})).sent.forEach((about) => sent.add(about)), [...sent]);
-      const listUnsent = async () => explicit.filter((name) => ![...sent].some((about) => about.startsWith(`${name}.`)));
-      await expect.poll(() => listSent().then(listUnsent), { timeout: 30_000 }).toEqual([]);
-      expect(items).toEqual(expect.arrayContaining([...sent]));
-    });
+    it.runIf(form === 'explicit')(
+      'recovery sends the event of each explicit handler that was killed after its commit',
+      async () => {
+        const explicit = names.filter((name) =>
+          readFileSync(path.join(prepared.cwd, `src/${name}.js`), 'utf8').includes('outboxEvent('),
+        );
+        expect(explicit).toEqual(expect.arrayContaining(fitting));
+        await database.reset();
+        for (const name of explicit) {
+          const host = await startHost(prepared.cwd, 'src', database);
+          await expect(host.ask({ name, ids: [name], dies: true })).rejects.toThrow('has ended');
+          host.stop();
+        }
+        const host = await startHost(prepared.cwd, 'src', database, 1_000);
+        onTestFinished(host.stop);
+        // MongoDB's client connects at its first command.
+        await host.ask({ name: 'plain', ids: ['restart'] });
+        const items = (await database.rows('items')).map(({ id }) => id);
+        for (const name of explicit) await host.ask({ name, ids: [] });
+        const sent = new Set();
+        const listSent = async () => ((await host.ask({})).sent.forEach((about) => sent.add(about)), [...sent]);
+        const listUnsent = async () =>
+          explicit.filter((name) => ![...sent].some((about) => about.startsWith(`${name}.`)));
+        await expect.poll(() => listSent().then(listUnsent), { timeout: 30_000 }).toEqual([]);
+        expect(items).toEqual(expect.arrayContaining([...sent]));
+      },
+    );
   },
 );

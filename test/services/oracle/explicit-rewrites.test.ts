@@ -5,7 +5,9 @@ import type { OrmName } from '../../oracle/orms.js';
 import { isLong } from '../../repetitions.js';
 import { service } from '../service.js';
 
-const [postgresql, mariadb, mongodb, prisma] = await Promise.all((['postgres', 'mariadb', 'mongodb', 'prisma'] as const).map(service));
+const [postgresql, mariadb, mongodb, prisma] = await Promise.all(
+  (['postgres', 'mariadb', 'mongodb', 'prisma'] as const).map(service),
+);
 const servers = { postgresql, mariadb, mongodb };
 const [first, last] = (process.env['OUTBOXIFY_TEST_SEEDS'] ?? (isLong() ? '4-40' : '0-4')).split('-').map(Number);
 
@@ -43,8 +45,7 @@ describe.each(Object.keys(orms) as OrmName[])('the explicit form with %s', (orm)
 
   test('finds no difference in drawn handlers', async () => {
     const offset = 1000 * Object.keys(orms).indexOf(orm);
-    const { failures, codemods } = await runBatch({ ...batch, programs: programsFrom(offset + first, last - first) });
-    if (process.env.SHOW) console.log(orm, codemods.length);
+    const { failures } = await runBatch({ ...batch, programs: programsFrom(offset + first, last - first) });
     expect(failures).toEqual([]);
   });
 });

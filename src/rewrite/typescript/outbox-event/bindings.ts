@@ -72,7 +72,10 @@ export function readBinding(state: FormState, host: TraceFrame, write: QueryStep
   const isClient = /^(?:Pool|Knex|Database|Kysely|PrismaClient|EntityManager)$/.test(type);
   const isOnClient = isClient || (type === 'Delegate' && write.root !== chain.receiver);
   const isOfTypeorm = orm.id === 'typeorm' && /^(?:Repository|DataSource)$/.test(type);
-  if ((!isOnClient && !isOfTypeorm) || chain.links.some(({ method }) => /^(?:promise|transacting|batchInsert)$/.test(method)))
+  if (
+    (!isOnClient && !isOfTypeorm) ||
+    chain.links.some(({ method }) => /^(?:promise|transacting|batchInsert)$/.test(method))
+  )
     refuse('receiver-unknown', `${describe(node)} does not start from an object that can open a transaction.`);
   return bindRoot(state, host, { frame: write.frame, root: write.root }, isOfTypeorm ? type : null);
 }
@@ -96,7 +99,10 @@ function bindRoot(
     const ofRepository = isCustom ? `${handle}.getRepository(${text}.target)` : `${handle}.withRepository(${text})`;
     const bound = typeorm === 'Repository' ? ofRepository : handle;
     const mayLack = typeorm !== null && (isOptional || hasMockingTests(code, fileOf(root)));
-    const either = bound === handle ? `(${handle} ${isJavaScript(fileOf(root)) ? '||' : '??'} ${text})` : `(${handle} ? ${bound} : ${text})`;
+    const either =
+      bound === handle
+        ? `(${handle} ${isJavaScript(fileOf(root)) ? '||' : '??'} ${text})`
+        : `(${handle} ? ${bound} : ${text})`;
     edits.set.replace(fileOf(root), rangeOf(root), mayLack ? either : bound);
   };
   const type = typeorm === null ? null : { name: 'EntityManager', package: 'typeorm' };
@@ -111,7 +117,8 @@ function readOptionalRoot(frame: TraceFrame, root: ts.Expression): Pick<Binding,
     return parameter === null || database === undefined ? null : { parameter, database };
   };
   if (ts.isConditionalExpression(node)) return read(node.condition, node.whenFalse);
-  if (ts.isBinaryExpression(node)) return /^(?:\?\?|\|\|)$/.test(node.operatorToken.getText()) ? read(node.left, node.right) : null;
+  if (ts.isBinaryExpression(node))
+    return /^(?:\?\?|\|\|)$/.test(node.operatorToken.getText()) ? read(node.left, node.right) : null;
   const variable = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
   if (variable?.initializer === undefined) return null;
   return ts.isParameter(variable) ? read(node, variable.initializer) : readOptionalRoot(frame, variable.initializer);
@@ -153,9 +160,13 @@ function bindMongodb(state: FormState, host: TraceFrame, write: QueryStep, { lin
   const { code, edits } = state;
   const link = links.findLast(({ method }) => !/^(?:exec|lean|select)$/.test(method)) ?? links[0];
   if (write.node.getText().includes('$inc'))
-    refuse('shared-transaction', `${describe(write.node)} may update a shared counter, for which transactions would compete.`);
+    refuse(
+      'shared-transaction',
+      `${describe(write.node)} may update a shared counter, for which transactions would compete.`,
+    );
   const isOfDocument = orm.id === 'mongoose' && link.method === 'save';
-  const isAmbiguous = orm.id === 'mongoose' && /^(?:update|delete|replace)One$/.test(link.method) && !isModel(code, receiver);
+  const isAmbiguous =
+    orm.id === 'mongoose' && /^(?:update|delete|replace)One$/.test(link.method) && !isModel(code, receiver);
   const binding = bindOptions(state, host, write, {
     link,
     at: isAmbiguous ? undefined : MONGODB_OPTIONS[link.method],
@@ -175,7 +186,8 @@ function bindMongodb(state: FormState, host: TraceFrame, write: QueryStep, { lin
       binding.bind(handle, isOptional);
       const use = useOf(link.node);
       const isDropped = use.kind === 'awaited' && ts.isExpressionStatement(use.node.parent);
-      if (document !== null && !isDropped) edits.set.insert(fileOf(document), link.node.end, '.then(([created]) => created)');
+      if (document !== null && !isDropped)
+        edits.set.insert(fileOf(document), link.node.end, '.then(([created]) => created)');
     },
   };
 }
@@ -201,7 +213,9 @@ function findModelOfNewRow(receiver: ts.Expression): ts.Expression {
   if (value !== undefined && ts.isNewExpression(value) && !/Sequelize|MongoClient/.test(value.expression.getText()))
     return value.expression;
   const callee = value !== undefined && ts.isCallExpression(value) ? value.expression : null;
-  return callee !== null && ts.isPropertyAccessExpression(callee) && callee.name.text === 'build' ? callee.expression : receiver;
+  return callee !== null && ts.isPropertyAccessExpression(callee) && callee.name.text === 'build'
+    ? callee.expression
+    : receiver;
 }
 
 /** Adds the handle to the options of a call, which are its argument number `at`. */
@@ -212,7 +226,8 @@ function bindOptions(
   { link, at, key }: { readonly link: Link; readonly at: number | undefined; readonly key: string },
 ): Pick<Binding, 'frame' | 'parameter' | 'method' | 'bind'> {
   const { node: call, method } = link;
-  const isPlain = ts.isCallExpression(call) && !call.arguments.some((each) => ts.isSpreadElement(each) || isFunctionNode(each));
+  const isPlain =
+    ts.isCallExpression(call) && !call.arguments.some((each) => ts.isSpreadElement(each) || isFunctionNode(each));
   if (at === undefined || !isPlain || call.arguments.length < at || call.arguments.length > at + 1)
     refuse('query-unsupported', `${describe(node)} is not one statement that can be given a transaction.`);
   const given = call.arguments[at];
@@ -221,11 +236,15 @@ function bindOptions(
   const own = properties.find((each) => !ts.isSpreadAssignment(each) && keyOf(each) === key);
   const value = own && findPropertyValue(own);
   const parameter = value && frame !== host ? findOmittedParameter(frame, value) : null;
-  const isLiteral = given === undefined || (ts.isObjectLiteralExpression(given) && !properties.some(ts.isSpreadAssignment));
+  const isLiteral =
+    given === undefined || (ts.isObjectLiteralExpression(given) && !properties.some(ts.isSpreadAssignment));
   if (parameter === null && (own !== undefined || !isLiteral))
     refuse('transaction-handed-in', `The options of ${describe(node)} may have a transaction already.`);
-  const unfit = properties.find((each) => !ts.isSpreadAssignment(each) && /^(?:include|writeConcern|w|j|populate)$/.test(keyOf(each)));
-  if (unfit !== undefined) refuse('query-unsupported', `${describe(unfit)} would mean something else in a transaction.`);
+  const unfit = properties.find(
+    (each) => !ts.isSpreadAssignment(each) && /^(?:include|writeConcern|w|j|populate)$/.test(keyOf(each)),
+  );
+  if (unfit !== undefined)
+    refuse('query-unsupported', `${describe(unfit)} would mean something else in a transaction.`);
   const bind = (handle: string, isOptional: boolean): void => {
     const property = handle === key ? key : `${key}: ${handle}`;
     // Even an undefined `session` replaces the one that a document was loaded with.

@@ -19,7 +19,13 @@ type Field = ts.ParameterDeclaration | ts.PropertyDeclaration;
 const HANDLE = /^(?:tx|trx|txn|t|transaction|manager|entityManager|em|queryRunner|conn|connection|client)$/;
 
 /** Returns the expression for the function of `host`. `rest` is the text that follows `value` in it. */
-export function reachDatabase(state: FormState, host: TraceFrame, frame: TraceFrame, value: ts.Expression, rest: string): string {
+export function reachDatabase(
+  state: FormState,
+  host: TraceFrame,
+  frame: TraceFrame,
+  value: ts.Expression,
+  rest: string,
+): string {
   const node = unwrap(value);
   const base = findBase(node, frame === host);
   if (base === null) refuse('no-data-source', `${describe(value)} is not a plain name of the database.`);
@@ -38,7 +44,8 @@ export function reachDatabase(state: FormState, host: TraceFrame, frame: TraceFr
   const outer = ts.isIdentifier(base) ? findGivenArgument(frame, base) : receiver;
   if (outer === null || outer.kind === ts.SyntaxKind.SuperKeyword)
     refuse('no-data-source', `The handler has no access to ${describe(value)}, which would open the transaction.`);
-  if (ts.isIdentifier(base) || outer.kind === ts.SyntaxKind.ThisKeyword) return reachDatabase(state, host, parent, outer, path);
+  if (ts.isIdentifier(base) || outer.kind === ts.SyntaxKind.ThisKeyword)
+    return reachDatabase(state, host, parent, outer, path);
   const [, name = '', behind = ''] = /^(?:\.([\w$#]+))?([^]*)/.exec(path) ?? [];
   const field = listFields(frame.fn).find((each) => each.name.getText() === name);
   const twin = field && parent === host ? listFields(host.fn).find((each) => isSameInjection(each, field)) : undefined;
@@ -60,7 +67,8 @@ function mayBeHandle(variable: ts.VariableDeclaration | ts.ParameterDeclaration 
 function findBase(node: ts.Expression, takesArguments: boolean): ts.Expression | null {
   if (ts.isIdentifier(node) || node.kind === ts.SyntaxKind.ThisKeyword) return node;
   if (ts.isOptionalChain(node)) return null;
-  if (ts.isPropertyAccessExpression(node) || ts.isNonNullExpression(node)) return findBase(node.expression, takesArguments);
+  if (ts.isPropertyAccessExpression(node) || ts.isNonNullExpression(node))
+    return findBase(node.expression, takesArguments);
   const isPlain = (each: ts.Node): boolean => ts.isStringLiteralLike(each) || (takesArguments && ts.isIdentifier(each));
   return ts.isCallExpression(node) && node.arguments.every(isPlain) ? findBase(node.expression, takesArguments) : null;
 }
@@ -79,14 +87,17 @@ function importName({ code, edits }: FormState, { fn }: TraceFrame, base: ts.Ide
     each === null ? '' : `${'file' in each ? each.file : each.package} ${each.exported ?? each.name}`;
   const present = [...moduleNames(target)].find((each) => toKey(importOf(code, target, each)) === toKey(imported));
   if (present !== undefined && !isHidden) return present;
-  if (isHidden || takenNames(fn).has(name)) refuse('name-taken', `'${name}' means something else in '${target.fileName}'.`);
+  if (isHidden || takenNames(fn).has(name))
+    refuse('name-taken', `'${name}' means something else in '${target.fileName}'.`);
   if (edits.isNew(target, `import ${name}`)) edits.import(fn, imported);
   return name;
 }
 
 function findExport(source: ts.SourceFile, name: string): RouteImport | null {
   const declaration = source.statements.find((each) => declaredNames(each).includes(name));
-  return /^export (?:const|class|function)\b/.test(declaration?.getText() ?? '') ? { name, file: source.fileName } : null;
+  return /^export (?:const|class|function)\b/.test(declaration?.getText() ?? '')
+    ? { name, file: source.fileName }
+    : null;
 }
 
 function listFields(fn: ts.Node): readonly Field[] {

@@ -37,7 +37,8 @@ export function planEvent(shared: FormState, site: PlacedSite, taken: Set<string
   const { sends, around, start, publications } = site;
   for (const { step, block, flow, isSynchronous } of sends) {
     checkCapturable(state, step, block);
-    if (callbackOf(step) !== undefined) refuse('publish-options', `${describe(step.call)} reports its outcome to a callback.`);
+    if (callbackOf(step) !== undefined)
+      refuse('publish-options', `${describe(step.call)} reports its outcome to a callback.`);
     if (isSynchronous || around !== null) checkResult(state, step, flow, { isInBlock: block !== null });
     if (around !== null) askAboutCompensation(state, step);
   }
@@ -47,11 +48,13 @@ export function planEvent(shared: FormState, site: PlacedSite, taken: Set<string
   const withdraws = planFailedSends(state, sends).option === 'withdraw: true';
   if (around !== null) {
     checkExpectations(state);
-    if (withdraws) refuse('publish-result-used', `The code needs the error of ${describe(sends[0].step.call)} before its commit.`);
+    if (withdraws)
+      refuse('publish-result-used', `The code needs the error of ${describe(sends[0].step.call)} before its commit.`);
     for (const { expression } of publications)
       verdict.notes.addAbout(
         describe(expression),
-        (calls) => `A message that was sent inside a transaction now follows the commit: ${calls}. A failed send does not roll that transaction back: it is logged, and the message stays in the outbox.`,
+        (calls) =>
+          `A message that was sent inside a transaction now follows the commit: ${calls}. A failed send does not roll that transaction back: it is logged, and the message stays in the outbox.`,
       );
   }
   writeCaptures(state, blocks);
@@ -70,7 +73,10 @@ export function planEvent(shared: FormState, site: PlacedSite, taken: Set<string
     ...(needsIdInBody(code, state.findings) ? ['idInBody: true'] : []),
     ...(type === null ? [] : [`aggregateType: ${quoted(style, type)}`]),
   ];
-  const given = [routes.length === 1 ? routes.join('') : `[${routes.join(', ')}]`, fields.length === 0 ? [] : `{ ${fields.join(', ')} }`];
+  const given = [
+    routes.length === 1 ? routes.join('') : `[${routes.join(', ')}]`,
+    fields.length === 0 ? [] : `{ ${fields.join(', ')} }`,
+  ];
   const [result] = publications.filter(({ isRead }) => isRead && !isJavaScript(fileOf(start)));
   const callee = result === undefined ? 'outboxEvent' : `outboxEvent<${renderResultType(state, result)}>`;
   edits.need(start, 'outboxEvent', 'outbox-event');
@@ -87,7 +93,9 @@ export function planEvent(shared: FormState, site: PlacedSite, taken: Set<string
 
 /** Returns the type of what `send` resolves to, where the handler keeps or returns that. */
 function renderResultType({ code }: FormState, { statement, expression }: Publication): string {
-  const declared = ts.isVariableStatement(statement) ? statement.declarationList.declarations[0]?.type?.getText() : undefined;
+  const declared = ts.isVariableStatement(statement)
+    ? statement.declarationList.declarations[0]?.type?.getText()
+    : undefined;
   const promised = /^Promise<([^]+)>$/.exec(enclosingFunction(statement)?.type?.getText() ?? '')?.[1];
   const written = ts.isReturnStatement(statement) ? promised : declared;
   if (written !== undefined) return written;
@@ -95,6 +103,9 @@ function renderResultType({ code }: FormState, { statement, expression }: Public
   const functions = calleeFunctions(code, call).filter(isFunctionNode);
   if (functions.length > 0 && !functions.some(returnsValue)) return 'void';
   if (!ts.isCallExpression(call) || !/^[\w$.]+$/.test(call.expression.getText()))
-    refuse('publish-result-used', `The source does not name the type of ${describe(expression)}, whose result is used.`);
+    refuse(
+      'publish-result-used',
+      `The source does not name the type of ${describe(expression)}, whose result is used.`,
+    );
   return `Awaited<ReturnType<typeof ${call.expression.getText()}>>`;
 }

@@ -26,7 +26,8 @@ import { calleeFunctions } from '../reading/values/origins.js';
 import { changedBy } from '../rules/changed-values.js';
 import type { FormState } from './sites.js';
 
-const SAFE_FUNCTIONS = /^(?:String|Number|Boolean|Date|Date\.now|JSON\.stringify|Array\.isArray|(?:crypto\.)?randomUUID)$/;
+const SAFE_FUNCTIONS =
+  /^(?:String|Number|Boolean|Date|Date\.now|JSON\.stringify|Array\.isArray|(?:crypto\.)?randomUUID)$/;
 const SAFE_METHODS = /^(?:toString|toISOString|getTime|join|includes)$/;
 const MAX_FUNCTIONS = 50;
 
@@ -69,7 +70,8 @@ export function findLastingChange(code: Code, root: ts.Node): ts.Node | undefine
     });
     if (change !== undefined && !ts.isConstructorDeclaration(each)) return change;
     const calls = callsIn(each).filter((call) => !onlyObserves(code, call) && code.generatedName(call) === null);
-    if (roots.size < MAX_FUNCTIONS) for (const fn of calls.flatMap((call) => calleeFunctions(code, call))) roots.add(fn);
+    if (roots.size < MAX_FUNCTIONS)
+      for (const fn of calls.flatMap((call) => calleeFunctions(code, call))) roots.add(fn);
   }
   return undefined;
 }
@@ -80,8 +82,13 @@ export function findCallAfter(code: Code, { node }: Level, within: ts.Node): ts.
   return findIn(within, (each) => {
     if (!ts.isCallOrNewExpression(each) || each === node || !failsItself(code, each, [])) return false;
     if (isInside(node, each)) return !isInside(node, each.expression);
-    const isOtherBranch = ts.findAncestor(node, (around) => ts.isIfStatement(around) && isInside(each, around.elseStatement));
-    return each.pos >= node.end && !isReturned && isOtherBranch === undefined && !ts.findAncestor(each, ts.isCatchClause);
+    const isOtherBranch = ts.findAncestor(
+      node,
+      (around) => ts.isIfStatement(around) && isInside(each, around.elseStatement),
+    );
+    return (
+      each.pos >= node.end && !isReturned && isOtherBranch === undefined && !ts.findAncestor(each, ts.isCatchClause)
+    );
   });
 }
 
@@ -90,8 +97,14 @@ export function checkNarrowing(code: Code, nodes: readonly ts.Node[], declared: 
   const isWidened = (name: ts.Identifier): boolean => {
     const variable = findVariable(name, name.text);
     const fn = variable && enclosingFunction(variable);
-    if (variable === null || fn === null || !ts.isVariableDeclaration(variable) || declared.includes(name.text)) return false;
-    return assignedNames(fn).has(name.text) && isNarrowable(variable) && !keepsItsType(code, variable) && !hasPlainType(variable);
+    if (variable === null || fn === null || !ts.isVariableDeclaration(variable) || declared.includes(name.text))
+      return false;
+    return (
+      assignedNames(fn).has(name.text) &&
+      isNarrowable(variable) &&
+      !keepsItsType(code, variable) &&
+      !hasPlainType(variable)
+    );
   };
   const node = nodes
     .filter((each) => !isJavaScript(fileOf(each)))
@@ -156,7 +169,10 @@ export function isPresent(written: ts.Expression, results: readonly string[]): b
   return isCheckedBefore(node);
 }
 
-function isDeclaredPresent(variable: NonNullable<ReturnType<typeof findVariable>>, results: readonly string[]): boolean {
+function isDeclaredPresent(
+  variable: NonNullable<ReturnType<typeof findVariable>>,
+  results: readonly string[],
+): boolean {
   if (ts.isParameter(variable)) {
     const type = variable.questionToken === undefined ? variable.type?.getText() : undefined;
     return type !== undefined && !/^(?:any|unknown)$|\b(?:null|undefined)$/.test(type);

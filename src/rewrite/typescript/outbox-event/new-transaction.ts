@@ -33,13 +33,7 @@ import { findQueryingValidators } from '../transaction-rules/validators.js';
 import { readBinding, type Binding } from './bindings.js';
 import { reachDatabase } from './database-access.js';
 import { findCallAfter, findLastingChange, isComputation } from './inert-code.js';
-import {
-  addArgument,
-  addParameter,
-  checkNewParameter,
-  findOmittedParameter,
-  readPlainCall,
-} from './parameters.js';
+import { addArgument, addParameter, checkNewParameter, findOmittedParameter, readPlainCall } from './parameters.js';
 import { checkArgumentTests } from './project-tests.js';
 import type { FormState } from './sites.js';
 import { chooseName } from './statements.js';
@@ -61,17 +55,25 @@ export function checkWriteStatement(state: FormState, statement: Level): readonl
   if (first === undefined || second !== undefined)
     refuse('mixed-transactions', `${describe(statement.node)} makes several writes, which commit one by one today.`);
   if (!runsWith(first, statement, writes) && indexOf(state.steps).writes.before(first).length > 0)
-    refuse('conditional-publish', `Some runs of ${describe(statement.node)} write nothing, and still reach the publish.`);
+    refuse(
+      'conditional-publish',
+      `Some runs of ${describe(statement.node)} write nothing, and still reach the publish.`,
+    );
   const isOnWay = ({ frame, node }: TraceStep): boolean =>
     writes.flatMap(levelsOf).some((level) => level.frame === frame && isInside(level.node, node));
-  const other = inside.find((step) => !isWrite(step) && !isComputation(state, step) && !(step.kind === 'await' && isOnWay(step)));
+  const other = inside.find(
+    (step) => !isWrite(step) && !isComputation(state, step) && !(step.kind === 'await' && isOnWay(step)),
+  );
   const call = other ?? state.unclear.find((each) => isUnder(each, statement));
   if (call !== undefined)
     refuse('external-await', `${describe(call.node)} would run in the transaction of ${describe(first.node)}.`);
   for (const write of writes) checkWrite(state, statement, write);
   const isMongodb = state.code.context.service.database === 'mongodb';
-  const change = isMongodb ? findLastingChange(state.code, findIn(statement.node, ts.isAwaitExpression) ?? statement.node) : undefined;
-  if (change !== undefined) refuse('reassigned-variable', `${describe(change)} would run again with each attempt of the transaction.`);
+  const change = isMongodb
+    ? findLastingChange(state.code, findIn(statement.node, ts.isAwaitExpression) ?? statement.node)
+    : undefined;
+  if (change !== undefined)
+    refuse('reassigned-variable', `${describe(change)} would run again with each attempt of the transaction.`);
   return [first, ...rest];
 }
 
@@ -93,13 +95,21 @@ function checkWrite(state: FormState, statement: Level, write: QueryStep): void 
       refuse('mixed-transactions', `${describe(level.node)} runs in a loop, whose writes commit one by one today.`);
   }
   const throwing = stepsUnder(state.steps, statement).find(
-    (step) => step.kind === 'throw' && positionOf(step) > positionOf(write) && !isInFailurePath(step) && !cannotFollow(write, step),
+    (step) =>
+      step.kind === 'throw' &&
+      positionOf(step) > positionOf(write) &&
+      !isInFailurePath(step) &&
+      !cannotFollow(write, step),
   );
   const [later] = levelsOf(write)
     .filter((each) => isUnder(each, statement))
-    .flatMap((level) => findCallAfter(state.code, level, level.frame === statement.frame ? statement.node : level.frame.fn) ?? []);
+    .flatMap(
+      (level) =>
+        findCallAfter(state.code, level, level.frame === statement.frame ? statement.node : level.frame.fn) ?? [],
+    );
   const failing = throwing?.node ?? later;
-  if (failing !== undefined) refuse('exit-in-span', `${describe(failing)} may throw after the write, which would undo it.`);
+  if (failing !== undefined)
+    refuse('exit-in-span', `${describe(failing)} may throw after the write, which would undo it.`);
   checkHooks(state, write);
 }
 
@@ -107,7 +117,8 @@ function checkWrite(state: FormState, statement: Level, write: QueryStep): void 
 function passesOtherErrorsOn({ code }: FormState, handler: Catch): boolean {
   const statements = statementsOf(handler);
   const last = statements.at(-1);
-  const rethrows = last !== undefined && ts.isThrowStatement(last) && last.expression.getText() === findErrorName(handler);
+  const rethrows =
+    last !== undefined && ts.isThrowStatement(last) && last.expression.getText() === findErrorName(handler);
   const translates = statements.slice(0, -1).some((each) => findIn(each, ts.isThrowStatement) !== undefined);
   const isFailing = ts.isBlock(handler.body) && alwaysFails(handler.body);
   return rethrows && isFailing && !(translates && code.context.service.database === 'mongodb');
@@ -121,12 +132,15 @@ function checkHooks(state: FormState, write: QueryStep): void {
     orm.id === 'prisma' ||
     stepsOf(code, hook).some((step) => isAfterHook(hook) || (step.kind !== 'await' && !isComputation(state, step)));
   const hook = listWriteHooks(state, write).find(isUnfit);
-  if (hook !== undefined) refuse('hook', `${describe(write.node)} may run ${describeHook(code, hook)} inside the transaction.`);
+  if (hook !== undefined)
+    refuse('hook', `${describe(write.node)} may run ${describeHook(code, hook)} inside the transaction.`);
   const validators = /^(?:mongoose|sequelize)$/.test(orm.id) ? findQueryingValidators(code, null) : [];
   const [unread] = [findUnreadHook(code, write) ?? [], validators, findCommitHooks(code, null)].flat();
-  if (unread !== undefined) refuse('hook', `${describe(write.node)} may run ${describe(unread)} inside the transaction.`);
+  if (unread !== undefined)
+    refuse('hook', `${describe(write.node)} may run ${describe(unread)} inside the transaction.`);
   const [extension] = orm.id === 'prisma' ? sourcesWith(code, /\$extends\([^]*\bquery\s*:/) : [];
-  if (extension !== undefined) refuse('hook', `'${extension.file}' extends Prisma's queries, which would run inside the transaction.`);
+  if (extension !== undefined)
+    refuse('hook', `'${extension.file}' extends Prisma's queries, which would run inside the transaction.`);
   // The runtime finds Sequelize's ambient transaction, and no other.
   const [ambient] = orm.ambient === undefined || orm.id === 'sequelize' ? [] : sourcesWith(code, orm.ambient);
   if (ambient !== undefined)
@@ -161,7 +175,10 @@ function provideHandle(state: FormState, host: TraceFrame, binding: Passing): st
     refuse('transaction-handed-in', `${describe(call)} is given a transaction already.`);
   if (parent !== host && passedOn === null && binding.type === null && !isJavaScript(fileOf(parent.fn)))
     refuse('helper-not-plain', `The type of the transaction is not known in the function around ${describe(call)}.`);
-  const outer = parent === host ? handle : provideHandle(state, host, { ...binding, frame: parent, parameter: passedOn, isPassedOn: true });
+  const outer =
+    parent === host
+      ? handle
+      : provideHandle(state, host, { ...binding, frame: parent, parameter: passedOn, isPassedOn: true });
   if (given === undefined && edits.isNew(call, 'handle')) addArgument(edits.set, call, at, outer);
   return name;
 }

@@ -77,7 +77,9 @@ export function planOutboxEvents(
   checkService(state, sites);
   const taken = new Set<string>();
   const events = sites.map((site) => planEvent(state, site, taken));
-  const withIdInBody = findings.filter(({ publish }) => needsIdInBody(code, findings) || hasIdInBody(code.project, publish));
+  const withIdInBody = findings.filter(
+    ({ publish }) => needsIdInBody(code, findings) || hasIdInBody(code.project, publish),
+  );
   for (const note of bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
   const result = finishRewrite({ ...state, findings }, events, {
     form: 'outbox-event',
@@ -108,16 +110,34 @@ function traceHandler(code: Code, fn: FunctionNode, findings: HandlerFindings): 
     mayBeUncommitted === true ||
     writes.flatMap(transactionsOf).some((site) => site !== null && !opened.some((span) => isWithin(site.span, span)));
   if (findings.some(isOuter))
-    refuse('transaction-handed-in', `'${handler.name}' may run in a transaction of its caller, whose commit 'send' cannot follow.`);
+    refuse(
+      'transaction-handed-in',
+      `'${handler.name}' may run in a transaction of its caller, whose commit 'send' cannot follow.`,
+    );
   const region = { fn, statements, isReturned: false };
   const edits = new ScopeEdits(code, verdict, true);
-  return { code, subject: handler, findings, host: fn, kind: 'handler', region, steps, verdict, edits, unclear: tracer.unclear };
+  return {
+    code,
+    subject: handler,
+    findings,
+    host: fn,
+    kind: 'handler',
+    region,
+    steps,
+    verdict,
+    edits,
+    unclear: tracer.unclear,
+  };
 }
 
 function isSendOf({ publish }: Finding, { step }: Send): boolean {
-  const isSameCall = isSameSpan(publish.span, rangeOf(step.call)) || (isStoredCall(step) && passesThrough(publish, step.call));
+  const isSameCall =
+    isSameSpan(publish.span, rangeOf(step.call)) || (isStoredCall(step) && passesThrough(publish, step.call));
   const [entry = publish] = publish.path;
-  return isSameCall && [step.call, ...levelsOf(step).map(({ node }) => node)].some((node) => isWithin(entry.span, rangeOf(node)));
+  return (
+    isSameCall &&
+    [step.call, ...levelsOf(step).map(({ node }) => node)].some((node) => isWithin(entry.span, rangeOf(node)))
+  );
 }
 
 /** False if a write of the site's findings has committed before its transaction, or is not a query of the trace. */
@@ -126,7 +146,9 @@ function coversWrites({ findings, steps }: FormState, { sends, around }: Site): 
   return findings
     .filter((finding) => sends.some((send) => isSendOf(finding, send)))
     .flatMap(({ writes }) => writes)
-    .every(({ span, order }) => queries.some((query) => isWithin(span, query)) && (around === null || order !== 'committed'));
+    .every(
+      ({ span, order }) => queries.some((query) => isWithin(span, query)) && (around === null || order !== 'committed'),
+    );
 }
 
 /** Checks that the writes which share a transaction with a message go to the database of the outbox. */
@@ -142,6 +164,9 @@ function checkService(state: FormState, sites: readonly PlacedSite[]): void {
 
 function record(finding: Finding, { protection, sends, writes }: PlacedSite, findSender: FindSender): MessageRecord {
   const steps = sends.filter((send) => isSendOf(finding, send)).map(({ step }) => step);
-  const cited = writes.map((write) => ({ ...cite((levelsOf(write).at(-1) ?? write).node), name: cite(write.node).name }));
+  const cited = writes.map((write) => ({
+    ...cite((levelsOf(write).at(-1) ?? write).node),
+    name: cite(write.node).name,
+  }));
   return { ...recordMessage(finding, protection, findSender(steps)), writes: cited };
 }

@@ -31,7 +31,8 @@ export function placeInOwnTransaction(state: FormState, ending: Ending, own: Own
   const { frame, statement, tail } = ending;
   const isBeforeCommit = own.commit?.frame === frame;
   const staying = listDeclarations(tail).find(
-    (each) => !(isBeforeCommit && each.parent === statement.parent) && listUses(each).some((name) => staysBehind(tail, name)),
+    (each) =>
+      !(isBeforeCommit && each.parent === statement.parent) && listUses(each).some((name) => staysBehind(tail, name)),
   );
   if (staying !== undefined)
     refuse('declaration-in-span', `${describe(staying)} would move into the transaction, and later code uses it.`);
@@ -51,6 +52,16 @@ export function placeInOwnTransaction(state: FormState, ending: Ending, own: Own
   const needed = listNeeded(tail, target === null ? [] : bindingNames(target));
   const result = needed.length === 0 ? null : target;
   checkNarrowing(state.code, listMoved(tail), needed);
+  const isUnused =
+    ts.isVariableStatement(statement) &&
+    result !== null &&
+    !listUses(statement).some((name) => staysBehind(tail, name));
+  if (isUnused)
+    state.edits.set.replace(
+      fileOf(statement),
+      { start: statement.getStart(), end: awaiting.value.parent.getStart() },
+      '',
+    );
   if (own.opener.frame !== frame && own.wrapper === null) return placeInCallback(state, ending, own, result);
   if (own.wrapper !== null) {
     const returned = checkOwner(state, own);
@@ -60,7 +71,9 @@ export function placeInOwnTransaction(state: FormState, ending: Ending, own: Own
   }
   const end = planEndOfCallback(state, own, result);
   checkNames(tail, end.place, needed);
-  const taken = listDeclarations(tail).flatMap(declaredNames).find((name) => referencedNames(own.body.fn).has(name));
+  const taken = listDeclarations(tail)
+    .flatMap(declaredNames)
+    .find((name) => referencedNames(own.body.fn).has(name));
   if (taken !== undefined) refuse('name-taken', `'${taken}' means something else in ${describe(own.opener.node)}.`);
   return (event) => end.write(() => moveTail(state, tail, { event, handle: own.handle }, [end.indent])[0] ?? []);
 }
@@ -80,7 +93,11 @@ interface CallbackEnd {
 }
 
 /** Plans to add statements at the end of a transaction's callback. They can read its result under the names of `wanted`. */
-function planEndOfCallback(state: FormState, { body: { fn }, opener, handle }: OwnTransaction, wanted: ts.BindingName | null): CallbackEnd {
+function planEndOfCallback(
+  state: FormState,
+  { body: { fn }, opener, handle }: OwnTransaction,
+  wanted: ts.BindingName | null,
+): CallbackEnd {
   const { edits } = state;
   const body = fn.body ?? fn;
   const last = ts.isBlock(body) ? (body.statements.at(-1) ?? body) : body;
@@ -89,7 +106,8 @@ function planEndOfCallback(state: FormState, { body: { fn }, opener, handle }: O
   const returned = ts.isReturnStatement(last) ? last.expression : ts.isExpression(last) ? last : undefined;
   const { style } = edits.set.open(fileOf(fn));
   const indent = ts.isBlock(body) ? indentOf(last) : indentOf(fn);
-  const isNamed = returned !== undefined && (wanted === null ? ts.isIdentifier(returned) : hasSameNames(returned, wanted));
+  const isNamed =
+    returned !== undefined && (wanted === null ? ts.isIdentifier(returned) : hasSameNames(returned, wanted));
   const name = wanted !== null && ts.isIdentifier(wanted) ? wanted.text : null;
   if (wanted !== null && !isNamed && (returned === undefined || name === null || isTakenIn(fn, name)))
     refuse('name-taken', `The message needs ${describe(wanted)}, which the transaction's callback does not have.`);
@@ -106,7 +124,8 @@ function planEndOfCallback(state: FormState, { body: { fn }, opener, handle }: O
       return edits.set.insert(fileOf(fn), end, lines.map((each) => line + each).join(''));
     }
     const value = renderAt(edits.set, returned, indent);
-    const isPlain = ts.isIdentifier(returned) || ts.isObjectLiteralExpression(unwrap(returned)) || ts.isAwaitExpression(returned);
+    const isPlain =
+      ts.isIdentifier(returned) || ts.isObjectLiteralExpression(unwrap(returned)) || ts.isAwaitExpression(returned);
     const awaited = isPlain ? value : `await ${ts.isLeftHandSideExpression(returned) ? value : `(${value})`}`;
     const all = kept === null ? lines : [`const ${kept} = ${awaited}${style.semicolon}`, ...lines];
     const text = [...all, `return ${kept ?? value}${style.semicolon}`].join(line);
@@ -129,7 +148,12 @@ function isTakenIn(fn: FunctionNode, name: string): boolean {
 }
 
 /** Gives the function that owns the transaction an optional callback, which it calls last with its handle and result. */
-function placeInCallback(state: FormState, { frame, statement, tail }: Ending, own: OwnTransaction, wanted: ts.BindingName | null): Write {
+function placeInCallback(
+  state: FormState,
+  { frame, statement, tail }: Ending,
+  own: OwnTransaction,
+  wanted: ts.BindingName | null,
+): Write {
   const { code, edits } = state;
   const owner = own.opener.frame;
   const { fn } = owner;
@@ -144,12 +168,18 @@ function placeInCallback(state: FormState, { frame, statement, tail }: Ending, o
   const type = /^Promise<([^]+)>$/.exec(fn.type?.getText() ?? '')?.[1];
   const commit = own.commit && statementOf(own.commit.node)?.statement;
   const end = commit == null ? planEndOfCallback(state, own, null) : null;
-  const isKnownAtCommit = returned !== null && ts.isIdentifier(returned) && (findVariable(returned, returned.text)?.end ?? 0) < (commit?.pos ?? 0);
+  const isKnownAtCommit =
+    returned !== null &&
+    ts.isIdentifier(returned) &&
+    (findVariable(returned, returned.text)?.end ?? 0) < (commit?.pos ?? 0);
   const ofCommit = isKnownAtCommit ? returned.text : null;
   const known = end === null ? ofCommit : isResultOf(returned, own.opener.node) ? end.result : null;
   const result = isTyped && type === undefined ? null : known;
   if (wanted !== null && (result === null || !ts.isIdentifier(wanted)))
-    refuse('helper-own-transaction', `The message needs the result of ${describe(call)}, which has no name or type in its transaction.`);
+    refuse(
+      'helper-own-transaction',
+      `The message needs the result of ${describe(call)}, which has no name or type in its transaction.`,
+    );
   checkNames(tail, statement, []);
   const handle = chooseName(state.host, 'tx', 'trx');
   return (event) => {
@@ -157,7 +187,12 @@ function placeInCallback(state: FormState, { frame, statement, tail }: Ending, o
     const [stores = []] = moveTail(state, tail, { event, handle }, [indent]);
     const { style } = edits.set.open(fileOf(call));
     const parameters = [handle, ...(wanted === null ? [] : [wanted.getText()])].join(', ');
-    addArgument(edits.set, call, at, `async (${parameters}) => ${toBlock(stores.join(`${style.eol}${indent}`), indent, style)}`);
+    addArgument(
+      edits.set,
+      call,
+      at,
+      `async (${parameters}) => ${toBlock(stores.join(`${style.eol}${indent}`), indent, style)}`,
+    );
     if (present >= 0 || !edits.isNew(fn, CALLBACK)) return;
     const signature = `(tx: unknown${result === null ? '' : `, result: ${type}`}) => Promise<void>`;
     addParameter(edits.set, fn, isTyped ? `${CALLBACK}?: ${signature}` : CALLBACK);

@@ -45,11 +45,15 @@ export function findOwnTransaction(state: FormState, step: TraceStep): OwnTransa
   const frames = levelsOf(step).map(({ frame }) => frame);
   const callback = frames.findLast(({ kind }) => kind === 'transaction');
   const opener =
-    callback === undefined ? controls.before(step).at(-1) : controls.all.find((each) => each.node === callback.site && each.frame === callback.parent);
+    callback === undefined
+      ? controls.before(step).at(-1)
+      : controls.all.find((each) => each.node === callback.site && each.frame === callback.parent);
   if (opener?.action !== 'transaction')
     refuse('transaction-handed-in', `The transaction around ${describe(step.node)} has no handle in the source.`);
   const own = callback === undefined ? readByHand(state, opener) : readCallback(opener, callback);
-  const passed = frames.find(({ fn, parent }) => parent === own.body && !isInside(fn, parent.fn) && isGivenInPlace(fn, opener));
+  const passed = frames.find(
+    ({ fn, parent }) => parent === own.body && !isInside(fn, parent.fn) && isGivenInPlace(fn, opener),
+  );
   return passed === undefined ? own : readWrapper(own, passed);
 }
 
@@ -69,7 +73,9 @@ function readByHand({ steps }: FormState, opener: QueryStep): OwnTransaction {
   const [commit, other] = end < 0 ? later : later.slice(0, end);
   const statement = commit && statementOf(commit.node)?.statement;
   const isPlain =
-    commit?.frame === opener.frame && statement === useOf(commit.node).node.parent && useOf(commit.node).kind === 'awaited';
+    commit?.frame === opener.frame &&
+    statement === useOf(commit.node).node.parent &&
+    useOf(commit.node).kind === 'awaited';
   if (!isPlain || other !== undefined || !ts.isIdentifier(unwrap(commit.root)))
     refuse('transaction-shape', `${describe(opener.node)} does not end in one awaited commit of the same function.`);
   return { opener, commit, body: opener.frame, handle: unwrap(commit.root).getText(), wrapper: null };
@@ -82,7 +88,8 @@ function isGivenInPlace(fn: FunctionNode, opener: QueryStep): boolean {
 
 function readWrapper(own: OwnTransaction, body: TraceFrame): OwnTransaction {
   const { site, fn } = body;
-  const at = site !== null && ts.isCallExpression(site) ? site.arguments.findIndex((each) => each.getText() === own.handle) : -1;
+  const at =
+    site !== null && ts.isCallExpression(site) ? site.arguments.findIndex((each) => each.getText() === own.handle) : -1;
   const handle = fn.parameters[at]?.name;
   if (site === null || handle === undefined || !ts.isIdentifier(handle))
     refuse('transaction-shape', `${describe(fn.parent)} does not pass its transaction to its callback.`);
@@ -105,7 +112,10 @@ export function checkOwnTransaction(state: FormState, own: OwnTransaction): void
     const isInBody = (level: Level): boolean =>
       isInFrame(level, body) && (commit === null || level.frame !== commit.frame || !isInside(commit.node, level.node));
     if (swallowers.some(isInBody))
-      refuse('catch-in-span', `The error of ${describe(query.node)} is caught, and 'store' would fail in the aborted transaction.`);
+      refuse(
+        'catch-in-span',
+        `The error of ${describe(query.node)} is caught, and 'store' would fail in the aborted transaction.`,
+      );
     if (isUnawaited && query.action === 'write')
       refuse('write-not-awaited', `The source does not show that the transaction waits for ${describe(query.node)}.`);
   }
@@ -133,7 +143,8 @@ export function checkOwner(state: FormState, { opener, commit }: OwnTransaction)
   const later = state.steps.find((step) => isLater(step) && !isCleanUp(step));
   if (later !== undefined) refuse('external-await', `${describe(later.node)} runs between the commit and the publish.`);
   const [exit, other] = findExits(frame.fn, frame.fn.body === undefined ? [] : [frame.fn.body]);
-  const isSkipped = (node: ts.Node): boolean => ts.isIfStatement(node) || ts.isConditionalExpression(node) || ts.isCaseBlock(node);
+  const isSkipped = (node: ts.Node): boolean =>
+    ts.isIfStatement(node) || ts.isConditionalExpression(node) || ts.isCaseBlock(node);
   const use = useOf(end.node);
   const isPlain =
     frame.kind === 'call' &&
@@ -157,6 +168,7 @@ export function isResultOf(value: ts.Expression | null, call: ts.Node | null): b
   if (ts.isAwaitExpression(node)) return isResultOf(node.expression, call);
   if (!ts.isIdentifier(node)) return node === call;
   const variable = findVariable(node, node.text);
-  const isConstant = variable !== null && ts.isVariableDeclaration(variable) && (variable.parent.flags & ts.NodeFlags.Const) !== 0;
+  const isConstant =
+    variable !== null && ts.isVariableDeclaration(variable) && (variable.parent.flags & ts.NodeFlags.Const) !== 0;
   return isConstant && isResultOf(variable.initializer ?? null, call);
 }

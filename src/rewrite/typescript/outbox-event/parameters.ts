@@ -13,9 +13,13 @@ import { checkArgumentTests } from './project-tests.js';
 
 /** Returns the call that runs a frame's function, and refuses unless it can take a further argument. */
 export function readPlainCall(code: Code, { site, fn, kind }: TraceFrame): ts.CallExpression {
-  const isPlain = kind === 'call' && site !== null && ts.isCallExpression(site) && !site.arguments.some(ts.isSpreadElement);
+  const isPlain =
+    kind === 'call' && site !== null && ts.isCallExpression(site) && !site.arguments.some(ts.isSpreadElement);
   if (!isPlain || calleeFunctions(code, site).length !== 1 || /\.(?:call|apply)$/.test(site.expression.getText()))
-    refuse('helper-not-plain', `${describe(site ?? fn)} is not a direct call of one function, so it cannot pass a transaction.`);
+    refuse(
+      'helper-not-plain',
+      `${describe(site ?? fn)} is not a direct call of one function, so it cannot pass a transaction.`,
+    );
   const [decorator] = decoratorsOf(fn);
   if (decorator !== undefined) refuse('helper-decorated', `${describe(decorator)} would run inside the transaction.`);
   checkArgumentTests(code, fileOf(site), /[\w$]*$/.exec(site.expression.getText())?.[0] ?? '');
@@ -39,7 +43,8 @@ export function findGivenArgument(frame: TraceFrame, value: ts.Expression): ts.E
 /** Returns the parameter that an expression names, if the handler's call leaves it out. Other functions may pass it on. */
 export function findOmittedParameter(frame: TraceFrame, value: ts.Expression): ts.ParameterDeclaration | null {
   const given = findGivenArgument(frame, value);
-  const isOmitted = given === null || (frame.parent?.parent != null && findOmittedParameter(frame.parent, given) !== null);
+  const isOmitted =
+    given === null || (frame.parent?.parent != null && findOmittedParameter(frame.parent, given) !== null);
   return isOmitted ? findParameter(frame, value) : null;
 }
 
@@ -52,15 +57,20 @@ export function checkNewParameter(code: Code, fn: FunctionNode): void {
     fn.parameters.some(({ dotDotDotToken }) => dotDotDotToken !== undefined) ||
     findIn(fn, (node) => ts.isIdentifier(node) && node.text === 'arguments') !== undefined;
   const hasType = (ts.isVariableDeclaration(holder) || ts.isPropertyDeclaration(holder)) && holder.type !== undefined;
-  if (name === '' || takesAny || hasType) refuse('helper-not-plain', `${describe(named ?? fn)} cannot take another parameter.`);
+  if (name === '' || takesAny || hasType)
+    refuse('helper-not-plain', `${describe(named ?? fn)} cannot take another parameter.`);
   const override = ts.isMethodDeclaration(fn) ? findOverride(code.context.workspace, fileOf(fn), fn) : null;
   if (override !== null) refuse('helper-not-plain', `${describe(override.node)} overrides '${name}'.`);
-  const mentions = findInSources(code, new RegExp(name.replaceAll('$', '\\$')), ts.isIdentifier).filter(({ text }) => text === name);
+  const mentions = findInSources(code, new RegExp(name.replaceAll('$', '\\$')), ts.isIdentifier).filter(
+    ({ text }) => text === name,
+  );
   const signature = mentions.find(({ parent }) => declaresSignature(parent, fn));
   if (signature !== undefined) refuse('helper-not-plain', `${describe(signature.parent)} declares the same function.`);
   const fillsIt = (call: ts.CallExpression): boolean =>
     call.arguments.length > fn.parameters.length || call.arguments.some(ts.isSpreadElement);
-  const passing = mentions.find((each) => mayName(code, each, fn) && isPassedAsValue(each))?.parent ?? code.callersOf(fn).find(fillsIt);
+  const passing =
+    mentions.find((each) => mayName(code, each, fn) && isPassedAsValue(each))?.parent ??
+    code.callersOf(fn).find(fillsIt);
   if (passing !== undefined)
     refuse('helper-referenced', `'${name}' is also used in ${describe(passing)}, which may fill a further parameter.`);
 }
@@ -73,14 +83,18 @@ function declaresSignature(node: ts.Node, fn: FunctionNode): boolean {
   const owner = ts.isTypeLiteralNode(node.parent) ? node.parent.parent : node.parent;
   const base = ts.getNameOfDeclaration(owner as ts.Declaration)?.getText();
   const clauses = ts.findAncestor(fn, ts.isClassLike)?.heritageClauses;
-  return isMember && clauses?.some(({ types }) => types.some(({ expression }) => expression.getText() === base)) === true;
+  return (
+    isMember && clauses?.some(({ types }) => types.some(({ expression }) => expression.getText() === base)) === true
+  );
 }
 
 /** A method is named as a property, and a function in its own file or in one that imports it. */
 function mayName({ project }: Code, name: ts.Identifier, fn: FunctionNode): boolean {
   const { fileName: file, text } = name.getSourceFile();
   if (ts.isPropertyAccessExpression(name.parent) && name.parent.name === name) return true;
-  return !ts.isMethodDeclaration(fn) && (file === fileOf(fn) || importsOf(project, { file, text }).includes(fileOf(fn)));
+  return (
+    !ts.isMethodDeclaration(fn) && (file === fileOf(fn) || importsOf(project, { file, text }).includes(fileOf(fn)))
+  );
 }
 
 function isPassedAsValue(name: ts.Identifier): boolean {

@@ -17,7 +17,11 @@ import type { FormState, Site } from './sites.js';
 import { chooseName, indentOf, readAwaiting, replaceNode } from './statements.js';
 import { renderStore } from './stores.js';
 
-export function placePhantoms(state: FormState, { frame, head, sends }: Site, own: OwnTransaction): Pick<Placement, 'publications' | 'start' | 'write'> {
+export function placePhantoms(
+  state: FormState,
+  { frame, head, sends }: Site,
+  own: OwnTransaction,
+): Pick<Placement, 'publications' | 'start' | 'write'> {
   const { edits } = state;
   const isByHand = own.commit !== null && own.wrapper === null;
   const publications = sends.map((send) => readPublication(state, own.body, send));
@@ -28,8 +32,15 @@ export function placePhantoms(state: FormState, { frame, head, sends }: Site, ow
   const value = isAwaited ? returned.expression : (returned ?? readAwaiting(head)?.value);
   const end = isByHand ? own.commit.node : (own.wrapper ?? own.opener).node;
   const list = head.parent;
-  const start = isStatementList(list) ? list.statements.find((each) => each === head || publications.some(({ statement }) => isInside(statement, each))) : undefined;
-  if (value === undefined || unwrap(value) !== end || start === undefined || (returned !== undefined && !isAwaited && isInTry(head)))
+  const start = isStatementList(list)
+    ? list.statements.find((each) => each === head || publications.some(({ statement }) => isInside(statement, each)))
+    : undefined;
+  if (
+    value === undefined ||
+    unwrap(value) !== end ||
+    start === undefined ||
+    (returned !== undefined && !isAwaited && isInTry(head))
+  )
     refuse('transaction-shape', `${describe(head)} does more than await the transaction, so 'send' cannot follow it.`);
   const write = (event: string): void => {
     const { text, style } = edits.set.open(fileOf(head));
@@ -46,20 +57,33 @@ export function placePhantoms(state: FormState, { frame, head, sends }: Site, ow
       lines.push(`return ${result}`);
     }
     const after = ts.getTrailingCommentRanges(text, head.end)?.at(-1)?.end ?? head.end;
-    edits.set.insert(fileOf(head), after, lines.map((line) => `${style.eol}${indentOf(head)}${line}${style.semicolon}`).join(''));
+    edits.set.insert(
+      fileOf(head),
+      after,
+      lines.map((line) => `${style.eol}${indentOf(head)}${line}${style.semicolon}`).join(''),
+    );
   };
   return { publications, start, write };
 }
 
 /** `commit` is the statement that commits, if the code does that by hand. */
-function checkPhantom(state: FormState, { body }: OwnTransaction, publication: Publication, commit: ts.Statement | null): void {
+function checkPhantom(
+  state: FormState,
+  { body }: OwnTransaction,
+  publication: Publication,
+  commit: ts.Statement | null,
+): void {
   const { send, expression, statement, timing, isRead, goesOn } = publication;
   const level = { frame: body, node: expression };
   const isInTransaction = (node: ts.Node): boolean => commit === null || !isInside(commit, node);
   const isCaught = catchesAt(level).some((each) => isInTransaction(each.node) && !passesOn(state.code, each));
   if (isRead || send.isPhantom || isCaught || timing === 'unawaited')
-    refuse('publish-result-used', `The transaction goes on by the outcome of ${describe(expression)}, or does not wait for it.`);
-  if (goesOn) refuse('publisher-does-more', `What ${describe(expression)} does after its send would leave the transaction.`);
+    refuse(
+      'publish-result-used',
+      `The transaction goes on by the outcome of ${describe(expression)}, or does not wait for it.`,
+    );
+  if (goesOn)
+    refuse('publisher-does-more', `What ${describe(expression)} does after its send would leave the transaction.`);
   if (commit !== null && !isInside(statement, commit.parent))
     refuse('transaction-shape', `${describe(commit)} is not in the block of the publish.`);
   checkNarrowing(state.code, [expression], []);

@@ -69,7 +69,10 @@ function checkOwn(state: FormState, own: OwnTransaction): Pick<Placement, 'kind'
   };
   const outside = writes.find(bypasses);
   if (writes.length === 0 || outside !== undefined)
-    refuse('mixed-transactions', `${describe((outside ?? own.opener).node)} is not seen to write with the handle '${own.handle}'.`);
+    refuse(
+      'mixed-transactions',
+      `${describe((outside ?? own.opener).node)} is not seen to write with the handle '${own.handle}'.`,
+    );
   return { kind: own.commit === null ? 'callback' : 'by-hand', opener: own.opener, writes };
 }
 
@@ -77,10 +80,17 @@ function checkOwn(state: FormState, own: OwnTransaction): Pick<Placement, 'kind'
  * Returns the variables with the result of the writes, if reading them is safe. An insert has a result. Another
  * statement may have none, but has then changed no row, so that an error undoes nothing if it `isAlone` in its transaction.
  */
-function listResults({ findings }: FormState, awaiting: AwaitingStatement | null, writes: readonly QueryStep[], isAlone: boolean): readonly string[] {
+function listResults(
+  { findings }: FormState,
+  awaiting: AwaitingStatement | null,
+  writes: readonly QueryStep[],
+  isAlone: boolean,
+): readonly string[] {
   const isInsert = ({ node }: QueryStep): boolean =>
     findings.some((finding) =>
-      finding.writes.some(({ span, operation }) => isWithin(span, rangeOf(node)) && /^(?:insert|create|save)/i.test(operation)),
+      finding.writes.some(
+        ({ span, operation }) => isWithin(span, rangeOf(node)) && /^(?:insert|create|save)/i.test(operation),
+      ),
     ) || /\bINSERT\s+INTO\b/i.test(node.getText());
   const isSafe = isAlone ? writes.every(({ node }) => !/\bupsert\s*:/.test(node.getText())) : writes.some(isInsert);
   return isSafe && awaiting?.target != null ? bindingNames(awaiting.target) : [];
@@ -96,14 +106,30 @@ function placeInNewTransaction(state: FormState, site: Site, statements: readonl
     return { ...awaiting, statement, writes };
   });
   const results = lasts.map((last) => listResults(state, last, last.writes, true));
-  const tail = readTail(state, site, results.reduce((common, each) => common.filter((name) => each.includes(name))));
-  const handle = chooseName(state.host, state.code.context.service.database === 'mongodb' ? 'session' : 'tx', 'tx', 'trx');
+  const tail = readTail(
+    state,
+    site,
+    results.reduce((common, each) => common.filter((name) => each.includes(name))),
+  );
+  const handle = chooseName(
+    state.host,
+    state.code.context.service.database === 'mongodb' ? 'session' : 'tx',
+    'tx',
+    'trx',
+  );
   const wraps = lasts.map((last) => planWrap(state, site, { last, tail, handle }));
   const write = (event: string): void => {
     const stores = moveTail(state, tail, { event, handle }, statements.map(indentOf));
     wraps.forEach((wrap, at) => wrap(stores[at] ?? []));
   };
-  return { kind: 'new', opener: null, writes: lasts.flatMap(({ writes }) => writes), publications: tail.publications, start: head, write };
+  return {
+    kind: 'new',
+    opener: null,
+    writes: lasts.flatMap(({ writes }) => writes),
+    publications: tail.publications,
+    start: head,
+    write,
+  };
 }
 
 /** Returns the edit that puts one statement, and the stores after it, into `transaction(db, …)`. */
@@ -121,25 +147,29 @@ function planWrap(
   checkNames(tail, statement, []);
   checkNarrowing(state.code, [value, ...listMoved(tail)], readsItself ? [] : assigned);
   const [database, ...others] = new Set(writes.map((write) => passHandle(state, frame, write, handle)));
-  if (others.length > 0) refuse('several-data-sources', `The writes of ${describe(statement)} start from different objects.`);
+  if (others.length > 0)
+    refuse('several-data-sources', `The writes of ${describe(statement)} start from different objects.`);
   const declarations = [statement, ...listDeclarations(tail)];
   const isUsedLater = (name: ts.Identifier): boolean => !isInside(name, statement) && staysBehind(tail, name);
   const firstGuard = tail.prefix.find((each) => 'condition' in each)?.condition.pos ?? Infinity;
   const names = declarations.flatMap((each) => {
     const used = listUses(each).filter(isUsedLater);
-    const isVisible = each === statement || (each.parent === statement.parent && each.end <= firstGuard && !last.isAssignment);
+    const isVisible =
+      each === statement || (each.parent === statement.parent && each.end <= firstGuard && !last.isAssignment);
     if (used.length > 0 && !isVisible)
       refuse('declaration-in-span', `${describe(each)} would move into the transaction, and later code uses it.`);
     return declaredNames(each).filter((name) => used.some(({ text }) => text === name));
   });
-  edits.need(statement, 'transaction', 'outbox-event');
+  for (const name of ['outboxEvent', 'transaction']) edits.need(statement, name, 'outbox-event');
   return (stores) => {
     const { style } = edits.set.open(fileOf(statement));
     const indent = indentOf(statement);
     const isShadowed = assigned.length > 0 && !readsItself;
     const result = isShadowed ? assigned : names;
     const returned = result.length === 1 ? result.join('') : `{ ${result.join(', ')} }`;
-    const isConstant = declarations.every((each) => !ts.isVariableStatement(each) || each.getText().startsWith('const'));
+    const isConstant = declarations.every(
+      (each) => !ts.isVariableStatement(each) || each.getText().startsWith('const'),
+    );
     const receiver = isShadowed ? `${returned} = ` : `${isConstant ? 'const' : 'let'} ${returned} = `;
     const lines = [
       `${isShadowed ? 'const ' : ''}${renderAt(edits.set, statement, indent)}`,

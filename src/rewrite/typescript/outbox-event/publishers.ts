@@ -47,10 +47,14 @@ export function readPublication(state: FormState, frame: TraceFrame, send: Send)
   const use = useOf(node);
   const expression = ts.isAwaitExpression(use.node) ? use.node.expression : use.node;
   const holder = use.node.parent;
-  const isPlaced = ts.isExpression(expression) && isInside(node, expression) && /^(?:await|return|discard)ed$/.test(use.kind);
+  const isPlaced =
+    ts.isExpression(expression) && isInside(node, expression) && /^(?:await|return|discard)ed$/.test(use.kind);
   const statement = isPlaced ? findHoldingStatement(holder) : null;
   if (!isPlaced || statement === null)
-    refuse('publish-result-used', `${describe(node)} is part of a larger expression. Await it in a statement of its own.`);
+    refuse(
+      'publish-result-used',
+      `${describe(node)} is part of a larger expression. Await it in a statement of its own.`,
+    );
   for (const level of inner) checkPublisherFrame(send, level);
   const goesOn = checkSteps(state, send, { frame, node: expression });
   const isPromise = !returnsAtOnce(send) || use.isStarted || inner.some((level) => isAsync(level.frame.fn));
@@ -81,16 +85,21 @@ function checkPublisherFrame(send: Send, level: Level): void {
     refuse('publish-in-closure', `${site} publishes in a callback, which 'store' cannot pause.`);
   const [decorator] = decoratorsOf(frame.fn);
   if (decorator !== undefined)
-    refuse('helper-decorated', `${describe(decorator)} would run inside the transaction, and stay open until the send.`);
+    refuse(
+      'helper-decorated',
+      `${describe(decorator)} would run inside the transaction, and stay open until the send.`,
+    );
   if (loopsAround(level).some((loop) => loop.frame === frame))
     refuse('publish-in-loop', `${site} sends in a loop, and 'store' takes one message.`);
-  const span = callsIn(frame.fn).find((call) => call.end <= node.pos && isTelemetry(call) && /span/i.test(call.getText()));
+  const span = callsIn(frame.fn).find(
+    (call) => call.end <= node.pos && isTelemetry(call) && /span/i.test(call.getText()),
+  );
   if (span !== undefined) refuse('publisher-does-more', `${describe(span)} would stay open across the commit.`);
   const { kind } = useOf(node);
   const isBlock = node === send.step.node && send.block !== null;
-  const isDirect = kind === 'awaited' || kind === 'returned' || (kind === 'discarded' && (returnsAtOnce(send) || isBlock));
-  if (!isDirect)
-    refuse('publisher-does-more', `The publisher does not await ${describe(node)} directly.`);
+  const isDirect =
+    kind === 'awaited' || kind === 'returned' || (kind === 'discarded' && (returnsAtOnce(send) || isBlock));
+  if (!isDirect) refuse('publisher-does-more', `The publisher does not await ${describe(node)} directly.`);
 }
 
 /** Refuses what would run inside the transaction, or on its connection. Returns true if other work follows the send. */
@@ -105,7 +114,9 @@ function checkSteps(state: FormState, send: Send, level: Level): boolean {
   const isEarly = (step: TraceStep): boolean =>
     returnsAtOnce(send) || isInFailurePath(step) || positionOf(step) < positionOf(send.step);
   const work = others.filter((step) => step.kind !== 'await');
-  const pause = others.find((step) => step.kind === 'await' && positionOf(step) < positionOf(send.step) && !isOnWay(step));
+  const pause = others.find(
+    (step) => step.kind === 'await' && positionOf(step) < positionOf(send.step) && !isOnWay(step),
+  );
   const obstacle =
     work.find((step) => isEarly(step) || isQuery(step) || step.kind === 'publish') ??
     pause ??
@@ -115,7 +126,8 @@ function checkSteps(state: FormState, send: Send, level: Level): boolean {
     refuse('publisher-does-more', `${describe(node)} belongs to the publish, and cannot run inside a transaction.`);
   // MongoDB runs a transaction again after a transient error.
   const moved = isStoredCall(send.step) ? send.step.call.arguments : [level.node];
-  const [change] = code.context.service.database === 'mongodb' ? moved.flatMap((each) => findLastingChange(code, each) ?? []) : [];
+  const [change] =
+    code.context.service.database === 'mongodb' ? moved.flatMap((each) => findLastingChange(code, each) ?? []) : [];
   if (change !== undefined)
     refuse('publisher-does-more', `${describe(change)} would run again with each attempt of the transaction.`);
   return work.length > 0;

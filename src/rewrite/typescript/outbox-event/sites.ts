@@ -64,7 +64,8 @@ function findHead(state: FormState, { step }: Send): Head | null {
   if (around !== null) {
     const { frame, node } = around.wrapper ?? around.commit ?? around.opener;
     const head = statementOf(node)?.statement;
-    if (head === undefined) refuse('transaction-shape', `No statement can follow ${describe(node)}. Put it in a block.`);
+    if (head === undefined)
+      refuse('transaction-shape', `No statement can follow ${describe(node)}. Put it in a block.`);
     return { frame, head, around };
   }
   const isEarlierEnd = (each: TraceStep): boolean => endsWork(each) && !cannotFollow(each, step);
@@ -101,7 +102,11 @@ function checkFrame({ host }: FormState, { frame, head, around }: Head, { step }
  * Returns the simple statements that end the work of `statement`, one for each branch. Every run that gets past
  * `statement` has run exactly one of them, and after that only logs and the release of a connection.
  */
-export function listLastStatements(state: FormState, frame: TraceFrame, statement: ts.Statement): readonly ts.Statement[] {
+export function listLastStatements(
+  state: FormState,
+  frame: TraceFrame,
+  statement: ts.Statement,
+): readonly ts.Statement[] {
   const listIn = (inner: ts.Statement | undefined): readonly ts.Statement[] => {
     if (inner !== undefined && alwaysExits(inner)) return [];
     if (inner === undefined || !hasEnd(inner))
@@ -132,6 +137,7 @@ export function listLastStatements(state: FormState, frame: TraceFrame, statemen
 /** True for `client.release()` and `await session.endSession()`. */
 export function releasesConnection({ steps }: FormState, level: Level): boolean {
   const inside = stepsUnder(steps, level).filter(({ kind }) => kind !== 'await');
-  const isRelease = (step: TraceStep): boolean => isQuery(step) && /\.(?:release|endSession)\(/.test(step.node.getText());
+  const isRelease = (step: TraceStep): boolean =>
+    isQuery(step) && /\.(?:release|endSession)\(/.test(step.node.getText());
   return ts.isExpressionStatement(level.node) && inside.length > 0 && inside.every(isRelease);
 }

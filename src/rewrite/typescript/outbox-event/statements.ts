@@ -22,7 +22,9 @@ export function chooseName(fn: FunctionNode, ...names: readonly string[]): strin
 export function readAwaiting(statement: ts.Statement): AwaitingStatement | null {
   const read = (written: ts.Expression | undefined, target: ts.BindingName | null, isAssignment = false) => {
     const value = written && unwrap(written);
-    return value !== undefined && ts.isAwaitExpression(value) ? { value: value.expression, target, isAssignment } : null;
+    return value !== undefined && ts.isAwaitExpression(value)
+      ? { value: value.expression, target, isAssignment }
+      : null;
   };
   if (ts.isVariableStatement(statement)) {
     const [only, other] = statement.declarationList.declarations;
@@ -43,7 +45,9 @@ export function renderAt(edits: EditSet, node: ts.Node, indent: string): string 
   const from = indentOf(node);
   const spansLines = (each: ts.Node): boolean => ts.isTemplateLiteralToken(each) && each.getText().includes('\n');
   if (from === indent || findIn(node, spansLines) !== undefined) return text;
-  return text.replace(/\n([ \t]*)(?=\S)/g, (line, own: string) => (own.startsWith(from) ? `\n${indent}${own.slice(from.length)}` : line));
+  return text.replace(/\n([ \t]*)(?=\S)/g, (line, own: string) =>
+    own.startsWith(from) ? `\n${indent}${own.slice(from.length)}` : line,
+  );
 }
 
 export function indentOf(node: ts.Node): string {
@@ -70,5 +74,9 @@ export function removeStatement(edits: EditSet, statement: ts.Statement): void {
   const start = comment?.pos ?? statement.getStart();
   const range = { start: text.slice(0, start).trimEnd().length, end: statement.end };
   edits.drop(fileOf(statement), rangeOf(statement));
-  edits.replace(fileOf(statement), /^[ \t]*\r?\n/.test(text.slice(range.end)) ? range : linesAround(text, { ...range, start }), '');
+  edits.replace(
+    fileOf(statement),
+    /^[ \t]*\r?\n/.test(text.slice(range.end)) ? range : linesAround(text, { ...range, start }),
+    '',
+  );
 }

@@ -52,12 +52,19 @@ export function checkNames(tail: Tail, place: ts.Node, provided: readonly string
     return isLate || findVariable(place, name.text) !== variable;
   };
   const isTaken = (name: string): boolean => !isMoved(findVariable(place, name) ?? moved[0] ?? place);
-  const name = moved.flatMap(identifiersIn).find(changes)?.text ?? listDeclarations(tail).flatMap(declaredNames).find(isTaken);
+  const name =
+    moved.flatMap(identifiersIn).find(changes)?.text ?? listDeclarations(tail).flatMap(declaredNames).find(isTaken);
   if (name !== undefined) refuse('name-taken', `'${name}' would mean something else at ${describe(place)}.`);
 }
 
 /** Returns `event.store(tx, () => publish(…))`. */
-export function renderStore(state: FormState, publication: Publication, { event, handle }: Names, indent: string, enclosed: Tail['enclosed'] = []): string {
+export function renderStore(
+  state: FormState,
+  publication: Publication,
+  { event, handle }: Names,
+  indent: string,
+  enclosed: Tail['enclosed'] = [],
+): string {
   const { code, edits } = state;
   const { expression } = publication;
   const { style } = edits.set.open(fileOf(expression));
@@ -65,7 +72,10 @@ export function renderStore(state: FormState, publication: Publication, { event,
   const text = renderAt(edits.set, expression, indent);
   const publish = mode === null ? text : `sendAs(${quoted(style, mode)}, () => ${text})`;
   if (mode !== null) edits.needFunction(expression, 'sendAs');
-  const lines = [...enclosed.flatMap((each) => renderStatement(state, each, indent)), `return ${publish}${style.semicolon}`];
+  const lines = [
+    ...enclosed.flatMap((each) => renderStatement(state, each, indent)),
+    `return ${publish}${style.semicolon}`,
+  ];
   const body = enclosed.length === 0 ? publish : toBlock(lines.join(`${style.eol}${indent}`), indent, style);
   const { id } = code.context.aggregate;
   return `${event}.store(${handle}, () => ${body}${id === null ? '' : `, { aggregateId: ${id} }`})`;
@@ -87,7 +97,12 @@ function renderStatement({ edits }: FormState, statement: ts.Statement, indent: 
  * Takes the tail's code out of its place, and leaves `send` there. Returns that code for each of `indents`, as
  * statements with `store`.
  */
-export function moveTail(state: FormState, tail: Tail, names: Names, indents: readonly string[]): readonly (readonly string[])[] {
+export function moveTail(
+  state: FormState,
+  tail: Tail,
+  names: Names,
+  indents: readonly string[],
+): readonly (readonly string[])[] {
   const { edits } = state;
   const { publications, statements, enclosed } = tail;
   const [first, ...others] = statements;
@@ -96,7 +111,11 @@ export function moveTail(state: FormState, tail: Tail, names: Names, indents: re
   const isAlone = only.statement === first && others.length === 0;
   if (!isAlone)
     for (const each of publications)
-      replaceNode(edits.set, each.statement, `await ${renderStore(state, each, names, indentOf(each.statement))}${style.semicolon}`);
+      replaceNode(
+        edits.set,
+        each.statement,
+        `await ${renderStore(state, each, names, indentOf(each.statement))}${style.semicolon}`,
+      );
   const rendered = indents.map((indent) => {
     const stores = isAlone
       ? [`await ${renderStore(state, only, names, indent, enclosed)}${style.semicolon}`]
@@ -108,21 +127,29 @@ export function moveTail(state: FormState, tail: Tail, names: Names, indents: re
   });
   for (const each of [...listDeclarations(tail), ...enclosed, ...others]) removeStatement(edits.set, each);
   const send = `${names.event}.send()`;
-  if (isAlone && only.timing !== 'synchronous') replaceNode(edits.set, only.expression, needsVoid(only) ? `void ${send}` : send);
+  if (isAlone && only.timing !== 'synchronous')
+    replaceNode(edits.set, only.expression, needsVoid(only) ? `void ${send}` : send);
   else replaceNode(edits.set, first, `await ${send}${style.semicolon}`);
   return rendered;
 }
 
 /** The `catch` that showed a linter that the promise is handled has moved into `store`. */
 function needsVoid({ timing, expression, send }: Publication): boolean {
-  const isHandled = send.flow.swallowers.some(({ node }) => node === expression) || useOf(expression).swallowers.length > 0;
-  return timing === 'unawaited' && isHandled && ts.isExpressionStatement(expression.parent) && !isJavaScript(fileOf(expression));
+  const isHandled =
+    send.flow.swallowers.some(({ node }) => node === expression) || useOf(expression).swallowers.length > 0;
+  return (
+    timing === 'unawaited' &&
+    isHandled &&
+    ts.isExpressionStatement(expression.parent) &&
+    !isJavaScript(fileOf(expression))
+  );
 }
 
 function renderCondition({ condition, holds }: Guard): string {
   const text = condition.getText();
   if (holds) return text;
-  if (ts.isPrefixUnaryExpression(condition) && condition.operator === ts.SyntaxKind.ExclamationToken) return text.slice(1);
+  if (ts.isPrefixUnaryExpression(condition) && condition.operator === ts.SyntaxKind.ExclamationToken)
+    return text.slice(1);
   if (!ts.isBinaryExpression(condition)) return ts.isConditionalExpression(condition) ? `!(${text})` : `!${text}`;
   const { left, operatorToken, right } = condition;
   const opposite = { '===': '!==', '!==': '===', '==': '!=', '!=': '==' }[operatorToken.getText()];

@@ -129,7 +129,12 @@ function findUnmovable(reading: Reading, node: ts.Statement | undefined): ts.Nod
     const isPlain = variable !== undefined && ts.isIdentifier(variable.name);
     return isPlain && isInert(expression) && isPresent(expression, results) ? findAmong(node.statement) : expression;
   }
-  const isLocal = ts.isVariableStatement(node) && !isUsedOutside(node, publications.map(({ statement }) => statement));
+  const isLocal =
+    ts.isVariableStatement(node) &&
+    !isUsedOutside(
+      node,
+      publications.map(({ statement }) => statement),
+    );
   return isLocal && isInert(node) ? undefined : node;
 }
 
@@ -137,9 +142,13 @@ function checkTiming({ state, publications, results }: Reading, [first]: Tail['s
   const [{ expression, timing, statement }] = publications;
   // Its error would turn from one of the handler into one of the promise.
   const mayThrow = (): boolean =>
-    ts.isCallExpression(expression) && listMessageParts(publications[0]).some((each) => canThrow(state.code, each, results));
+    ts.isCallExpression(expression) &&
+    listMessageParts(publications[0]).some((each) => canThrow(state.code, each, results));
   if (timing === 'unawaited' && mayThrow())
-    refuse('publish-result-used', `Nothing awaits ${describe(expression)}, so an error in its arguments would get lost.`);
+    refuse(
+      'publish-result-used',
+      `Nothing awaits ${describe(expression)}, so an error in its arguments would get lost.`,
+    );
   const changing = publications.find(({ send }) => isSeenByLaterCode(state, send.step));
   if (changing !== undefined && statement !== first)
     refuse('several-publishes', `${describe(changing.expression)} may change what a later message is made of.`);

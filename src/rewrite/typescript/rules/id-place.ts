@@ -57,9 +57,11 @@ export function hasNestHeaders(project: Project): boolean {
  */
 export function needsIdInBody(code: Code, findings: readonly Finding[]): boolean {
   const { project } = code;
-  if (findings.every(({ publish }) => hasIdInBody(project, publish) && publish.bus !== 'nest-clientproxy')) return false;
+  if (findings.every(({ publish }) => hasIdInBody(project, publish) && publish.bus !== 'nest-clientproxy'))
+    return false;
   const isOwn = (file: string): boolean => !code.isGenerated(file) && !isTestFile(file);
-  const readsBody = ({ file }: Subscriber): boolean => isOwn(file) && /\bisFirstDelivery\(/.test(project.text(file) ?? '');
+  const readsBody = ({ file }: Subscriber): boolean =>
+    isOwn(file) && /\bisFirstDelivery\(/.test(project.text(file) ?? '');
   return isInSources(code, /\bintegrationEvent[(<]/) || code.context.analysis.result.subscribers.some(readsBody);
 }
 
@@ -81,7 +83,8 @@ function isInDefaultScope(project: Project, { publish }: Finding): boolean {
     if (scope === undefined) return [];
     return findScopeCall(scope) ?? [];
   });
-  const hasOption = ({ arguments: [, options] }: ts.CallExpression): boolean => /^\{[^]*\bidInBody: true\b/.test(options?.getText() ?? '');
+  const hasOption = ({ arguments: [, options] }: ts.CallExpression): boolean =>
+    /^\{[^]*\bidInBody: true\b/.test(options?.getText() ?? '');
   return scopes.slice(-1).some((scope) => (isEventCall(scope) || isDefaultScope(scope)) && !hasOption(scope));
 }
 

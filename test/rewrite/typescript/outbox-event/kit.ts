@@ -27,7 +27,11 @@ export function openPlanner(cwd: string) {
     /** Returns the codemod and its protection, the kind of a question, or the id of a refusal. */
     outcome(name: string, wishes = {}) {
       const findings = findingsOf(name);
-      const { codemod, result } = planRewrite(findings, 'dual-publish', contextFor(input, findings[0].handler.file, wishes));
+      const { codemod, result } = planRewrite(
+        findings,
+        'dual-publish',
+        contextFor(input, findings[0].handler.file, wishes),
+      );
       if (result.kind === 'edits') return `${codemod} ${result.protection}`;
       if (result.kind !== 'blocked') return result.reason.code;
       return result.reasons[0]?.code ?? `asks ${result.questions[0].id.split(':')[0]}`;

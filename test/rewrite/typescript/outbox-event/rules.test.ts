@@ -4,8 +4,11 @@ import { openPlanner, queue, setUp } from './kit.js';
 
 const save = "await db('loans').insert({ id });";
 const send = "await queue.add('lent', { id });";
-const inTransaction = (body: string) => `await db.transaction(async (trx) => {\nawait trx('loans').insert({ id });\n${body}\n});`;
-const [NEW, CALLBACK, BY_HAND] = ['dual-publish-direct', 'join-callback', 'join-query-runner'].map((id) => `${id} all-writes`);
+const inTransaction = (body: string) =>
+  `await db.transaction(async (trx) => {\nawait trx('loans').insert({ id });\n${body}\n});`;
+const [NEW, CALLBACK, BY_HAND] = ['dual-publish-direct', 'join-callback', 'join-query-runner'].map(
+  (id) => `${id} all-writes`,
+);
 const saver = (body: string) => `async function store(id) {\n${body}\n}`;
 const teller = (body: string) => `async function tell(id) {\n${body}\n}`;
 
@@ -18,11 +21,23 @@ const onKnex = {
   optionalWrite: ['conditional-publish', `if (flag) ${save}\n${send}`],
   handleGoesDown: [NEW, `await keep(id);\n${send}`, `${saver(save)}\nconst keep = (id) => store(id);`],
   helperHasHandle: [NEW, `await store(id);\n${send}`, "const store = (id, on = db) => on('loans').insert({ id });"],
-  helperIsMapped: ['helper-referenced', `await store(id);\n${send}`, `${saver(save)}\nexports.all = (ids) => ids.map(store);`],
+  helperIsMapped: [
+    'helper-referenced',
+    `await store(id);\n${send}`,
+    `${saver(save)}\nexports.all = (ids) => ids.map(store);`,
+  ],
   helperReads: ['external-await', `await store(id);\n${send}`, saver(`await db('loans').first();\n${save}`)],
   helperWritesTwice: ['mixed-transactions', `await store(id);\n${send}`, saver(`${save}\n${save}`)],
-  helperCatches: ['catch-in-span', `await store(id);\n${send}`, saver(`try {\n${save}\n} catch (error) {\nconsole.error(error);\n}`)],
-  helperThrowsLater: ['exit-in-span', `await store(id);\n${send}`, saver(`${save}\nif (id > 9) throw new Error('full');`)],
+  helperCatches: [
+    'catch-in-span',
+    `await store(id);\n${send}`,
+    saver(`try {\n${save}\n} catch (error) {\nconsole.error(error);\n}`),
+  ],
+  helperThrowsLater: [
+    'exit-in-span',
+    `await store(id);\n${send}`,
+    saver(`${save}\nif (id > 9) throw new Error('full');`),
+  ],
   helperParsesLater: ['exit-in-span', `await store(id);\n${send}`, saver(`${save}\nreturn JSON.parse(id);`)],
   catchAroundWhole: [NEW, `try {\n${save}\n} catch (error) {\nreturn null;\n}\n${send}`],
   catchGoesOn: ['catch-in-span', `try {\n${save}\n} catch (error) {\nconsole.error(error);\n}\n${send}`],
@@ -31,8 +46,14 @@ const onKnex = {
   logBetween: [NEW, `${save}\nconsole.log('lent', id);\n${send}`],
   failingLogBetween: ['external-await', `${save}\nconsole.log(flag.name);\n${send}`],
   failingMessage: [NEW, `${save}\nconst job = JSON.parse(flag);\nawait queue.add('lent', job);`],
-  failingValueIsUsedLater: ['exit-in-span', `${save}\nconst job = JSON.parse(flag);\nawait queue.add('lent', job);\nreturn job;`],
-  guard: [NEW, `const count = await db('loans').where({ id }).del();\nif (count === 0) throw new Error('none');\n${send}`],
+  failingValueIsUsedLater: [
+    'exit-in-span',
+    `${save}\nconst job = JSON.parse(flag);\nawait queue.add('lent', job);\nreturn job;`,
+  ],
+  guard: [
+    NEW,
+    `const count = await db('loans').where({ id }).del();\nif (count === 0) throw new Error('none');\n${send}`,
+  ],
   changingGuard: ['conditional-publish', `${save}\nif (Math.random() > 0.5) return;\n${send}`],
   condition: [NEW, `${save}\nif (Date.now() > id) ${send}`],
   failingCondition: ['conditional-publish', `${save}\nif (flag.notify) ${send}`],
@@ -43,19 +64,49 @@ const onKnex = {
   unawaitedMayThrow: ['publish-result-used', `${save}\nqueue.add('lent', { id: flag.id }).catch(console.error);`],
   publisherValidates: [NEW, `${save}\nawait tell(id);`, teller(`if (!id) throw new Error('no id');\n${send}`)],
   publisherReads: ['asks entry', `${save}\nawait tell(id);`, teller(`await db('loans').first();\n${send}`)],
-  publisherRaces: ['asks entry', `${save}\nawait tell(id);`, teller("await Promise.race([queue.add('lent', { id }), id]);")],
+  publisherRaces: [
+    'asks entry',
+    `${save}\nawait tell(id);`,
+    teller("await Promise.race([queue.add('lent', { id }), id]);"),
+  ],
   ownTransaction: [CALLBACK, `${inTransaction("await trx('fees').insert({ id });")}\n${send}`],
-  ownTransactionExits: ['exit-in-span', `${inTransaction("if (flag) return;\nawait trx('fees').insert({ id });")}\n${send}`],
-  ownTransactionHides: ['name-taken', `${inTransaction("const flag = 1;\nawait trx('fees').insert({ flag });")}\nawait queue.add('lent', { flag });`],
-  ownTransactionCatches: ['catch-in-span', `${inTransaction("await trx('fees').insert({ id }).catch(console.error);")}\n${send}`],
+  ownTransactionExits: [
+    'exit-in-span',
+    `${inTransaction("if (flag) return;\nawait trx('fees').insert({ id });")}\n${send}`,
+  ],
+  ownTransactionHides: [
+    'name-taken',
+    `${inTransaction("const flag = 1;\nawait trx('fees').insert({ flag });")}\nawait queue.add('lent', { flag });`,
+  ],
+  ownTransactionCatches: [
+    'catch-in-span',
+    `${inTransaction("await trx('fees').insert({ id }).catch(console.error);")}\n${send}`,
+  ],
   ownTransactionIsBypassed: ['mixed-transactions', `${inTransaction("await db('fees').insert({ id });")}\n${send}`],
-  byHand: [BY_HAND, `const trx = await db.transaction();\ntry {\nawait trx('loans').insert({ id });\nawait trx.commit();\n} catch (error) {\nawait trx.rollback();\nthrow error;\n}\n${send}`],
-  wrapper: [CALLBACK, `await inUnit(async (trx) => {\nawait trx('loans').insert({ id });\n});\n${send}`, 'const inUnit = (work) => db.transaction((trx) => work(trx));'],
+  byHand: [
+    BY_HAND,
+    `const trx = await db.transaction();\ntry {\nawait trx('loans').insert({ id });\nawait trx.commit();\n} catch (error) {\nawait trx.rollback();\nthrow error;\n}\n${send}`,
+  ],
+  wrapper: [
+    CALLBACK,
+    `await inUnit(async (trx) => {\nawait trx('loans').insert({ id });\n});\n${send}`,
+    'const inUnit = (work) => db.transaction((trx) => work(trx));',
+  ],
   helperOwnsTransaction: [CALLBACK, `await store(id);\n${send}`, saver(inTransaction(''))],
-  helperMaySkipTransaction: ['helper-own-transaction', `await store(id);\n${send}`, saver(`if (!id) return;\n${inTransaction('')}`)],
+  helperMaySkipTransaction: [
+    'helper-own-transaction',
+    `await store(id);\n${send}`,
+    saver(`if (!id) return;\n${inTransaction('')}`),
+  ],
   phantom: [CALLBACK, inTransaction(send)],
-  phantomIsRead: ['publish-result-used', inTransaction("const job = await queue.add('lent', { id });\nawait trx('jobs').insert({ id: job.id });")],
-  phantomChangesLater: ['message-changed-behind', inTransaction("const job = { id };\nawait queue.add('lent', job);\njob.id = 0;")],
+  phantomIsRead: [
+    'publish-result-used',
+    inTransaction("const job = await queue.add('lent', { id });\nawait trx('jobs').insert({ id: job.id });"),
+  ],
+  phantomChangesLater: [
+    'message-changed-behind',
+    inTransaction("const job = { id };\nawait queue.add('lent', job);\njob.id = 0;"),
+  ],
 };
 
 const onMongoose = {
@@ -65,7 +116,10 @@ const onMongoose = {
   counts: ['shared-transaction', `await Loan.updateOne({ id }, { $inc: { count: 1 } });\n${send}`],
   hasHook: ['hook', `await Member.create({ id });\n${send}`],
   takesEvents: ['publisher-does-more', `await Loan.create({ id });\nawait queue.add('lent', flag.events.splice(0));`],
-  hasSession: [CALLBACK, `const session = await mongoose.startSession();\nawait session.withTransaction(async () => {\nawait Loan.create([{ id }], { session });\n});\n${send}`],
+  hasSession: [
+    CALLBACK,
+    `const session = await mongoose.startSession();\nawait session.withTransaction(async () => {\nawait Loan.create([{ id }], { session });\n});\n${send}`,
+  ],
 };
 
 const services = [
@@ -97,14 +151,15 @@ describe.each(services)('with $library', ({ library, handlers, head, database })
       `${head}\nconst { queue } = require('./queue');\n${helpers}\nexports.${name} = async function ${name}(id, flag) {\n${body}\n};\n`,
     ]);
     const packages = library === 'knex' ? ['knex', 'pg'] : [library];
-    planner = openPlanner(await setUp({ ...Object.fromEntries(files), 'src/db.js': database, 'src/queue.js': queue }, packages));
+    planner = openPlanner(
+      await setUp({ ...Object.fromEntries(files), 'src/db.js': database, 'src/queue.js': queue }, packages),
+    );
   });
 
   it.each(Object.entries(handlers))('%s', async (name, [outcome]) => {
     expect(planner.outcome(name, { form: 'explicit' })).toBe(outcome);
     if (!outcome.includes('-write') || !outcome.includes(' ')) return;
-    const { reasons, changes } = await planner.verify(name, { form: 'explicit' });
-    if (process.env.SHOW) console.log(changes.find(({ file }) => file.includes(name))?.after);
+    const { reasons } = await planner.verify(name, { form: 'explicit' });
     expect(reasons).toEqual([]);
   });
 });

@@ -67,7 +67,11 @@ export function openFrame(): Frame | null {
 }
 
 /** Tells a bus whether its call is in a default scope, and whether the code gets the client's own answer. */
-function describeSending(): { readonly isQuiet: boolean; readonly isAnswered: boolean; readonly hasIdInBody?: boolean } {
+function describeSending(): {
+  readonly isQuiet: boolean;
+  readonly isAnswered: boolean;
+  readonly hasIdInBody?: boolean;
+} {
   const frame = sendingFrame();
   if (frame === null && findRunningCall() !== null) return { isQuiet: true, isAnswered: true };
   const isQuiet = (frame ?? findUnscoped())?.options.quiet === true;

@@ -453,7 +453,8 @@ export class Tracer {
   /** Traces a helper in the explicit form as it was before: its publishers run at `send`. False for any other call. */
   private visitEventCall(node: ts.CallExpression, frame: TraceFrame): boolean {
     const event = findEventOf(node, 'send');
-    for (const publisher of event === null ? [] : listStoredPublishers(event)) this.enter(publisher, node, frame, 'call');
+    for (const publisher of event === null ? [] : listStoredPublishers(event))
+      this.enter(publisher, node, frame, 'call');
     return event !== null || findEventOf(node, 'store') !== null;
   }
 

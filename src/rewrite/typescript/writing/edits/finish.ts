@@ -69,7 +69,11 @@ export function refuseRegion([{ handler }]: HandlerFindings, verdict: Verdict): 
 
 /** Writes the scopes, unless a refusal or a question blocks them. */
 export function finishScopes(rewrite: Rewrite, scopes: readonly FinishedScope[], record: PlannedRecord): CodemodResult {
-  return finishRewrite(rewrite, scopes.map((scope) => planScopeEdits(rewrite, scope)), record);
+  return finishRewrite(
+    rewrite,
+    scopes.map((scope) => planScopeEdits(rewrite, scope)),
+    record,
+  );
 }
 
 function planScopeEdits({ code, edits }: Rewrite, scope: FinishedScope): PlannedEdits {
@@ -116,7 +120,8 @@ export function finishRewrite(
   if (findCodeFile(context.workspace, context.service, 'relay/relay') !== null && routes.size > 0)
     verdict.notes.add(note('task', "Run 'outboxify relay --write' to add the new route to the relay's whitelist."));
   for (const { write } of scopes) write();
-  if (form !== 'outbox-event') addJoin({ code, findings, verdict, edits }, scopes, { form, options, recordMessages, protection });
+  if (form !== 'outbox-event')
+    addJoin({ code, findings, verdict, edits }, scopes, { form, options, recordMessages, protection });
   const finished = edits.finish();
   const record: RewriteRecord = {
     form,

@@ -44,7 +44,9 @@ export function findStages(findings: HandlerFindings, context: CodemodContext): 
 export function findEvents(findings: HandlerFindings, context: CodemodContext): readonly ts.CallExpression[] {
   const handler = new Code(context).functionAt(findings[0].handler.span);
   const sites = findings.flatMap(({ publish }) => [...publish.path, publish]);
-  const stores = (handler === null ? [] : callsIn(handler)).filter((call) => sites.some(({ span }) => isWithin(span, rangeOf(call))));
+  const stores = (handler === null ? [] : callsIn(handler)).filter((call) =>
+    sites.some(({ span }) => isWithin(span, rangeOf(call))),
+  );
   return [...new Set(stores.flatMap((call) => findEventOf(call, 'store') ?? []))];
 }
 
@@ -59,7 +61,11 @@ function findStage(code: Code, node: ts.Node): StageNode | null {
 }
 
 /** Changes only the stages. A wrapper around the client keeps its direct publish, which its other callers still use. */
-export function toOutboxOnly(stages: readonly StageNode[], events: readonly ts.CallExpression[], context: CodemodContext): CodemodResult {
+export function toOutboxOnly(
+  stages: readonly StageNode[],
+  events: readonly ts.CallExpression[],
+  context: CodemodContext,
+): CodemodResult {
   const verdict = new Verdict(context.answers);
   const edits = new ScopeEdits(new Code(context), verdict);
   for (const event of events) addStoreOnly(edits, verdict, event);
