@@ -17,8 +17,8 @@ export const SCOPE_CALL = new RegExp(
   String.raw`(?:\b[wW]ith(?:Out|In)box|(?<![\w$.])(?:${[...STAGES.keys()].join('|')}))\(`,
 );
 
-/** Like `SCOPE_CALL`, and also for the call of the explicit form. */
-export const REWRITE_CALL = new RegExp(String.raw`${SCOPE_CALL.source}|\boutboxEvent[(<]`);
+/** Like `SCOPE_CALL`, and also for the call of the explicit form, once that has a route. */
+export const REWRITE_CALL = new RegExp(String.raw`${SCOPE_CALL.source}|\boutboxEvent[(<](?!\[\])`);
 
 /** Returns the stage that a name implies. Null for `withOutbox`, which takes it as an option, and for any other name. */
 export function findImpliedStage(name: string): 'dual-publish' | 'outbox-only' | null {

@@ -5,11 +5,13 @@
 import type { CodemodResult } from '../../core/outcome.js';
 import { supports } from '../../outbox-code/api-level.js';
 import { hasTableCode } from '../../outbox-code/node/table-code.js';
+import { hasDatabase } from '../../workspace/joins.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings, Planned } from '../engine/codemod.js';
 import { guarded, refuse } from '../engine/refusal.js';
 import { questionId } from '../engine/verdict.js';
 import { guardAbsentWrites } from './default-scope/absent-writes.js';
 import { planWithStoredCalls } from './default-scope/stored-calls.js';
+import { completeHandPatch, needsCompletion } from './outbox-event/hand-patch.js';
 import { planOutboxEvents } from './outbox-event/outbox-event.js';
 import type { Placement } from './outbox-event/placement.js';
 import { Code } from './reading/code/code.js';
@@ -34,21 +36,25 @@ export function planExplicitForm(findings: HandlerFindings, context: CodemodCont
     const fn = code.functionAt(handler.span);
     if (fn === null)
       refuse('publish-not-found', `The function '${handler.name}' (${handler.file}:${handler.line}) was not found.`);
-    checkRuntime(code);
+    // MikroORM 7 can be registered, but not joined.
+    checkRuntime(code, code.isJoined || (needsCompletion(findings) && hasDatabase(context.workspace, context.service)));
+    const gapId = questionId('gap', handler.file, handler.name);
+    if (needsCompletion(findings))
+      return planWithStoredCalls(code, findings, gapId, (trial) => completeHandPatch(trial, fn, findings));
     guardAbsentWrites(code, fn, findings);
     if (findings.length > 1 && context.aggregate.id !== null)
       refuse('several-publishes', `'${handler.name}' publishes several events, and '--aggregate-id' gives one id.`);
-    return planWithStoredCalls(code, findings, questionId('gap', handler.file, handler.name), (trial) =>
+    return planWithStoredCalls(code, findings, gapId, (trial) =>
       planOutboxEvents(trial, fn, findings, (found) => (kind = found)),
     );
   });
   return { codemod: CODEMODS[kind].id, result };
 }
 
-function checkRuntime({ isJoined, context: { workspace, service, advise } }: Code): void {
+function checkRuntime({ context: { workspace, service, advise } }: Code, hasPool: boolean): void {
   if (!supports(workspace, service, 'explicitForm'))
     refuse('no-outbox', advise('update', `The code in '${service.outbox}' is too old for 'outboxEvent'.`));
-  if (!isJoined)
+  if (!hasPool)
     refuse(
       'no-outbox',
       advise(

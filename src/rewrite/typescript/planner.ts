@@ -3,8 +3,10 @@ import type { CodemodResult, Reason } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, RewriteStage, Planned } from '../engine/codemod.js';
 import { findRefusal, guarded } from '../engine/refusal.js';
 import { guardStage } from '../engine/stage-guard.js';
+import { planExplicitForm } from './dual-publish-explicit.js';
 import { dualPublishScope } from './dual-publish-scope.js';
 import { planInBestForm } from './handler-form.js';
+import { needsCompletion } from './outbox-event/hand-patch.js';
 import { outboxOnly } from './outbox-only.js';
 import { findReleasedScopes, planReleasedScopes } from './default-scope/released-scopes.js';
 import { renderSnippet } from './writing/edits/snippet.js';
@@ -25,6 +27,7 @@ export function planNodeRewrite(findings: HandlerFindings, to: RewriteStage, con
   const released = to === 'dual-publish' ? findReleasedScopes(findings, context) : [];
   if (released.length > 0)
     return { codemod: dualPublishScope.id, result: guarded(() => planReleasedScopes(released, findings, context)) };
+  if (to === 'dual-publish' && needsCompletion(findings)) return planExplicitForm(findings, context);
   const reason = findRefusal(() => {
     findings.forEach(guardBus);
     guardStage(findings, to);

@@ -77,6 +77,13 @@ function findHoldingStatement(holder: ts.Node): ts.Statement | null {
   return (isAssigned || ts.isVoidExpression(holder)) && ts.isExpressionStatement(holder.parent) ? holder.parent : null;
 }
 
+/** Checks the callback that a patch by hand gives to `store`. `level` is its body. */
+export function checkPublisher(state: FormState, level: Level, send: Send): void {
+  for (const inner of levelsOf(send.step).filter(({ frame }) => frame !== level.frame))
+    checkPublisherFrame(send, inner);
+  checkSteps(state, send, level);
+}
+
 /** `level` is the send, or the call that leads to it, in one function of the publisher. */
 function checkPublisherFrame(send: Send, level: Level): void {
   const { frame, node } = level;
