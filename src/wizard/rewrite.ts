@@ -3,6 +3,7 @@ import { formatSourceLines } from '../report/source-lines.js';
 import { printable, type TextStyle } from '../report/text.js';
 import { kindOf } from '../rewrite/engine/questions/kinds.js';
 import { answersAccepting, isRisk, listRisks, riskLines } from '../rewrite/engine/risks.js';
+import { allowsHooks } from './hooks.js';
 import { PROVE, proveRewrite } from './prove.js';
 import { chooseSaving, runAndSave } from './saving.js';
 import { listSome } from './screens.js';
@@ -16,7 +17,11 @@ export async function proposeRewrite(session: Session, view: ProjectView, { step
   let proposal = await view.prepare(step, target, answers);
   const earlier = proposal.questions.length > 0 ? (session.answers ?? {}) : {};
   if (Object.keys(earlier).length > 0) proposal = await view.prepare(step, target, earlier);
-  while (proposal.reasons.length === 0 && proposal.questions.length > 0) {
+  let form: 'explicit' | undefined;
+  while (proposal.reasons.length === 0) {
+    const { addsHooks } = proposal;
+    if (addsHooks !== undefined && form === undefined && !(await allowsHooks(session, [addsHooks]))) form = 'explicit';
+    else if (proposal.questions.length === 0) break;
     // An answer can add or remove risks, so those come last.
     const questions = proposal.questions.filter((each) => !isRisk(each));
     const risks = questions.length === 0 ? listRisks(proposal.questions) : undefined;
@@ -29,13 +34,13 @@ export async function proposeRewrite(session: Session, view: ProjectView, { step
       if (answer === null) return showRefusal(session, proposal);
       answers[question.id] = answer;
     }
-    proposal = await view.prepare(step, target, { ...earlier, ...answers });
+    proposal = await view.prepare(step, target, { ...earlier, ...answers }, form);
   }
   if (proposal.reasons.length > 0) {
     const wasOffered = view.steps.some(({ targets }) => targets.includes(target));
     const mayBeDueToAnswer =
       Object.keys(answers).length > 0 && proposal.reasons.every(({ code }) => code !== 'scan-differs');
-    if (wasOffered && !mayBeDueToAnswer) session.refused.push({ step, target });
+    if (wasOffered && (!mayBeDueToAnswer || form !== undefined)) session.refused.push({ step, target });
     return showRefusal(session, proposal);
   }
   print(`\n${colourDiff(proposal.patch, style)}`);
@@ -47,7 +52,10 @@ export async function proposeRewrite(session: Session, view: ProjectView, { step
     print(style.yellow(`To commit this change, first commit the files that it needs: ${listSome(uncommitted)}`));
   const offered: readonly Saving[] = uncommitted.length > 0 ? ['write'] : ['pr', 'branch', 'commit', 'write'];
   const reused = Object.entries(earlier).filter(([id]) => !(id in answers) && proposal.answers?.[id] !== undefined);
-  const flags = [...reused, ...Object.entries(answers)].flatMap(([id, value]) => ['--answer', `${id}=${value}`]);
+  const flags = [
+    ...(form === undefined ? [] : ['--form', form]),
+    ...[...reused, ...Object.entries(answers)].flatMap(([id, value]) => ['--answer', `${id}=${value}`]),
+  ];
   const { nameToProve: name = '' } = proposal;
   const question = { message: 'Keep this change?', offered, others: name === '' ? [] : [PROVE] };
   let saving = await chooseSaving(session, question);

@@ -77,9 +77,22 @@ export interface ProjectView {
   /** Returns the code that shows how a handler can lose its event, or where a subscriber is. */
   describe(step: NextStep['id'], target: Target): string;
   /** Plans and verifies a rewrite. Writes nothing. */
-  prepare(step: NextStep['id'], target: Target, answers: Readonly<Record<string, string>>): Promise<Proposal>;
+  prepare(
+    step: NextStep['id'],
+    target: Target,
+    answers: Readonly<Record<string, string>>,
+    form?: 'explicit',
+  ): Promise<Proposal>;
+  /** Lists the services to which the rewrite of all handlers that are ready would add hooks. */
+  listHookedServices(): readonly FormComparison[];
   /** Returns the environment variable for a service's connection string if it is not set. */
   missingUrl(service: string): string | null;
+}
+
+export interface FormComparison {
+  readonly service: string;
+  /** Plans each handler that is left, in both forms. */
+  readonly countProtected: () => Readonly<Record<'handlers' | 'withHooks' | 'withoutHooks', number>>;
 }
 
 export interface Rewrite {
@@ -102,6 +115,8 @@ export interface Proposal {
   readonly answers?: Readonly<Record<string, string>> | undefined;
   /** How `prove` names the rewritten handler. Missing if it has no scope. */
   readonly nameToProve?: string | undefined;
+  /** Set if the change is the first scope of its service. */
+  readonly addsHooks?: FormComparison | undefined;
   /** What an earlier run of `prove` saw. */
   readonly observed?: readonly string[];
   readonly snippet: string | null;

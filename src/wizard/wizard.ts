@@ -3,6 +3,7 @@ import { countUnnoted, unnotedTexts } from '../plan/cut-over.js';
 import type { NextStep, Target } from '../plan/next.js';
 import { count } from '../report/figures.js';
 import { printable } from '../report/text.js';
+import { allowsHooks } from './hooks.js';
 import { chooseAmong, commandLine, type Choice } from './question.js';
 import { withRefusals } from './refused.js';
 import { proposeRewrite } from './rewrite.js';
@@ -176,7 +177,7 @@ function alwaysOffered(session: Session, view: ProjectView): readonly Action[] {
     value: 'whole',
     label: 'Rewrite all handlers on one branch',
     about: 'A commit for each handler that is ready, for one pull request. Lists those that need an answer.',
-    run: () => rewriteWhole(session, handlers),
+    run: () => rewriteWhole(session, view, handlers),
   };
   return [
     ...(handlers > 1 ? [overview] : []),
@@ -186,9 +187,10 @@ function alwaysOffered(session: Session, view: ProjectView): readonly Action[] {
   ];
 }
 
-async function rewriteWhole(session: Session, handlers: number): Promise<void> {
+async function rewriteWhole(session: Session, view: ProjectView, handlers: number): Promise<void> {
+  const form = (await allowsHooks(session, view.listHookedServices())) ? [] : ['--form', 'explicit'];
   const saving = await chooseSaving(session, { message: 'Rewrite all that are ready?', offered: ['pr', 'branch'] });
-  const args = ['rewrite', '--all', '--branch', `outboxify/dual-publish-${handlers}-handlers`];
+  const args = ['rewrite', '--all', ...form, '--branch', `outboxify/dual-publish-${handlers}-handlers`];
   if (saving !== null) await runAndSave(session, { title: 'All handlers that are ready', args, saving });
 }
 

@@ -122,7 +122,7 @@ describe('services that share a data source', () => {
       expect(await outboxify(['migration', 'outbox', '--service', service, '--write'], { cwd })).toMatchObject({
         code: 0,
       });
-      expect(readFileSync(path.join(cwd, `apps/${service}/src/outbox/index.ts`), 'utf8')).toContain('withOutbox');
+      expect(readFileSync(path.join(cwd, `apps/${service}/src/outbox/index.ts`), 'utf8')).toContain('outboxEvent');
     }
     expect(readdirSync(path.join(cwd, 'libs/db/src/migrations'))).toHaveLength(2);
   });

@@ -21,12 +21,12 @@ const compose = (image: string): Record<string, string> => ({
   'docker-compose.yml': `services:\n  db:\n    image: ${image}\n`,
 });
 
-it('joins a pool of the driver mysql, and imports no mysql2', async () => {
+it('registers a pool of the driver mysql, and imports no mysql2', async () => {
   const cwd = onMysql({});
   await setUp(cwd, '--tool', 'sql');
   expect((await outboxify(['relay', '--force', 'no handler', '--write'], { cwd })).code).toBe(0);
   const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
-  expect(read('src/db.js')).toContain('joinPool(');
+  expect(read('src/db.js')).toContain('registerDatabase(');
   expect(globSync('src/**/*.js', { cwd }).filter((file) => /require\('mysql2/.test(read(file)))).toEqual([]);
 });
 

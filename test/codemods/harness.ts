@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
@@ -24,6 +25,7 @@ import { diskSink } from '../../src/workspace/sink.js';
 import { contextFor, type RewriteInput } from '../../src/rewrite/engine/context.js';
 import type { Planned } from '../../src/rewrite/engine/codemod.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { temporaryProject } from '../project.js';
 
 export const root = fileURLToPath(new URL('../..', import.meta.url));
 export const fixtures = path.join(root, 'fixtures/explicit-form');
@@ -55,12 +57,12 @@ export interface Case extends CaseFile {
   readonly folder: string;
 }
 
-export function readCases(): readonly Case[] {
-  return readdirSync(fixtures)
+export function readCases(top = fixtures): readonly Case[] {
+  return readdirSync(top)
     .filter((codemod) => !codemod.startsWith('_'))
     .flatMap((codemod) =>
-      readdirSync(path.join(fixtures, codemod)).map((name) => {
-        const folder = path.join(fixtures, codemod, name);
+      readdirSync(path.join(top, codemod)).map((name) => {
+        const folder = path.join(top, codemod, name);
         return {
           codemod,
           name,
@@ -235,4 +237,11 @@ export function updateExpected(fixture: Case, changed: Tree): void {
     mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
     writeFileSync(path.join(folder, file), text);
   }
+}
+
+/** Returns the cases that release 0.10.0 has rewritten with `store`. The input of each has that patch. */
+export function readReleasedPatches(): readonly Case[] {
+  const folder = temporaryProject({});
+  execFileSync('tar', ['-xzf', path.join(fixtures, '_0.10.0-patches.tar.gz')], { cwd: folder });
+  return readCases(folder);
 }

@@ -68,8 +68,8 @@ describe('the README', () => {
     const { stdout } = await outboxify(['rewrite', 'TicketService.open', '--to', 'dual-publish'], { cwd });
     // The page leaves out git's extra headers, and the space of an empty context line.
     const patch = stdout.replace(/^(?:diff --git|new file mode) .*\n| $/gm, '');
-    const [service, events, entry, route, ...others] = patch.split(/^(?=--- )/m);
-    expect(matches(read('README.md'), /^```diff\n([^]*?)^```/gm)).toEqual([service + events]);
+    const [service, repository, events, entry, route, ...others] = patch.split(/^(?=--- )/m);
+    expect(matches(read('README.md'), /^```diff\n([^]*?)^```/gm)).toEqual([service + repository + events]);
     expect([entry.match(/^\+export/gm).length, route.match(/^\+(?!\+)/gm).length, others]).toEqual([2, 15, []]);
   });
 

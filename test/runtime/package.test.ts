@@ -44,7 +44,7 @@ it('writes a relay that runs on the driver for a Prisma service', async () => {
   expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
 });
 
-it('leaves routes.ts out until the explicit form needs it', async () => {
+it('leaves routes.ts out, which only a relay process needs', async () => {
   const root = temporaryProject({
     ...orderProject,
     ...unusedTarball,
@@ -55,9 +55,8 @@ it('leaves routes.ts out until the explicit form needs it', async () => {
   await runOk(root, init);
   await runOk(root, ['migration', 'outbox', '--write']);
   expect(await runOk(root, ['migration', 'outbox'])).toMatchObject({ outcome: 'nothing-to-do' });
-  expect(existsSync(routes)).toBe(false);
   await runOk(root, ['rewrite', 'OrderService.place', '--to', 'dual-publish', '--form', 'explicit', '--write']);
-  expect(readFileSync(routes, 'utf8')).toContain("'order.placed'");
+  expect(existsSync(routes)).toBe(false);
   await runOk(root, ['check', '--update-baseline']);
   await runOk(root, ['check']);
   await runOk(root, ['rewrite', 'OrderService.place', '--undo', '--write']);

@@ -15,6 +15,7 @@ const emptyView = {
   inFlight: [],
   ciWarnings: [],
   refused: [],
+  listHookedServices: () => [],
 };
 
 test('several handlers can be previewed together, which writes nothing', async () => {

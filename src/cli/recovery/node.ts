@@ -19,7 +19,7 @@ import type { Change } from '../../workspace/sink.js';
 import { analyseProject } from '../analyse.js';
 import type { CommandContext } from '../context.js';
 import { layoutOf } from '../../outbox-code/older-layouts/layouts.js';
-import { joinCommand } from '../../outbox-code/node/join.js';
+import { adviseRegistration, isHookless, joinCommand } from '../../outbox-code/node/join.js';
 
 /** The changes that add recovery to a service. */
 export interface RecoveryPlan {
@@ -109,7 +109,9 @@ async function findObstacles(context: CommandContext, service: ServiceConfig): P
     : [
         {
           code: 'pool-not-joined',
-          message: `Recovery reads the outbox through the joined pool, and '${name}' has none. Run '${joinCommand(service)}' first.`,
+          message: isHookless(workspace, service)
+            ? `Recovery needs the database of '${name}'. ${adviseRegistration(workspace, service)}.`
+            : `Recovery reads the outbox through the joined pool, and '${name}' has none. Run '${joinCommand(service)}' first.`,
         },
       ];
 }

@@ -1,6 +1,7 @@
 import { toSentence } from '../../core/note.js';
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import { onePerFunction, subscriberSubject } from '../../core/subject.js';
+import { isHookless } from '../../outbox-code/node/join.js';
 import { chooseRuntime } from '../../set-up/add-table/runtime-form.js';
 import type { ProjectFacts } from '../../plan/facts.js';
 import { findProtection, OUTAGE_ONLY } from '../../plan/gaps.js';
@@ -34,6 +35,7 @@ import { progressPrinter } from '../progress-line.js';
 import { observedLines } from '../../plan/proof-text.js';
 import { isProvable, subjectAfter } from '../rewrite/proof.js';
 import { prepareInboxOnce, prepareRewriteOnce } from '../rewrite/prepare.js';
+import { addsHooks, compareForms, listOpenFindings } from './form-comparison.js';
 import { limitPlanning, PLANNED_AT_FIRST, type LimitedProgress } from './plan-limit.js';
 
 /** Reads what the wizard shows and offers. */
@@ -52,6 +54,7 @@ export async function readView(context: CommandContext, plansAll = false): Promi
     .map((step) => (step.id === 'dual-publish' ? orderRewrites(step, facts, rewriteOf) : step));
   out.progress(null);
   const figures = countFigures(analysis.result);
+  const input = { workspace, config: context.config, analysis };
   return {
     figures,
     summary: `${figuresSentence(figures)} ${statsSentence(analysis.result)}`,
@@ -74,12 +77,21 @@ export async function readView(context: CommandContext, plansAll = false): Promi
     ciWarnings: jobWarnings(context.cwd, findJob(findPlace(context.cwd))?.text ?? null),
     inFlight: branches.map(({ name }) => name),
     describe: (step, target) => describe(context, subjectOf(facts, step, target)),
-    prepare: async (step, target, answers) => {
+    listHookedServices: () =>
+      facts.services
+        .filter(({ config }) => isHookless(workspace, config))
+        .filter((service) => listOpenFindings(service).some((finding) => addsHooks(rewriteOf(finding).patch)))
+        .map((service) => compareForms(input, service)),
+    prepare: async (step, target, answers, form) => {
       const subject = subjectOf(facts, step, target);
       out.progress('Preparing and checking the change…');
-      const prepared = await prepare(context, project, { step, subject, answers }).finally(() => out.progress(null));
+      const request = { step, subject, answers, form };
+      const prepared = await prepare(context, project, request).finally(() => out.progress(null));
+      const proposal = toProposal(subject.file, prepared);
+      const service = facts.services.find(({ handlers }) => handlers.some((each) => each === subject));
       return {
-        ...toProposal(subject.file, prepared),
+        ...proposal,
+        addsHooks: service !== undefined && addsHooks(proposal.patch) ? compareForms(input, service) : undefined,
         needs: needsOf(facts, subject, prepared),
         nameToProve:
           step !== 'inbox' && isProvable(prepared.record) ? subjectAfter(target.name, step, subject) : undefined,
@@ -175,12 +187,13 @@ interface Request {
   readonly step: NextStep['id'];
   readonly subject: Subject;
   readonly answers: Readonly<Record<string, string>>;
+  readonly form: 'explicit' | undefined;
 }
 
 async function prepare(
   context: CommandContext,
   { analysis }: ReadProject,
-  { step, subject, answers }: Request,
+  { step, subject, answers, form }: Request,
 ): Promise<Prepared> {
   const { workspace, config } = context;
   const advise = adviserOf(context, { commits: false });
@@ -190,7 +203,8 @@ async function prepare(
   if (finding === undefined) throw new Error(`'${subject.name}' has no finding to rewrite.`);
   // The command that writes the change checks the gate.
   const to = step === 'outbox-only' ? step : 'dual-publish';
-  return prepareRewriteOnce(input, findingsOfHandler(analysis, finding) ?? [finding], to, { answers, gate: [] });
+  const wishes = { answers, gate: [], ...(form === undefined ? {} : { form }) };
+  return prepareRewriteOnce(input, findingsOfHandler(analysis, finding) ?? [finding], to, wishes);
 }
 
 function needsOf({ services }: ProjectFacts, subject: Subject, { changes }: Prepared): readonly string[] {

@@ -38,8 +38,9 @@ export function choosePoolCall(workspace: Workspace, service: ServiceConfig): Po
     canRegister(service) && layoutOf(service).hasEntry && supports(workspace, service, 'explicitForm');
   const hasScope = (): boolean =>
     canJoin(workspace, service) && (findScope(workspace, service) !== null || callsJoinPool(workspace, service));
-  if (service.form === 'explicit') return hasScope() ? 'joinPool' : hasHookless ? 'registerDatabase' : null;
-  return canJoin(workspace, service) ? 'joinPool' : null;
+  if (hasScope()) return 'joinPool';
+  if (hasHookless && service.form !== 'captured') return 'registerDatabase';
+  return canJoin(workspace, service) && service.form !== 'explicit' ? 'joinPool' : null;
 }
 
 /** Whether a service has no generated code yet. */
@@ -100,4 +101,11 @@ export function withPoolName(files: readonly NewFile[], pool: string): NewFile[]
 
 export function joinCommand({ name }: Pick<ServiceConfig, 'name'>): string {
   return `${invocation} update --join --service ${shellWord(name)} --write`;
+}
+
+/** Says how a service whose runtime does not know its database yet can change that, without a full stop. */
+export function adviseRegistration(workspace: Workspace, service: ServiceConfig): string {
+  return isExported(workspace, service, 'registerDatabase')
+    ? `Pass its pool or client to 'registerDatabase' of '${service.outbox}' where it is made`
+    : `Set its 'form' to 'explicit' in outboxify.json, and run '${invocation} update --write'`;
 }

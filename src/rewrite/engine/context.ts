@@ -12,7 +12,6 @@ import { resolveServices, serviceOf } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { CodemodContext, Prerequisite, RewriteForm } from './codemod.js';
 import { withHandlerPackages } from './handler-packages.js';
-import { hasOldTypeorm } from '../../outbox-code/node/old-typeorm.js';
 
 /** What all rewrites work on. */
 export interface RewriteInput {
@@ -60,16 +59,13 @@ export function contextFor(
   const services = withHandlerPackages(workspace, resolveServices(workspace, config), analysis);
   const service = serviceOf(services, file) ?? services[0];
   if (service === undefined) throw new Error('a project has at least one service');
-  // The explicit form calls `withRepository`.
-  const needsCapturedForm =
-    service.orm === 'typeorm' && (service.database === 'mongodb' || hasOldTypeorm(workspace, service));
   return {
     workspace,
     analysis,
     analyse: (edited) => analyseState('proposed', edited, config),
     service,
     services,
-    form: needsCapturedForm ? 'captured' : (wishes.form ?? null),
+    form: wishes.form ?? null,
     idempotent: wishes.idempotent ?? null,
     transaction: wishes.transaction,
     integrationEvent: wishes.integrationEvent === true,

@@ -4,7 +4,9 @@
  */
 import type { CodemodResult } from '../../core/outcome.js';
 import { supports } from '../../outbox-code/api-level.js';
+import { adviseRegistration } from '../../outbox-code/node/join.js';
 import { hasTableCode } from '../../outbox-code/node/table-code.js';
+import { isExported } from '../../workspace/entry.js';
 import { hasDatabase } from '../../workspace/joins.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings, Planned } from '../engine/codemod.js';
 import { guarded, refuse } from '../engine/refusal.js';
@@ -54,12 +56,9 @@ export function planExplicitForm(findings: HandlerFindings, context: CodemodCont
 function checkRuntime({ context: { workspace, service, advise } }: Code, hasPool: boolean): void {
   if (!supports(workspace, service, 'explicitForm'))
     refuse('no-outbox', advise('update', `The code in '${service.outbox}' is too old for 'outboxEvent'.`));
-  if (!hasPool)
-    refuse(
-      'no-outbox',
-      advise(
-        hasTableCode(workspace, service, 'outbox') ? 'update' : 'outbox',
-        `'${service.name}' has not registered its database.`,
-      ),
-    );
+  if (hasPool) return;
+  const cause = `'${service.name}' has not registered its database.`;
+  if (!hasTableCode(workspace, service, 'outbox')) refuse('no-outbox', advise('outbox', cause));
+  const isDoneByUpdate = service.form === 'explicit' && !isExported(workspace, service, 'registerDatabase');
+  refuse('no-outbox', isDoneByUpdate ? advise('update', cause) : `${cause} ${adviseRegistration(workspace, service)}.`);
 }

@@ -9,6 +9,8 @@
 import type { CodemodResult, Question } from '../../core/outcome.js';
 import type { FunctionNode } from '../../editing/ast.js';
 import { supports } from '../../outbox-code/api-level.js';
+import { isHookless } from '../../outbox-code/node/join.js';
+import { hasDatabase } from '../../workspace/joins.js';
 import type { HandlerCodemod, CodemodContext, HandlerFindings } from '../engine/codemod.js';
 import { kindOf } from '../engine/questions/kinds.js';
 import { guarded } from '../engine/refusal.js';
@@ -106,8 +108,10 @@ function hasOneTransactionAnswer(answers: Readonly<Record<string, string>>): boo
   return Object.entries(answers).some(([id, value]) => ONE_TRANSACTION_ANSWER.test(`${kindOf(id)}=${value}`));
 }
 
-function adviseUpdate({ isJoined }: Code): string {
+function adviseUpdate({ isJoined, context: { workspace, service } }: Code): string {
   const needsRelay = isJoined ? '' : ', and only a relay sends its event after a crash';
+  if (!isJoined && isHookless(workspace, service) && !hasDatabase(workspace, service))
+    return `This scope is one transaction, which an error rolls back${needsRelay}. For a patch that keeps today's commits, first pass the pool to 'registerDatabase' of '${service.outbox}' where it is made.`;
   const step = isJoined
     ? "run 'outboxify update --write' first"
     : "join the pool first: 'outboxify update --join --write' does that, or says how";

@@ -4,6 +4,7 @@ import { shellWord } from '../../core/invocation.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import { subscriberSubject } from '../../core/subject.js';
 import { supports } from '../../outbox-code/api-level.js';
+import { hasOldTypeorm } from '../../outbox-code/node/old-typeorm.js';
 import { hasDatabase } from '../../workspace/joins.js';
 import type { CodemodContext, Planned, SubscriberCodemod } from '../engine/codemod.js';
 import { chooseInbox, inPlaceOfClaim, isAnsweredIdempotent } from '../engine/inbox-kind.js';
@@ -27,7 +28,10 @@ import { withExplicitCode } from './reading/code/generated-imports.js';
 import { inboxCodemods, hasInboxCodemod } from './reading/stacks/supported.js';
 
 export function planNodeInbox(subscriber: Subscriber, given: CodemodContext): Planned {
-  const context = { ...given, avoidsHooks: true };
+  const { workspace, service } = given;
+  // An explicit inbox calls `withRepository`.
+  const needsScope = service.orm === 'typeorm' && (service.database === 'mongodb' || hasOldTypeorm(workspace, service));
+  const context: CodemodContext = { ...given, form: needsScope ? 'captured' : given.form, avoidsHooks: true };
   if (subscriber.unread !== undefined)
     return { codemod: inboxScope.id, result: guarded(() => planUnread(subscriber, context)) };
   const code = new Code(context, true);

@@ -62,6 +62,7 @@ export function withRecovery(
   const isJoined =
     joinExports(plan.code).length > 0 ||
     ['joinPool', 'registerDatabase'].some((name) => isExported(workspace, service, name));
+  if (plan.followUps.some(({ code }) => code === 'pool-not-joined')) return plan;
   const isWanted =
     role === 'outbox' &&
     layoutOf(service).allowsRecovery &&

@@ -1,5 +1,6 @@
 import { type PoolCall } from '../../core/scope-names.js';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
+import { invocation, shellWord } from '../../core/invocation.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
 import { formatChanges, formatNewChanges } from '../../editing/format.js';
 import { projectOf } from '../../editing/project.js';
@@ -96,6 +97,6 @@ export async function removeEnlistCalls(
 }
 
 export function toRegisterByHand({ name, outbox }: ServiceConfig, obstacle: string): Reason {
-  const message = `The outbox of '${name}' does not know its database yet: ${obstacle}. Pass its pool or client to 'registerDatabase' of '${outbox}' where it is made, before the first rewrite.`;
+  const message = `The outbox of '${name}' does not know its database yet: ${obstacle}. Until it does, there is no recovery, and more handlers are refused. Before the first rewrite, pass its pool or client to 'registerDatabase' of '${outbox}' where it is made, and run '${invocation} recovery --service ${shellWord(name)} --write'.`;
   return { code: 'pool-not-joined', message };
 }

@@ -1,10 +1,8 @@
 import ts from 'typescript';
 import { expect, test } from 'vitest';
-import { openInMemory, prepareCase, readCases } from '../../codemods/harness.js';
+import { openInMemory, prepareCase, readReleasedPatches } from '../../codemods/harness.js';
 
-const cases = readCases().filter(
-  ({ handler, name, to }) => handler !== undefined && to === undefined && !name.startsWith('skip-'),
-);
+const cases = readReleasedPatches();
 
 /** Returns what the compiler finds unused in one file, and its empty blocks and constructors. */
 function leftovers(text: string): string[] {
@@ -20,7 +18,7 @@ function leftovers(text: string): string[] {
 }
 
 test.each(cases)('$codemod/$name goes on to outbox-only, and leaves nothing unused', async (fixture) => {
-  const input = openInMemory(fixture, 'input', 'expected');
+  const input = openInMemory(fixture, 'input');
   const { reasons, changes } = await prepareCase(input, { ...fixture, to: 'outbox-only', force: 'test' });
   expect(reasons).toEqual([]);
   for (const { file, after } of changes) {

@@ -2,6 +2,7 @@
 import { ts } from '../../../core/typescript.js';
 import { findPropertyValue, isFunctionNode, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
+import { hasOldTypeorm } from '../../../outbox-code/node/old-typeorm.js';
 import { isJavaScript } from '../../engine/languages.js';
 import { refuse } from '../../engine/refusal.js';
 import { findChain, isInvocation, type Chain, type Link } from '../reading/code/chains.js';
@@ -62,7 +63,8 @@ const MONGODB_OPTIONS: Readonly<Record<string, number>> = {
 export function readBinding(state: FormState, host: TraceFrame, write: QueryStep): Binding {
   const { node, orm } = write;
   const chain = isInvocation(node) ? findChain(state.code, node) : null;
-  if (chain === null || orm.tasks !== undefined || orm.modules.includes('bookshelf'))
+  const isTypeormOnMongodb = orm.id === 'typeorm' && state.code.context.service.database === 'mongodb';
+  if (chain === null || orm.tasks !== undefined || orm.modules.includes('bookshelf') || isTypeormOnMongodb)
     refuse('receiver-unknown', `The source does not show how ${describe(node)} can be given a transaction.`);
   const type = chain.links[0].type ?? '';
   if (orm.id === 'sequelize') return bindSequelize(state, host, write, chain);
@@ -94,9 +96,10 @@ function bindRoot(
   const optional = frame === host ? null : readOptionalRoot(frame, root);
   const bind = (handle: string, isOptional: boolean): void => {
     const text = root.getText();
-    // `withRepository` calls the constructor of a custom repository, which may take other arguments.
-    const isCustom = isInSources(code, /\bextends Repository\b/);
-    const ofRepository = isCustom ? `${handle}.getRepository(${text}.target)` : `${handle}.withRepository(${text})`;
+    // TypeORM 0.2 has no `withRepository`. That calls the constructor of a custom repository, which may take other arguments.
+    const isByTarget =
+      hasOldTypeorm(code.context.workspace, code.context.service) || isInSources(code, /\bextends Repository\b/);
+    const ofRepository = isByTarget ? `${handle}.getRepository(${text}.target)` : `${handle}.withRepository(${text})`;
     const bound = typeorm === 'Repository' ? ofRepository : handle;
     const mayLack = typeorm !== null && (isOptional || hasMockingTests(code, fileOf(root)));
     const either =

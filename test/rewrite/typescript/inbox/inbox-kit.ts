@@ -3,8 +3,8 @@ import path from 'node:path';
 import { outboxify } from '../../../cli/in-process.js';
 import { preparedProject } from '../../../cli/prepared.js';
 
-/** A service on pg with a joined pool and an inbox, and these files. */
-export async function inboxProject(files, { url = 'postgres://localhost/mail', packages = [] } = {}) {
+/** A service on pg with an inbox, and these files. */
+export async function inboxProject(files, { url = 'postgres://localhost/mail', packages = [], form = [] } = {}) {
   const names = ['pg', 'amqplib', 'bull', 'bullmq', 'kafkajs', ...packages];
   const pool = `new Pool({ connectionString: '${url}' })`;
   const database =
@@ -14,7 +14,7 @@ export async function inboxProject(files, { url = 'postgres://localhost/mail', p
   const dependencies = Object.fromEntries(names.map((name) => [name, '*']));
   const cwd = await preparedProject(
     { 'package.json': JSON.stringify({ name: 'mail', dependencies }), ...database, ...files },
-    [['init'], ['migration', 'inbox', '--write', '--tool', 'sql', '--database', 'postgresql']],
+    [['init'], ['migration', 'inbox', '--write', '--tool', 'sql', '--database', 'postgresql', ...form]],
   );
   const run = async (...args) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
   const write = (file, text) => {

@@ -55,7 +55,7 @@ export async function later(id: number) {
 `,
     'src/loans.ts': head,
   });
-  for (const command of ['init --runtime package', 'migration outbox --write'])
+  for (const command of ['init --runtime package', 'migration outbox --form captured --write'])
     await outboxify(command.split(' '), { cwd });
   return cwd;
 }

@@ -20,7 +20,7 @@ const busy = new Set<string>();
 const write = "await pool.query('INSERT INTO seats VALUES ($1)', [id]);";
 const publish = "await queue.add('booked', { id });";
 
-function plan(source: string, { dependencies = {}, form = undefined, question = 'external' } = {}) {
+function plan(source: string, { dependencies = {}, question = 'external' } = {}) {
   const workspace = memoryWorkspace({
     'package.json': JSON.stringify({
       name: 'ferry',
@@ -33,7 +33,7 @@ function plan(source: string, { dependencies = {}, form = undefined, question = 
   });
   const config = completeConfig(defaultConfig, workspace);
   const analysis = analyse(workspace, config);
-  const context = contextFor({ workspace, config, analysis }, 'src/index.ts', { form });
+  const context = contextFor({ workspace, config, analysis }, 'src/index.ts', {});
   const [[finding], [subscriber]] = [analysis.result.findings, analysis.result.subscribers];
   const { result } =
     subscriber === undefined
@@ -122,7 +122,7 @@ const queue = new Queue('seats');
 ${chain}
 ${handlers.join('\n')}
 exports.inside = async function inside(id) { await inTurn(async () => { ${write} ${publish} }); };`;
-  const { run } = await inboxProject({ 'src/seats.js': source });
+  const { run } = await inboxProject({ 'src/seats.js': source }, { form: ['--form', 'captured'] });
   await run('migration', 'outbox', '--write');
   const rewrite = (name, ...flags) => run('rewrite', name, '--to', 'dual-publish', ...flags);
   const codesOf = ({ reasons = [] }) => reasons.map(({ code }) => code);
@@ -189,26 +189,6 @@ test.each([
   ['a request to release stock', throughHelper(`${write} await http.releaseStock(id);`)],
 ])('%s is no obstacle', (_, source) => {
   expect(plan(source).codes).toEqual([]);
-});
-
-test('the explicit form refuses a lock, too', () => {
-  const source = `import { Inject, Injectable } from '@nestjs/common';
-import { ClientProxy } from '@nestjs/microservices';
-import { Repository } from 'typeorm';
-@Injectable()
-export class Seats {
-  private readonly taking = new Set<string>();
-  constructor(private readonly seats: Repository<object>, @Inject('EVENTS') private readonly client: ClientProxy) {}
-  async book(id: string) {
-    if (this.taking.has(id)) throw new Error();
-    this.taking.add(id);
-    await this.seats.save({ id });
-    this.taking.delete(id);
-    await this.seats.update({}, { isFree: false });
-    this.client.emit('booked', { id });
-  }
-}`;
-  expect(plan(source, { dependencies: { typeorm: '0.3' }, form: 'explicit' }).codes).toEqual(['lock-in-span']);
 });
 
 test("a call in a 'finally' cannot wait for a commit that may not come", () => {

@@ -28,7 +28,7 @@ const lineSchema = new Schema({ order: { validate: (id) => Order.exists({ _id: i
 const Line = model('Line', lineSchema);`,
 };
 
-function verdictOf(orm, client, body, { top = '', form = 'captured' } = {}) {
+function verdictOf(orm, client, body, { top = '' } = {}) {
   const workspace = memoryWorkspace({
     'package.json': JSON.stringify({ dependencies: { [orm]: '*', [client]: '*', amqplib: '*' } }),
     'migrations/1.sql':
@@ -53,7 +53,7 @@ channel.sendToQueue('placed', Buffer.from(JSON.stringify({ id })));
   const { result } = planRewrite(
     findings,
     'dual-publish',
-    contextFor({ workspace, config, analysis }, 'src/index.ts', { form }),
+    contextFor({ workspace, config, analysis }, 'src/index.ts', { form: 'captured' }),
   );
   if (result.kind === 'edits')
     return result.edits.some(({ text }) => text.includes('isolation')) ? 'read-committed' : '';
@@ -152,18 +152,6 @@ test('a helper that updates one row counts for each row that it is given', () =>
   const top = `async function open(key: string) { ${update('key')} }`;
   expect(verdictOf('knex', 'pg', 'await open(id); await open(other);', { top })).toBe('deadlock?');
   expect(verdictOf('knex', 'pg', 'await open(id); await open(id);', { top })).toBe('');
-});
-
-test('the explicit form leaves a hazard to the captured one', () => {
-  const body = 'await orders.update(id, {});\nawait orders.update(other, {});';
-  expect(verdictOf('typeorm', 'pg', body, { form: 'explicit' })).toBe('shared-transaction');
-  expect(verdictOf('typeorm', 'pg', body, { form: null })).toBe('deadlock?');
-});
-
-test('the explicit form counts a read before its first write', () => {
-  const body =
-    'if (!(await lines.existsBy({ id }))) await lines.insert({ id });\nawait lines.findOneBy({ id });\nawait orders.insert({ id });';
-  expect(verdictOf('typeorm', 'mysql2', body, { form: 'explicit' })).toBe('shared-transaction');
 });
 
 test("a package's cache that queries cannot run in the transaction", () => {

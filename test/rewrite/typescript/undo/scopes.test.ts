@@ -71,7 +71,9 @@ async function service(...handlers: string[]) {
     return result.stdout;
   };
   await run('init', '--runtime', 'package');
-  await run('migration outbox --form explicit --write');
+  await run('migration outbox --form captured --write');
+  // Without the join, a scope wraps each query.
+  writeFileSync(path.join(cwd, 'src/db.js'), sources['src/db.js']);
   const tree = () => Object.fromEntries([...readTree(cwd)].filter(([file]) => /^(?:src|.outboxify.undo)\//.test(file)));
   const before = tree();
   for (const name of handlers) await run(`rewrite ${name} --to dual-publish --write`);

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { outboxify } from '../../../cli/in-process.js';
@@ -72,23 +72,6 @@ describe('place', () => {
     ]);
   },
 );
-
-test('removes an explicit publish that was wrapped for a scope, with the imports of the wrap', async () => {
-  const { cwd, run, read } = await project(orderProject);
-  const file = 'src/order.service.ts';
-  await run('rewrite OrderService.place --to dual-publish --write');
-  await run('migration outbox --manual --write');
-  const wrapped = read(file)
-    .replace(/(noteSend\(this\.\w+\))\.emit\(/, 'capture(nestBus, $1).emit(')
-    .replace(/(this\.\w+)\.manager\.transaction\(/, 'enlist($1).manager.transaction(');
-  expect(wrapped.match(/capture\(|enlist\(/g)).toHaveLength(2);
-  const imports = { capture: 'capture', enlist: 'enlist', nestBus: 'buses/nest' };
-  const head = Object.entries(imports).map(([name, stem]) => `import { ${name} } from './outbox/runtime/${stem}';\n`);
-  writeFileSync(path.join(cwd, file), head.join('') + wrapped);
-  await run('rewrite OrderService.place --to outbox-only --force test --write');
-  expect(read(file)).not.toMatch(/capture|nestBus|noteSend|emit\('order.placed'/);
-  expect(read(file).match(/\benlist\b[ (]/g)).toHaveLength(2);
-});
 
 test('a handler whose publisher does more gets the captured form, which can reach outbox-only', async () => {
   const file = 'src/order.service.ts';
