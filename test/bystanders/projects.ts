@@ -16,7 +16,7 @@ export async function createProjects(engine: Engine): Promise<readonly [string, 
   const folders = [copyService(engine), copyService(engine)] as const;
   const tool = engine === 'mongodb' ? '' : ` --tool sql --database ${engine}`;
   const rewrites = HANDLERS.map((name) => `rewrite ${name} --to dual-publish --write --answer gap=as-is`);
-  for (const command of ['init', `migration outbox --write${tool}`, ...rewrites])
+  for (const command of ['init', `migration outbox --form captured --write${tool}`, ...rewrites])
     await runTool(folders[1], command.split(' '));
   for (const folder of folders) {
     symlinkSync(path.resolve('node_modules'), path.join(folder, 'node_modules'), 'junction');

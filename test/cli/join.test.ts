@@ -55,7 +55,7 @@ function project(packages, files) {
   return {
     cwd,
     run,
-    setUp: (...more) => run('migration', 'outbox', ...tool, '--write', ...more),
+    setUp: (...more) => run('migration', 'outbox', '--form', 'captured', ...tool, '--write', ...more),
     read: (file) => readFileSync(path.join(cwd, file), 'utf8'),
     edit: (file, from, to) =>
       writeFileSync(path.join(cwd, file), readFileSync(path.join(cwd, file), 'utf8').replace(from, to)),
@@ -182,7 +182,7 @@ describe('the first set-up', () => {
       'src/reports.module.ts': app('Reports', other),
     };
     const { run, read } = project(typeorm, files);
-    const written = await run('migration', 'outbox', '--database', 'mysql', '--write');
+    const written = await run('migration', 'outbox', '--form', 'captured', '--database', 'mysql', '--write');
     expect(Object.keys(files).filter((file) => read(file).includes('joinPool'))).toEqual([
       'src/Stock.ts',
       'src/Cron.ts',
@@ -225,7 +225,7 @@ describe('the first set-up', () => {
       'tests/named.module.ts': named,
     });
     const { stdout } = await outboxify(
-      ['migration', 'outbox', '--tool', 'sql', '--database', 'postgresql', '--write'],
+      ['migration', 'outbox', '--form', 'captured', '--tool', 'sql', '--database', 'postgresql', '--write'],
       { cwd },
     );
     expect(read('tests/testing.module.ts')).toContain('inject: [getConnectionToken()], useFactory: joinPool');

@@ -86,7 +86,7 @@ describe('of several pools', () => {
   it('a read on another one leaves a stated gap, and is a question for one transaction', async () => {
     const orders = handler("import { east, west } from './db';", "\n  await west.query('SELECT 1');");
     const { run } = withPools(`${east}\n${west}`, orders);
-    await run('migration', 'outbox', '--tool', 'sql', '--write');
+    await run('migration', 'outbox', '--form', 'captured', '--tool', 'sql', '--write');
     const rewrite = (answer) => run('rewrite', 'place', '--to', 'dual-publish', '--answer', `gap=${answer}`);
     expect((await rewrite('as-is')).patch).toContain("protection: 'gap'");
     expect((await rewrite('close')).questions.map(({ id }) => id.split(':')[0])).toContain('database');
@@ -98,7 +98,7 @@ describe('of several pools', () => {
     expect(joins()).toEqual([expect.stringContaining('db = joinPool(')]);
     expect(await questions()).toBeNull();
     await run('init');
-    await run('migration', 'outbox', '--tool', 'sql', '--write');
+    await run('migration', 'outbox', '--form', 'captured', '--tool', 'sql', '--write');
     expect(JSON.stringify(await run('rewrite', 'place', '--to', 'dual-publish'))).toContain(
       'use the pool that is passed',
     );
@@ -184,7 +184,7 @@ describe('in a monorepo', () => {
   };
   const shopGap = 'gap:apps/shop/src/index.ts:shop';
   const rewrite = async ({ run }, service: string, name: string, ...flags: string[]) => {
-    await run('migration', 'outbox', '--service', service, '--tool', 'sql', '--write');
+    await run('migration', 'outbox', '--form', 'captured', '--service', service, '--tool', 'sql', '--write');
     return run('rewrite', name, '--to', 'dual-publish', '--write', ...flags);
   };
 
@@ -206,7 +206,9 @@ describe('in a monorepo', () => {
   it('the one application needs no --service beside its library', async () => {
     const { run } = open(handedIn);
     await run('init');
-    expect((await run('migration', 'outbox', '--tool', 'sql')).patch).toContain('apps/shop/src/outbox/');
+    expect((await run('migration', 'outbox', '--form', 'captured', '--tool', 'sql')).patch).toContain(
+      'apps/shop/src/outbox/',
+    );
   });
 
   it('a scope is refused around one that shares no pool with it', async () => {
@@ -291,7 +293,7 @@ export class Orders {
 }
 `,
   });
-  await run('migration', 'outbox', '--tool', 'sql', '--write');
+  await run('migration', 'outbox', '--form', 'captured', '--tool', 'sql', '--write');
   const { outcome, reasons = [] } = await run('rewrite', 'place', '--to', 'dual-publish', '--write');
   expect(reasons.map(({ code }: { code: string }) => code)).toEqual(refusals);
   expect(outcome).toBe(refusals.length === 0 ? 'written' : 'refused');

@@ -29,7 +29,8 @@ export function hasJoinedPool(file: string, joinsAtPool: JoinsAtPool): boolean {
 export function findJoinedPools(workspace: Workspace, config: Config, outboxes: readonly string[]): JoinsAtPool {
   const mayBeJoined = outboxes.some((outbox) => hasJoinCode(workspace, { outbox }));
   let services: readonly ServiceConfig[] | undefined;
-  const findService = (file: string): ServiceConfig | null => serviceOf((services ??= resolveServices(workspace, config)), file);
+  const findService = (file: string): ServiceConfig | null =>
+    serviceOf((services ??= resolveServices(workspace, config)), file);
   const hasRegistration = (file: string): boolean => {
     const service = findService(file);
     return service !== null && isRegistered(workspace, service);

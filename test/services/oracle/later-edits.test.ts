@@ -41,7 +41,8 @@ async function prepareService(stack, edits) {
   const files = renderService(stack);
   const { cwd, rewrite, run } = await project(files, []);
   // These have no migration tool of their own.
-  if (stack === 'pg' || stack === 'mysql2') await run('migration', 'outbox', '--tool', 'sql', '--write');
+  if (stack === 'pg' || stack === 'mysql2')
+    await run('migration', 'outbox', '--form', 'captured', '--tool', 'sql', '--write');
   for (const shape of listShapes(stack)) {
     const { outcome, reasons, patch } = await rewrite(shape);
     expect({ shape, outcome, reasons }).toEqual({ shape, outcome: 'written', reasons: [] });

@@ -44,7 +44,7 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
   beforeAll(async () => {
     database = await createDatabase('postgresql', postgres.url);
     await outboxify(['init'], { cwd });
-    await outboxify(['migration', 'outbox', '--tool', 'sql', '--write'], { cwd });
+    await outboxify(['migration', 'outbox', '--form', 'captured', '--tool', 'sql', '--write'], { cwd });
     for (const line of [answering('restock', 'close'), answering('order', 'as-is'), 'receive', 'ship', 'scrap'])
       expect((await outboxify(['rewrite', ...line.split(' '), '--to=dual-publish', '--write'], { cwd })).code).toBe(0);
     // Only 'restock' has a scope that rolls back.

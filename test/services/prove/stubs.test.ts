@@ -128,7 +128,7 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove, on te
   beforeAll(async () => {
     database = await createDatabase('postgresql', postgres.url);
     await outboxify(['init'], { cwd });
-    await outboxify(['migration', 'outbox', '--tool', 'sql', '--write'], { cwd });
+    await outboxify(['migration', 'outbox', '--form', 'captured', '--tool', 'sql', '--write'], { cwd });
     for (const name of [...Object.keys(sends).map((each) => `Depot.${each}`), 'purge']) {
       // Its write to a file only tells this test that it has run.
       const answers = name === 'purge' ? ['--answer', 'gap=harmless'] : [];

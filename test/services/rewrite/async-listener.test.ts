@@ -62,7 +62,7 @@ test.skipIf(!postgres.available || !redis.available)(
       'tsconfig.json': JSON.stringify({ compilerOptions }),
       'src/items.ts': source,
     });
-    await outboxify(['migration', 'outbox', '--write'], { cwd });
+    await outboxify(['migration', 'outbox', '--form', 'captured', '--write'], { cwd });
     const { stdout } = await outboxify(
       ['rewrite', 'Items.add', '--to', 'dual-publish', '--write', '--format', 'json'],
       { cwd },

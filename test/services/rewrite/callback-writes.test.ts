@@ -44,7 +44,9 @@ exports.add = function add(id, describe) {
 };`;
     const dependencies = { [orm]: '*', ...(orm === 'sequelize' && { mysql2: '*' }), bull: '*' };
     const cwd = temporaryProject({ 'package.json': JSON.stringify({ dependencies }), 'src/items.js': source });
-    await outboxify(['migration', 'outbox', '--tool', 'sql', '--database', 'mysql', '--write'], { cwd });
+    await outboxify(['migration', 'outbox', '--form', 'captured', '--tool', 'sql', '--database', 'mysql', '--write'], {
+      cwd,
+    });
     const { stdout } = await outboxify(['rewrite', 'add', '--to', 'dual-publish', '--write', '--format', 'json'], {
       cwd,
     });

@@ -81,7 +81,7 @@ test.skipIf(!postgres.available || !redis.available)(
       'tsconfig.json': JSON.stringify({ compilerOptions, files: ['src/items.ts'] }),
       'src/items.ts': source,
     });
-    await outboxify(['migration', 'outbox', '--write'], { cwd });
+    await outboxify(['migration', 'outbox', '--form', 'captured', '--write'], { cwd });
     expect(await outboxify(['rewrite', 'Items.add', '--to', 'dual-publish', '--write'], { cwd })).toMatchObject({
       code: 0,
     });

@@ -132,7 +132,7 @@ test.skipIf(!postgres.available || !redis.available)('rewritten handlers keep wh
   const before = await outcome();
   expect(before).toMatchObject({ errors: ['record', 'count'], sent: ['pay', 'record', 'refund', 'stock'] });
   await run('init');
-  await run('migration', 'outbox', '--write');
+  await run('migration', 'outbox', '--form', 'captured', '--write');
   const answers = {
     record: ['send:src/handlers.js:record=go-on', 'order:src/handlers.js:record=commit-first'],
     count: ['throw:src/handlers.js:count=keep'],

@@ -64,7 +64,7 @@ module.exports = { pool, queue, kept, moved, declared };
       await database.reset();
       await query(database.url, NOTE_TRANSACTIONS);
       await runOk(cwd, ['init'], database.url);
-      await runOk(cwd, ['migration', 'outbox', '--tool', 'sql', '--write'], database.url);
+      await runOk(cwd, ['migration', 'outbox', '--form', 'captured', '--tool', 'sql', '--write'], database.url);
       for (const [name, answer] of Object.entries(ANSWERS))
         await runOk(
           cwd,
@@ -124,7 +124,7 @@ ${methods.join('\n')}
     const env = { ...process.env, APP_ENV: 'prod', DATABASE_URL: url, MESSENGER_TRANSPORT_DSN: 'in-memory://' };
     const run = (...args: string[]): string => execFileSync(php.url, args, { cwd: shop.folder, env, encoding: 'utf8' });
     await runOk(shop.folder, ['init'], url);
-    await runOk(shop.folder, ['migration', 'outbox', '--write'], url);
+    await runOk(shop.folder, ['migration', 'outbox', '--form', 'captured', '--write'], url);
     for (const [name, answer] of Object.entries(ANSWERS))
       await runOk(
         shop.folder,

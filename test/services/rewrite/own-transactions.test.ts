@@ -230,7 +230,7 @@ test.skipIf(!postgres.available || !mongodb.available || !redis.available).each(
     const committed = before.sent.filter((id) => before.items.includes(id));
     expect(committed).not.toEqual(before.sent);
 
-    await run('migration', 'outbox', '--write', ...(isSql ? ['--tool', 'sql'] : []));
+    await run('migration', 'outbox', '--form', 'captured', '--write', ...(isSql ? ['--tool', 'sql'] : []));
     for (const [name, kinds] of Object.entries(questions)) {
       const close = kinds.length === 0 ? [] : ['--answer', `gap:src/handlers.js:${name}=close`];
       const rewrite = (...more) => run('rewrite', name, '--to', 'dual-publish', '--write', ...close, ...more);

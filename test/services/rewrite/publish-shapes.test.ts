@@ -116,7 +116,7 @@ describe.skipIf(!postgres.available || !redis.available).each(scopes)(
         'src/node_modules/@nestjs/microservices/index.js': nestClient,
       });
       await runOk(root, ['init']);
-      await runOk(root, ['migration', 'outbox', '--write']);
+      await runOk(root, ['migration', 'outbox', '--form', 'captured', '--write']);
       const flags = answers.flatMap((answer) => ['--answer', answer]);
       await runOk(root, ['rewrite', 'remind', '--to', 'dual-publish', ...flags, '--write']);
       const scopeFlags = answers.includes('gap=close') ? ['--answer', 'gap=close'] : [];

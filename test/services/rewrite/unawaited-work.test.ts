@@ -341,7 +341,7 @@ test.skipIf(!postgres.available || !redis.available).each(cases)(
       const before = await outcome(jobs * 12);
       expect(before.failed).toBe(0);
       await run('init');
-      await run('migration', 'outbox', '--tool', 'sql', '--write');
+      await run('migration', 'outbox', '--form', 'captured', '--tool', 'sql', '--write');
       if (!isQuiet) closeGaps(cwd);
       for (const name of names) {
         const rewrite = (...more) => run('rewrite', name, '--to', 'dual-publish', '--write', ...more);

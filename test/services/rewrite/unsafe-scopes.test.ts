@@ -81,7 +81,8 @@ function open(handlers: string) {
 describe.skipIf(!postgres.available || !redis.available)('a rewritten handler', () => {
   beforeAll(async () => {
     database = await createDatabase('postgresql', postgres.url);
-    for (const command of ['init', 'migration outbox --write']) await outboxify(command.split(' '), { cwd: template });
+    for (const command of ['init', 'migration outbox --form captured --write'])
+      await outboxify(command.split(' '), { cwd: template });
   });
   afterAll(() => database.drop());
 

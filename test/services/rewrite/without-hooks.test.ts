@@ -42,7 +42,7 @@ describe.skipIf(!postgres.available || !redis.available)('a service that is set 
     onTestFinished(() => database.drop());
     const run = async (command) => {
       const { stdout, code } = await outboxify([...command.split(' '), '--format', 'json'], { cwd });
-      expect({ command, code, stdout }).toEqual({ command, code: 0, stdout: code === 0 ? stdout : "" });
+      expect({ command, code, stdout }).toEqual({ command, code: 0, stdout: code === 0 ? stdout : '' });
       return stdout;
     };
     const hasJoinCode = () =>

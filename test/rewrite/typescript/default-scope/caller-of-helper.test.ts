@@ -6,7 +6,7 @@ import { readTree, root } from '../../../codemods/harness.js';
 
 it('rewrites the caller of a helper that has its scope already', async () => {
   const cwd = temporaryProject(Object.fromEntries(readTree(path.join(root, 'fixtures/scan/pg/write-before-helper'))));
-  await outboxify(['migration', 'outbox', '--tool', 'sql', '--write'], { cwd });
+  await outboxify(['migration', 'outbox', '--form', 'captured', '--tool', 'sql', '--write'], { cwd });
 
   const rewrite = async (handler) =>
     (await outboxify(['rewrite', handler, '--to', 'dual-publish', '--write', '--format', 'json'], { cwd })).stdout;

@@ -26,7 +26,7 @@ ${source}
   const text = async (...args: string[]) => (await outboxify(args, { cwd })).stdout;
   const run = async (...args: string[]) => JSON.parse(await text(...args, '--format', 'json'));
   await run('init');
-  for (const role of ['outbox', 'inbox']) await run('migration', role, '--write');
+  for (const role of ['outbox', 'inbox']) await run('migration', role, '--form', 'captured', '--write');
   /** Answers each question with its last choice other than `harmless`. */
   const write = async (...args: string[]) => {
     const { questions = [], reasons } = await run(...args, '--write');

@@ -19,9 +19,13 @@ export class AppModule {}
 };
 
 it('a subscriber that publishes on gets its inbox when its event is stored, and keeps its stage', async () => {
-  const cwd = await setUp(files, ['@nestjs/common', '@nestjs/microservices', '@nestjs/typeorm', 'typeorm', 'pg']);
-  const run = async (line) =>
-    JSON.parse((await outboxify([...line.split(' '), '--format', 'json'], { cwd })).stdout);
+  const cwd = await setUp(
+    files,
+    ['@nestjs/common', '@nestjs/microservices', '@nestjs/typeorm', 'typeorm', 'pg'],
+    '--form',
+    'explicit',
+  );
+  const run = async (line) => JSON.parse((await outboxify([...line.split(' '), '--format', 'json'], { cwd })).stdout);
   await run('migration inbox --write');
   expect(
     (await run(`inbox ${subscriber} --transaction`)).reasons.map(({ code }) => code),

@@ -22,7 +22,7 @@ async function project(dependencies: Readonly<Record<string, string>>, files: Re
     return { code, ...JSON.parse(stdout) };
   };
   await run('init', '--runtime', 'package');
-  for (const role of ['outbox', 'inbox']) await run('migration', role, '--write');
+  for (const role of ['outbox', 'inbox']) await run('migration', role, '--form', 'captured', '--write');
   const guarded = async () =>
     Object.fromEntries((await run('scan')).subscribers.map(({ name, inbox }) => [name, inbox]));
   return { cwd, run, guarded };

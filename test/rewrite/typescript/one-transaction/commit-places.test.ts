@@ -52,7 +52,7 @@ test('no call moves into a send, and no commit goes where a copy or a catch woul
     questions
       .filter(({ id }) => id.startsWith('external:'))
       .flatMap(({ choices }) => choices.map(({ value }) => value));
-  for (const role of ['outbox', 'inbox']) await run('migration', role, '--write');
+  for (const role of ['outbox', 'inbox']) await run('migration', role, '--form', 'captured', '--write');
   for (const name of Object.keys(subscribers))
     expect
       .soft(choicesOf(await run('inbox', '--transaction', name)).includes('commit-before'), name)

@@ -316,7 +316,8 @@ it.each([
       each((body) => `${body}\n  ${add}`),
       packages,
     );
-    if (packages.includes('mysql2')) await run('migration', 'outbox', '--database', 'mysql', '--write');
+    if (packages.includes('mysql2'))
+      await run('migration', 'outbox', '--form', 'captured', '--database', 'mysql', '--write');
     expect(await obstacles()).toEqual(each(() => expect.stringMatching(/^(?:conflict)?$/)));
     const file = `src/outbox/runtime/${toSourcePath(`pool/${stem}.js`)}`;
     write(file, read(file).replace(/prepare|BulkOp|file/g, 'other'));

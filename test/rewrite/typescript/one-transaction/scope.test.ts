@@ -46,7 +46,7 @@ exports.enqueue = (data) => queue.add('send', data);
     return { code, ...JSON.parse(stdout) };
   };
   await run('init', '--runtime', 'package');
-  if (setUp !== null) await run('migration', 'outbox', '--write', ...setUp);
+  if (setUp !== null) await run('migration', 'outbox', '--form', 'captured', '--write', ...setUp);
   const stages = async () => (await run('scan')).findings.map(({ handler, stage }) => `${handler.name} ${stage}`);
   return { cwd, run, stages, file: path.join(cwd, 'src/orders.js') };
 }

@@ -80,7 +80,7 @@ test('the rewrite names a handler that has spent its budget, and no other', asyn
   const parts = [head, helper, handler('book', `${write} ${'await check(id);'.repeat(60)}`), handler('hold', write)];
   const manifest = JSON.stringify({ name: 'ferry', dependencies: { pg: '8', bullmq: '5' } });
   const app = await plannedProject({ 'package.json': manifest, 'src/index.ts': parts.join('\n') }, []);
-  await app.run('migration', 'outbox', '--tool', 'sql', '--write');
+  await app.run('migration', 'outbox', '--form', 'captured', '--tool', 'sql', '--write');
   const { results } = await app.run('rewrite', '--all', '--write', '--answer', 'gap=as-is');
   const named = results.flatMap(({ notes }) => notes).filter((text) => text.includes('too much code'));
   expect(results).toHaveLength(2);

@@ -24,7 +24,7 @@ export async function place(order: object) {
 }`,
   });
   const rewrite = (...more) => outboxify(['rewrite', 'place', '--to', 'dual-publish', '--write', ...more], { cwd });
-  await outboxify(['migration', 'outbox', '--write'], { cwd });
+  await outboxify(['migration', 'outbox', '--form', 'captured', '--write'], { cwd });
   expect
     .soft(JSON.parse((await rewrite('--format', 'json')).stdout).questions)
     .toMatchObject([{ id: 'client:orders:bullmq-pro' }]);
@@ -63,7 +63,7 @@ export async function place(order: Order) {
   await queue.add('placed', order);
 }`,
   });
-  await outboxify(['migration', 'outbox', '--write'], { cwd });
+  await outboxify(['migration', 'outbox', '--form', 'captured', '--write'], { cwd });
   await outboxify(['rewrite', 'place', '--to', 'dual-publish', '--write'], { cwd });
   expect(readFileSync(path.join(cwd, 'src/orders/place.ts'), 'utf8').match(/(?<=from ').*(?=')/g)).toEqual(after);
 });

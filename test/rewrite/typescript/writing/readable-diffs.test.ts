@@ -56,7 +56,7 @@ ${method('async add()', 'await this.rows.save({ id: 2 });')}}
   const run = async (...args: string[]) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
   const write = async (...args: string[]) =>
     expect(await run(...args, '--write')).toMatchObject({ reasons: [], outcome: 'written' });
-  for (const role of ['outbox', 'inbox']) await run('migration', role, '--write');
+  for (const role of ['outbox', 'inbox']) await run('migration', role, '--form', 'captured', '--write');
   const file = path.join(cwd, 'src/mill.ts');
   const stages = async () => (await run('scan')).findings.map(({ stage }) => stage);
   const patches = async () => {
