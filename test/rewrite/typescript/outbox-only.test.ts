@@ -1,5 +1,3 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
 import ts from 'typescript';
 import { expect, test } from 'vitest';
 import { openInMemory, prepareCase, readReleasedPatches } from '../../codemods/harness.js';
@@ -28,23 +26,4 @@ test.each(cases)('$codemod/$name goes on to outbox-only, and leaves nothing unus
     expect(leftovers(after ?? '').filter((each) => !before.includes(each))).toEqual([]);
     expect(after).not.toContain('noteSendIn');
   }
-});
-
-test('removes a publish that was wrapped for a scope, with the imports of the wrap', async () => {
-  const fixture = readReleasedPatches().find(({ name }) => name === 'catch-passes-the-error-on');
-  const file = path.join(fixture.folder, 'input/src/parcels.service.ts');
-  const wrapped = readFileSync(file, 'utf8')
-    .replace('noteSend(this.client)', 'capture(nestBus, $&)')
-    .replace('this.parcels.manager', 'enlist(this.parcels).manager');
-  const imports = { capture: 'capture', enlist: 'enlist', nestBus: 'buses/nest' };
-  const head = Object.entries(imports).map(([name, stem]) => `import { ${name} } from './outbox/${stem}.js';\n`);
-  writeFileSync(file, head.join('') + wrapped);
-  mkdirSync(path.join(path.dirname(file), 'outbox/buses'));
-  for (const [name, stem] of Object.entries(imports))
-    writeFileSync(path.join(path.dirname(file), `outbox/${stem}.ts`), `export declare const ${name}: any;\n`);
-  const input = openInMemory(fixture, 'input');
-  const { changes } = await prepareCase(input, { ...fixture, to: 'outbox-only', force: 'test' });
-  const { after } = changes.find((change) => change.file === 'src/parcels.service.ts');
-  expect(after).not.toMatch(/capture|nestBus|noteSend|emit\(/);
-  expect(after.match(/\benlist\b[ (]/g)).toHaveLength(2);
 });

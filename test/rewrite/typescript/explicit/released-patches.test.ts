@@ -1,6 +1,6 @@
 // Release 0.10.0 has rewritten `place` and `renew` of this service with `store`. `close` is as it was.
 import { execFileSync } from 'node:child_process';
-import { readFileSync, symlinkSync } from 'node:fs';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { createStatements, newTable } from '../../../../src/sql/create.js';
@@ -33,6 +33,22 @@ test('its patches go to outbox-only and back, and the last undo takes the note o
   expect(read('events.ts')).toContain('noteSend(');
   await run('rewrite OrderService.renew --undo --write');
   expect(read('events.ts') + read('order.service.ts')).not.toMatch(/outbox|transaction/);
+});
+
+test('outbox-only removes a publish that was wrapped for a scope, with the imports of the wrap', async () => {
+  const { cwd, run, read } = openService();
+  for (const line of ['update --write', 'migration outbox --manual --write']) await run(line);
+  const publish = "publish('shop', 'order.placed', Buffer.from(JSON.stringify(orderPlaced)))";
+  const wrapped = read('order.service.ts')
+    .replace("this.events.publish('order.placed', orderPlaced)", `capture(amqpBus, noteSend(this.channel)).${publish}`)
+    .replace('events: Events', '$&, private readonly channel: Channel')
+    .replace('this.orders.manager.transaction(', 'enlist(this.orders).manager.transaction(');
+  const imports = { capture: 'capture', enlist: 'enlist', amqpBus: 'buses/amqplib', noteSend: 'legacy-send' };
+  const head = Object.entries(imports).map(([name, stem]) => `import { ${name} } from './outbox/runtime/${stem}';\n`);
+  writeFileSync(path.join(cwd, 'src/order.service.ts'), `import { Channel } from 'amqplib';\n${head.join('')}${wrapped}`);
+  await run('rewrite OrderService.place --to outbox-only --force test --write');
+  expect(read('order.service.ts')).not.toMatch(/capture|amqpBus|noteSend\b|publish\('shop'/);
+  expect(read('order.service.ts').match(/\benlist\b[ (]/g)).toHaveLength(2);
 });
 
 const { spec, options } = newTable(defaultTables, 'outbox', 'postgresql');

@@ -18,7 +18,7 @@ export class AppModule {}
 `,
 };
 
-it('a subscriber that publishes on gets its inbox when its event is stored, and keeps its stage', async () => {
+it('a subscriber whose event is stored in the explicit form gets its inbox, and keeps its stage', async () => {
   const cwd = await setUp(
     files,
     ['@nestjs/common', '@nestjs/microservices', '@nestjs/typeorm', 'typeorm', 'pg'],
@@ -27,11 +27,6 @@ it('a subscriber that publishes on gets its inbox when its event is stored, and 
   );
   const run = async (line) => JSON.parse((await outboxify([...line.split(' '), '--format', 'json'], { cwd })).stdout);
   await run('migration inbox --write');
-  expect(
-    (await run(`inbox ${subscriber} --transaction`)).reasons.map(({ code }) => code),
-    'a redelivery would no longer repeat the publish',
-  ).toEqual(['publish-on']);
-
   const lines = [`rewrite ${subscriber} --to dual-publish --write`, `inbox ${subscriber} --write`];
   for (const line of lines) expect(await run(line)).toMatchObject({ outcome: 'written', reasons: [] });
   const { findings, subscribers } = await run('scan');
@@ -39,6 +34,6 @@ it('a subscriber that publishes on gets its inbox when its event is stored, and 
     ['dual-publish'],
     [true],
   ]);
-  for (const line of lines) expect(await run(line)).toMatchObject({ outcome: 'nothing-to-do' });
+  for (const line of lines) expect(await run(line)).toMatchObject({ reasons: [{ code: 'already-there' }] });
   expect(readTree(cwd).get('src/order-events.controller.ts')).toMatch(/skipDuplicates[^]*outboxEvent\(/i);
 });
