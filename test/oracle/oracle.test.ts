@@ -80,7 +80,7 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
       'writes beside the transaction',
       'tool',
       plain,
-      /manager\.withRepository\(this\.items\)/,
+      /tx\.withRepository\(this\.items\)/,
       'this.items',
       'write-without-row',
     ],
@@ -91,7 +91,8 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
 
   it.each(sabotages)('fails for code that %s', async (...[, by, program, guard, replacement, rule]) => {
     skipRerun();
-    const batch = { ...onPostgres, by, orm: 'typeorm', programs: [program] } as const;
+    const explicit = by === 'tool' ? ({ isJoined: true, form: 'explicit' } as const) : {};
+    const batch = { ...onPostgres, ...explicit, by, orm: 'typeorm', programs: [program] } as const;
     expect((await getOrMake(intactRuns, JSON.stringify(batch), () => runBatch(batch))).failures).toEqual([]);
     const { failures } = await runBatch({ ...batch, sabotage: (text) => text.replace(guard, replacement) });
     // A send that does not wait for the commit may be caught by either of two rules.

@@ -116,8 +116,9 @@ export function legacyFiles({ syntax, engine, isJavaScript }: Setting): Files {
 export function withSetUp(legacy: Files, { syntax, engine, isJoined }: Setting, hasInbox: boolean): Files {
   const files = { ...legacy };
   const workspace = memoryWorkspace({ ...files });
-  const [service] = resolveServices(workspace, defaultConfig);
-  if (service === undefined) throw new Error('The generated project has no service.');
+  const [found] = resolveServices(workspace, defaultConfig);
+  if (found === undefined) throw new Error('The generated project has no service.');
+  const service = { ...found, form: 'captured' } as const;
   const wishes = {
     name: null,
     now: 0,

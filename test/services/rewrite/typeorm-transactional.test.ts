@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { defaultCodeStyle } from '../../../src/outbox-code/node/code-style.js';
 import { placeWithImports } from '../../../src/outbox-code/node/place.js';
 import { defaultTables } from '../../../src/sql/tables.js';
-import { createProject, fixtures, readCases, root } from '../../codemods/harness.js';
+import { createProject, readReleasedPatches, root } from '../../codemods/harness.js';
 import { freshDatabase } from '../service.js';
 
 const database = await freshDatabase();
@@ -31,13 +31,12 @@ const { ParcelsService } = require('./dist/parcels.service.js');
 })();
 `;
 
-describe.skipIf(!database.available)('a rewritten handler where typeorm-transactional is at work', () => {
-  const fixture = readCases().find((each) => each.name === name);
+describe.skipIf(!database.available)('a patch of release 0.10.0 where typeorm-transactional is at work', () => {
+  const fixture = readReleasedPatches().find((each) => each.name === name);
   if (fixture === undefined) throw new Error(`the fixture ${name} is missing`);
   const project = createProject(fixture, 'plain', true);
 
   beforeAll(() => {
-    cpSync(path.join(fixtures, 'dual-publish-direct', name, 'expected'), project.folder, { recursive: true });
     const service = { orm: 'typeorm', database: 'postgresql', outbox: 'src/outbox' };
     for (const { file, content } of placeWithImports({ service, tables: defaultTables, style: defaultCodeStyle }, [
       'store.ts',

@@ -14,7 +14,7 @@ async function project(dependencies: Readonly<Record<string, string>>, files: Re
   const cwd = temporaryProject({ 'package.json': manifest, ...files });
   const run = async (...args: string[]) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
   await run('init');
-  for (const role of ['outbox', 'inbox']) await run('migration', role, '--write');
+  for (const role of ['outbox', 'inbox']) await run('migration', role, '--form', 'captured', '--write');
   const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
   const edit = (file: string, from: string | RegExp, to: string): void => {
     expect(read(file)).toMatch(from);

@@ -397,7 +397,7 @@ export class Bills {
     for (const command of commands.split(' '))
       expect(await run(...commandLines[command], '--write')).toMatchObject({ outcome: 'written' });
     const text = readFileSync(path.join(cwd, 'src/bills.ts'), 'utf8');
-    expect(text.includes('store(')).toBe(!text.includes('withOutbox('));
+    expect(text.match(/capture\(|store\(/g)).toEqual(['capture(']);
     expect(await run('rewrite', 'make', '--to', 'outbox-only', '--force', 'test', '--write')).toMatchObject({
       outcome: 'written',
     });

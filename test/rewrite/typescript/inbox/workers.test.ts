@@ -133,7 +133,7 @@ async function follow(handle) {
 }
 follow(async (body, raw) => { await fetch(body.url); });
 `,
-  });
+  }, { form: ['--form', 'captured'] });
   write(
     'src/db.js',
     `const { Pool } = require('pg');

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { runInNewContext } from 'node:vm';
 import ts from 'typescript';
@@ -18,17 +18,18 @@ const { db } = require('./db');
 const { announce, cancel, enqueue } = require('./events');
 `;
 
-/** Set-up for the explicit form leaves the pool unjoined, so the captured form enlists each query. */
-const unjoined = ['--form', 'explicit'];
+/** Without the join, a scope enlists each query. */
+const unjoined = { isJoined: false };
+const database = "const knex = require('knex');\nexports.db = knex({ client: 'pg' });\n";
 
-async function service(handlers: Readonly<Record<string, string>>, setUp: readonly string[] | null = []) {
+async function service(handlers: Readonly<Record<string, string>>, { isJoined = true, isSetUp = true } = {}) {
   const functions = Object.entries(handlers).map(
     ([name, body]) => `exports.${name} = async function ${name}${body};\n`,
   );
   const cwd = temporaryProject({
     ...unusedTarball,
     'package.json': JSON.stringify({ name: 'orders', dependencies: { knex: '3', pg: '8', kafkajs: '2', bullmq: '5' } }),
-    'src/db.js': "const knex = require('knex');\nexports.db = knex({ client: 'pg' });\n",
+    'src/db.js': database,
     'src/events.js': `const { Queue } = require('bullmq');
 const { Kafka } = require('kafkajs');
 const producer = new Kafka({ brokers: [] }).producer();
@@ -46,7 +47,11 @@ exports.enqueue = (data) => queue.add('send', data);
     return { code, ...JSON.parse(stdout) };
   };
   await run('init', '--runtime', 'package');
-  if (setUp !== null) await run('migration', 'outbox', '--form', 'captured', '--write', ...setUp);
+  if (isSetUp) await run('migration', 'outbox', '--form', 'captured', '--write');
+  if (!isJoined) {
+    writeFileSync(path.join(cwd, 'src/db.js'), database);
+    rmSync(path.join(cwd, 'src/outbox/recovery.js'));
+  }
   const stages = async () => (await run('scan')).findings.map(({ handler, stage }) => `${handler.name} ${stage}`);
   return { cwd, run, stages, file: path.join(cwd, 'src/orders.js') };
 }
@@ -183,7 +188,7 @@ test('one answer serves every handler that reaches a call, and an answer for one
 
 test('before the set-up, scan judges a handler as it will be once the pool is joined', async () => {
   const builder = `(order) {\n${save}\nconst query = db('log').where(order);\nawait query;\nawait announce(order);\n}`;
-  const { run } = await service({ place: builder }, null);
+  const { run } = await service({ place: builder }, { isSetUp: false });
   expect((await run('scan')).findings[0].rewrite).toMatchObject({ possible: true, reasons: [{ code: 'no-outbox' }] });
   await run('migration', 'outbox', '--write');
   expect((await run('rewrite', 'place', '--to', 'dual-publish')).outcome).toBe('dry-run');
@@ -375,7 +380,7 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
     }),
   };
   const handlers = Object.fromEntries(Object.entries(expected).map(([name, [body]]) => [name, body]));
-  const { cwd, run } = await service(handlers, isJoined ? [] : unjoined);
+  const { cwd, run } = await service(handlers, { isJoined });
   if (isJoined) {
     const verdicts = (await run('scan')).findings.map(({ handler, rewrite: { reasons, questions = [] } }) => [
       handler.name,
@@ -473,7 +478,7 @@ const Audit = db.define('audit', {});
 Order.afterCreate(async () => {\n${body}\n});
 exports.place = async function place(order) {\nawait Order.create(order);\nawait queue.add('placed', order);\n};\n`,
   });
-  await outboxify(['migration', 'outbox', '--write', '--tool', 'sql'], { cwd });
+  await outboxify(['migration', 'outbox', '--form', 'captured', '--write', '--tool', 'sql'], { cwd });
   const command = ['rewrite', 'place', '--to', 'dual-publish', '--format', 'json'];
   const quiet = JSON.parse((await outboxify(command, { cwd })).stdout);
   if (body.includes('queue.add')) expect(quiet.questions).toMatchObject([{ id: 'gap:src/orders.js:place' }]);
