@@ -17,6 +17,8 @@ export function renderApart(
     'check/main.ts',
     'check/outbox.ts',
     'check/inbox.ts',
+    'outbox-event.ts',
+    'register-database.ts',
     ...(isJoined ? ['join.ts', 'check/recovery.ts'] : []),
   ];
   const files = [

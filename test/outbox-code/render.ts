@@ -72,10 +72,11 @@ export function renderStandalone(
   return [...new Map(files.map((file) => [file.file, file])).values()];
 }
 
-/** `joinPool`, the scopes of outbox and inbox, and all that they import. */
+/** `joinPool`, the scopes of outbox and inbox, the explicit form, and all that they import. */
 export function renderJoin(stack: Pick<ServiceConfig, 'orm' | 'database'>, style: CodeStyle): NewFile[] {
   const target = { service: { ...service, ...stack }, tables: defaultTables, style };
-  return placeWithImports(target, ['join.ts', 'join-shared.ts', 'enlist.ts', 'capture.ts', 'with-inbox.ts']);
+  const explicit = ['outbox-event.ts', 'register-database.ts', 'join-registered.ts'];
+  return placeWithImports(target, ['join.ts', 'join-shared.ts', 'enlist.ts', 'capture.ts', 'with-inbox.ts', ...explicit]);
 }
 
 /** The tests of outbox and inbox that a service with Vitest gets. */

@@ -28,7 +28,7 @@ const files = {
 /** Takes the first `count` rewrites that are offered, or the one of all handlers. */
 async function runWizard(action, count, reply) {
   const cwd = await setUp(files, ['knex', 'pg']);
-  if (action === 'whole') createRepository(cwd);
+  const repository = action === 'whole' ? createRepository(cwd) : null;
   const asked = [];
   let left = count;
   vi.spyOn(terminalAsker, 'choose').mockImplementation(({ message, choices }) => {
@@ -40,6 +40,7 @@ async function runWizard(action, count, reply) {
   });
   pretendSlowTerminal();
   const { stdout } = await outboxify(['--no-color'], { cwd });
+  repository?.git('switch', 'outboxify/dual-publish-3-handlers');
   const read = (name) => readFileSync(path.join(cwd, 'src', name), 'utf8');
   return {
     stdout,

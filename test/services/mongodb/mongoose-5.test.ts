@@ -32,6 +32,7 @@ export async function connect(url: string, useUnifiedTopology: boolean): Promise
   await mongoose.connect(url, { useNewUrlParser: true, useUnifiedTopology });
 }
 `,
+    'src/explicit.ts': "import { transaction } from './outbox';\n\nexport const inOne = transaction;\n",
     'test/run.cjs': readFileSync('test/services/mongodb/mongoose-5.cjs', 'utf8').replaceAll("'./dist", "'../dist"),
   });
   const node = (...args: string[]) =>
@@ -41,7 +42,7 @@ export async function connect(url: string, useUnifiedTopology: boolean): Promise
     symlinkSync(packages.url, path.join(cwd, 'node_modules'), 'junction');
     for (const line of [
       'init',
-      'migration outbox --write',
+      'migration outbox --form captured --write',
       'migration inbox --write',
       'relay --transport http --with leader --write',
     ]) {

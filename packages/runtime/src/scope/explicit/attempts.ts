@@ -1,7 +1,7 @@
 // Finds out whether the transaction in which a row was stored has committed. Its message is sent only then.
 import { now } from '../../common/real-timers.js';
 import { findRowState } from '../../store/read-back.js';
-import type { RowState } from '../../store/shared/types.js';
+import type { RowState, StoredRow } from '../../store/shared/types.js';
 import type { Pool } from '../connection/pool.js';
 import { endsInTime, runAlone } from '../connection/separate-connection.js';
 import type { Library } from './library-types.js';
@@ -72,11 +72,11 @@ export const probeLimits = {
 };
 let pausedUntil = 0;
 
-/** Asks the database. `transactionId` is PostgreSQL's. Never rejects. */
-export async function probeRow(pool: Pool, id: string | null, transactionId: string): Promise<RowState | 'unknown'> {
+/** Asks the database. Never rejects. */
+export async function probeRow(pool: Pool, row: StoredRow): Promise<RowState | 'unknown'> {
   if (now() < pausedUntil) return 'unknown';
   let state: RowState | 'unknown' = 'unknown';
-  const asking = runAlone(pool, async (handle) => void (state = await findRowState(handle, id, transactionId)), true);
+  const asking = runAlone(pool, async (handle) => void (state = await findRowState(handle, row)), true);
   if (!(await endsInTime(asking, probeLimits.waitMs).catch(() => true))) pausedUntil = now() + probeLimits.pauseMs;
   return state;
 }

@@ -123,9 +123,9 @@ export class StoredPublish implements Pending {
   }
 
   private probe(): Promise<State> | State {
-    const id = this.rows[0]?.id ?? null;
-    const canAsk = id !== null || this.transactionId !== '';
-    return this.askLibrary?.() ?? (canAsk ? probeRow(this.pool, id, this.transactionId) : 'unknown');
+    const row = { id: this.rows[0]?.id ?? '', transactionId: this.transactionId };
+    const canAsk = row.id !== '' || row.transactionId !== '';
+    return this.askLibrary?.() ?? (canAsk ? probeRow(this.pool, row) : 'unknown');
   }
 
   send(state: State): Promise<unknown> {

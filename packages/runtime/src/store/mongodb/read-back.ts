@@ -3,7 +3,7 @@
 import { settings } from '../../common/settings.js';
 import { collectionOf } from '../../orms/mongodb/database.js';
 import type { Transaction } from '../../orms/mongodb/database.js';
-import type { RowState } from '../shared/types.js';
+import type { RowState, StoredRow } from '../shared/types.js';
 import type { OutboxDocument } from './rows.js';
 
 /** Returns the type, status, payload and delivery of a row as text, or nothing if it is missing. */
@@ -13,7 +13,7 @@ export async function readBack(handle: Transaction, id: string): Promise<readonl
 }
 
 /** Only its session can tell that a transaction is open, so ask that first. */
-export async function findRowState(handle: Transaction, id: string): Promise<RowState> {
+export async function findRowState(handle: Transaction, { id }: StoredRow): Promise<RowState> {
   const outbox = collectionOf<OutboxDocument>(handle, settings.outbox);
   const options = { projection: { _id: 1 }, readPreference: 'primary', readConcern: { level: 'local' } } as const;
   return (await outbox.findOne({ _id: id.toLowerCase() }, options)) ? 'committed' : 'gone';

@@ -4,7 +4,7 @@ import { run } from '../run.js';
 import type { Handle } from '../run.js';
 import { hasCode } from '../shared/database-errors.js';
 import { SqlNames } from '../shared/sql-names.js';
-import type { RowState } from '../shared/types.js';
+import type { RowState, StoredRow } from '../shared/types.js';
 
 const names = new SqlNames('`');
 
@@ -19,7 +19,7 @@ export async function readBack(handle: Handle, id: string): Promise<readonly str
 }
 
 /** An uncommitted row is locked. MySQL 5.7 lacks NOWAIT, so there this rejects unless the row has committed. */
-export async function findRowState(handle: Handle, id: string): Promise<RowState> {
+export async function findRowState(handle: Handle, { id }: StoredRow): Promise<RowState> {
   const find = `SELECT 1 AS found FROM ${names.outbox} WHERE id = UNHEX(REPLACE(?, '-', ''))`;
   if ((await run(handle, find, [id])).rows.length > 0) return 'committed';
   try {

@@ -3,7 +3,7 @@
 import { run } from '../run.js';
 import type { Handle } from '../run.js';
 import { SqlNames } from '../shared/sql-names.js';
-import type { RowState } from '../shared/types.js';
+import type { RowState, StoredRow } from '../shared/types.js';
 
 const names = new SqlNames('"');
 
@@ -14,13 +14,13 @@ export async function readBack(handle: Handle, id: string): Promise<readonly str
   return rows.flatMap((row) => Object.values(row));
 }
 
-/** `transactionId` is that of the insert, which a savepoint may have undone. Without a row's `id`, its status alone counts. */
-export async function findRowState(handle: Handle, id: string | null, transactionId: string): Promise<RowState> {
+/** `transactionId` is that of the insert, which a savepoint may have undone. With an empty `id`, its status alone counts. */
+export async function findRowState(handle: Handle, { id, transactionId }: StoredRow): Promise<RowState> {
   const find = `SELECT 1 AS found FROM ${names.outbox} WHERE id = $1::text::uuid`;
   const isVisible = async (): Promise<boolean> => (await run(handle, find, [id])).rows.length > 0;
-  if (id !== null && (await isVisible())) return 'committed';
+  if (id !== '' && (await isVisible())) return 'committed';
   const ask = 'SELECT txid_status($1::text::bigint) AS status';
   const status = (await run<{ readonly status: string }>(handle, ask, [transactionId])).rows[0]?.status;
   if (status === 'in progress') return 'open';
-  return status === 'committed' && (id === null || (await isVisible())) ? 'committed' : 'gone';
+  return status === 'committed' && (id === '' || (await isVisible())) ? 'committed' : 'gone';
 }
