@@ -67,7 +67,10 @@ function compile(
     files.flatMap((file) => {
       const source = program.getSourceFile(file);
       if (source === undefined) return [];
-      return [[file, [...program.getSyntacticDiagnostics(source), ...program.getSemanticDiagnostics(source)]] as const];
+      const errors = [...program.getSyntacticDiagnostics(source), ...program.getSemanticDiagnostics(source)];
+      // That option's errors are found only by the emit of declarations.
+      if (options.isolatedDeclarations === true) errors.push(...program.getDeclarationDiagnostics(source));
+      return [[file, errors] as const];
     }),
   );
 }

@@ -18,6 +18,7 @@ export type StepId =
   | 'baseline'
   | 'outbox-table'
   | 'dual-publish'
+  | 'upgrade'
   | 'recovery'
   | 'inbox-table'
   | 'inbox'
@@ -84,7 +85,15 @@ export function describeRest(facts: ProjectFacts): string {
   return `Recovery sends what the rewritten handlers have stored. ${limits.join(' ')} ${later}`;
 }
 
-const firstHalf: readonly StepId[] = ['init', 'plan', 'baseline', 'outbox-table', 'dual-publish', 'recovery'];
+const firstHalf: readonly StepId[] = [
+  'init',
+  'plan',
+  'baseline',
+  'outbox-table',
+  'dual-publish',
+  'upgrade',
+  'recovery',
+];
 const secondHalf: readonly StepId[] = [
   'cut-over',
   'relay',
@@ -148,6 +157,12 @@ export function* eachStep(progress: Progress): Generator<NextStep, undefined> {
         )
         .map((service) => forTable(service, 'outbox')),
     'dual-publish': () => rewritable(progress, 'legacy', 'dual-publish'),
+    upgrade: () =>
+      services
+        .filter(
+          ({ needsUpgrade, handlers }) => needsUpgrade === true && handlers.some(({ stage }) => stage === 'legacy'),
+        )
+        .map((service) => forService(service, ['migration', 'outbox', '--upgrade'], ['--write'])),
     recovery: () => services.filter(lacksRecovery).map((service) => forService(service, ['recovery'], ['--write'])),
     'inbox-table': () =>
       services
@@ -212,6 +227,10 @@ const texts: Readonly<Record<StepId, { readonly title: string; readonly why: str
   'dual-publish': {
     title: 'Rewrite to dual-publish',
     why: 'The handler stores its event in the outbox, and still publishes it directly.',
+  },
+  upgrade: {
+    title: 'Upgrade the outbox',
+    why: "Adds the column 'delivery' and the code that further rewrites need. Run the migration afterwards.",
   },
   recovery: {
     title: 'Add recovery',

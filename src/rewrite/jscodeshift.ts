@@ -22,48 +22,61 @@ export type Transform = (file: FileInfo, api: API, options: Options) => Promise<
  * reported and skipped.
  */
 export function standalone(codemod: HandlerCodemod | SubscriberCodemod): Transform {
-  return async (file, api, options) => {
-    const { analyse } = await import('../analysis/analyse.js');
-    const { completeConfig, readConfig } = await import('../workspace/config.js');
-    const { openWorkspace } = await import('../workspace/disk.js');
-    const { overlay } = await import('../workspace/workspace.js');
-    const absolute = path.resolve(file.path);
-    const root =
-      typeof options['project'] === 'string' ? path.resolve(options['project']) : await projectRoot(absolute);
-    const draft = readConfig(root, undefined);
-    const disk = openWorkspace(root, draft);
-    const relative = path.relative(disk.root, absolute).split(path.sep).join('/');
-    if (file.source.includes('\uFFFD') && disk.read(relative)?.includes('\uFFFD') === false) {
-      api.report(
-        "jscodeshift would damage this file, which is not UTF-8. Use 'outboxify rewrite' or 'outboxify inbox'.",
-      );
-      return undefined;
-    }
-    const { writeRuntimeAdditions } = await import('./runtime-additions.js');
-    const added = new Map<string, string | null>();
-    let text = file.source;
-    const refused = new Set<string>();
-    // One rewrite in each round, because the next has to be planned on a new analysis of the changed text.
-    for (;;) {
-      const workspace = overlay(disk, new Map([...added, [relative, text]]));
-      const config = completeConfig(draft, workspace);
-      const input = { workspace, config, analysis: analyse(workspace, config) };
-      const next = await prepareNext(input, { codemod: codemod.id, file: relative, refused, options });
-      if (next === null) return text === file.source ? undefined : text;
-      const otherChanges = next.prepared.changes.filter((change) => change.file !== relative);
-      const isAdded =
-        otherChanges.length > 0 && writeRuntimeAdditions(input, relative, otherChanges, Boolean(options['dry']));
-      if (isAdded) for (const change of otherChanges) added.set(change.file, change.after);
-      const [foreignChange] = isAdded ? [] : otherChanges;
-      const [reason] = next.prepared.reasons;
-      const after = next.prepared.changes.find((change) => change.file === relative)?.after;
-      if (reason !== undefined) api.report(`${next.name}: ${reason.message} (${reason.code})`);
-      else if (foreignChange !== undefined)
-        api.report(`${next.name}: '${foreignChange.file}' would change, too. Run 'outboxify ${next.command}'.`);
-      else if (after != null) text = after;
-      if (reason !== undefined || foreignChange !== undefined || after == null) refused.add(next.name);
-    }
+  let previous: Promise<unknown> = Promise.resolve();
+  // A worker of jscodeshift starts all of its files at once, but each has to see the generated code that the last one left.
+  return (file, api, options) => {
+    const result = previous.then(() => transform(codemod.id, file, api, options));
+    previous = result.catch(() => undefined);
+    return result;
   };
+}
+
+async function transform(codemod: string, file: FileInfo, api: API, options: Options): ReturnType<Transform> {
+  const { analyse } = await import('../analysis/analyse.js');
+  const { completeConfig, readConfig } = await import('../workspace/config.js');
+  const { openWorkspace } = await import('../workspace/disk.js');
+  const { overlay } = await import('../workspace/workspace.js');
+  const absolute = path.resolve(file.path);
+  const root = typeof options['project'] === 'string' ? path.resolve(options['project']) : await projectRoot(absolute);
+  const draft = readConfig(root, undefined);
+  const disk = openWorkspace(root, draft);
+  const relative = path.relative(disk.root, absolute).split(path.sep).join('/');
+  if (file.source.includes('\uFFFD') && disk.read(relative)?.includes('\uFFFD') === false) {
+    api.report("jscodeshift would damage this file, which is not UTF-8. Use 'outboxify rewrite' or 'outboxify inbox'.");
+    return undefined;
+  }
+  const { planAdditions } = await import('./runtime-additions.js');
+  const { diskSink } = await import('../workspace/sink.js');
+  const added = new Map<string, string | null>();
+  let text = file.source;
+  const refused = new Set<string>();
+  // One rewrite in each round, because the next has to be planned on a new analysis of the changed text.
+  for (;;) {
+    const workspace = overlay(disk, new Map([...added, [relative, text]]));
+    const config = completeConfig(draft, workspace);
+    const input = { workspace, config, analysis: analyse(workspace, config) };
+    const next = await prepareNext(input, { codemod, file: relative, refused, options });
+    if (next === null) return text === file.source ? undefined : text;
+    const { changes, reasons, followUps } = next.prepared;
+    const after = changes.find((change) => change.file === relative)?.after;
+    const additions = planAdditions(
+      input,
+      relative,
+      changes.filter((change) => change.file !== relative),
+    );
+    const [reason] = reasons;
+    if (reason !== undefined) api.report(`${next.name}: ${reason.message} (${reason.code})`);
+    else if ('foreign' in additions)
+      api.report(`${next.name}: '${additions.foreign}' would change, too. Run 'outboxify ${next.command}'.`);
+    else if (after != null) {
+      if (!options['dry']) diskSink(disk.root).apply(additions.changes);
+      for (const change of additions.changes) added.set(change.file, change.after);
+      for (const note of followUps) if (note.kind === 'deploy') api.report(`${next.name}: ${note.text}`);
+      text = after;
+      continue;
+    }
+    refused.add(next.name);
+  }
 }
 
 /** Which rewrites a transform looks for. `refused` has the names of those that it has already given up on. */

@@ -1,34 +1,35 @@
 /**
- * Lets a rewrite under jscodeshift add files to the runtime, outboxify's generated code in the service. jscodeshift
- * writes only the file that it was given, but a rewrite may import a function that the service's copy does not have
- * yet.
+ * Lets a rewrite under jscodeshift add to outboxify's generated code in the service. jscodeshift writes only the file
+ * that it was given, but a rewrite may need a route, or a function that the service's copy of the runtime lacks.
  */
 import path from 'node:path';
 import { findEntry } from '../workspace/entry.js';
 import { readGenerated, writeGenerated } from '../workspace/generated.js';
 import { isRuntimeFile } from '../workspace/layout.js';
-import { diskSink, type Change } from '../workspace/sink.js';
+import { isInFolder, joinPath } from '../workspace/paths.js';
+import type { Change } from '../workspace/sink.js';
 import { contextFor, type RewriteInput } from './engine/context.js';
 
+type Additions = { readonly changes: readonly Change[] } | { readonly foreign: string };
+
 /**
- * `changes` are a rewrite's changes to files other than `file`. If they only add runtime files and edit the `index`
- * that exports them, writes them (unless `isDry`) and returns true. Otherwise writes nothing and returns false.
+ * `changes` are a rewrite's changes to files other than `file`. If they only add runtime files, write routes and edit
+ * the `index` that exports both, returns them with the change of their record. Otherwise names a file that is none of those.
  */
-export function writeRuntimeAdditions(
-  input: RewriteInput,
-  file: string,
-  changes: readonly Change[],
-  isDry: boolean,
-): boolean {
+export function planAdditions(input: RewriteInput, file: string, changes: readonly Change[]): Additions {
+  const [first] = changes;
+  if (first === undefined) return { changes };
   const { workspace, service } = contextFor(input, file, {});
-  const added = changes.filter((each) => each.before === null && isRuntimeFile(service, each.file));
   const generated = readGenerated(workspace, service);
-  if (generated === null) return false;
-  if (changes.some((each) => !added.includes(each) && each.file !== findEntry(workspace, service))) return false;
+  if (generated === null) return { foreign: first.file };
+  const added = changes.filter((each) => each.before === null && isRuntimeFile(service, each.file));
+  const isGenerated = (each: Change): boolean =>
+    added.includes(each) ||
+    each.file === findEntry(workspace, service) ||
+    isInFolder(each.file, joinPath(service.outbox, 'routes'));
+  const foreign = changes.find((each) => !isGenerated(each));
+  if (foreign !== undefined) return { foreign: foreign.file };
   const files = new Map(generated.files);
   for (const each of added) files.set(path.posix.relative(service.outbox, each.file), each.after ?? '');
-  const all = [...changes, writeGenerated(workspace, service, { ...generated, files })];
-  // Another of jscodeshift's workers may have made the same additions.
-  if (!isDry) diskSink(workspace.root).apply(all.filter((each) => workspace.read(each.file) !== each.after));
-  return true;
+  return { changes: [...changes, writeGenerated(workspace, service, { ...generated, files })] };
 }

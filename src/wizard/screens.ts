@@ -18,7 +18,7 @@ const PHASES: readonly { readonly title: string; readonly about: string; readonl
   {
     title: 'Dual-publish',
     about: 'each handler stores its event, and the service resends a lost one',
-    steps: ['dual-publish', 'recovery'],
+    steps: ['dual-publish', 'upgrade', 'recovery'],
   },
   {
     title: 'Relay',

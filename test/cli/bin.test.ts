@@ -12,7 +12,7 @@ import path from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, test } from 'vitest';
 import { temporaryProject } from '../project.js';
-import { orderProject, safeProject, subscriberSource } from './project.js';
+import { connectedProject, orderProject, safeProject, subscriberSource } from './project.js';
 import { outboxify } from './in-process.js';
 import { outboxify as asProcess } from './run.js';
 
@@ -413,7 +413,7 @@ describe('an output that ends early', () => {
 
 describe('explain', () => {
   test('shows the path, why it hurts and what the rewrite would do', async () => {
-    const root = temporaryProject(orderProject);
+    const root = temporaryProject(connectedProject);
     const result = await outboxify(['explain', 'OrderService.place'], { cwd: root });
     expect(result).toMatchObject({ code: 0, stderr: '' });
     for (const part of [
@@ -421,7 +421,7 @@ describe('explain', () => {
       'Why it hurts',
       'What the rewrite would do',
       "Run 'outboxify migration outbox --service orders --write' first.",
-      '+    await store(',
+      '+    await orderPlacedEvent.store(',
     ]) {
       expect(result.stdout.replace(/^\+ +/gm, '+    ')).toContain(part);
     }

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
-import { orderProject } from './project.js';
+import { connectedProject, orderProject } from './project.js';
 
 const file = 'src/order.service.ts';
 const source = `// Bestellungen für Köln\n${orderProject[file]}`;
@@ -32,7 +32,7 @@ const formats: Record<string, (text: string) => Buffer> = {
 };
 
 async function projectWith(bytes: Buffer) {
-  const cwd = temporaryProject({ ...orderProject, [file]: bytes });
+  const cwd = temporaryProject({ ...connectedProject, [file]: bytes });
   await outboxify(['migration', 'outbox', '--write'], { cwd });
   return { cwd, read: () => readFileSync(path.join(cwd, file)) };
 }
@@ -60,7 +60,7 @@ describe.each(Object.entries(formats))('a source file in %s', (_, save) => {
   test('gets a readable patch that git applies', async () => {
     const { cwd, read } = await projectWith(save(source));
     const { stdout } = await outboxify(rewrite, { cwd });
-    expect(stdout).toMatch(/\+ +await store\(/);
+    expect(stdout).toMatch(/\+ +await orderPlacedEvent\.store\(/);
     execFileSync('git', ['apply'], { cwd, input: stdout, stdio: 'pipe' });
     expect(read()).toEqual(save(rewritten));
   });

@@ -86,7 +86,7 @@ test.each([
   const rows = git('show', '--numstat', '--format=', 'HEAD~').split('\n');
   const own = rows.filter((row) => !row.endsWith('yarn.lock'));
   const message = git('log', '-1', '--format=%B', 'HEAD~');
-  expect(message).toContain('joinPool');
+  expect(message).toContain('registerDatabase');
   expect(rows.length - own.length).toBe(1);
   // The tarball was there.
   expect(own.length + 1).toBeLessThanOrEqual(12);

@@ -132,7 +132,7 @@ describe('below the floor', () => {
   });
 
   test('scan names only the upgrades, and no edit of the handler', async () => {
-    const files = { 'src/lend.js': `${handler}\nconst dualPublish = 1, withOutbox = 2;\n` };
+    const files = { 'src/lend.js': `${handler}\nconst dualPublish = 1, withOutbox = 2, outboxEvent = 3;\n` };
     const reasonsOn = async (image: string) =>
       (await open({}, { ...files, Dockerfile: `FROM ${image}\nCOPY . .\n` }).run('scan')).findings[0].rewrite.reasons;
     expect(await reasonsOn('node:20')).toMatchObject([{ code: 'name-taken' }]);

@@ -290,7 +290,7 @@ describe('the first set-up', () => {
     await captured.run('init');
     await Promise.all([captured.setUp(), explicit.setUp('--form', 'explicit')]);
     expect([captured, explicit].map(({ read }) => JSON.parse(read('outboxify.json')).services[0].form)).toEqual([
-      undefined,
+      'captured',
       'explicit',
     ]);
     expect(explicit.read('src/db.ts')).toBe(pool);
@@ -320,12 +320,12 @@ export class Parcels {
   }
 }
 `;
-  async function inbox(isolation, ...flags) {
+  async function inbox(isolation, form = 'captured') {
     const { run } = project(['typeorm', '@nestjs/typeorm', '@nestjs/microservices', 'pg'], {
       'src/app.module.ts': nest('TypeOrmModule', '@nestjs/typeorm'),
       'src/parcels.ts': subscriber(isolation),
     });
-    await run('migration', 'inbox', '--tool', 'sql', '--database', 'postgresql', '--write', ...flags);
+    await run('migration', 'inbox', '--tool', 'sql', '--database', 'postgresql', '--write', '--form', form);
     return run('inbox', 'Parcels.onPaid', '--transaction');
   }
 
@@ -335,7 +335,7 @@ export class Parcels {
 
   it('is refused where only the explicit form would fit', async () => {
     expect(await inbox("'SERIALIZABLE', ")).toMatchObject({ outcome: 'refused' });
-    expect((await inbox("'SERIALIZABLE', ", '--form', 'explicit')).patch).toContain('await isFirstDelivery(');
+    expect((await inbox("'SERIALIZABLE', ", 'explicit')).patch).toContain('await isFirstDelivery(');
   });
 });
 

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { temporaryProject } from '../project.js';
-import { orderProject, safeProject, subscriberSource, twoHandlers } from './project.js';
+import { databaseModule, orderProject, safeProject, subscriberSource, twoHandlers } from './project.js';
 import { outboxify } from './in-process.js';
 
 const project = { ...orderProject, 'src/mail.controller.ts': subscriberSource };
@@ -244,7 +244,7 @@ export async function book() {
 
 describe('status', () => {
   test('stage, gates and the next command, as text and as JSON', async () => {
-    const root = temporaryProject(project);
+    const root = temporaryProject({ ...project, ...databaseModule });
     expect(await run(root, ['status'])).toMatch(
       /not rewritten +OrderService\.place +order\.placed +waiting for: outbox table/,
     );

@@ -60,3 +60,16 @@ export const twoHandlers = {
     "pay(order: Order): Promise<void> {\n    await this.orders.save(order);\n    this.client.emit('order.paid', { orderId: order.id });",
   ),
 };
+
+/** With this module, set-up finds the pool of `orderProject` and registers it. */
+export const databaseModule = {
+  'src/app.module.ts': `import { Module } from '@nestjs/common';
+import { TypeOrmModule } from '@nestjs/typeorm';
+
+@Module({ imports: [TypeOrmModule.forRoot({ type: 'postgres', autoLoadEntities: true })] })
+export class AppModule {}
+`,
+};
+
+/** A variant whose handler gets the explicit form by default. */
+export const connectedProject: Readonly<Record<string, string>> = { ...orderProject, ...databaseModule };

@@ -10,18 +10,22 @@ import { findRewriteCommit } from '../../src/cli/git/rewrite-commit.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 import { preparedProject } from './prepared.js';
-import { orderProject, twoHandlers } from './project.js';
+import { databaseModule, orderProject, twoHandlers } from './project.js';
+import { writeReleasedPatches } from './released-patch.js';
 import { createRepository, valueOf } from './repository.js';
 import { installedBin } from '../pack/installed.js';
 
-/** Both rewrites add an import and a constructor parameter to this class. */
+/** Both rewrites edit the imports and the constructor of one class. */
+const project = { ...twoHandlers, ...databaseModule };
 const place = ['rewrite', 'OrderService.place', '--to', 'dual-publish'];
 const placeBranch = 'outboxify/dual-publish-order-service-place';
 const payBranch = 'outboxify/dual-publish-order-service-pay';
 
+const prepareBranch = 'outboxify/prepare-dual-publish';
+
 const validate = new Ajv2020().compile(JSON.parse(readFileSync('schemas/all.schema.json', 'utf8')));
 
-function open(cwd = temporaryProject(twoHandlers)) {
+function open(cwd = temporaryProject(project)) {
   const repository = createRepository(cwd);
   const run = (...args: string[]) => outboxify(args, { cwd, env: repository.env });
   const all = async (...args: string[]): Promise<Row[]> => {
@@ -36,7 +40,7 @@ function open(cwd = temporaryProject(twoHandlers)) {
 }
 
 async function withOutbox() {
-  return open(await preparedProject(twoHandlers, [['migration', 'outbox', '--write']]));
+  return open(await preparedProject(project, [['migration', 'outbox', '--write']]));
 }
 
 describe.skipIf(process.platform === 'win32')('commits, branches and pull requests', () => {
@@ -161,7 +165,7 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
   test('a commit that a hook rejects keeps its branch, change and message, and the printed command finishes it', async () => {
     const { run, git, cwd, env, hook } = await withOutbox();
     hook(
-      'for check in 1 2 3 4; do echo passed >&2; done; grep -q approved src/order.service.ts || { echo rejected >&2; exit 1; }',
+      'for check in 1 2 3 4; do echo passed >&2; done; grep -q approved src/order.service.ts || ! grep -q outboxEvent src/order.service.ts || { echo rejected >&2; exit 1; }',
     );
     writeFileSync(path.join(cwd, 'mine.txt'), '');
     git('add', 'mine.txt');
@@ -185,31 +189,25 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
       expect((await run(...place, '--pr', '--branch', name)).stderr).toContain('is a shared branch');
     expect((await run('status', '--commit')).stderr).toContain("only with '--record'");
     expect(state()).toEqual(before);
-    appendFileSync(path.join(cwd, 'src/outbox/routes.ts'), '// mine\n');
+    appendFileSync(path.join(cwd, 'src/outbox/index.ts'), '// mine\n');
     const { stdout } = await run(...place, '--branch', '--allow-dirty', '--format', 'json');
-    expect(JSON.parse(stdout)).toMatchObject({ code: 'dirty-file', file: 'src/outbox/routes.ts' });
+    expect(JSON.parse(stdout)).toMatchObject({ code: 'dirty-file', file: 'src/outbox/index.ts' });
     expect(git('branch')).toBe('* main');
   });
 
   test('a branch that would conflict is stacked, and a second run leaves both alone', async () => {
-    const { all, git, calls, cwd } = await withOutbox();
-    // Without the comments that keep routes apart, both rewrites add theirs at the same line.
-    writeFileSync(
-      path.join(cwd, 'src/outbox/routes.ts'),
-      git('show', 'HEAD:src/outbox/routes.ts').replace(/^ *\/\/ order\..*\n/gm, ''),
-    );
-    git('commit', '--all', '--message=older routes');
+    const { all, git, calls } = await withOutbox();
     expect((await all('rewrite')).map(({ status }) => status)).toEqual(['ready', 'ready']);
     expect(await all('rewrite', '--pr')).toMatchObject([
-      { status: 'made', branch: payBranch },
+      { status: 'stacked', branch: payBranch, stackedOn: prepareBranch },
       { status: 'stacked', branch: placeBranch, stackedOn: payBranch },
     ]);
-    expect(valueOf(calls()[1], '--base')).toBe(payBranch);
-    expect(valueOf(calls()[1], '--body')).toContain(`Stacked on \`${payBranch}\``);
+    expect(calls().map((call) => valueOf(call, '--base'))).toEqual(['main', prepareBranch, payBranch]);
+    expect(valueOf(calls()[2], '--body')).toContain(`Stacked on \`${payBranch}\``);
     expect(git('rev-parse', `${placeBranch}~`)).toBe(git('rev-parse', payBranch));
     const refs = git('for-each-ref');
     expect((await all('rewrite', '--pr')).map(({ status }) => status)).toEqual(['in-flight', 'in-flight']);
-    expect([git('for-each-ref'), calls().length, git('branch', '--show-current')]).toEqual([refs, 2, 'main']);
+    expect([git('for-each-ref'), calls().length, git('branch', '--show-current')]).toEqual([refs, 3, 'main']);
   });
 
   test('outbox-only branches that share a client leave none unused, and a squashed one is not built on', async () => {
@@ -219,9 +217,11 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
       / {2}async place[^]*/,
       (rest) => `${names.map((name) => rest.split('\n\n')[0].replaceAll('place', name)).join('\n\n')}\n}\n`,
     );
-    const { run, git } = open(temporaryProject({ ...orderProject, [file]: source }));
-    await run('migration', 'outbox', '--commit');
-    for (const name of names) await run('rewrite', name, '--to', 'dual-publish', '--form', 'explicit', '--commit');
+    const cwd = await preparedProject({ ...orderProject, [file]: source }, [
+      ['migration', 'outbox', '--manual', '--write'],
+    ]);
+    writeReleasedPatches(cwd);
+    const { run, git } = open(cwd);
     const branchOff = async (name: string) => {
       const { stderr, code } = await run('rewrite', name, '--to', 'outbox-only', '--force', 'test', '--branch', name);
       git('switch', 'main');
@@ -265,7 +265,7 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
     const command = ['-c', 'OUTBOXIFY_PID=$$ exec "$@"', 'sh', process.execPath, installedBin()];
     const { status } = spawnSync('sh', [...command, 'rewrite', '--all', '--branch'], { cwd, env });
     expect(status).toBe(130);
-    expect([git('branch'), git('status', '--porcelain')]).toEqual([`* main\n  ${payBranch}`, '']);
+    expect([git('branch'), git('status', '--porcelain')]).toEqual([`* main\n  ${prepareBranch}`, '']);
   });
 
   test('the branches of Symfony handlers and subscribers merge', async () => {

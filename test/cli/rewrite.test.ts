@@ -5,17 +5,21 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { runRewrite } from '../../src/cli/rewrite/index.js';
 import type { RewriteOptions } from '../../src/cli/options.js';
-import { createProject, readCases, readTree } from '../codemods/harness.js';
+import type { ChangeOutcome } from '../../src/core/outcome.js';
+import { readTree } from '../codemods/harness.js';
+import { parcelsProject } from './parcels-project.js';
 
-const fixture = readCases().find(({ codemod, name }) => codemod === 'dual-publish-direct' && name === 'save-then-emit');
 const source = 'src/parcels.service.ts';
-let project: ReturnType<typeof createProject>;
+const route = 'src/outbox/routes/parcel-packed.ts';
+const isOutsideRuntime = (file: string): boolean => !file.startsWith('src/outbox/runtime/');
+let folder: string;
+let input: ReadonlyMap<string, string>;
 let printed: string[];
 let noted: string[];
 
-beforeEach(() => {
-  if (fixture === undefined) throw new Error('the fixture save-then-emit is missing');
-  project = createProject(fixture, 'plain', false);
+beforeEach(async () => {
+  folder = await parcelsProject();
+  input = readTree(folder);
   printed = [];
   noted = [];
   vi.spyOn(process.stdout, 'write').mockImplementation((text) => (printed.push(String(text)), true));
@@ -25,13 +29,12 @@ beforeEach(() => {
 afterEach(() => {
   vi.unstubAllEnvs();
   vi.restoreAllMocks();
-  project.remove();
 });
 
 async function run(options: Partial<RewriteOptions>): Promise<{ readonly code: number; readonly out: string }> {
   printed = [];
   const code = await runRewrite({
-    cwd: project.folder,
+    cwd: folder,
     color: false,
     handler: 'ParcelsService.pack',
     to: 'dual-publish',
@@ -44,7 +47,7 @@ const git = (...args: string[]): string =>
   execFileSync(
     'git',
     ['-c', 'user.name=Test', '-c', 'user.email=test@example.org', '-c', 'commit.gpgsign=false', ...args],
-    { cwd: project.folder, encoding: 'utf8' },
+    { cwd: folder, encoding: 'utf8' },
   );
 
 function initRepository(): void {
@@ -56,8 +59,8 @@ function initRepository(): void {
   git('commit', '--quiet', '--message', 'start');
 }
 
-const tree = (): object => Object.fromEntries(readTree(project.folder));
-const start = (): object => Object.fromEntries(project.input);
+const tree = (): object => Object.fromEntries(readTree(folder));
+const start = (): object => Object.fromEntries(input);
 
 describe('outboxify rewrite', () => {
   it('prints a patch that git applies, and writes nothing', async () => {
@@ -65,47 +68,49 @@ describe('outboxify rewrite', () => {
     const { code, out } = await run({});
     expect(code).toBe(0);
     expect(git('status', '--porcelain')).toBe('');
-    writeFileSync(path.join(project.folder, 'change.patch'), out);
+    writeFileSync(path.join(folder, 'change.patch'), out);
     git('apply', 'change.patch');
     expect(
-      git('status', '--porcelain')
+      git('status', '--porcelain', '--untracked-files=all')
         .split('\n')
         .map((line) => line.slice(3))
         .filter(Boolean)
+        .filter(isOutsideRuntime)
         .sort(),
-    ).toEqual(['change.patch', 'src/outbox/routes.ts', source]);
+    ).toEqual(['change.patch', 'src/outbox/index.ts', route, source]);
   });
 
   it('answers in JSON', async () => {
-    const dry = JSON.parse((await run({ format: 'json' })).out) as Record<string, unknown>;
-    expect(dry).toMatchObject({
-      outcome: 'dry-run',
-      reasons: [],
-      files: [{ change: 'modified' }, { change: 'modified' }],
-    });
-    expect(dry['patch']).toContain('integrationEvent');
+    const dry = JSON.parse((await run({ format: 'json' })).out) as ChangeOutcome;
+    expect(dry).toMatchObject({ outcome: 'dry-run', reasons: [] });
+    expect(dry.files.filter((file) => isOutsideRuntime(file.path))).toEqual([
+      { path: source, change: 'modified' },
+      { path: 'src/outbox/index.ts', change: 'modified' },
+      { path: route, change: 'created' },
+    ]);
+    expect(dry.patch).toContain('outboxEvent(parcelPackedRoute)');
   });
 
   it('undoes what it wrote, byte for byte', async () => {
     await run({ write: true });
-    expect(readFileSync(path.join(project.folder, source), 'utf8')).toContain('await store(manager, parcelPacked');
+    expect(readFileSync(path.join(folder, source), 'utf8')).toContain('await parcelPackedEvent.store(');
     expect((await run({ undo: true, write: true, to: undefined })).code).toBe(0);
     expect(tree()).toEqual(start());
   });
 
   it('undoes the lines of the rewrite where others have changed', async () => {
     await run({ write: true });
-    const file = path.join(project.folder, source);
+    const file = path.join(folder, source);
     const edited = (text: string): string => `// Edited since.\n${text}`;
     writeFileSync(file, edited(readFileSync(file, 'utf8')));
     await run({ undo: true, write: true, to: undefined });
-    expect(readFileSync(file, 'utf8')).toBe(edited(project.input.get(source) ?? ''));
+    expect(readFileSync(file, 'utf8')).toBe(edited(input.get(source) ?? ''));
   });
 
   it('does not undo lines that were edited since', async () => {
     await run({ write: true });
-    const file = path.join(project.folder, source);
-    writeFileSync(file, readFileSync(file, 'utf8').replace("aggregateType: 'Parcel'", "aggregateType: 'Box'"));
+    const file = path.join(folder, source);
+    writeFileSync(file, readFileSync(file, 'utf8').replace('parcelId: parcel.id', 'boxId: parcel.id'));
     const before = tree();
     await expect(run({ undo: true, write: true, to: undefined })).rejects.toMatchObject({
       code: 'changed-since',
@@ -118,9 +123,11 @@ describe('outboxify rewrite', () => {
     initRepository();
     await run({ commit: true });
     expect(git('log', '-1', '--format=%s').trim()).toBe('outbox: dual-publish ParcelsService.pack (parcel.packed)');
-    expect(git('show', '--name-only', '--format=').trim().split('\n').sort()).toEqual([
+    expect(git('show', '--name-only', '--format=').trim().split('\n').filter(isOutsideRuntime).sort()).toEqual([
       expect.stringMatching(/^\.outboxify\/undo\/ParcelsService\.pack-[0-9a-f]{8}\.dual-publish\.json$/),
-      'src/outbox/routes.ts',
+      'src/outbox/.generated.json',
+      'src/outbox/index.ts',
+      route,
       source,
     ]);
     expect(git('status', '--porcelain')).toBe('');
@@ -128,7 +135,7 @@ describe('outboxify rewrite', () => {
 
   it('stops at a dirty work tree, unless told otherwise', async () => {
     initRepository();
-    writeFileSync(path.join(project.folder, 'notes.txt'), 'mine');
+    writeFileSync(path.join(folder, 'notes.txt'), 'mine');
     await expect(run({ commit: true })).rejects.toMatchObject({ code: 'dirty-work-tree' });
     expect(git('log', '--format=%s').trim()).toBe('start');
     expect((await run({ commit: true, allowDirty: true })).code).toBe(0);
@@ -196,10 +203,10 @@ describe('outboxify rewrite', () => {
 
   it('takes the names that the user gives', async () => {
     await run({ write: true, event: 'parcel.ready', aggregateType: 'Box', aggregateId: 'orderNumber' });
-    const text = readFileSync(path.join(project.folder, source), 'utf8');
-    expect(text).toContain("type: 'parcel.ready',\n        aggregateType: 'Box',\n        aggregateId: orderNumber,");
-    expect(readFileSync(path.join(project.folder, 'src/outbox/routes.ts'), 'utf8')).toContain(
-      "'parcel.ready': { transport: 'nest', client: 'LOGISTICS', pattern: 'parcel.packed' },",
+    const text = readFileSync(path.join(folder, source), 'utf8');
+    expect(text).toMatch(/aggregateType: 'Box',\s+aggregateId: orderNumber\b/);
+    expect(readFileSync(path.join(folder, 'src/outbox/routes/parcel-ready.ts'), 'utf8')).toContain(
+      "type: 'parcel.ready',\n  transport: 'nest',\n  destinations: ['parcel.packed'],\n  client: 'LOGISTICS',",
     );
   });
 });

@@ -4,55 +4,66 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { plannedProject } from '../rewrite/typescript/publish-kit.js';
-import { readCases, root } from './harness.js';
+import { readCases, readTree, root } from './harness.js';
 
-const source = 'src/loans.js';
+const head =
+  "const { Queue } = require('bullmq');\nconst { db } = require('./db');\nconst queue = new Queue('loans');\n";
+const db = { 'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n" };
+const write = "await db('loans').insert({ id });";
 
-/** With `hasRoute`, an earlier rewrite has left the route and the exports that the next one needs. */
-async function createProject(hasRoute: boolean) {
-  const handler = (name: string) =>
-    `exports.${name} = async function ${name}(id) {\n  await db('loans').insert({ id });\n  await queue.add('lent', { id });\n};\n`;
-  const head =
-    "const { Queue } = require('bullmq');\nconst { db } = require('./db');\nconst queue = new Queue('loans');\n";
-  const files = {
-    'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n",
-    [source]: head + handler('lend') + handler('renew'),
-  };
-  const project = await plannedProject(files, ['bullmq']);
-  if (hasRoute) await project.rewrite('lend', '--form', 'explicit');
-  return project;
+function handler(name: string, work = write, publish = `queue.add('${name}', { id })`): string {
+  return `exports.${name} = async function ${name}(id) {\n  ${work}\n  await ${publish};\n};\n`;
 }
 
-async function transform(
-  folder: string,
-): Promise<{ readonly text: string | undefined; readonly reports: readonly string[] }> {
-  const { default: run } = await import('../../codemods/dual-publish-direct/index.js');
-  const reports: string[] = [];
-  const file = path.join(folder, source);
-  const j = {} as never;
-  const text = await run(
-    { path: file, source: readFileSync(file, 'utf8') },
-    { j, jscodeshift: j, stats: () => undefined, report: (message) => reports.push(message) },
-    {},
-  );
-  return { text, reports };
+function runCommand(id: string, ...files: readonly string[]): string {
+  const command = path.join(root, 'node_modules/jscodeshift/bin/jscodeshift.js');
+  const entry = path.join(root, 'dist/codemods', id, 'index.js');
+  return execFileSync(process.execPath, [command, '--no-babel', '--run-in-band', '-t', entry, ...files], {
+    encoding: 'utf8',
+  });
 }
 
 describe('a codemod alone', () => {
-  it('leaves the file alone when another one would have to change, and says which', async () => {
-    const { text, reports } = await transform((await createProject(false)).cwd);
-    expect(text).toBeUndefined();
-    expect(reports[0]).toMatch(
-      /^lend: 'src\/outbox\/\S+' would change, too. Run 'outboxify rewrite lend --to dual-publish'.$/,
+  it("leaves all files alone when another of the user's would have to change, and says which", async () => {
+    const { cwd } = await plannedProject(
+      {
+        ...db,
+        'src/jobs.js': `${head}exports.remind = (id) => queue.add('lent', { id });\n`,
+        'src/loans.js': `const { db } = require('./db');\nconst { remind } = require('./jobs');\n${handler('lend', write, 'remind(id)')}`,
+      },
+      ['bullmq'],
     );
+    const before = readTree(cwd);
+    expect(runCommand('dual-publish-direct', path.join(cwd, 'src/loans.js'))).toContain(
+      "lend: 'src/jobs.js' would change, too. Run 'outboxify rewrite lend --to dual-publish'.",
+    );
+    expect(readTree(cwd)).toEqual(before);
   });
 
-  it('runs with the jscodeshift command, and rewrites the file when all edits fall in it', async () => {
-    const { cwd, stages } = await createProject(true);
-    const command = path.join(root, 'node_modules/jscodeshift/bin/jscodeshift.js');
-    const entry = path.join(root, 'dist/codemods/dual-publish-direct/index.js');
-    execFileSync(process.execPath, [command, '--no-babel', '--run-in-band', '-t', entry, path.join(cwd, source)]);
-    expect(await stages()).toEqual(['lend dual-publish', 'renew dual-publish']);
+  it('rewrites the handlers of several files, and adds their routes and runtime files', async () => {
+    const files = {
+      ...db,
+      'src/loans.js': head + handler('lend') + handler('renew'),
+      'src/returns.js': head.replace("'loans'", "'returns'") + handler('giveBack'),
+    };
+    const { cwd, run, stages } = await plannedProject(files, ['bullmq']);
+    runCommand('dual-publish-direct', ...['src/loans.js', 'src/returns.js'].map((file) => path.join(cwd, file)));
+    expect((await stages()).sort()).toEqual(['giveBack dual-publish', 'lend dual-publish', 'renew dual-publish']);
+    expect(await run('check')).toMatchObject({ problems: [] });
+    expect(await run('update')).toMatchObject({ outcome: 'nothing-to-do' });
+  });
+
+  it.each([
+    ['join-callback', "await db.transaction(async (trx) => {\n    await trx('loans').insert({ id });\n  });"],
+    [
+      'join-query-runner',
+      "const trx = await db.transaction();\n  try {\n    await trx('loans').insert({ id });\n    await trx.commit();\n  } catch (error) {\n    await trx.rollback();\n    throw error;\n  }",
+    ],
+  ])("%s stores the event in the handler's own transaction", async (id, work) => {
+    const { cwd, stages } = await plannedProject({ ...db, 'src/loans.js': head + handler('lend', work) }, ['bullmq']);
+    const printed = runCommand(id, path.join(cwd, 'src/loans.js'));
+    expect(await stages(), printed).toEqual(['lend dual-publish']);
+    expect(readFileSync(path.join(cwd, 'src/loans.js'), 'utf8')).toMatch(/\.store\(\s*trx,/);
   });
 });
 

@@ -94,5 +94,5 @@ test('conditional never counts as protected', () => {
     protection,
   }));
   const table = renderCounts([{ service: { repository: 'a/b', platform: 'Node' }, trial: { handlers, inboxes: [] } }]);
-  expect(table).toContain('| a/b | 4 | 4 | 2 | 1 | 1 |');
+  expect(table).toContain('| a/b | 4 | 4 | 2 | 0 | 1 | 1 |');
 });

@@ -25,7 +25,7 @@ it("the installed tool applies ESLint's fixes, and keeps to max-len without a fo
   const { cwd, read } = open({ 'eslint.config.js': `module.exports = ${JSON.stringify([{ rules }])};` }, ['eslint']);
   for (const command of ['migration outbox --write', rewrite])
     expect(await installed(command.split(' '), { cwd })).toMatchObject({ code: 0 });
-  expect(read()).toContain('async() =>');
+  expect(read()).toContain('async(tx) =>');
   const problems = (await new ESLint({ cwd }).lintFiles('app')).flatMap(({ messages, source }) =>
     messages.map(({ line }) => source?.split('\n')[line - 1]),
   );

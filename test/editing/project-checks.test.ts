@@ -39,7 +39,7 @@ describe('a service with Prettier and ESLint, after every command up to the rela
     const results = await eslint.lintFiles('.');
     expect(results.flatMap(({ messages }) => messages)).toEqual([]);
     expect(results.flatMap(({ suppressedMessages }) => suppressedMessages.map(({ ruleId }) => ruleId))).toContain(
-      'no-console',
+      'no-await-in-loop',
     );
   });
 
@@ -86,7 +86,7 @@ describe('with the usual presets at 80 columns', () => {
       runAll(cwd, /^Next: .*outboxify ([^'\n]*)/m.exec(printed)?.[1] ?? 'nothing');
     const scan = await outboxify(['scan'], { cwd });
     const setUp = await follow(await follow(scan.stdout));
-    expect(setUp).toMatch(/^This edits your code: 'app\/index\.js' .*joinPool.*\n.*starts recovery/);
+    expect(setUp).toMatch(/^This edits your code: 'app\/index\.js' .*registerDatabase.*\n.*starts recovery/);
     expect(setUp.match(/.*runtime\/.*/g)).toEqual([expect.stringMatching(/runtime\/ \(\d\d+ files/)]);
     expect(await follow(setUp)).toContain('pack');
     await runAll(cwd, 'migration inbox --write', 'rewrite pack --to dual-publish --write', 'relay --write');
@@ -126,10 +126,10 @@ describe('a rewrite', () => {
     const cwd = parcelsService({});
     const file = path.join(cwd, 'app/index.js');
     await runAll(cwd, 'migration outbox --write');
-    writeFileSync(file, readFileSync(file, 'utf8').replace('{ joinPool }', '{ joinPool, waitFor }'));
+    writeFileSync(file, readFileSync(file, 'utf8').replace('{ registerDatabase }', '{ registerDatabase, setLogger }'));
     await runAll(cwd, 'rewrite pack --to dual-publish --write');
     expect(readFileSync(file, 'utf8').match(/\{[^{}]*\} = require\('.\/outbox.*/g)).toEqual([
-      expect.stringMatching(/^(?=[^]*waitFor)[^]*dualPublish/),
+      expect.stringMatching(/^(?=[^]*setLogger)[^]*outboxEvent/),
     ]);
     const recorded = (): string => readFileSync(path.join(cwd, 'app/outbox/.generated.json'), 'utf8');
     expect(recorded()).toContain('"runtime/buses/amqplib.js"');
@@ -156,7 +156,7 @@ describe("the project's ESLint and knip", () => {
     const before = readFileSync(file, 'utf8');
     await runAll(cwd, 'rewrite pack --to dual-publish --write');
     expect((await problems()).filter((line) => !own.includes(line))).toEqual([]);
-    expect(readFileSync(file, 'utf8')).toContain("await knex('parcels').insert({ id });");
+    expect(readFileSync(file, 'utf8')).toContain('module.exports = { pack };');
     expect(await new Linter({ cwd }).isPathIgnored('app/outbox/runtime/scope.js')).toBe(true);
     await runAll(cwd, 'rewrite pack --undo --to dual-publish --write');
     expect(readFileSync(file, 'utf8')).toBe(before);
@@ -211,7 +211,7 @@ describe('a service whose Prettier configuration would have to be run', () => {
 
 it('a service whose Prettier has a plugin passes its format check after a rewrite', async () => {
   const plugin = `const { babel } = require('prettier/plugins/babel').parsers;
-exports.parsers = { babel: { ...babel, preprocess: (text) => text.replace(/(?<=\\{\\s+)joinPool,(?=\\s+\\w)/, '$& /* seen */') } };`;
+exports.parsers = { babel: { ...babel, preprocess: (text) => text.replace(/(?<=\\{\\s+)registerDatabase,(?=\\s+\\w)/, '$& /* seen */') } };`;
   const cwd = parcelsService(
     {
       '.prettierrc': '{ "singleQuote": true, "plugins": ["prettier-plugin-mark"] }\n',

@@ -2,7 +2,7 @@ import { execFile, execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect } from 'vitest';
-import { orderProject } from '../cli/project.js';
+import { connectedProject } from '../cli/project.js';
 import { temporaryProject } from '../project.js';
 
 export interface Finished {
@@ -95,7 +95,7 @@ export function copyOfWorkTree(): string {
 /** Takes a project from a dual write to dual-publish with the copy of outboxify that is installed in `folder`. */
 export async function expectScanAndRewrite(folder: string): Promise<void> {
   const project = path.join(folder, 'shop');
-  for (const [file, content] of Object.entries(orderProject)) {
+  for (const [file, content] of Object.entries(connectedProject)) {
     mkdirSync(path.dirname(path.join(project, file)), { recursive: true });
     writeFileSync(path.join(project, file), content);
   }
@@ -110,6 +110,6 @@ export async function expectScanAndRewrite(folder: string): Promise<void> {
     code: 0,
   });
   expect(readFileSync(path.join(project, 'src/order.service.ts'), 'utf8')).toMatch(
-    /from '\.\/outbox[\s\S]*\.transaction\(/,
+    /from '\.\/outbox[\s\S]*await transaction\([\s\S]*\.store\([\s\S]*\.send\(\)/,
   );
 }

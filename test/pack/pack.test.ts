@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { orderProject } from '../cli/project.js';
+import { connectedProject } from '../cli/project.js';
 import { temporaryProject } from '../project.js';
 import { expectScanAndRewrite, npm, npx, pack } from './install.js';
 
@@ -95,12 +95,14 @@ describe('the packed package', () => {
 
   test('jscodeshift runs a codemod from the package, and leaves a foreign file alone', async () => {
     const project = path.join(folder, 'by-jscodeshift');
-    for (const [file, content] of Object.entries({ ...orderProject, 'src/plain.ts': 'export const plain = 1;\n' })) {
+    for (const [file, content] of Object.entries({
+      ...connectedProject,
+      'src/plain.ts': 'export const plain = 1;\n',
+    })) {
       mkdirSync(path.dirname(path.join(project, file)), { recursive: true });
       writeFileSync(path.join(project, file), content);
     }
     await npx(['outboxify', 'migration', 'outbox', '--cwd', 'by-jscodeshift', '--write'], folder);
-    // The event's route goes into routes.ts, a second file, which jscodeshift can't write: it is told to use the command.
     const { stdout, stderr } = await execute(
       process.execPath,
       [
@@ -115,8 +117,8 @@ describe('the packed package', () => {
       { cwd: folder },
     );
     expect({ stdout, stderr }).toEqual({ stdout: expect.stringMatching(/0 errors/), stderr: '' });
-    expect(stdout).toContain("Run 'outboxify rewrite OrderService.place --to dual-publish'");
-    expect(readFileSync(path.join(project, 'src/order.service.ts'), 'utf8')).toBe(orderProject['src/order.service.ts']);
+    expect(readFileSync(path.join(project, 'src/order.service.ts'), 'utf8')).toContain('await orderPlacedEvent.store(');
+    expect(existsSync(path.join(project, 'src/outbox/routes/order-placed.ts'))).toBe(true);
     expect(readFileSync(path.join(project, 'src/plain.ts'), 'utf8')).toBe('export const plain = 1;\n');
   });
 });

@@ -39,6 +39,18 @@ export async function run(project: string, args: readonly string[], databaseUrl 
   }
 }
 
+/** Runs the commands that the refusals of a rewrite print, until it previews its patch. Returns those commands. */
+export async function upgradeFor(project: string, rewrite: readonly string[]): Promise<string[]> {
+  const commands: string[] = [];
+  for (;;) {
+    const { reasons } = JSON.parse((await run(project, rewrite)).stdout) as { reasons: { command?: string[] }[] };
+    const command = reasons[0]?.command;
+    if (command === undefined || commands.includes(command.join(' '))) return commands;
+    await runOk(project, command);
+    commands.push(command.join(' '));
+  }
+}
+
 /** Returns the parsed output of a command. Throws, with that output, if the exit code is not 0. */
 export async function runOk(project: string, args: readonly string[], databaseUrl = ''): Promise<unknown> {
   const { exitCode, stdout, stderr } = await run(project, args, databaseUrl);

@@ -1,8 +1,8 @@
-import { existsSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { temporaryProject } from '../project.js';
-import { run, runOk } from './command-line.js';
-import { copyProject, editFile, restoreDatabase, userEdit, type Release } from './fixture.js';
+import { run, runOk, upgradeFor } from './command-line.js';
+import { copyProject, editFile, firstRelease, restoreDatabase, userEdit, type Release } from './fixture.js';
 import { jsonFields, type JsonFields } from './json-fields.js';
 
 /** A command line, and the state of the project that it runs in. */
@@ -15,6 +15,8 @@ export interface JsonCase {
   readonly without?: readonly string[];
   /** A command to run first. */
   readonly after?: string;
+  /** What the release printed. */
+  readonly fields?: JsonFields;
 }
 
 export interface JsonOutput {
@@ -22,12 +24,20 @@ export interface JsonOutput {
   readonly fields: JsonFields;
 }
 
+const unresolvedCall = `import { DataSource } from 'typeorm';
+
+export async function archive(database: DataSource, bus: any): Promise<void> {
+  await database.query('DELETE FROM parcel');
+  await bus.publish('parcels.archived', {});
+}
+`;
+
 /** Every copy is made in the same place, so that cases with the same files share an analysis. */
 let place: string | undefined;
 
 /** Runs a case on its own copy of the project. */
 export async function runCase(release: Release, testCase: JsonCase, databaseUrl: string): Promise<JsonOutput> {
-  const { command, database = false, without = [], after } = testCase;
+  const { command, database = false, without = [], after, fields = {} } = testCase;
   const project = (place ??= temporaryProject({}));
   rmSync(project, { recursive: true, force: true });
   renameSync(copyProject({ release }), project);
@@ -35,6 +45,9 @@ export async function runCase(release: Release, testCase: JsonCase, databaseUrl:
   if (existsSync(path.join(project, userEdit.file)))
     editFile(project, userEdit.file, (text) => text.replace(userEdit.line, ''));
   for (const file of without) rmSync(path.join(project, file), { recursive: true });
+  // Some releases reported a call in their own runtime as unresolved.
+  if ('$.unresolved[]' in fields) writeFileSync(path.join(project, 'src/archive.ts'), unresolvedCall);
+  if (release === firstRelease && command.endsWith('--to dual-publish')) await upgradeFor(project, command.split(' '));
   if (database) await restoreDatabase(databaseUrl, release);
   if (after !== undefined) await runOk(project, after.split(' '));
   const { exitCode, stdout } = await run(project, command.split(' '), database ? databaseUrl : '');

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type * as Outboxify from '../../src/index.js';
-import { loadBuilt, run, runOk } from './command-line.js';
+import { loadBuilt, run, runOk, upgradeFor } from './command-line.js';
 import {
   copyProject,
   editFile,
@@ -89,7 +89,9 @@ export function describeStoredFiles(release: Release): void {
   describe(`the plan of ${release.version}`, () => {
     it("keeps the user's notes and ticks when it is updated", async () => {
       const project = copyProject({ release });
-      await runOk(project, ['rewrite', 'ParcelsService.ship', '--to', 'dual-publish', '--write']);
+      const rewrite = ['rewrite', 'ParcelsService.ship', '--to', 'dual-publish'];
+      if (release === firstRelease) await upgradeFor(project, rewrite);
+      await runOk(project, [...rewrite, '--write']);
       await runOk(project, ['plan']);
       const plan = readText(project, 'OUTBOX-MIGRATION.md');
       expect(plan).toMatch(/^- \[x\] .*ParcelsService\.ship --to dual-publish/m);

@@ -69,11 +69,11 @@ async function addOutboxes(root: string): Promise<void> {
   await runOk(root, ['init', '--no-shared-runtime']);
   // The pool of 'bills' is joined. The other service needs the library to enlist its query.
   await runOk(root, ['migration', 'outbox', '--service', 'orders', '--form', 'explicit', '--write']);
-  await runOk(root, ['migration', 'outbox', '--service', 'bills', '--write']);
+  await runOk(root, ['migration', 'outbox', '--service', 'bills', '--form', 'captured', '--write']);
 }
 
 function rewrite(name: string): string[] {
-  return ['rewrite', `services/${name}/src/place.js:${name === 'bills' ? 7 : 6}`, '--to', 'dual-publish', '--write'];
+  return ['rewrite', `services/${name}/src/place.js#place`, '--to', 'dual-publish', '--form', 'captured', '--write'];
 }
 
 /** Both services run in one process. The outbox refuses the event of item 2. */

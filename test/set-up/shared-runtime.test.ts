@@ -53,8 +53,8 @@ const monorepo = (files = {}) =>
 
 const runtimes = (root) =>
   [...readTree(root).keys()]
-    .filter((file) => file.endsWith('/scope/api.js'))
-    .map((file) => path.posix.join(file, '../..'));
+    .filter((file) => file.endsWith('/scope/explicit/outbox-event.js'))
+    .map((file) => path.posix.join(file, '../../..'));
 
 async function migrate(root) {
   for (const name of names) {
@@ -114,11 +114,9 @@ it.skipIf(!database.available)('their runtimes move into a new package, and out 
   for (const name of names) await expectAtomic(root, name);
   await runOk(root, ['init', '--force', '--no-shared-runtime']);
   await runOk(root, ['update', '--move-runtime', '--write']);
-  expect([...own, 'packages/outbox/src'].map((folder) => existsSync(path.join(root, folder, 'scope.js')))).toEqual([
-    true,
-    true,
-    false,
-  ]);
+  expect(
+    [...own, 'packages/outbox/src'].map((folder) => existsSync(path.join(root, folder, 'outbox-event.js'))),
+  ).toEqual([true, true, false]);
   await expectAtomic(root, 'orders');
 });
 

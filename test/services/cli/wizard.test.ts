@@ -5,7 +5,8 @@ import { describe, expect, test } from 'vitest';
 import { getOrMake } from '../../../src/core/memo.js';
 import { createRepository, valueOf } from '../../cli/repository.js';
 import { outboxify } from '../../cli/in-process.js';
-import { orderProject as plainProject, safeProject } from '../../cli/project.js';
+import { writeReleasedPatches } from '../../cli/released-patch.js';
+import { databaseModule, orderProject as plainProject, safeProject } from '../../cli/project.js';
 import { withoutOrigin } from '../../cli/run.js';
 import { unusedTarball } from '../../cli/tarball.js';
 import { copyOfProject, temporaryProject } from '../../project.js';
@@ -56,6 +57,17 @@ const appModule = "import { Module } from '@nestjs/common';\n\n@Module({})\nexpo
 const toDualPublish = ['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write'];
 const atDualPublish = () => prepared({ ...orderProject, 'src/app.module.ts': appModule }, toDualPublish);
 
+/** Recovery does not send the events of such a patch, so its relay needs a cut-over. */
+async function withReleasedPatch() {
+  const root = temporaryProject({ ...orderProject, 'src/app.module.ts': appModule });
+  const run = async (...args) => expect(await outboxify(args, { cwd: root })).toMatchObject({ code: 0 });
+  await run('init');
+  await run('migration', 'outbox', '--manual', '--write');
+  writeReleasedPatches(root);
+  await run('check', '--update-baseline');
+  return committed(root);
+}
+
 const withBody = (lines) => ({
   ...orderProject,
   [SERVICE]: orderProject[SERVICE].replace('    await this.orders.save(order);\n', `${lines.join('\n')}\n`),
@@ -86,7 +98,7 @@ require('../src/orders').place(1);
 describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   test('leads from the first scan to a pull request, and resumes there', async () => {
     skipRerun();
-    const root = temporaryProject({ ...orderProject, ...withTool, '.github/CODEOWNERS': '' });
+    const root = temporaryProject({ ...orderProject, ...databaseModule, ...withTool, '.github/CODEOWNERS': '' });
     const { bin, env, calls } = createRepository(root);
     writeFileSync(path.join(bin, 'yarn'), '#!/bin/sh\n', { mode: 0o755 });
     const terminal = onTerminal([], root, env);
@@ -115,7 +127,9 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
 
     const branch = git(root, 'branch', '--list', '--format=%(refname:short)', 'outboxify/*');
     expect(terminal.shown()).toContain(`order.placed): committed to ${branch}`);
-    expect(git(path.join(bin, 'remote.git'), 'show', `${branch}:${SERVICE}`)).toContain('await store(');
+    expect(git(path.join(bin, 'remote.git'), 'show', `${branch}:${SERVICE}`)).toContain(
+      'await orderPlacedEvent.store(',
+    );
     expect(valueOf(calls().at(-1), '--head')).toBe(branch);
     expect([git(root, 'branch', '--show-current'), read(root, SERVICE)]).toEqual(['main', orderProject[SERVICE]]);
 
@@ -222,7 +236,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     'leads through cut-over, relay and health to outbox-only',
     async () => {
       skipRerun();
-      const root = await atDualPublish();
+      const root = await withReleasedPatch();
       const database = await createDatabase('postgresql', postgres.url);
       const store = (at) =>
         database.query(`INSERT INTO outbox (id, message_type, aggregate_type, aggregate_id, payload, occurred_at)
@@ -402,7 +416,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
 
   test('offers no pull request for a handler whose outbox is not committed', async () => {
     skipRerun();
-    const root = committed(temporaryProject(orderProject));
+    const root = committed(temporaryProject({ ...orderProject, ...databaseModule }));
     const terminal = onTerminal([], root, withoutOrigin);
     await terminal.choose('What next?', 'Set up the project');
     await terminal.until('No CI job is added');
@@ -413,7 +427,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     await terminal.choose('What next?', 'Finish');
     expect(git(root, 'status', '--porcelain')).not.toContain('.github');
     expect([git(root, 'branch'), git(root, 'rev-list', '--count', 'HEAD')]).toEqual(['* main', '1']);
-    expect(read(root, SERVICE)).toContain('await store(');
+    expect(read(root, SERVICE)).toContain('await orderPlacedEvent.store(');
   });
 
   test('outside git it only writes, and goes on after a command that fails', async () => {

@@ -9,7 +9,7 @@ import { orderProject, subscriberSource } from '../../cli/project.js';
 import { readTree } from '../../codemods/harness.js';
 import { kafka, project, script } from '../../rewrite/typescript/publish-kit.js';
 import { temporaryProject } from '../../project.js';
-import { run, runOk } from '../../release/command-line.js';
+import { run, runOk, upgradeFor } from '../../release/command-line.js';
 import { copyProject, editFile, readText, secondRelease as release } from '../../release/fixture.js';
 import { compile, linkPackages } from '../../release/updated-project.js';
 import { inRelease } from '../../release/archives.js';
@@ -158,8 +158,13 @@ describe('a project of an earlier release', () => {
   it('compiles after the move from the first release too, and takes a further rewrite', async () => {
     const cwd = copyProject();
     await runOk(cwd, ['update', '--move-runtime', '--overwrite', '--write']);
-    await runOk(cwd, ['rewrite', 'ParcelsService.ship', '--to', 'dual-publish', '--write']);
-    await runOk(cwd, ['migration', 'outbox', '--upgrade', '--write']);
+    const rewrite = ['rewrite', 'ParcelsService.ship', '--to', 'dual-publish'];
+    const upgrade = 'migration outbox --upgrade --service parcels --write';
+    const nextCommands = async () => (await runOk(cwd, ['status'])).next.flatMap(({ commands }) => commands).join('\n');
+    expect(await nextCommands()).toContain(upgrade);
+    expect(await upgradeFor(cwd, rewrite)).toEqual([upgrade]);
+    expect(await nextCommands()).not.toContain(upgrade);
+    await runOk(cwd, [...rewrite, '--write']);
     linkPackages(cwd);
     expect(compile(cwd)).toEqual([]);
     expect(await runOk(cwd, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });

@@ -1,13 +1,16 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { runRewrite } from '../../../../src/cli/rewrite/index.js';
 import type { RewriteOptions } from '../../../../src/cli/options.js';
 import { analysingOnce } from '../../../analyse-once.js';
-import { createProject, openProject, readCases, readTree } from '../../../codemods/harness.js';
+import { parcelsProject } from '../../../cli/parcels-project.js';
+import { preparedProject } from '../../../cli/prepared.js';
+import { twoHandlers } from '../../../cli/project.js';
+import { writeReleasedPatches } from '../../../cli/released-patch.js';
+import { openProject, readTree, root } from '../../../codemods/harness.js';
 
-const fixture = readCases().find(({ codemod, name }) => codemod === 'dual-publish-direct' && name === 'save-then-emit');
-let project: ReturnType<typeof createProject>;
+let folder: string;
 let printed: string[];
 
 const store = `import { Injectable } from '@nestjs/common';
@@ -50,12 +53,12 @@ ${methods
   .join('')}}
 `;
 
-function start(files: Readonly<Record<string, string>>, withTypes: boolean): void {
-  if (fixture === undefined) throw new Error('the fixture save-then-emit is missing');
-  project = createProject(fixture, 'plain', withTypes);
+async function start(files: Readonly<Record<string, string>>, withTypes: boolean): Promise<void> {
+  folder = await parcelsProject();
+  if (withTypes) symlinkSync(path.join(root, 'node_modules'), path.join(folder, 'node_modules'), 'junction');
   for (const [file, text] of Object.entries(files)) {
-    mkdirSync(path.dirname(path.join(project.folder, file)), { recursive: true });
-    writeFileSync(path.join(project.folder, file), text);
+    mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
+    writeFileSync(path.join(folder, file), text);
   }
 }
 
@@ -67,14 +70,13 @@ beforeEach(() => {
 
 afterEach(() => {
   vi.restoreAllMocks();
-  project.remove();
 });
 
 async function run(handler: string, options: Partial<RewriteOptions> = {}): Promise<number> {
   printed = [];
   return analysingOnce(() =>
     runRewrite({
-      cwd: project.folder,
+      cwd: folder,
       color: false,
       handler,
       to: 'dual-publish',
@@ -86,14 +88,14 @@ async function run(handler: string, options: Partial<RewriteOptions> = {}): Prom
 }
 
 const undo = (handler: string): Promise<number> => run(handler, { undo: true, to: undefined });
-const read = (file: string): string => readFileSync(path.join(project.folder, file), 'utf8');
+const read = (file: string): string => readFileSync(path.join(folder, file), 'utf8');
 const storing = (): string[] =>
-  openProject(project.folder)
+  openProject(folder)
     .analysis.result.findings.filter(({ stage }) => stage === 'dual-publish')
     .map(({ handler }) => handler.name)
     .sort();
 const tree = (): object =>
-  Object.fromEntries([...readTree(project.folder)].filter(([file]) => !file.startsWith('node_modules')));
+  Object.fromEntries([...readTree(folder)].filter(([file]) => !file.startsWith('node_modules')));
 
 describe.each([
   ['with types', true],
@@ -108,7 +110,7 @@ describe.each([
           ['clean', 'open', 'close'],
         ]),
   ])('takes back %s, %s and %s of one class, and leaves the others at their stage', async (...order) => {
-    start(
+    await start(
       { 'src/parcel.store.ts': store, 'src/desk.service.ts': service('DeskService', ['open', 'close', 'clean']) },
       withTypes,
     );
@@ -127,7 +129,7 @@ describe.each([
   });
 
   it('leaves the parameter of a helper to which a handler of another file hands its transaction', async () => {
-    start(
+    await start(
       {
         'src/parcel.store.ts': store,
         'src/desk.service.ts': service('DeskService', ['open']),
@@ -148,23 +150,24 @@ describe.each([
   });
 });
 
-it('gives a handler that publishes again the client that a later step to outbox-only removed', async () => {
-  start({ 'src/parcel.store.ts': store, 'src/desk.service.ts': service('DeskService', ['open', 'close']) }, true);
-  for (const method of ['open', 'close']) await run(`DeskService.${method}`);
+it('gives a released patch that publishes again the client that a later step to outbox-only removed', async () => {
+  folder = await preparedProject(twoHandlers, [['migration', 'outbox', '--manual', '--write']]);
+  symlinkSync(path.join(root, 'node_modules'), path.join(folder, 'node_modules'), 'junction');
+  writeReleasedPatches(folder);
   const before = tree();
-  for (const method of ['open', 'close']) await run(`DeskService.${method}`, { to: 'outbox-only', force: 'test' });
-  expect(read('src/desk.service.ts')).not.toContain('client');
-  expect(await undo('DeskService.open'), printed.join('')).toBe(0);
-  expect(storing()).toEqual(['DeskService.open']);
-  expect(await undo('DeskService.close'), printed.join('')).toBe(0);
+  for (const method of ['place', 'pay']) await run(`OrderService.${method}`, { to: 'outbox-only', force: 'test' });
+  expect(read('src/order.service.ts')).not.toContain('client');
+  expect(await undo('OrderService.place'), printed.join('')).toBe(0);
+  expect(storing()).toEqual(['OrderService.place']);
+  expect(await undo('OrderService.pay'), printed.join('')).toBe(0);
   expect(tree()).toEqual(before);
 });
 
 it('refuses where the lines of the rewrite were edited', async () => {
-  start({}, false);
+  await start({}, false);
   await run('ParcelsService.pack');
   const file = 'src/parcels.service.ts';
-  writeFileSync(path.join(project.folder, file), read(file).replace("aggregateType: 'Parcel'", "aggregateType: 'Box'"));
+  writeFileSync(path.join(folder, file), read(file).replace('parcelId: parcel.id', 'boxId: parcel.id'));
   await expect(undo('ParcelsService.pack')).rejects.toMatchObject({ code: 'changed-since', file });
 });
 
@@ -181,18 +184,19 @@ describe('undo of a shared route', () => {
           '@InjectRepository(Parcel) private readonly parcels: Repository<Parcel>',
         )
         .replace('register(orderNumber)', 'save({ orderNumber, weight: 0 })');
-    start({ 'src/desk.service.ts': direct('DeskService'), 'src/gate.service.ts': direct('GateService') }, false);
+    await start({ 'src/desk.service.ts': direct('DeskService'), 'src/gate.service.ts': direct('GateService') }, false);
     await run('DeskService.open');
     await run('GateService.open');
     expect(await undo('DeskService.open')).toBe(0);
-    expect(read('src/outbox/routes.ts')).toContain("'parcel.registered'");
+    expect(read('src/outbox/routes/parcel-registered.ts')).toContain("'parcel.registered'");
+    expect(read('src/outbox/index.ts')).toContain('parcelRegisteredRoute');
     expect(await undo('GateService.open')).toBe(0);
-    expect(read('src/outbox/routes.ts')).not.toContain("'parcel.registered'");
-    expect(readFileSync(path.join(project.folder, 'src/desk.service.ts'), 'utf8')).toBe(direct('DeskService'));
+    expect(JSON.stringify(tree())).not.toContain('parcelRegisteredRoute');
+    expect(readFileSync(path.join(folder, 'src/desk.service.ts'), 'utf8')).toBe(direct('DeskService'));
   });
 
-  it('goes through where the rewrites have nothing in common but the file of routes', async () => {
-    start({ 'src/parcel.store.ts': store, 'src/desk.service.ts': service('DeskService', ['open']) }, false);
+  it('goes through where the rewrites have nothing in common but the module that exports their routes', async () => {
+    await start({ 'src/parcel.store.ts': store, 'src/desk.service.ts': service('DeskService', ['open']) }, false);
     const before = tree();
     await run('DeskService.open');
     await run('ParcelsService.pack');
@@ -215,7 +219,7 @@ describe('undo beside services that have files of the same names', () => {
       [`${name}/src/outbox/relay/relay.ts`]:
         "import { routes } from '../routes.js';\nimport { publishers } from './publishers.js';\n\nexport const relay = { routes, publishers };\n",
     });
-    start(
+    await start(
       {
         'tsconfig.json': tsconfig,
         'src/parcel.store.ts': store,
@@ -237,7 +241,7 @@ describe('undo of handlers that are called alike', () => {
     const second = service('DeskService', ['open'])
       .replaceAll('parcel.registered', 'parcel.entered')
       .replace('./parcel.store.js', '../parcel.store.js');
-    start(
+    await start(
       {
         'src/parcel.store.ts': store,
         'src/desk.service.ts': service('DeskService', ['open']),
@@ -260,7 +264,7 @@ describe('undo of handlers that are called alike', () => {
   });
 
   it('suggests the nearest name when there is no such rewrite', async () => {
-    start({}, false);
+    await start({}, false);
     expect(await run('ParcelsService.pack')).toBe(0);
     await expect(undo('ParcelService.pack')).rejects.toMatchObject({
       code: 'nothing-to-undo',
