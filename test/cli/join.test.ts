@@ -293,10 +293,13 @@ describe('the first set-up', () => {
       'captured',
       'explicit',
     ]);
-    expect(explicit.read('src/db.ts')).toBe(pool);
-    expect((await explicit.run('rewrite', 'place', '--to', 'dual-publish')).notes).toContainEqual(
-      expect.stringContaining('This is the captured form, unlike the rest'),
-    );
+    expect(captured.read('src/db.ts')).toContain('export const pool = joinPool(new Pool());');
+    expect(explicit.read('src/db.ts')).toContain('export const pool = registerDatabase(new Pool());');
+    for (const { run } of [captured, explicit]) await run('rewrite', 'place', '--to', 'dual-publish', '--write');
+    expect([captured, explicit].map(({ read }) => /dualPublish|outboxEvent/.exec(read('src/orders.ts'))?.[0])).toEqual([
+      'dualPublish',
+      'outboxEvent',
+    ]);
   });
 });
 

@@ -263,14 +263,13 @@ describe('status', () => {
           name: 'OrderService.place',
           stage: 'dual-publish',
           gates: [
-            { id: 'inboxes', met: false },
-            { id: 'cut-over', met: false },
+            { id: 'inboxes', met: true },
             { id: 'relay-stable', met: false },
           ],
         },
       ],
     });
-    expect(status.next.map(({ step }: { step: string }) => step)).toEqual(['init', 'plan', 'baseline', 'inbox-table']);
+    expect(status.next.map(({ step }) => step)).toEqual(['init', 'plan', 'baseline', 'relay', 'inbox-table']);
   });
 
   test('an address that does not answer is an error; one of the environment is a note', async () => {

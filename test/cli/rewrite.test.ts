@@ -204,7 +204,7 @@ describe('outboxify rewrite', () => {
   it('takes the names that the user gives', async () => {
     await run({ write: true, event: 'parcel.ready', aggregateType: 'Box', aggregateId: 'orderNumber' });
     const text = readFileSync(path.join(folder, source), 'utf8');
-    expect(text).toMatch(/aggregateType: 'Box',\s+aggregateId: orderNumber\b/);
+    expect(text).toMatch(/\{ aggregateType: 'Box' \}[^]+\{ aggregateId: orderNumber \}/);
     expect(readFileSync(path.join(folder, 'src/outbox/routes/parcel-ready.ts'), 'utf8')).toContain(
       "type: 'parcel.ready',\n  transport: 'nest',\n  destinations: ['parcel.packed'],\n  client: 'LOGISTICS',",
     );

@@ -89,10 +89,12 @@ describe('with the usual presets at 80 columns', () => {
     expect(setUp).toMatch(/^This edits your code: 'app\/index\.js' .*registerDatabase.*\n.*starts recovery/);
     expect(setUp.match(/.*runtime\/.*/g)).toEqual([expect.stringMatching(/runtime\/ \(\d\d+ files/)]);
     expect(await follow(setUp)).toContain('pack');
-    await runAll(cwd, 'migration inbox --write', 'rewrite pack --to dual-publish --write', 'relay --write');
+    await runAll(cwd, 'migration inbox --write', 'rewrite pack --to dual-publish --write');
+    expect([await problemsIn(cwd, []), unformatted(cwd)]).toEqual([[], '']);
+    await runAll(cwd, 'rewrite pack --undo --write', 'rewrite pack --to dual-publish --form captured --write');
+    await runAll(cwd, 'relay --write');
     expect(readFileSync(file, 'utf8')).not.toContain(comment);
-    expect(await problemsIn(cwd, [])).toEqual([]);
-    expect(unformatted(cwd)).toBe('');
+    expect([await problemsIn(cwd, []), unformatted(cwd)]).toEqual([[], '']);
   });
 
   it('so does a Nest service', async () => {

@@ -25,8 +25,9 @@ export interface JsonOutput {
 }
 
 const unresolvedCall = `import { DataSource } from 'typeorm';
+import { bus } from 'company-bus';
 
-export async function archive(database: DataSource, bus: any): Promise<void> {
+export async function archive(database: DataSource): Promise<void> {
   await database.query('DELETE FROM parcel');
   await bus.publish('parcels.archived', {});
 }

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { existsSync, symlinkSync } from 'node:fs';
+import { existsSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
@@ -67,8 +67,12 @@ module.exports = { insert, announce };
 
 async function addOutboxes(root: string): Promise<void> {
   await runOk(root, ['init', '--no-shared-runtime']);
-  // The pool of 'bills' is joined. The other service needs the library to enlist its query.
-  await runOk(root, ['migration', 'outbox', '--service', 'orders', '--form', 'explicit', '--write']);
+  // Set-up finds only the pool of 'bills'. The other service needs the library to enlist its query.
+  const place = path.join(root, 'services/orders/src/place.js');
+  renameSync(place, `${place}.later`);
+  writeFileSync(place, '');
+  await runOk(root, ['migration', 'outbox', '--service', 'orders', '--write']);
+  renameSync(`${place}.later`, place);
   await runOk(root, ['migration', 'outbox', '--service', 'bills', '--form', 'captured', '--write']);
 }
 

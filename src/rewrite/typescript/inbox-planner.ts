@@ -69,7 +69,8 @@ const HOLDS_CONNECTION =
 
 /** Returns why the service's runtime cannot claim a message, or null if it can. */
 function explainWhyNoClaim({ context: { workspace, service, advise } }: Code): string | null {
-  if (!hasDatabase(workspace, service)) return 'A claim would leave the work as it is, but needs a joined pool.';
+  if (!hasDatabase(workspace, service))
+    return 'A claim would leave the work as it is, but needs a registered database.';
   if (supports(workspace, service, 'claims')) return null;
   return advise('update', 'A claim would leave the work as it is, but needs a newer runtime.').message;
 }

@@ -90,9 +90,10 @@ describe.for(stacks.map((stack) => [nameOf(stack), stack]))('the explicit form: 
     const past = new Date(Date.now() - 7_200_000);
     if (engine === 'mongodb') await database.collection('outbox').updateMany({}, { $set: { available_at: past } });
     else await database.query("UPDATE outbox SET available_at = available_at - INTERVAL '2' HOUR");
-    // A pool may notice its broken connection only now.
+    // A pool may notice its broken connection only now, and the service's own recovery may be sending a backlog.
+    const hasPending = async () => (await database.rows('outbox')).some(({ status }) => status === 'pending');
     let outcome = await host.ask({ command: 'recover' });
-    for (let left = 50; left > 0 && 'error' in outcome; left -= 1)
+    for (let left = 100; left > 0 && ('error' in outcome || (await hasPending())); left -= 1)
       outcome = await pause(100).then(() => host.ask({ command: 'recover' }));
     expect(outcome).toEqual({ result: expect.any(Number) });
   }

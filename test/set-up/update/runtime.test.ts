@@ -165,6 +165,7 @@ describe('a project of an earlier release', () => {
     expect(await upgradeFor(cwd, rewrite)).toEqual([upgrade]);
     expect(await nextCommands()).not.toContain(upgrade);
     await runOk(cwd, [...rewrite, '--write']);
+    await runOk(cwd, ['relay', '--write']);
     linkPackages(cwd);
     expect(compile(cwd)).toEqual([]);
     expect(await runOk(cwd, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });

@@ -1,5 +1,5 @@
 // What the explicit form needs of a database library. The folders in `orms/` implement it, and replace nothing in it.
-import type { Handle, Runner } from '../../store/run.js';
+import type { Handle } from '../../store/run.js';
 import type { Result } from '../../store/shared/types.js';
 import type { Pool } from '../connection/pool.js';
 
@@ -53,7 +53,7 @@ export type Runs = (statement: string, values: readonly unknown[]) => Promise<Re
 
 /** Returns a handle on which the outbox's SQL runs through this function. */
 export function toHandle(run: Runs): Handle {
-  const runner: unknown = { runStatement: run } as Runner;
+  const runner: unknown = { runStatement: run };
   return runner as Handle;
 }
 
