@@ -15,7 +15,7 @@ export interface TextStyle {
 }
 
 export function styleOf(text: string, width: number): TextStyle {
-  const eol = text.includes('\r\n') ? '\r\n' : '\n';
+  const eol = count(text, /\r\n/g) * 2 > count(text, /\n/g) ? '\r\n' : '\n';
   const lines = text.split(/\r?\n/);
   // An apostrophe in a comment follows a letter.
   const inCode = count(text, /[=:|(,[]\s*"/g) - count(text, /[=:|(,[]\s*'/g);

@@ -8,8 +8,9 @@ import {
 } from '../check/code-rules.js';
 import { listAllFindings, type EventFault, type Finding } from '../core/finding.js';
 import { invocation, shellWord } from '../core/invocation.js';
-import type { Place } from '../core/place.js';
+import { isWithin, type Place } from '../core/place.js';
 import type { ScanResult } from '../core/report.js';
+import { labelOf } from '../core/subject.js';
 import { joinCommand } from '../outbox-code/node/join.js';
 import { hasDatabase, isJoined } from '../workspace/joins.js';
 import { serviceOf } from '../workspace/services.js';
@@ -80,15 +81,20 @@ const WORDINGS: Readonly<Record<EventFault['cause'], Wording>> = {
 };
 
 /** Reports the mistakes in handlers of the explicit form. A baseline can accept them. */
-export function eventFaultProblems({ eventFaults = [] }: ScanResult): readonly KeyedProblem[] {
+export function eventFaultProblems({ eventFaults = [], findings }: ScanResult): readonly KeyedProblem[] {
+  const handlers = findings.map(({ handler }) => handler);
   return eventFaults.map((fault) => {
     const { cause, handler, text } = fault;
+    const own = findings.find(
+      ({ handler: { name, span }, publish }) =>
+        name === handler && (isWithin(fault.span, span) || isWithin(fault.span, publish.span)),
+    );
     const { rule, what, fix } = WORDINGS[cause];
     return toProblem(rule, fault, {
       handler,
       key: `${cause}#${text}`,
       message: `In '${handler}', '${text}' ${what}`,
-      fix: fix.replace('<handler>', () => shellWord(handler)),
+      fix: fix.replace('<handler>', () => shellWord(own === undefined ? handler : labelOf(own.handler, handlers))),
     });
   });
 }

@@ -4,7 +4,7 @@ import { serviceFacts, type ProjectFacts, type ServiceFacts } from './facts.js';
 import type { HandlerState } from './handlers.js';
 
 export const SECOND_HALF =
-  'Recovery can send an event twice, so give an inbox to each subscriber for which that does harm. The other later steps are optional: with them, no request waits for the broker, and events can keep their order.';
+  'Recovery can send an event twice, so a subscriber for which that does harm needs an inbox (which skips the copy). The other later steps are optional: with them, no request waits for the broker, and events can keep their order.';
 
 /** Ten times the default grace period. */
 const OVERDUE_SECONDS = 300;

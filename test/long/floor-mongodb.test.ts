@@ -2,7 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { describe, it, onTestFinished } from 'vitest';
-import { expectProtection, type OldService, type Surroundings } from '../services/outbox-code/floor-kit.js';
+import {
+  expectExplicitProtection,
+  expectProtection,
+  type OldService,
+  type Surroundings,
+} from '../services/outbox-code/floor-kit.js';
 import { withBull } from '../services/outbox-code/floor-postgres.js';
 import { service } from '../services/service.js';
 import { buildWithRelay, expectOwnChecks, withPackage } from './floor-checks.js';
@@ -168,5 +173,6 @@ describe.skipIf(!node.available || !server.available || !redis.available)('on No
     const built = await buildWithRelay(old, surroundings);
     await expectProtection(built, surroundings);
     await expectOwnChecks(built, surroundings);
+    await expectExplicitProtection(old, await onMongodb());
   });
 });

@@ -2,7 +2,12 @@ import { randomBytes } from 'node:crypto';
 import mysql from 'mysql2/promise';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { checkUrl } from '../../src/check/schema/check.js';
-import { expectProtection, type OldService, type Surroundings } from '../services/outbox-code/floor-kit.js';
+import {
+  expectExplicitProtection,
+  expectProtection,
+  type OldService,
+  type Surroundings,
+} from '../services/outbox-code/floor-kit.js';
 import { hasServers, onPostgres, withBull } from '../services/outbox-code/floor-postgres.js';
 import { service } from '../services/service.js';
 import { buildWithRelay, expectOwnChecks, withPackage } from './floor-checks.js';
@@ -160,6 +165,7 @@ describe.skipIf(!node.available || !server.available || !hasServers)('on Node 12
     await expectProtection(built, surroundings);
     await expectOwnChecks(built, surroundings);
     expect((await checkUrl(surroundings.database.url)).problems).toEqual([]);
+    await expectExplicitProtection(old, await onMysql());
   });
 
   it.each([

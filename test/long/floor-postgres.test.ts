@@ -3,7 +3,13 @@ import { appendFileSync, existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { runOk } from '../release/command-line.js';
-import { buildOldService, expectProtection, waitForLines, type OldService } from '../services/outbox-code/floor-kit.js';
+import {
+  buildOldService,
+  expectExplicitProtection,
+  expectProtection,
+  waitForLines,
+  type OldService,
+} from '../services/outbox-code/floor-kit.js';
 import { hasServers, onPostgres, withBull } from '../services/outbox-code/floor-postgres.js';
 import { service } from '../services/service.js';
 
@@ -140,6 +146,7 @@ describe.skipIf(!node.available || !oldestNode.available || !hasServers)('an old
   ])('is protected: %s', async (_, old, program) => {
     const surroundings = await onPostgres(program);
     await expectProtection(await buildOldService(old, surroundings), surroundings);
+    await expectExplicitProtection(old, await onPostgres(program));
   });
 
   it('gets the package for TypeScript 3.8 and the target ES5, which Jest 24 loads too', async () => {

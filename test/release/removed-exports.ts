@@ -1,5 +1,6 @@
-/** Internal steps of 0.6.0 that have no counterpart today. docs/upgrading.md tells users of them. */
+/** Internal steps of earlier releases that have no counterpart today. docs/upgrading.md tells users of them. */
 const removed = {
+  'pool/mongodb-twin': 'Twin',
   'recovery/backlog': 'Recoverer obstacles isOutage',
   'recovery/batch': 'Batch BatchResult sendBatch',
   'recovery/claim': 'dueRows claimDue listBacklogs claimBacklog takeWhile',

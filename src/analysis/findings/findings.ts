@@ -108,8 +108,8 @@ export function findingGroups(
           const own = met.pairs.filter(
             (pair) =>
               meetingDepth(pair) === depth &&
-              isCallersWrite(pair, innermost) &&
-              (isAboutWrite(pair, depth, innermost) || storesCall(pair)),
+              (pair.storedBy?.cover === 'shared' ||
+                (isCallersWrite(pair, innermost) && (isAboutWrite(pair, depth, innermost) || storesCall(pair)))),
           );
           if (own.length > 0 && !depths.includes(depth) && !isWithin(handlerOf(innermost), handlerOf(depth)))
             callers.add(add({ depth, pairs: own }));

@@ -24,6 +24,8 @@ export interface OldService {
   readonly files: Readonly<Record<string, string>>;
   /** The commands before the rewrite. */
   readonly setUp?: readonly string[];
+  /** By default `captured`. */
+  readonly form?: string;
   /** The arguments with which Node runs the migration. Without them, the SQL files are run. */
   readonly migrate?: readonly string[];
   /** The arguments with which Node builds `dist`. */
@@ -57,7 +59,7 @@ export interface Built {
 }
 
 export async function buildOldService(service: OldService, { node, database, env }: Surroundings): Promise<Built> {
-  const { dependencies, files, setUp = ['init', 'migration outbox --write'] } = service;
+  const { dependencies, files, form = 'captured', setUp = ['init', 'migration outbox --write'] } = service;
   const packages = Object.entries(dependencies).map((each) => each.join('@'));
   const kept = await installKept(['--before=2021-07-01', ...packages]);
   const root = temporaryProject({
@@ -68,7 +70,7 @@ export async function buildOldService(service: OldService, { node, database, env
   mkdirSync(path.join(root, 'node_modules'));
   for (const name of readdirSync(path.join(kept, 'node_modules')).filter((each) => !each.startsWith('.')))
     symlinkSync(path.join(kept, 'node_modules', name), path.join(root, 'node_modules', name), 'junction');
-  for (const command of setUp) await runOk(root, command.split(' '));
+  for (const command of setUp) await runOk(root, command.replace('migration outbox', `$& --form ${form}`).split(' '));
   await installRuntime(root);
   await runOk(root, ['rewrite', 'addHive', '--to', 'dual-publish', '--write']);
 
@@ -153,4 +155,9 @@ export async function expectProtection(built: Built, { database }: Surroundings)
   await restarted.kill();
   const received = restarted.output().match(/(?<=^got ).*/gm);
   expect(received?.sort()).toEqual([...numbered('hive', 20), 'unsent'].sort());
+}
+
+/** A handler that does not fit the explicit form gets a scope, which then joins the registered pool. */
+export async function expectExplicitProtection(service: OldService, surroundings: Surroundings): Promise<void> {
+  await expectProtection(await buildOldService({ ...service, form: 'explicit' }, surroundings), surroundings);
 }

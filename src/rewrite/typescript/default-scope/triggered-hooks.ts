@@ -82,6 +82,12 @@ const listReachedHooks = oncePerView((code, _: null) =>
   }),
 );
 
+/** False if a write's own operation rules a hook out, whatever its model. Sequelize's `destroy` cascades only to deletes and updates. */
+export function mayTrigger(code: Code, write: QueryStep, hook: FunctionNode): boolean {
+  const operation = findOperation(code, write.node);
+  return !isOfOtherOperation(operation === 'destroy' ? 'delete' : operation, hookNames(hook));
+}
+
 /** Returns `patch` for `Order.query().patch(values).where(…)`, or '' if no call of the chain is known to write. */
 function findOperation(code: Code, node: ts.Node): string {
   if (ts.isPropertyAccessExpression(node)) return findOperation(code, node.expression);

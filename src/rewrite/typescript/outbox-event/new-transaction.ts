@@ -3,14 +3,13 @@
  * nothing in it catches the write's error or throws after the write.
  */
 import { ts } from '../../../core/typescript.js';
-import { findIn, isInside } from '../../../editing/ast.js';
+import { findIn, isInside, type FunctionNode } from '../../../editing/ast.js';
 import { moduleNames } from '../../../editing/scope.js';
 import { isJavaScript } from '../../engine/languages.js';
 import { refuse } from '../../engine/refusal.js';
 import { catchesAt, findErrorName, statementsOf, type Catch } from '../default-scope/catches.js';
-import { isAfterHook } from '../default-scope/hook-effects.js';
 import { loopsAround, runsWith } from '../default-scope/order.js';
-import { describeHook, findUnreadHook, listWriteHooks } from '../default-scope/triggered-hooks.js';
+import { describeHook, findUnreadHook, listWriteHooks, mayTrigger } from '../default-scope/triggered-hooks.js';
 import { sourcesWith } from '../reading/code/sources.js';
 import {
   describe,
@@ -28,7 +27,7 @@ import { alwaysFails, useOf } from '../reading/code/uses.js';
 import { cannotFollow } from '../reading/trace/branches.js';
 import { indexOf, stepsUnder } from '../reading/trace/step-index.js';
 import { importOf } from '../reading/values/client-source.js';
-import { findCommitHooks, stepsOf } from '../rules/hooks.js';
+import { findCommitHooks, hookNames, stepsOf } from '../rules/hooks.js';
 import { findQueryingValidators } from '../transaction-rules/validators.js';
 import { readBinding, type Binding } from './bindings.js';
 import { reachDatabase } from './database-access.js';
@@ -127,11 +126,14 @@ function passesOtherErrorsOn({ code }: FormState, handler: Catch): boolean {
 function checkHooks(state: FormState, write: QueryStep): void {
   const { code } = state;
   const { orm } = write;
-  const isUnfit = (hook: Parameters<typeof stepsOf>[1]): boolean =>
+  const followsWrite = (hook: FunctionNode): boolean =>
+    hookNames(hook).some((name) => /^\$?after(?!Validate$)|^post/i.test(name));
+  const isUnfit = (hook: FunctionNode): boolean =>
     orm.id === 'mongoose' ||
     orm.id === 'prisma' ||
-    stepsOf(code, hook).some((step) => isAfterHook(hook) || (step.kind !== 'await' && !isComputation(state, step)));
-  const hook = listWriteHooks(state, write).find(isUnfit);
+    stepsOf(code, hook).some((step) => followsWrite(hook) || (step.kind !== 'await' && !isComputation(state, step)));
+  // No hook that fits makes a query, so none can lead to the hooks of another operation.
+  const hook = listWriteHooks(state, write).find((each) => mayTrigger(code, write, each) && isUnfit(each));
   if (hook !== undefined)
     refuse('hook', `${describe(write.node)} may run ${describeHook(code, hook)} inside the transaction.`);
   const validators = /^(?:mongoose|sequelize)$/.test(orm.id) ? findQueryingValidators(code, null) : [];

@@ -70,7 +70,13 @@ export function planOutboxEvents(
   const siteOf = (finding: Finding): PlacedSite => {
     const site = sites.find((each) => each.sends.some((send) => isSendOf(finding, send)));
     const { file, line } = finding.publish;
-    return site ?? refuse('nothing-to-protect', `No statement before the publish (${file}:${line}) is seen to write.`);
+    if (site !== undefined) return site;
+    const write = finding.writes.findLast(({ order }) => order !== 'after');
+    if (write === undefined) refuse('nothing-to-protect', `The publish (${file}:${line}) comes before every write.`);
+    return refuse(
+      'write-in-closure',
+      `The write (${write.file}:${write.line}) is not seen in an awaited statement before the publish (${file}:${line}).`,
+    );
   };
   const protections = Object.fromEntries(findings.map((finding) => [finding.id, siteOf(finding).protection]));
   onPlaced(siteOf(findings[0]).kind);

@@ -106,7 +106,11 @@ function checkPublisherFrame(send: Send, level: Level): void {
   const isBlock = node === send.step.node && send.block !== null;
   const isDirect =
     kind === 'awaited' || kind === 'returned' || (kind === 'discarded' && (returnsAtOnce(send) || isBlock));
-  if (!isDirect) refuse('publisher-does-more', `The publisher does not await ${describe(node)} directly.`);
+  if (!isDirect)
+    refuse(
+      'publisher-does-more',
+      `The publisher does not await ${describe(node)} directly. Return it there, and await the publisher only where you want to wait.`,
+    );
 }
 
 /** Refuses what would run inside the transaction, or on its connection. Returns true if other work follows the send. */
@@ -130,7 +134,10 @@ function checkSteps(state: FormState, send: Send, level: Level): boolean {
     unclear.find((call) => isUnder(call, level));
   const node = obstacle?.node ?? findIn(level.node, ts.isAwaitExpression);
   if (node !== undefined)
-    refuse('publisher-does-more', `${describe(node)} belongs to the publish, and cannot run inside a transaction.`);
+    refuse(
+      'publisher-does-more',
+      `${describe(node)} belongs to the publish, and cannot run inside a transaction. Run it before the write, or publish through a function that takes only plain data, such as an id.`,
+    );
   // MongoDB runs a transaction again after a transient error.
   const moved = isStoredCall(send.step) ? send.step.call.arguments : [level.node];
   const [change] =

@@ -17,7 +17,7 @@ import type { PlanState } from './plan-state.js';
 const PLAIN_WRITES: readonly (readonly [method: RegExp, otherHooks: RegExp])[] = [
   [/^(?:create|insert(?:AndFetch)?)$/, /(?:Update|Delete|Destroy|Restore)$/],
   [/^(?:(?:update|patch)(?:AndFetch(?:ById)?)?|(?:in|de)crement)$/, /(?:Create|Insert|Delete|Destroy|Restore)$/],
-  [/^delete(?:ById)?$/, /Insert$/],
+  [/^delete(?:ById)?$/, /(?:Create|Insert)$/],
   [/^(?:save|upsert|findOrCreate)$/, /(?:Delete|Destroy|Restore)$/],
 ];
 

@@ -45,3 +45,16 @@ test("it lends a Nest service's client to recovery", async () => {
   expect(await run('rewrite', 'Loans.open', ...COMPLETE)).toMatchObject({ outcome: 'written' });
   expect((await run('check')).problems).toEqual([]);
 });
+
+test('it completes a patch whose publisher has a write of its own', async () => {
+  const head = `const { Queue } = require('bullmq');
+const loans = new Queue('loans');
+async function start(key) {
+  await db('tokens').update({ isFresh: true });
+  await loans.add('started', { key });
+}`;
+  const handlers = { lend: inTransaction('await lent.store(tx, () => start(flag));') };
+  const { run } = await plannedProject(withoutSave(script(head, handlers)), ['bullmq']);
+  expect((await run('check')).problems.map(({ rule }) => rule)).toContain('missing-route');
+  expect((await run('scan')).findings.map(({ handler }) => handler.name)).toContain('lend');
+});

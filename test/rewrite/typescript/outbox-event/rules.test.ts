@@ -122,7 +122,26 @@ const onMongoose = {
   ],
 };
 
+/** The source does not show the model of a row from `findRow`. */
+const onSequelize = {
+  passesValidation: [NEW, `const loan = await findRow(id);\nawait loan.update({ id });\n${send}`],
+  destroys: [NEW, `const loan = await findRow(id);\nawait loan.destroy();\n${send}`],
+  mayRunQueryingHook: ['hook', `const loan = await findRow(id);\nawait loan.save();\n${send}`],
+};
+
 const services = [
+  {
+    library: 'sequelize',
+    handlers: onSequelize,
+    head: "const { Loan } = require('./db');\nconst findRow = (id, Model = Loan.scope('all')) => Model.findByPk(id);",
+    database: `const { Sequelize } = require('sequelize');
+const sequelize = new Sequelize('postgres://localhost/library');
+const afterValidate = (member) => { if (!member.name) throw new Error('No name.'); };
+async function beforeCreate(member) { member.loans = await exports.Loan.count(); }
+exports.Loan = sequelize.define('Loan', {});
+exports.Member = sequelize.define('Member', {}, { hooks: { afterValidate, beforeCreate } });
+`,
+  },
   {
     library: 'knex',
     handlers: onKnex,
@@ -150,7 +169,7 @@ describe.each(services)('with $library', ({ library, handlers, head, database })
       `src/${name}.js`,
       `${head}\nconst { queue } = require('./queue');\n${helpers}\nexports.${name} = async function ${name}(id, flag) {\n${body}\n};\n`,
     ]);
-    const packages = library === 'knex' ? ['knex', 'pg'] : [library];
+    const packages = library === 'mongoose' ? [library] : [library, 'pg'];
     planner = openPlanner(
       await setUp({ ...Object.fromEntries(files), 'src/db.js': database, 'src/queue.js': queue }, packages),
     );

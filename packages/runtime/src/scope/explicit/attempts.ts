@@ -1,7 +1,7 @@
 // Finds out whether the transaction in which a row was stored has committed. Its message is sent only then.
 import { now } from '../../common/real-timers.js';
 import { findRowState } from '../../store/read-back.js';
-import type { RowState, StoredRow } from '../../store/shared/types.js';
+import type { RowState, StoredRow } from '../../store/shared/row-state.js';
 import type { Pool } from '../connection/pool.js';
 import { endsInTime, runAlone } from '../connection/separate-connection.js';
 import type { Library } from './library-types.js';

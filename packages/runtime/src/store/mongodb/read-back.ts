@@ -3,7 +3,7 @@
 import { settings } from '../../common/settings.js';
 import { collectionOf } from '../../orms/mongodb/database.js';
 import type { Transaction } from '../../orms/mongodb/database.js';
-import type { RowState, StoredRow } from '../shared/types.js';
+import type { RowState, StoredRow } from '../shared/row-state.js';
 import type { OutboxDocument } from './rows.js';
 
 /** Returns the type, status, payload and delivery of a row as text, or nothing if it is missing. */

@@ -4,7 +4,7 @@ import { run } from '../run.js';
 import type { Handle } from '../run.js';
 import { hasCode } from '../shared/database-errors.js';
 import { SqlNames } from '../shared/sql-names.js';
-import type { RowState, StoredRow } from '../shared/types.js';
+import type { RowState, StoredRow } from '../shared/row-state.js';
 
 const names = new SqlNames('`');
 

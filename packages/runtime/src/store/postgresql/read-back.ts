@@ -3,7 +3,7 @@
 import { run } from '../run.js';
 import type { Handle } from '../run.js';
 import { SqlNames } from '../shared/sql-names.js';
-import type { RowState, StoredRow } from '../shared/types.js';
+import type { RowState, StoredRow } from '../shared/row-state.js';
 
 const names = new SqlNames('"');
 

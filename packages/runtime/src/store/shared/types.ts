@@ -21,14 +21,3 @@ export interface OutboxRow {
   /** The initial `last_error`, which says that the direct publish is not confirmed. */
   readonly note?: string;
 }
-
-/** What has become of the transaction that inserted a row. A row that is `gone` was rolled back, or has been deleted since. */
-export type RowState = 'committed' | 'open' | 'gone';
-
-/** A row whose commit is in question. */
-export interface StoredRow {
-  /** On PostgreSQL it may be empty, for a store that has no row. */
-  readonly id: string;
-  /** Empty on other databases than PostgreSQL. */
-  readonly transactionId: string;
-}

@@ -1,11 +1,15 @@
 /** Writes the snippet that comes with a refusal: the explicit form, with the handler's own last write and publishes. */
 import type { Finding, Publish, Write } from '../../../../core/finding.js';
 import { shellWord } from '../../../../core/invocation.js';
+import { labelOf } from '../../../../core/subject.js';
 import { ts } from '../../../../core/typescript.js';
-import { findCall, findIn, statementOf } from '../../../../editing/ast.js';
+import { enclosingFunction, findCall, findIn, isInside, statementOf } from '../../../../editing/ast.js';
 import { projectOf } from '../../../../editing/project.js';
+import { declaredNames } from '../../../../editing/scope.js';
 import { supports } from '../../../../outbox-code/api-level.js';
 import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
+import { useOf } from '../../reading/code/uses.js';
+import { withConditions } from './snippet-conditions.js';
 
 /** How a write gets the handle, for the libraries in which that does not replace the client. */
 const OPTIONS: Readonly<Partial<Record<string, string>>> = {
@@ -24,39 +28,62 @@ const DATABASES: Readonly<Partial<Record<string, string>>> = { objection: '.knex
 const ROOT = /^(?:this\.)?[\w$]+/;
 
 export function renderSnippet(findings: HandlerFindings, context: CodemodContext): string {
-  const { workspace, service } = context;
+  const { workspace, service, analysis } = context;
   const [{ handler, writes }] = findings;
-  const write = writes.findLast(({ order }) => order !== 'after') ?? writes[0];
+  const earlier = writes.filter(({ order }) => order !== 'after');
+  const write = earlier.findLast((each) => !isDiscarded(findOwnCall(each, context))) ?? earlier.at(-1) ?? writes[0];
+  const call = write === undefined ? null : findOwnCall(write, context);
   const source = workspace.read(handler.file)?.slice(handler.span.start, handler.span.end) ?? '';
   const name = /\bevent\b/.test(source) ? 'storedEvent' : 'event';
-  const stores = findings.map(({ publish }) => `await ${name}.store(tx, () => ${readPublish(publish, context)});`);
+  const publishes = [...new Set(findings.map(({ publish }) => findOwnCall(publish, context)))];
+  const stores = publishes.flatMap((publish) => {
+    const store = `await ${name}.store(tx, () => ${publish === null ? 'publish()' : findChainEnd(publish).getText()});`;
+    return publish === null || call === null ? [store] : withConditions(store, findChainEnd(publish), call);
+  });
   const update = supports(workspace, service, 'explicitForm') ? [] : ["// First run 'outboxify update --write'."];
+  const handlers = analysis.result.findings.map((each) => each.handler);
   return [
     ...update,
     `// In ${handler.name}, in place of the last write and the publish. Code between the two goes before or after this.`,
     `const ${name} = outboxEvent([]${renderOptions(findings)});`,
-    ...(write === undefined ? stores : renderTransaction(write, [...new Set(stores)], context)),
+    ...(write === undefined ? stores : renderTransaction(write, call, readStatement(call, publishes), stores)),
+    ...(publishes.some(isDiscarded) ? ["// Leave 'await' out if the handler must not wait for the broker."] : []),
     `await ${name}.send();`,
-    `// Then run 'outboxify rewrite ${shellWord(handler.name)} --to dual-publish --write' for its imports, route and recovery.`,
+    `// Then run 'outboxify rewrite ${shellWord(labelOf(handler, handlers))} --to dual-publish --write' for its imports, route and recovery.`,
   ].join('\n');
+}
+
+function isDiscarded(call: ts.Node | null): boolean {
+  return call !== null && useOf(call).kind === 'discarded';
 }
 
 function renderOptions(findings: readonly Finding[]): string {
   return findings.some(({ hasSeparateWrites }) => hasSeparateWrites) ? ", { protection: 'last-write' }" : '';
 }
 
-function renderTransaction(write: Write, stores: readonly string[], context: CodemodContext): readonly string[] {
+/** The statement with the write. `result` has the names that it declares. */
+interface WriteStatement {
+  readonly statement: string;
+  readonly result: string | null;
+  /** False if the handler has no such statement yet, as in a promise chain. */
+  readonly isPresent: boolean;
+}
+
+function renderTransaction(
+  write: Write,
+  call: ts.Node | null,
+  { statement, result, isPresent }: WriteStatement,
+  stores: readonly string[],
+): readonly string[] {
   if (write.transaction !== null)
     return [
       `// Last in the transaction of '${write.transaction.function}', with its handle as tx:`,
       ...stores,
       '// Right after its commit:',
     ];
-  const call = findOwnCall(write, context);
   const isDirect = write.path.length === 0;
   const root = isDirect ? ROOT.exec(call?.getText() ?? '')?.[0] : undefined;
   const option = OPTIONS[write.orm];
-  const { statement, result } = readStatement(call);
   const isDone = option === undefined && root !== undefined && call !== null;
   const how = `with ${option ?? 'tx in place of the client'}`;
   const task = isDirect ? `Run this ${how}.` : `Pass tx down, and run the write at ${write.file}:${write.line} ${how}.`;
@@ -68,33 +95,26 @@ function renderTransaction(write: Write, stores: readonly string[], context: Cod
   ];
   const database = root === undefined ? 'database' : root + (DATABASES[write.orm] ?? '');
   return [
+    ...(isPresent ? [] : ['// First await the write in a statement of its own, in an async function.']),
     `${result === null ? '' : `const ${result} = `}await transaction(${database}, async (tx) => {`,
     ...body.map((line) => `  ${line}`),
     '});',
   ];
 }
 
-/** Returns the awaited expression around a call, and the names that it declares. */
-function readStatement(call: ts.Node | null): { readonly statement: string; readonly result: string | null } {
+function readStatement(call: ts.Node | null, publishes: readonly (ts.Node | null)[]): WriteStatement {
   const statement = call === null ? undefined : statementOf(call)?.statement;
-  const [declaration] =
-    statement !== undefined && ts.isVariableStatement(statement) ? statement.declarationList.declarations : [];
-  const chain = call === null ? 'write()' : findChainEnd(call).getText();
-  const isResult =
-    declaration?.initializer !== undefined &&
+  const isPresent =
     call !== null &&
-    ts.isAwaitExpression(declaration.initializer) &&
-    declaration.initializer.expression === findChainEnd(call);
-  const isPlain =
-    isResult &&
-    findIn(declaration.name, (node) => ts.isBindingElement(node) && node.initializer !== undefined) === undefined;
-  const result = isPlain ? declaration.name.getText() : null;
-  return { statement: `${result === null ? '' : `const ${result} = `}await ${chain};`, result };
-}
-
-function readPublish(publish: Publish, context: CodemodContext): string {
-  const call = findOwnCall(publish, context);
-  return call === null ? 'publish()' : findChainEnd(call).getText();
+    statement !== undefined &&
+    (ts.isVariableStatement(statement) || ts.isExpressionStatement(statement)) &&
+    enclosingFunction(statement) === enclosingFunction(call) &&
+    findIn(statement, ts.isAwaitExpression) !== undefined &&
+    !publishes.some((each) => each !== null && isInside(each, statement));
+  if (!isPresent) return { statement: `await ${call?.getText() ?? 'write()'};`, result: null, isPresent };
+  const names = declaredNames(statement);
+  const result = names.length > 1 ? `{ ${names.join(', ')} }` : (names[0] ?? null);
+  return { statement: statement.getText().replace(/;?$/, ';'), result, isPresent };
 }
 
 /** Returns the handler's call that leads to a write or a publish. */
