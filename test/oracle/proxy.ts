@@ -93,6 +93,8 @@ export async function createProxy({ engine, url }: TestDatabase): Promise<Proxy>
     // The driver would find the server's own address, and wait half a second before it reconnects.
     own.searchParams.set('directConnection', 'true');
     own.searchParams.set('minHeartbeatFrequencyMS', '5');
+    // After a broken connection, Mongoose buffers the next run's queries until a heartbeat, by default for ten seconds.
+    own.searchParams.set('heartbeatFrequencyMS', '1000');
   }
   return {
     url: own.href,

@@ -39,7 +39,7 @@ export class App {}
 `;
 
 const main = `const { App, Items, db, queue } = require('./src/items');
-require('@nestjs/core').NestFactory.createApplicationContext(App, { logger: false }).then(async (app) => {
+require('@nestjs/core').NestFactory.createApplicationContext(App, { logger: false, abortOnError: false }).then(async (app) => {
   await Promise.all(Array.from({ length: 12 }, (_, n) => app.get(Items).add('item' + n)));
   while ((await queue.count()) < 12) await new Promise((resolve) => setTimeout(resolve, 10));
   await queue.obliterate();

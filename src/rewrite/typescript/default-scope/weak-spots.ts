@@ -28,7 +28,7 @@ import { runsInSeries } from '../reading/trace/callbacks.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { catchesAt } from './catches.js';
 import { precedes, runsWith } from './order.js';
-import type { Send } from './sends.js';
+import { pausesFirst, type Send } from './sends.js';
 
 export interface WeakSpot {
   readonly level: Level;
@@ -40,7 +40,7 @@ export interface WeakSpot {
 
 /** `lastWrites` are the held writes that can be the last one before the send. */
 export function findWeakSpot(state: ScopeState, send: Send, lastWrites: readonly QueryStep[]): WeakSpot | undefined {
-  if (send.isInTransaction) return findLateWork(send, lastWrites);
+  if (send.isInTransaction) return findLateWork(state, send, lastWrites);
   const transaction = findMongodbTransaction(state, send);
   if (transaction !== undefined) return transaction;
   const ends = lastWrites.flatMap((write) => findReadAfterPrisma(state, write, send) ?? []);
@@ -54,10 +54,13 @@ export function findWeakSpot(state: ScopeState, send: Send, lastWrites: readonly
 
 /** Work that a transaction starts and does not await may publish after its commit. */
 function findLateWork(
-  { step, lateWork, lostWork, ahead }: Send,
+  state: ScopeState,
+  { step, parts, lateWork, lostWork, ahead }: Send,
   lastWrites: readonly QueryStep[],
 ): WeakSpot | undefined {
-  const tracked = levelsOf(step).filter(({ node }) => useOf(node).kind === 'tracked');
+  const tracked = levelsOf(step).filter(
+    (work) => useOf(work.node).kind === 'tracked' && pausesFirst(state, step, work, parts),
+  );
   const level = [...lateWork, ...tracked, lostWork ?? []]
     .flat()
     .find((work) => !lastWrites.some((write) => isUnder(write, work)));

@@ -14,8 +14,15 @@ const order = 'await Loan.create([{ id }], { session });';
 const libraries = {
   knex: {
     head: `const db = require('knex')({ client: 'pg' });
-async function tell(id) {\nawait db('books').first();\n${add}\n}`,
+async function tell(id) {\nawait db('books').first();\n${add}\n}
+const mails = new (require('bullmq').Queue)('mails');
+async function tellTwice(id) {\nawait mails.add('lent', { id });\nawait db('books').first();\n${add}\n}`,
     handlers: {
+      promptAndLateListener: [
+        `await db.transaction(async (tx) => {\nawait ${saveIn};\ntellTwice(id)${log};\n});`,
+        'conditional',
+        'does not wait for',
+      ],
       fanOut: [`await Promise.all(flag.map((id) => ${save}.then(() => tell(id))));`, 'conditional', 'in parallel'],
       besideOtherWrite: [
         `await Promise.all([${save}.then(() => tell(id)), db('books').del()]);`,
@@ -116,10 +123,7 @@ describe.each(Object.entries(libraries))('with %s', async (_, { head, handlers, 
 
   it('passes check, which names each of these scopes once it states all-writes', async () => {
     expect(await listUntrue()).toEqual([]);
-    app.write(
-      'src/loans.js',
-      app.read('src/loans.js').replace(/protection: '(?:gap|conditional)'/g, "protection: 'all-writes'"),
-    );
+    app.write('src/loans.js', app.read('src/loans.js').replace(/: '(?:gap|conditional)'/g, ": 'all-writes'"));
     const messages = (await listUntrue()).map(({ message }) => message).join('\n');
     for (const [name, [, , cause]] of Object.entries(handlers)) if (cause) expect(messages).toContain(`'${name}'`);
   });
