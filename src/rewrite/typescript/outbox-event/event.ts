@@ -25,6 +25,9 @@ import type { PlacedSite } from './outbox-event.js';
 import type { Publication } from './publishers.js';
 import type { FormState } from './sites.js';
 
+/** The route of a stored call is named after its object and its method. */
+const LONGEST_NAME = 32;
+
 export interface PlannedEvent extends PlannedEdits {
   readonly options: readonly RecordedOption[];
 }
@@ -62,7 +65,10 @@ export function planEvent(shared: FormState, site: PlacedSite, taken: Set<string
   const events = planEvents(state, modes);
   const routes = events.map(({ route }) => route.name);
   const usual = routes.length === 1 ? routes.join('').replace(/(?:Event)?Route$/, 'Event') : 'events';
-  const name = freeName([usual], new Set([...takenNames(state.host), ...taken]));
+  const name = freeName(
+    [usual.length > LONGEST_NAME ? 'event' : usual],
+    new Set([...takenNames(state.host), ...taken]),
+  );
   taken.add(name);
   const { style } = edits.set.open(fileOf(start));
   const { type } = code.context.aggregate;

@@ -29,6 +29,7 @@ import type { FormState } from './sites.js';
 const SAFE_FUNCTIONS =
   /^(?:String|Number|Boolean|Date|Date\.now|JSON\.stringify|Array\.isArray|(?:crypto\.)?randomUUID)$/;
 const SAFE_METHODS = /^(?:toString|toISOString|getTime|join|includes)$/;
+const NEW_HASH = /^(?:crypto\s*\.)?createH(?:ash|mac)\(/;
 const MAX_FUNCTIONS = 50;
 
 /** True for a step that only validates or computes. */
@@ -40,7 +41,8 @@ export function isComputation({ code }: FormState, step: TraceStep): boolean {
 /** Like `changedBy`, but a write and a publish change no value, whatever their names. */
 function findChanged(code: Code, node: ts.Node): ts.Node | null {
   const effects = ts.isCallExpression(node) ? code.resolved(node)?.effects : undefined;
-  return effects?.write === true || effects?.publish === true ? null : changedBy(node);
+  const target = effects?.write === true || effects?.publish === true ? null : changedBy(node);
+  return target !== null && NEW_HASH.test(target.getText()) ? null : target;
 }
 
 /** True if a node computes a value at once, and changes no variable. It may throw. */

@@ -194,3 +194,15 @@ describe('handlers that share a repository and a publisher', () => {
     expect(planner.outcome('lend')).toBe('dual-publish-scope all-writes');
   });
 });
+
+it('is undone in a file that has a variable named like its import', async () => {
+  const other = "\nexports.clear = () =>\n  db.transaction((transaction) =>\n    transaction('fees').del(),\n  );\n\n";
+  const [file, text] = toFile('lend', `${save}\n${send}`, other);
+  const files = { 'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n", 'src/queue.js': queue };
+  const cwd = await setUp({ ...files, [file]: text }, ['knex', 'pg']);
+  await outboxify(['rewrite', 'lend', '--to', 'dual-publish', '--write'], { cwd });
+  expect(readFileSync(path.join(cwd, file), 'utf8')).toContain('await transaction(');
+  writeFileSync(path.join(cwd, file), readFileSync(path.join(cwd, file), 'utf8').replace('fees', 'fines'));
+  expect(await outboxify(['rewrite', 'lend', '--undo', '--write'], { cwd })).toMatchObject({ code: 0, stderr: '' });
+  expect(readFileSync(path.join(cwd, file), 'utf8')).toBe(text.replace('fees', 'fines'));
+});

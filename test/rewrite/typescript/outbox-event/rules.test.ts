@@ -115,6 +115,11 @@ const onMongoose = {
   saves: [NEW, `const loan = new Loan({ id });\nawait loan.save();\n${send}`],
   counts: ['shared-transaction', `await Loan.updateOne({ id }, { $inc: { count: 1 } });\n${send}`],
   hasHook: ['hook', `await Member.create({ id });\n${send}`],
+  hashes: [
+    NEW,
+    "await Loan.create({ id });\nawait queue.add('lent', createHash('sha256').update(id).digest('hex'));",
+    "const { createHash } = require('crypto');",
+  ],
   takesEvents: ['publisher-does-more', `await Loan.create({ id });\nawait queue.add('lent', flag.events.splice(0));`],
   hasSession: [
     CALLBACK,
