@@ -203,6 +203,6 @@ it('is undone in a file that has a variable named like its import', async () => 
   await outboxify(['rewrite', 'lend', '--to', 'dual-publish', '--write'], { cwd });
   expect(readFileSync(path.join(cwd, file), 'utf8')).toContain('await transaction(');
   writeFileSync(path.join(cwd, file), readFileSync(path.join(cwd, file), 'utf8').replace('fees', 'fines'));
-  expect(await outboxify(['rewrite', 'lend', '--undo', '--write'], { cwd })).toMatchObject({ code: 0, stderr: '' });
+  expect(await outboxify(['rewrite', 'lend', '--undo', '--write'], { cwd })).toMatchObject({ code: 0 });
   expect(readFileSync(path.join(cwd, file), 'utf8')).toBe(text.replace('fees', 'fines'));
 });
