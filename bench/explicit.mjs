@@ -16,7 +16,7 @@ const { createDatabase } = await import('../test/drivers/server.ts');
 
 const limit = 1.3;
 const root = path.dirname(import.meta.dirname);
-const example = path.join(root, 'bench/explicit/service');
+const example = path.join(root, 'fixtures/explicit-cost');
 const { values } = parseArgs({ options: { rounds: { type: 'string', default: '15' } } });
 if (!(Number(values.rounds) >= 1)) refuse('--rounds takes a positive number.');
 

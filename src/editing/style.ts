@@ -113,11 +113,3 @@ export function indentAt(text: string, offset: number): string {
   const start = text.lastIndexOf('\n', offset - 1) + 1;
   return /^[ \t]*/.exec(text.slice(start, offset))?.[0] ?? '';
 }
-
-/** Text that moves to another depth: its lines after the first get the new indentation. Lines of template literals stay. */
-export function reindent(text: string, from: string, to: string): string {
-  if (from === to || text.includes('`')) return text;
-  return text.replace(/(\r?\n)([ \t]*)(?=\S)/g, (line, eol: string, indent: string) =>
-    indent.startsWith(from) ? `${eol}${to}${indent.slice(from.length)}` : line,
-  );
-}

@@ -71,7 +71,7 @@ async function transform(codemod: string, file: FileInfo, api: API, options: Opt
     else if (after != null) {
       if (!options['dry']) diskSink(disk.root).apply(additions.changes);
       for (const change of additions.changes) added.set(change.file, change.after);
-      for (const note of followUps) if (note.kind === 'deploy') api.report(`${next.name}: ${note.text}`);
+      for (const note of followUps.filter(({ kind }) => kind === 'deploy')) api.report(`${next.name}: ${note.text}`);
       text = after;
       continue;
     }

@@ -76,7 +76,14 @@ export function renderStandalone(
 export function renderJoin(stack: Pick<ServiceConfig, 'orm' | 'database'>, style: CodeStyle): NewFile[] {
   const target = { service: { ...service, ...stack }, tables: defaultTables, style };
   const explicit = ['outbox-event.ts', 'register-database.ts', 'join-registered.ts'];
-  return placeWithImports(target, ['join.ts', 'join-shared.ts', 'enlist.ts', 'capture.ts', 'with-inbox.ts', ...explicit]);
+  return placeWithImports(target, [
+    'join.ts',
+    'join-shared.ts',
+    'enlist.ts',
+    'capture.ts',
+    'with-inbox.ts',
+    ...explicit,
+  ]);
 }
 
 /** The tests of outbox and inbox that a service with Vitest gets. */

@@ -242,21 +242,3 @@ function guardTakesPart(step: QueryStep, handle: string): void {
       );
   }
 }
-
-/**
- * Applies the rules to message expressions that move from after a commit into its transaction, whose steps are
- * `joined`.
- */
-export function judgeMovedMessages(subject: Subject, joined: readonly TraceStep[], messages: readonly ts.Node[]): void {
-  const moved = traceNodes(subject, messages);
-  const query = moved.steps.find(isQuery);
-  if (query !== undefined)
-    refuse(
-      'mixed-transactions',
-      `${describe(query.node)} makes the message, and before the commit it would run on another connection. Read that in the transaction, through its manager.`,
-    );
-  const state = { ...moved, steps: [...joined.filter(isWrite), ...moved.steps] };
-  checkThrows(state);
-  enforce(state.verdict);
-  for (const step of moved.steps) guardPlainStep(moved.code, step);
-}

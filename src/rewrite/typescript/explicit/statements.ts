@@ -5,8 +5,6 @@
 import { ts } from '../../../core/typescript.js';
 import {
   callsIn,
-  findIn,
-  isAssignment,
   isAsync,
   isStatementList,
   unwrap,
@@ -26,15 +24,6 @@ import { enforce } from './judge.js';
 export function isLogStatement(statement: ts.Statement | undefined): boolean {
   if (statement === undefined || !ts.isExpressionStatement(statement)) return false;
   return ts.isCallExpression(statement.expression) && isLogging(statement.expression);
-}
-
-/** Whether a statement only logs, or gives names to values that it reads. */
-export function isInert(statement: ts.Statement): boolean {
-  const isEffect = (node: ts.Node): boolean => {
-    if (ts.isCallExpression(node)) return !isLogging(node) && node.expression.getText() !== 'JSON.stringify';
-    return isAssignment(node) || ts.isAwaitExpression(node) || ts.isNewExpression(node);
-  };
-  return (ts.isVariableStatement(statement) || isLogStatement(statement)) && findIn(statement, isEffect) === undefined;
 }
 
 /** Returns the `return` statements of a node's own function. */

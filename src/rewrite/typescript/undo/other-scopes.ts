@@ -6,7 +6,6 @@
  */
 import { analyseState } from '../../../analysis/recent.js';
 import type { Config } from '../../../core/config.js';
-import { isWithin, type Span } from '../../../core/place.js';
 import { SCOPE_NAMES } from '../../../core/scope-names.js';
 import { ts } from '../../../core/typescript.js';
 import { callsIn, enclosingFunction, findCall, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';

@@ -45,7 +45,10 @@ test('outbox-only removes a publish that was wrapped for a scope, with the impor
     .replace('this.orders.manager.transaction(', 'enlist(this.orders).manager.transaction(');
   const imports = { capture: 'capture', enlist: 'enlist', amqpBus: 'buses/amqplib', noteSend: 'legacy-send' };
   const head = Object.entries(imports).map(([name, stem]) => `import { ${name} } from './outbox/runtime/${stem}';\n`);
-  writeFileSync(path.join(cwd, 'src/order.service.ts'), `import { Channel } from 'amqplib';\n${head.join('')}${wrapped}`);
+  writeFileSync(
+    path.join(cwd, 'src/order.service.ts'),
+    `import { Channel } from 'amqplib';\n${head.join('')}${wrapped}`,
+  );
   await run('rewrite OrderService.place --to outbox-only --force test --write');
   expect(read('order.service.ts')).not.toMatch(/capture|amqpBus|noteSend\b|publish\('shop'/);
   expect(read('order.service.ts').match(/\benlist\b[ (]/g)).toHaveLength(2);

@@ -125,15 +125,18 @@ exports.join = async function join(id) {
 });
 
 test('a worker loads a pool that a factory joins, and its wrapper stays as it is if it passes the message', async () => {
-  const { run, write } = await inboxProject({
-    'src/mail.js': `const amqp = require('amqplib');
+  const { run, write } = await inboxProject(
+    {
+      'src/mail.js': `const amqp = require('amqplib');
 async function follow(handle) {
   const channel = await (await amqp.connect('amqp://broker')).createChannel();
   channel.consume('mails', (msg) => handle(JSON.parse(msg.content), msg), { noAck: true });
 }
 follow(async (body, raw) => { await fetch(body.url); });
 `,
-  }, { form: ['--form', 'captured'] });
+    },
+    { form: ['--form', 'captured'] },
+  );
   write(
     'src/db.js',
     `const { Pool } = require('pg');

@@ -128,10 +128,3 @@ export function heldBy(root: ts.Node, seen = new Set<ts.Node>()): readonly Mutat
   });
   return held.filter((path) => path.length > 0);
 }
-
-/** Whether `start` is a prefix of `path`, or equal to it. `*` matches any field. */
-export function startsWith(path: Mutation['path'], start: Mutation['path']): boolean {
-  const matches = (name: string, at: number): boolean =>
-    name === path[at] || (at > 0 && (name === '*' || path[at] === '*'));
-  return start.length > 0 && start.length <= path.length && start.every(matches);
-}

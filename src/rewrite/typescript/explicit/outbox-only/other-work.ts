@@ -16,7 +16,7 @@ import {
 import type { Declared } from '../../../../editing/project.js';
 import { findVariable } from '../../../../editing/scope.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
-import { guarded, refuse } from '../../../engine/refusal.js';
+import { refuse } from '../../../engine/refusal.js';
 import { isLogging } from '../../reading/calls/observing-calls.js';
 import { describe } from '../../reading/code/steps.js';
 import { guardPlainPublisher, isEncoding, publishersOf } from './publishers.js';
@@ -67,17 +67,6 @@ export function guardNoOtherWork(finding: Finding, call: ts.CallExpression | nul
     guardPlainPublisher(publisher, context);
     guard({ file: publisher.file, node: publisher.fn }, publisher.next);
   }
-}
-
-/**
- * Whether the functions between a handler and its publishes only publish, so that outbox-only can remove their calls.
- */
-export function onlyPublishes(findings: readonly Finding[], context: CodemodContext): boolean {
-  const result = guarded(() => {
-    for (const finding of findings) guardNoOtherWork(finding, null, context);
-    return { kind: 'edits', edits: [], followUps: [] };
-  });
-  return result.kind === 'edits';
 }
 
 /**

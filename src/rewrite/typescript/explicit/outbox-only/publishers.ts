@@ -9,19 +9,13 @@ import {
   decoratorNames,
   findCall,
   findFunction,
-  findIn,
   functionLabel,
-  isAssignment,
-  isInside,
   lineOf,
   type FunctionNode,
 } from '../../../../editing/ast.js';
 import { findOverride } from '../../../../editing/overrides.js';
-import { bindingNames, findVariable, isReference, referencedNames } from '../../../../editing/scope.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
-import { isLogging } from '../../reading/calls/observing-calls.js';
-import { describe } from '../../reading/code/steps.js';
 
 /** A function on the way to the publish, and its call that leads on. */
 export interface Publisher {
@@ -43,27 +37,6 @@ export function publishersOf({ publish }: Finding, context: CodemodContext): rea
       );
     return { file: span.file, fn, next };
   });
-}
-
-/** A call as it was before a captured rewrite moved its arguments to `captureCall`. */
-export interface WrittenCall {
-  /** The call, or the `captureCall` around it. */
-  readonly node: ts.CallExpression;
-  readonly args: readonly ts.Expression[];
-}
-
-/** Returns a call's real arguments, also of `captureCall(…, { args: [a, b] }, (...args) => send(...args))`. */
-export function asWritten(call: ts.CallExpression): WrittenCall {
-  const [spread] = call.arguments;
-  const isForwarded = call.arguments.length === 1 && spread !== undefined && ts.isSpreadElement(spread);
-  const around = isForwarded ? findVariable(call, spread.expression.getText())?.parent.parent : undefined;
-  if (around === undefined || !ts.isCallExpression(around) || around.expression.getText() !== 'captureCall')
-    return { node: call, args: call.arguments };
-  const [, options] = around.arguments;
-  const fields: readonly ts.ObjectLiteralElementLike[] =
-    options !== undefined && ts.isObjectLiteralExpression(options) ? options.properties : [];
-  const args = fields.filter(ts.isPropertyAssignment).find(({ name }) => name.getText() === 'args')?.initializer;
-  return { node: around, args: args !== undefined && ts.isArrayLiteralExpression(args) ? args.elements : [] };
 }
 
 /** The named function around the publish: callbacks inside it (retries, promise executors) see its parameters. */
@@ -96,49 +69,6 @@ export function guardPlainPublisher({ file, fn }: Publisher, { workspace }: Code
       'conditional-publish',
       `${named} is overridden in ${override.file}:${lineOf(override.node)}, which may publish something else or nothing, and the event would be stored in any case. Rewrite this handler by hand.`,
     );
-}
-
-/**
- * Refuses a publisher that does more with its message than pass it on, log it, and read its fields after the send.
- * Anything else may change or reject a message that has been stored already.
- */
-export function guardOnlyPassedOn({ fn, next: send }: Publisher, parameter: string): void {
-  const { node: written, args } = asWritten(send);
-  // Inside `captureCall`, the message is passed on in the array of its `args` option.
-  const next = written === send ? send : (args[0]?.parent ?? send);
-  const names = new Set([parameter]);
-  const isHarmless = (use: ts.Identifier): boolean => {
-    const around = (test: (node: ts.Node) => boolean): ts.Node | undefined =>
-      ts.findAncestor(use, (node) => (node === fn ? 'quit' : test(node)));
-    if (around((node) => isAssignment(node) && !isInside(next, node)) !== undefined) return false;
-    if (isInside(use, next)) return true;
-    if (around((node) => ts.isCallExpression(node) && isLogging(node)) !== undefined) return true;
-    if (use.pos >= send.end && (isFieldRead(use) || around(ts.isCatchClause) !== undefined)) return true;
-    const declaration = around((node) => ts.isVariableDeclaration(node) || ts.isBlock(node));
-    if (declaration === undefined || !ts.isVariableDeclaration(declaration)) return false;
-    // Variables that are made from the message are checked like the message itself.
-    const declared = bindingNames(declaration.name);
-    for (const name of declared) names.add(name);
-    return (
-      declared.some((name) => referencedNames(next).has(name)) ||
-      findIn(declaration, (node) => ts.isCallExpression(node) && !isEncoding(node)) === undefined
-    );
-  };
-  const use = findIn(
-    fn.body ?? fn,
-    (node) => ts.isIdentifier(node) && names.has(node.text) && isReference(node) && !isHarmless(node),
-  );
-  if (use === undefined) return;
-  refuse(
-    'publisher-does-more',
-    `'${functionLabel(fn)}' does more with the message than to pass it on (${describe(ts.findAncestor(use, ts.isStatement) ?? use)}). The event is stored before that, so the relay would send it unchecked and unchanged. Do it in the handler, before the write.`,
-  );
-}
-
-/** Whether a use only reads a field: `message.id`, but not `message.items.pop()`. */
-function isFieldRead(use: ts.Identifier): boolean {
-  const whole = ts.findAncestor(use, (node) => !ts.isPropertyAccessExpression(node.parent)) ?? use;
-  return whole !== use && !(ts.isCallExpression(whole.parent) && whole.parent.expression === whole);
 }
 
 /** Whether a call turns a message into text or bytes. */

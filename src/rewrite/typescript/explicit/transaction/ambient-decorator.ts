@@ -38,13 +38,3 @@ export function guardPlainOptions({ decorator }: AmbientDecorator): void {
       `${describe(odd)} leaves open whether, and where, '@Transactional()' opens a transaction. Use the default propagation and connection, or rewrite this by hand.`,
     );
 }
-
-/** Refuses `@Transactional()` on a function whose writes are in another transaction, or in none. */
-export function guardNotAmbient(code: Subject): void {
-  const ambient = ambientDecorator(code);
-  if (ambient === null) return;
-  refuse(
-    'transaction-shape',
-    `${describe(ambient.decorator)} says when there is a transaction around '${code.name}', and its write is in none of it, or in another. Rewrite this handler by hand.`,
-  );
-}

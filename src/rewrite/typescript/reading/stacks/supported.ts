@@ -11,7 +11,7 @@ import {
   type Subscriber,
   type Write,
 } from '../../../../core/finding.js';
-import { isJavaScript, isPhp } from '../../../engine/languages.js';
+import { isPhp } from '../../../engine/languages.js';
 import { findHookObstacle } from '../../../engine/php-hooks.js';
 import { capturedBuses } from './buses.js';
 import { ormRewriters } from './orms.js';
@@ -60,11 +60,6 @@ export function hasCodemod(finding: Finding): boolean {
   const isEnlistable = ({ orm }: Write): boolean =>
     ormRewriters.some(({ id, modules }) => [id, ...modules].some((name) => name.replace(/2$/, '') === orm));
   return isCapturable && writes.every(isEnlistable);
-}
-
-/** Whether the explicit form supports a write's ORM. */
-export function isRewritable({ orm }: Write): boolean {
-  return orm === 'typeorm';
 }
 
 /** True if the explicit form cannot write a route, which tells the relay where to send, for a publish. */

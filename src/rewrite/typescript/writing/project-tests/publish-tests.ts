@@ -16,7 +16,6 @@ import { findCodeFile } from '../../../../outbox-code/common/language.js';
 import { renderSupportFiles } from '../../../../outbox-code/node/support-files.js';
 import { pathInLayout } from '../../../../workspace/layout.js';
 import { packageName, usesPackage } from '../../../../workspace/runtime-package.js';
-import type { Workspace } from '../../../../workspace/workspace.js';
 import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
 
 const ASSERTION = /^(?:await\s+)?(?:expect|verify|(?:\w+\.)?assert)\b|\.should\b/;
