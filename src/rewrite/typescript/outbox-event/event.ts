@@ -65,6 +65,7 @@ export function planEvent(shared: FormState, site: PlacedSite, taken: Set<string
   const events = planEvents(state, modes);
   const routes = events.map(({ route }) => route.name);
   const usual = routes.length === 1 ? routes.join('').replace(/(?:Event)?Route$/, 'Event') : 'events';
+  const names = [...(usual.length > LONGEST_NAME ? [] : [usual]), 'event', 'storedEvent'];
   const name = freeName(
     [usual.length > LONGEST_NAME ? 'event' : usual],
     new Set([...takenNames(state.host), ...taken]),
