@@ -66,10 +66,7 @@ export function planEvent(shared: FormState, site: PlacedSite, taken: Set<string
   const routes = events.map(({ route }) => route.name);
   const usual = routes.length === 1 ? routes.join('').replace(/(?:Event)?Route$/, 'Event') : 'events';
   const names = [...(usual.length > LONGEST_NAME ? [] : [usual]), 'event', 'storedEvent'];
-  const name = freeName(
-    [usual.length > LONGEST_NAME ? 'event' : usual],
-    new Set([...takenNames(state.host), ...taken]),
-  );
+  const name = freeName(names, new Set([...takenNames(state.host), ...taken]));
   taken.add(name);
   const { style } = edits.set.open(fileOf(start));
   const { type } = code.context.aggregate;
