@@ -523,3 +523,42 @@ export const db = withReplicas(east, [west]);
     expect((await run('check')).problems).toMatchObject([{ rule: 'pool-not-joined' }]);
   });
 });
+
+describe('a data source that a package makes', () => {
+  const toClass = (name, parameter, root) => `import { Injectable } from '@nestjs/common';
+import { Kafka } from 'kafkajs';
+import { DataSource, Repository } from 'typeorm';
+
+const producer = new Kafka({ brokers: [] }).producer();
+
+@Injectable()
+export class ${name} {
+  constructor(private readonly db: ${parameter}) {}
+
+  async place(id: string) {
+    await this.db${root}.insert({ id });
+    await producer.send({ topic: 'orders', messages: [{ value: id }] });
+  }
+}
+`;
+  const packages = ['@nestjs/common', 'typeorm', 'pg'];
+  const orders = { 'src/orders.ts': toClass('Orders', 'DataSource', ".getRepository('order')") };
+
+  it('is registered by the classes that it is injected into, once', async () => {
+    const { run, read } = project(packages, orders);
+    await run('migration', 'outbox', '--tool', 'sql', '--database', 'postgresql', '--write');
+    await run('update', '--join', '--write');
+    expect(read('src/orders.ts').match(/ (?:registerDatabase|joinPool)\(db\);/g)).toHaveLength(1);
+    const rewritten = await run('rewrite', 'Orders.place', '--to', 'dual-publish', '--form', 'explicit', '--write');
+    expect(rewritten).toMatchObject({ outcome: 'written' });
+    expect((await run('check')).problems).toEqual([]);
+  });
+
+  it('is not registered if a handler could run without such a class', () => {
+    const { input, service } = readProject(packages, {
+      ...orders,
+      'src/bills.ts': toClass('Bills', 'Repository<object>', ''),
+    });
+    expect(planJoin(input, service)).toContain('was not found');
+  });
+});

@@ -16,10 +16,20 @@ const COMMENTS = {
 /** Passes the pool of a site to that function. The caller imports it. */
 export function addCall(edits: EditSet, site: Site, name: PoolCall): void {
   if (site.kind === 'class') return addToConstructor(edits, site.node, name);
+  if (site.kind === 'injected') return addForParameter(edits, site.node, name);
   if (site.kind === 'module') return addProvider(edits, site.node, site.token, name);
   if (site.kind === 'promise') return edits.insert(fileOf(site.node), site.node.end, `.then(${name})`);
   edits.insert(fileOf(site.node), site.node.getStart(), `${name}(`);
   edits.insert(fileOf(site.node), site.node.end, ')');
+}
+
+function addForParameter(edits: EditSet, parameter: ts.ParameterDeclaration, name: PoolCall): void {
+  const { parent } = parameter;
+  const { text, style } = edits.open(fileOf(parent));
+  const indent = indentAt(text, parent.getStart());
+  const start = parent.getStart() + parent.getText().slice(0, -1).trimEnd().length;
+  const call = `${style.indent}${name}(${parameter.name.getText()})${style.semicolon}`;
+  edits.replace(fileOf(parent), { start, end: parent.end }, ['', call, '}'].join(`${style.eol}${indent}`));
 }
 
 function addToConstructor(edits: EditSet, owner: ts.ClassLikeDeclaration, name: PoolCall): void {

@@ -7,7 +7,7 @@ import { importOf } from '../../rewrite/typescript/reading/values/client-source.
 import { canImportOutbox, findLibrary } from '../../workspace/libraries.js';
 import { joinPath } from '../../workspace/paths.js';
 import { sharedPoolOf } from '../../workspace/shared-pools.js';
-import { findSites, type Site } from './sites.js';
+import { findInjectedSites, findSites, type Site } from './sites.js';
 
 interface Sharing {
   /** Null if the service has its pool to itself. */
@@ -48,6 +48,7 @@ function toSharing(code: Code, sites: readonly Site[]): Sharing | string {
 
 function isDone({ kind, node }: Site): boolean {
   if (kind === 'module') return /\buseFactory:\s*(?:joinPool|registerDatabase)\b/.test(node.getSourceFile().text);
+  if (kind === 'injected') return /\b(?:joinPool|registerDatabase)\(/.test(node.parent.getText());
   return isJoinedAt(node) || /^(?:joinPool|registerDatabase)\(/.test(node.getText());
 }
 
@@ -66,7 +67,8 @@ export function findSitesOfRunner(code: Code): readonly Site[] | string {
   const found = findImportingServices(code, null)
     .map(findSites)
     .filter((sites) => sites.length > 0);
-  const [first = 'the place where it makes its pool was not found'] = found;
+  const injected = found.length === 0 ? findInjectedSites(code) : [];
+  const [first = injected.length > 0 ? injected : 'the place where it makes its pool was not found'] = found;
   const keyOf = (sites: readonly Site[] | string): unknown => (typeof sites === 'string' ? sites : sites[0]?.node);
   return new Set(found.map(keyOf)).size > 1 ? 'the applications that run it each make a pool of their own' : first;
 }

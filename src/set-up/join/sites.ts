@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { ts } from '../../core/typescript.js';
-import { enclosingFunction, findIn } from '../../editing/ast.js';
+import { decoratorsOf, enclosingFunction, findIn } from '../../editing/ast.js';
 import type { Code } from '../../rewrite/typescript/reading/code/code.js';
 import { findInSources } from '../../rewrite/typescript/reading/code/sources.js';
 import { describe, fileOf } from '../../rewrite/typescript/reading/code/steps.js';
@@ -28,6 +28,8 @@ export type Site =
   | { readonly kind: 'promise'; readonly node: ts.Expression }
   /** A subclass of the client. */
   | { readonly kind: 'class'; readonly node: ts.ClassLikeDeclaration }
+  /** The parameter of a constructor for which Nest injects it. */
+  | { readonly kind: 'injected'; readonly node: ts.ParameterDeclaration }
   /** The `forRoot` of a Nest module, with the token by which Nest gives the pool. */
   | { readonly kind: 'module'; readonly node: ts.Expression; readonly token: Token };
 
@@ -70,6 +72,27 @@ function findModelSites(code: Code): readonly Site[] {
   return objects
     .filter((node, at) => objects.findIndex((each) => fileOf(each) === fileOf(node)) === at)
     .map((node) => ({ kind: 'value', node }));
+}
+
+/**
+ * Where a package makes TypeORM's data source, each class with a handler passes on the one that it is given: any of them
+ * may be loaded alone. Returns none unless they all have the default one.
+ */
+export function findInjectedSites(code: Code): readonly Site[] {
+  const { analysis, service } = code.context;
+  const isDefault = (parameter: ts.ParameterDeclaration): boolean =>
+    parameter.type?.getText() === 'DataSource' &&
+    decoratorsOf(parameter).every((each) => each.getText() === '@InjectDataSource()');
+  const parameters = analysis.result.findings
+    .filter(({ handler }) => service.orm === 'typeorm' && isInFolder(handler.file, service.root))
+    .map(({ handler }) => {
+      const owner = ts.findAncestor(code.functionAt(handler.span) ?? undefined, ts.isClassLike);
+      const members = owner !== undefined && decoratorsOf(owner).length > 0 ? owner.members : undefined;
+      return members?.find(ts.isConstructorDeclaration)?.parameters.find(isDefault);
+    });
+  return parameters.every((each) => each !== undefined)
+    ? [...new Set(parameters)].map((node) => ({ kind: 'injected', node }))
+    : [];
 }
 
 export function toSite(code: Code, node: Maker): Site | null {
