@@ -65,7 +65,11 @@ export function planEvent(shared: FormState, site: PlacedSite, taken: Set<string
   const events = planEvents(state, modes);
   const routes = events.map(({ route }) => route.name);
   const usual = routes.length === 1 ? routes.join('').replace(/(?:Event)?Route$/, 'Event') : 'events';
-  const names = [...(usual.length > LONGEST_NAME ? [] : [usual]), 'event', 'storedEvent'];
+  const names = [
+    ...(usual.length > LONGEST_NAME || /^events?Event$/.test(usual) ? [] : [usual]),
+    'event',
+    'storedEvent',
+  ];
   const name = freeName(names, new Set([...takenNames(state.host), ...taken]));
   taken.add(name);
   const { style } = edits.set.open(fileOf(start));

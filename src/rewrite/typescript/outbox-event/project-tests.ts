@@ -5,6 +5,8 @@ import type { Code } from '../reading/code/code.js';
 import { importedAs } from '../writing/project-tests/publish-tests.js';
 
 const ASSERTS_ARGUMENTS = /called\w*With|\.mock\.calls|\.args\b|\bverify\(/i;
+/** Matches `expect(queue.add).toHaveBeenCalledWith`, and captures `add`. */
+const ASSERTS_ON_METHOD = /\bexpect\(\s*[\w$.]+\.([\w$]+),?\s*\)\s*(?:\.not\s*)?\.\w*CalledWith\b/g;
 
 function listTests({ project }: Code, file: string): readonly string[] {
   return project.filesMentioning(importedAs(file)).filter(isTestFile);
@@ -19,7 +21,8 @@ export function checkArgumentTests(code: Code, file: string, method: string): vo
   const name = new RegExp(String.raw`(?<![\w$])${method.replaceAll('$', '\\$')}(?![\w$(])`);
   const test = listTests(code, file).find((each) => {
     const text = code.project.text(each) ?? '';
-    return ASSERTS_ARGUMENTS.test(text) && name.test(text);
+    const relevant = text.replace(ASSERTS_ON_METHOD, (assertion, other) => (other === method ? assertion : ''));
+    return ASSERTS_ARGUMENTS.test(relevant) && name.test(text);
   });
   if (test !== undefined)
     refuse('helper-not-plain', `'${test}' may compare the arguments of '${method}', which would get one more.`);

@@ -206,3 +206,18 @@ it('is undone in a file that has a variable named like its import', async () => 
   expect(await outboxify(['rewrite', 'lend', '--undo', '--write'], { cwd })).toMatchObject({ code: 0 });
   expect(readFileSync(path.join(cwd, file), 'utf8')).toBe(text.replace('fees', 'fines'));
 });
+
+it.each([
+  ['queue.add', 'dual-publish-direct all-writes'],
+  ['shelf.save', 'helper-not-plain'],
+])('beside a test that compares the arguments of %s, the explicit form is %s', async (subject, outcome) => {
+  const [file, text] = toFile('lend', `await shelf.save(id);\n${send}`, "const shelf = require('./shelf');\n");
+  const files = {
+    [file]: text,
+    'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n",
+    'src/queue.js': queue,
+    'src/shelf.js': `const { db } = require('./db');\nexports.save = async function (id) {\n${save}\n};\n`,
+    'src/lend.test.js': `const { lend } = require('./lend');\nconst shelf = { save: jest.fn() };\nexpect(${subject}).toHaveBeenCalledWith(1);\n`,
+  };
+  expect(openPlanner(await setUp(files, ['knex', 'pg'])).outcome('lend', { form: 'explicit' })).toBe(outcome);
+});

@@ -26,6 +26,7 @@ beforeAll(async () => {
   const files = Object.entries(bodies).map(([name, body]) => [`src/${name}.js`, toFile(name, body)]);
   const others = {
     'src/other.js': toFile('onBranch', bodies.onBranch),
+    'src/keeps.js': toFile('keeps', `${write}\nconst job = await ${publish};\nreturn job.id;`),
     'src/chain.js': toFile('chain', `return save(id).then((loan) => ${publish});`),
     'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n",
     'src/queue.js': queue,
@@ -49,7 +50,7 @@ async function observe(body, flag) {
     save: async (id) => (effects.push(id), { id }),
     queue: { add: async (...message) => effects.push(message) },
     transaction: (_, work) => work(),
-    outboxEvent: () => ({ store: (_, call) => stored.push(call), send: () => stored.forEach((call) => call()) }),
+    outboxEvent: () => ({ store: (_, call) => stored.push(call), send: () => stored.map((call) => call()).at(-1) }),
   };
   await new Function(...Object.keys(names), `return (async () => {\n${body}\n})();`)(...Object.values(names));
   return effects;
@@ -68,4 +69,10 @@ it('names a handler so that its command finds it', async () => {
 it('does not publish twice for a promise chain', async () => {
   const { snippet } = await refuse('chain');
   expect(snippet.split(publish)).toHaveLength(2);
+});
+
+it('keeps the result of the publish, which an outage must not replace with a placeholder', async () => {
+  const { snippet } = await refuse('keeps');
+  expect(snippet).toContain('withdraw: true');
+  expect(await observe(`${snippet}\nawait save(job);`, 0)).toEqual([1, ['lent', { id: 1 }], 2]);
 });

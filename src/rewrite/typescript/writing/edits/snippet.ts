@@ -8,6 +8,7 @@ import { projectOf } from '../../../../editing/project.js';
 import { declaredNames } from '../../../../editing/scope.js';
 import { supports } from '../../../../outbox-code/api-level.js';
 import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
+import { isJavaScript } from '../../../engine/languages.js';
 import { useOf } from '../../reading/code/uses.js';
 import { withConditions } from './snippet-conditions.js';
 
@@ -40,15 +41,16 @@ export function renderSnippet(findings: HandlerFindings, context: CodemodContext
     const store = `await ${name}.store(tx, () => ${publish === null ? 'publish()' : findChainEnd(publish).getText()});`;
     return publish === null || call === null ? [store] : withConditions(store, findChainEnd(publish), call);
   });
+  const receiver = readReceiver(publishes.at(-1) ?? null);
   const update = supports(workspace, service, 'explicitForm') ? [] : ["// First run 'outboxify update --write'."];
   const handlers = analysis.result.findings.map((each) => each.handler);
   return [
     ...update,
     `// In ${handler.name}, in place of the last write and the publish. Code between the two goes before or after this.`,
-    `const ${name} = outboxEvent([]${renderOptions(findings)});`,
+    `const ${name} = outboxEvent${receiver !== '' && !isJavaScript(handler.file) ? '<any>' : ''}([]${renderOptions(findings, receiver !== '')});`,
     ...(write === undefined ? stores : renderTransaction(write, call, readStatement(call, publishes), stores)),
     ...(publishes.some(isDiscarded) ? ["// Leave 'await' out if the handler must not wait for the broker."] : []),
-    `await ${name}.send();`,
+    `${receiver}await ${name}.send();`,
     `// Then run 'outboxify rewrite ${shellWord(labelOf(handler, handlers))} --to dual-publish --write' for its imports, route and recovery.`,
   ].join('\n');
 }
@@ -57,8 +59,19 @@ function isDiscarded(call: ts.Node | null): boolean {
   return call !== null && useOf(call).kind === 'discarded';
 }
 
-function renderOptions(findings: readonly Finding[]): string {
-  return findings.some(({ hasSeparateWrites }) => hasSeparateWrites) ? ", { protection: 'last-write' }" : '';
+/** Returns `const job = ` for a publish whose result is kept, and otherwise ''. */
+function readReceiver(publish: ts.Node | null): string {
+  const holder = publish === null ? null : useOf(publish).node.parent;
+  return holder !== null && ts.isVariableDeclaration(holder) ? `const ${holder.name.getText()} = ` : '';
+}
+
+/** Without `withdraw`, a send during an outage returns a placeholder. */
+function renderOptions(findings: readonly Finding[], usesResult: boolean): string {
+  const options = [
+    ...(findings.some(({ hasSeparateWrites }) => hasSeparateWrites) ? ["protection: 'last-write'"] : []),
+    ...(usesResult ? ['withdraw: true'] : []),
+  ];
+  return options.length === 0 ? '' : `, { ${options.join(', ')} }`;
 }
 
 /** The statement with the write. `result` has the names that it declares. */
@@ -96,6 +109,7 @@ function renderTransaction(
   const database = root === undefined ? 'database' : root + (DATABASES[write.orm] ?? '');
   return [
     ...(isPresent ? [] : ['// First await the write in a statement of its own, in an async function.']),
+    ...(root === undefined ? ["// 'database' stands for the pool, client or data source of that write."] : []),
     `${result === null ? '' : `const ${result} = `}await transaction(${database}, async (tx) => {`,
     ...body.map((line) => `  ${line}`),
     '});',
