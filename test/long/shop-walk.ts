@@ -127,7 +127,8 @@ export function testWalk(demo: Demo, brokerUrl: string, urlOf: UrlOf): void {
     await stop();
     for (const subscriber of subscribers) await change('inbox', subscriber);
     for (const service of services) {
-      await outboxify('relay', '--repeat', '--service', service, '--write');
+      // Only this test subscribes to some of the events.
+      await outboxify('relay', '--repeat', '--force', 'counted', '--service', service, '--write');
       const output = await outboxify('ops', 'cut-over', '--service', service, '--db', urlOf(service), '--write');
       context.cutOverAt[service] = (output as { instant: string }).instant;
     }

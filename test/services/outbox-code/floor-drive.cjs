@@ -25,7 +25,7 @@ const modes = {
   /** The rows of three events never reach the database. */
   async held({ addHive, addPlain }) {
     stopSockets((_, text) => {
-      const isRow = /insert into \W?outbox|\$setOnInsert/i.test(text);
+      const isRow = /insert (?:\/\*.*?\*\/ )?into \W?outbox|\$setOnInsert/i.test(text);
       if (isRow) console.log('held');
       return isRow;
     });

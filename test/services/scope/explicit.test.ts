@@ -82,6 +82,50 @@ describe.skipIf(!postgres.available).for(['registered', 'joined'])('the explicit
     expect((await database.rows('outbox'))[0]).toMatchObject({ aggregate_type: 'item', aggregate_id: '7' });
   });
 
+  it('survives a connection that is lost in the moment of its checkout', async () => {
+    const verify = (client, done) => (done(), client.emit('error', new Error('terminating connection')));
+    const db = new (load('pg').Pool)({ connectionString: database.url });
+    const taken = await db.connect();
+    // Only the transaction is to take a connection of this pool.
+    Object.assign(db, { query: pool.query.bind(pool) }).options.verify = verify;
+    await place('a', { db }).finally(() => (taken.release(), db.end()));
+    expect(sent).toEqual(['a']);
+  });
+
+  it('waits for a locked outbox once, however many messages it stores', async () => {
+    const other = await connect('postgresql', database.url);
+    await other.query('BEGIN; LOCK TABLE outbox');
+    const limits = [];
+    const event = runtime.outboxEvent(route);
+    await runtime.transaction(pool, async (tx) => {
+      const query = (text, ...rest) => (
+        limits.push(...(/(?<=lock_timeout', ')\d+/.exec(text) ?? [])),
+        tx.query(text, ...rest)
+      );
+      const watched = Object.create(tx, { query: { value: query } });
+      await insert(tx, 'a');
+      for (const id of ['a', 'a+']) await event.store(watched, () => publish(id));
+    });
+    await other.end();
+    await event.send();
+    expect([limits.map(Number), sent]).toEqual([
+      [2000, 1],
+      ['a', 'a+'],
+    ]);
+  });
+
+  it('makes an urgent update although the service has filled the pool', async () => {
+    const { runUrgently } = load('./pool/alone.js');
+    const known = load('./register-database.js').findDatabase();
+    const taken = await pool.connect();
+    const work = (handle) => handle.runStatement("INSERT INTO items (id) VALUES ('urgent')", []);
+    await runUrgently(known, work, 10).finally(() => taken.release());
+    expect([(await database.rows('items')).map(({ id }) => id).sort(), pool.totalCount]).toEqual([
+      ['seed', 'urgent'],
+      1,
+    ]);
+  });
+
   it('leaves the lock timeout of the transaction as it was', async () => {
     const event = runtime.outboxEvent(route);
     const { rows } = await runtime.transaction(pool, async (tx) => {

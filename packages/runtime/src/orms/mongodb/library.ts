@@ -31,7 +31,7 @@ export function createLibrary(findClient: (given: unknown) => unknown): Library<
   };
   return {
     dialectOf: (given) => (isSession(given) || hasMethod(clientOf(given), 'startSession') ? 'mongodb' : null),
-    stateOf: (database) => (isSession(database) || propertyOf(clientOf(database), 'topology') ? 'connected' : 'closed'),
+    stateOf: (database) => (isSession(database) || hasConnected(clientOf(database)) ? 'connected' : 'closed'),
     async findObstacle(database) {
       if (isSession(database)) return null;
       const client = clientOf(database);
@@ -63,6 +63,12 @@ export function createLibrary(findClient: (given: unknown) => unknown): Library<
       return { handle: session as unknown as Handle, release: (): void => void session.endSession() };
     },
   };
+}
+
+/** Version 3 has its topology while it is still connecting, and starts no session until then. */
+function hasConnected(client: unknown): boolean {
+  const topology = propertyOf(client, 'topology');
+  return Boolean(topology) && propertyOf(propertyOf(topology, 's'), 'state') !== 'connecting';
 }
 
 export function isSession(given: unknown): given is Session {

@@ -1,6 +1,6 @@
 // Plain transactions with mysql2 and mysql, with promises or callbacks. `scope/explicit/library-types` describes each method.
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { toHandle } from '../../scope/explicit/library-types.js';
+import { beyondSize, toHandle } from '../../scope/explicit/library-types.js';
 import type { Body, Library } from '../../scope/explicit/library-types.js';
 import type { Handle } from '../../store/run.js';
 
@@ -35,6 +35,14 @@ export const mysql: Library<Client> = {
   withoutTransaction: (database) => database,
   enter: (connection) => (isPool(connection) ? null : { handle: handleOf(connection), attempt: connection }),
   borrow: (database) => ({ handle: handleOf(database) }),
+  openExtra(database) {
+    const pool = coreOf(database) as Client;
+    const count = (list: string): unknown => propertyOf(propertyOf(pool, list), 'length');
+    const config = propertyOf(pool, 'config') as Record<string, number>;
+    if (count('_freeConnections') !== 0 || count('_allConnections') !== config['connectionLimit']) return null;
+    const opening = beyondSize(config, 'connectionLimit', () => call(pool, 'getConnection'));
+    return opening.then((client) => ({ client, close: (): void => void (client as Client)['destroy']?.() }));
+  },
 };
 
 function isPool(client: Client): boolean {

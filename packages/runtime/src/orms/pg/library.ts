@@ -1,6 +1,7 @@
 // Plain transactions with node-postgres. `scope/explicit/library-types` describes each method.
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { toHandle } from '../../scope/explicit/library-types.js';
+import { ignore } from '../../scope/connection/pool.js';
+import { beyondSize, toHandle } from '../../scope/explicit/library-types.js';
 import type { Body, Library } from '../../scope/explicit/library-types.js';
 import type { Handle } from '../../store/run.js';
 
@@ -8,8 +9,15 @@ interface Queryable extends Pick<NodeJS.EventEmitter, 'on' | 'removeListener'> {
   query(text: string, values?: unknown[]): Promise<{ rows?: unknown[]; rowCount?: number; command?: string }>;
 }
 
+interface Client extends Queryable {
+  release(isBroken: boolean): void;
+}
+
 interface Pool extends Queryable {
-  connect(): Promise<Queryable & { release(isBroken: boolean): void }>;
+  readonly options: { max: number };
+  readonly totalCount: number;
+  readonly idleCount: number;
+  connect(callback: (error: Error | undefined, client: Client) => void): void;
 }
 
 const used = new WeakSet<object>();
@@ -28,6 +36,11 @@ export const pg: Library<Queryable> = {
   withoutTransaction: (database) => database,
   enter: (client) => (isPgPool(client) ? null : { handle: handleOf(client), attempt: client }),
   borrow: (database) => ({ handle: handleOf(database) }),
+  openExtra(pool) {
+    if (!isPgPool(pool) || pool.idleCount > 0 || pool.totalCount < pool.options.max) return null;
+    const opening = beyondSize(pool.options, 'max', () => checkOut(pool, ignore));
+    return opening.then((client) => ({ client, close: (): void => client.release(true) }));
+  },
 };
 
 export function isPgPool(value: unknown): value is Pool {
@@ -44,11 +57,19 @@ function handleOf(client: Queryable): Handle {
 /** The clients whose transaction may still be open. */
 const broken = new WeakSet<object>();
 
-/** Checks a client out. Without a listener, a connection that is lost meanwhile would end the process. */
+/** Without a listener, a lost connection would end the process. That can happen before a promise has passed the client on. */
+function checkOut(pool: Pool, onError: (this: Client) => void): Promise<Client> {
+  return new Promise((resolve, reject) =>
+    pool.connect((error, client) => (error ? reject(error) : (client.on('error', onError), resolve(client)))),
+  );
+}
+
+function markBroken(this: Client): void {
+  broken.add(this);
+}
+
 export async function withClient<T>(pool: Pool, work: (client: Queryable) => PromiseLike<T>): Promise<T> {
-  const client = await pool.connect();
-  const markBroken = (): void => void broken.add(client);
-  client.on('error', markBroken);
+  const client = await checkOut(pool, markBroken);
   try {
     return await work(client);
   } finally {

@@ -1,21 +1,15 @@
 // Connections beyond the size of a pool. The pool itself makes them, so that its settings and hooks apply.
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { ignore } from '../../scope/connection/pool.js';
+import { beyondSize } from '../../scope/explicit/library-types.js';
 import type { Source } from './sql-pool.js';
 
-/** For the pools of pg and mysql2, which compare their size with a setting as soon as they are asked. */
+/** For the pools of pg and mysql2. */
 export function beyondLimit<Raw>(settings: unknown, limit: string, source: Source<Raw>): Source<Raw> | null {
   const size = propertyOf(settings, limit);
   if (typeof size !== 'number') return null;
   return {
-    acquire() {
-      Reflect.set(settings as object, limit, Infinity);
-      try {
-        return source.acquire();
-      } finally {
-        Reflect.set(settings as object, limit, size);
-      }
-    },
+    acquire: () => beyondSize(settings as object, limit, () => source.acquire()),
     release: (raw) => source.release(raw, true),
   };
 }

@@ -20,6 +20,8 @@ export interface Pool<Real extends Connection = Connection> {
   readonly hidesFailedCommits?: boolean;
   /** The most connections that it opens. Missing if a borrower has none between its statements. */
   readonly size?: number;
+  /** True if `acquire` resolves at once, and each statement then waits for a connection. */
+  readonly isLazy?: boolean;
   acquire(): Promise<Real>;
   /** Opens a connection beyond the pool's size, which its release closes. Returns null if the client cannot. */
   acquireExtra?(): Promise<Real> | null;

@@ -64,7 +64,7 @@ export async function runAlone(pool: Pool, work: WorkOn, isOneStatement = false)
 /** Opens an extra connection if the pool has none within `waitMs`. The service's own statements may hold them all for long. */
 export async function runUrgently(pool: Pool, work: Work, waitMs: number, isOneStatement = false): Promise<void> {
   const usual = pool.acquire();
-  const isInTime = await endsInTime(usual, waitMs).catch(() => false);
+  const isInTime = pool.isLazy !== true && (await endsInTime(usual, waitMs).catch(() => false));
   const extra = isInTime ? null : await pool.acquireExtra?.()?.catch((): null => null);
   if (extra) usual.then((connection) => connection.release(false), ignore);
   return runOn(extra ?? (await usual), pool, work, isOneStatement);

@@ -29,7 +29,7 @@ function abandon(key: string, answer: Promise<unknown>): void {
 }
 
 /** On SQL, each statement takes a connection for itself, unless a transaction has begun. */
-export function connect({ library, dialect }: Recognized, database: unknown): Connection {
+export function connect({ library, dialect }: Recognized, database: unknown, close: () => void = ignore): Connection {
   const borrowed = library.borrow(database);
   let current = borrowed.handle;
   let finish: ((isCommit: boolean) => Promise<unknown>) | null = null;
@@ -68,6 +68,7 @@ export function connect({ library, dialect }: Recognized, database: unknown): Co
     if (running !== null) abandon(running.key, running.answer);
     void end(false);
     borrowed.release?.();
+    close();
   };
   const common = { begin, commit: () => end(true), rollBack: () => end(false), release };
   if (dialect === 'mongodb') return { ...common, handle: borrowed.handle };

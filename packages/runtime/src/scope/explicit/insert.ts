@@ -16,7 +16,7 @@ export type Insertion =
   | { readonly kind: 'failed'; readonly error: unknown }
   | { readonly kind: 'no-transaction' };
 
-/** What an event remembers across the attempts of a transaction on MongoDB. */
+/** What an event remembers across its stores, and the attempts of its transaction. */
 export interface Refusal {
   /** When the first insert failed. */
   since?: number;
@@ -27,10 +27,14 @@ export interface Refusal {
 /** Rejects if the transaction cannot commit any more. */
 export async function insertIn(pool: Pool, entered: Entered, insert: Work, refusal: Refusal): Promise<Insertion> {
   if (pool.dialect === 'mongodb') return insertInMongodb(entered.handle, insert, refusal);
-  const limit = new LockLimit(pool);
+  // Only one of an event's stores waits for a locked outbox.
+  const limit = new LockLimit(pool, refusal.since === undefined ? Infinity : 1);
   try {
-    if (pool.dialect === 'mysql') return await insertInMysql(entered.handle, () => insert(limit.addTo(entered.handle)));
-    return await insertInPostgres(entered, insert, limit.ms);
+    const insertion = await (pool.dialect === 'mysql'
+      ? insertInMysql(entered.handle, () => insert(limit.addTo(entered.handle)))
+      : insertInPostgres(entered, insert, limit.ms));
+    if (insertion.kind === 'failed') refusal.since ??= now();
+    return insertion;
   } finally {
     limit.end();
   }

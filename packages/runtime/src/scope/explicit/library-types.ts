@@ -42,6 +42,8 @@ export interface Library<Given = unknown> {
   /** Returns null if it is known to have no open transaction. */
   enter(transaction: Given): Entered | null;
   borrow(database: Given): Borrowed;
+  /** Opens a connection beyond the size of a pool. Returns null if that has room. */
+  openExtra?(database: Given): Promise<{ readonly client: unknown; readonly close: () => void }> | null;
 }
 
 export interface Recognized {
@@ -67,4 +69,15 @@ export function toDialect(name: unknown): Dialect | null {
 /** A library's default level must not apply to a write that had no transaction, so it gets the database's usual one. */
 export function usualLevel(dialect: Dialect | null): 'READ COMMITTED' | 'REPEATABLE READ' {
   return dialect === 'mysql' ? 'REPEATABLE READ' : 'READ COMMITTED';
+}
+
+/** For the pools of pg and mysql2, which compare their size with a setting as soon as they are asked. */
+export function beyondSize<T>(settings: object, limit: string, acquire: () => T): T {
+  const size: unknown = Reflect.get(settings, limit);
+  Reflect.set(settings, limit, Infinity);
+  try {
+    return acquire();
+  } finally {
+    Reflect.set(settings, limit, size);
+  }
 }

@@ -35,7 +35,11 @@ export function registerDatabase<Database>(given: Database): Database {
   }
   if (registered.some((each) => each.database === database)) return given;
   const acquire = (): Promise<Connection> => resolved.then(() => connect(found, database));
-  registered.unshift({ ...found, database: database as object, acquire });
+  const acquireExtra = (): Promise<Connection> | null =>
+    found.library
+      .openExtra?.(database)
+      ?.then(({ client, close }) => connect(recognize(client) ?? found, client, close)) ?? null;
+  registered.unshift({ ...found, database: database as object, acquire, acquireExtra, isLazy: true });
   registered.splice(maxRegistered);
   registerUnjoined({ findPools: findRegistered, createQuiet: (scope) => new UnjoinedScope(scope, findDatabase()) });
   return given;
