@@ -98,7 +98,7 @@ async function prepareHandler(
     const guessed = noteGuesses(first, context, (other) => planRewrite(findings, to, other).result);
     return { ...first, followUps: [...first.followUps, ...guessed] };
   }
-  const simpler = withLessRecovery(planned.result, context) ?? withScope(first, planned.result, context);
+  const simpler = withScope(first, planned.result, context) ?? withLessRecovery(planned.result, context);
   const second = simpler === null ? first : await prepareHandler(input, findings, to, wishes, simpler);
   return second.reasons.length === 0 ? second : first;
 }

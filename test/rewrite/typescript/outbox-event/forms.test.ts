@@ -221,3 +221,25 @@ it.each([
   };
   expect(openPlanner(await setUp(files, ['knex', 'pg'])).outcome('lend', { form: 'explicit' })).toBe(outcome);
 });
+
+it('gives way to a scope with recovery if it does not compile', async () => {
+  const source = `import { Queue } from 'bullmq';
+import knex, { Knex } from 'knex';
+
+const db = knex({ client: 'pg' }) as Knex & { manager: number };
+const queue = new Queue('loans');
+
+export async function lend(id: number): Promise<void> {
+  ${save}
+  ${send}
+}
+`;
+  const cwd = await setUp({ 'tsconfig.json': nest['tsconfig.json'], 'src/lend.ts': source }, [
+    'knex',
+    'pg',
+    'typescript',
+  ]);
+  symlinkSync(path.join(root, 'node_modules'), path.join(cwd, 'node_modules'), 'junction');
+  await outboxify(['rewrite', 'lend', '--to', 'dual-publish', '--write'], { cwd });
+  expect(readFileSync(path.join(cwd, 'src/lend.ts'), 'utf8')).toMatch(/(?=[^]*dualPublish\()[^]*recoverWith\(/);
+});

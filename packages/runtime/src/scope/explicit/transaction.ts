@@ -22,7 +22,7 @@ export type TransactionOf<Database> = Database extends { readonly $transaction: 
     ? Manager
     : Database extends { getQueryInterface(): unknown; transaction(): PromiseLike<infer Transaction> }
       ? Transaction | undefined
-      : Database extends { startSession(): infer Session }
+      : Database extends { startSession(): infer Session } | { readonly db: { startSession(): infer Session } }
         ? (Session extends PromiseLike<infer Value> ? Value : Session) | undefined
         : Database extends { dropIndex: unknown } | { dropCollection: unknown }
           ? Database extends { aggregate(pipeline: never[], options?: infer Options): unknown }
