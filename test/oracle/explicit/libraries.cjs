@@ -62,8 +62,6 @@ module.exports = {
   kysely(given) {
     const { Kysely, MysqlDialect, PostgresDialect } = given.load('kysely');
     const root = openDriver(given, false);
-    // Kysely does not listen to the clients that it takes from the pool.
-    root.on?.('connect', (client) => client.on('error', ignore));
     const dialect = given.hasPostgresJs
       ? new (given.load('kysely-postgres-js').PostgresJSDialect)({ postgres: root })
       : new (given.engine === 'postgresql' ? PostgresDialect : MysqlDialect)({ pool: root });

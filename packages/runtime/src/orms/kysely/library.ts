@@ -1,9 +1,11 @@
 // Plain transactions with Kysely. `scope/explicit/library-types` describes each method.
 import type { Kysely } from 'kysely';
-import { hasMethod } from '../../common/reflection.js';
+import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { ignore } from '../../scope/connection/pool.js';
 import type { Dialect, Library } from '../../scope/explicit/library-types.js';
+import { findPools } from '../../scope/state/join-link.js';
 import { mysql } from '../mysql/library.js';
-import { pg } from '../pg/library.js';
+import { isPgPool, pg } from '../pg/library.js';
 import { postgresJs } from '../pg/postgres-js-library.js';
 import { throughOrm } from '../shared/orm-handle.js';
 
@@ -14,12 +16,24 @@ const kysely: Library<Database> = {
     hasMethod(given, 'selectFrom') && hasMethod(given, 'getExecutor') ? dialectOf(given as Database) : null,
   // It does not tell. Its pool does, which is what set-up registers.
   stateOf: () => 'connected',
-  transact: (database, body) =>
-    database.isTransaction ? body(database, false) : database.transaction().execute((each) => body(each, true)),
+  transact(database, body) {
+    if (database.isTransaction) return body(database, false);
+    for (const pool of findPools()) listenToClients(propertyOf(pool, 'driverPool') ?? propertyOf(pool, 'database'));
+    return database.transaction().execute((each) => body(each, true));
+  },
   withoutTransaction: (database) => database,
   enter: (given) => (given.isTransaction ? { handle: throughOrm(given), attempt: given } : null),
   borrow: (database) => ({ handle: throughOrm(database) }),
 };
+
+const listened = new WeakSet<object>();
+
+/** Kysely does not listen to pg's clients, so a connection that is lost between two statements would end the process. */
+function listenToClients(pool: unknown): void {
+  if (!isPgPool(pool) || listened.has(pool)) return;
+  listened.add(pool);
+  pool.on('acquire', (client: NodeJS.EventEmitter) => client.removeListener('error', ignore).on('error', ignore));
+}
 
 /** A bundler may rename the adapter's class. Those of SQLite and SQL Server have only one of these two features. */
 function dialectOf(database: Database): Dialect | null {

@@ -156,6 +156,7 @@ export function joinDriverPool(given: unknown): void {
   const pool = new SqlPool(client, {
     acquire,
     release,
+    driverPool: target,
     findExtra: () => beyondLimit(propertyOf(target, 'options'), 'max', { acquire, release }),
     size: propertyOf(propertyOf(target, 'options'), 'max'),
     hasHiddenHooks: checkEarlierWrapper(target, 'connect'),

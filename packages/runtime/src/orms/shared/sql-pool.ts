@@ -45,6 +45,8 @@ export interface Source<Raw> {
   release(raw: Raw, isBroken: boolean): void;
   /** Returns the source of connections beyond the pool's size, if the pool can make them. */
   findExtra?(): Source<Raw> | null;
+  /** The pool of pg that these come from. */
+  readonly driverPool?: object;
   /** The pool's setting for the most connections. */
   readonly size?: unknown;
   readonly hasHiddenHooks?: boolean;
@@ -79,6 +81,7 @@ const usualSize = 10;
 export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
   readonly dialect: 'postgresql' | 'mysql';
   readonly database: object;
+  readonly driverPool: object | undefined;
   readonly size: number;
   readonly hasHiddenHooks: boolean;
   readonly hidesFailedCommits: boolean;
@@ -92,6 +95,7 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
     this.source = source;
     this.dialect = client.dialect;
     this.database = database ?? this;
+    this.driverPool = source.driverPool;
     this.size = Number(source.size) || usualSize;
     this.hasHiddenHooks = source.hasHiddenHooks === true;
     this.hidesFailedCommits = source.hidesFailedCommits === true;
