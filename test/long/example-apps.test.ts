@@ -220,7 +220,7 @@ sender.${sendMethod} = function (...args) {
     for (const table of ['outbox', 'inbox']) await app.outboxify('migration', table, '--write');
     await example.migrate(app, url);
     await app.outboxify('rewrite', example.handler, '--to', 'dual-publish', '--form', 'captured', '--write');
-    await app.outboxify('inbox', example.subscriber, '--write');
+    await app.outboxify('inbox', example.subscriber, '--transaction', '--write');
     await app.outboxify('relay', '--repeat', '--write');
     await this.addQuery();
     const output = await app.outboxify('ops', 'cut-over', '--db', url, '--write');
