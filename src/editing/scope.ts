@@ -1,6 +1,6 @@
 import { oncePerObject } from '../core/memo.js';
 import { ts } from '../core/typescript.js';
-import { isFunctionNode, walk } from './ast.js';
+import { enclosingFunction, isFunctionNode, walk } from './ast.js';
 
 /** Names that a binding (identifier or pattern) declares. */
 export function bindingNames(name: ts.BindingName): readonly string[] {
@@ -186,3 +186,10 @@ export const identifiersIn = oncePerObject((root: ts.Node): readonly ts.Identifi
   });
   return found;
 });
+
+/** True if a name means a variable of a function. In `constructor(@Inject(queue) queue: queue.Client)`, only one of the three does. */
+export function isLocalName(name: ts.Identifier): boolean {
+  const variable = findVariable(name, name.text);
+  const seesOuterNames = (node: ts.Node): boolean => ts.isDecorator(node) || ts.isTypeNode(node);
+  return variable !== null && enclosingFunction(variable) !== null && !ts.findAncestor(name, seesOuterNames);
+}

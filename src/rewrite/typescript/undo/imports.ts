@@ -6,11 +6,11 @@
  */
 import { applyEdits, type Edit } from '../../../core/edit.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, lineOf, walk } from '../../../editing/ast.js';
+import { lineOf, walk } from '../../../editing/ast.js';
 import { elementRanges } from '../../../editing/deletions.js';
 import { parse } from '../../../editing/edits.js';
 import { requiredModule } from '../../../editing/requires.js';
-import { findVariable } from '../../../editing/scope.js';
+import { isLocalName } from '../../../editing/scope.js';
 
 /** An `import` or a top-level `require` that has its lines to itself. */
 export interface Import {
@@ -162,10 +162,6 @@ function removeNames(from: Import, gone: readonly string[], old: readonly Import
 }
 
 function usedNames(source: ts.SourceFile): ReadonlySet<string> {
-  const isLocal = (name: ts.Identifier): boolean => {
-    const variable = findVariable(name, name.text);
-    return variable !== null && enclosingFunction(variable) !== null && !ts.findAncestor(name, seesOuterNames);
-  };
   const imports = importsOf(source).map(({ node }): ts.Node => node);
   const names = new Set<string>();
   walk(source, (node) => {
@@ -173,13 +169,8 @@ function usedNames(source: ts.SourceFile): ReadonlySet<string> {
     const isKey =
       (ts.isPropertyAccessExpression(parent) || ts.isPropertyAssignment(parent) || ts.isClassElement(parent)) &&
       parent.name === node;
-    if (ts.isIdentifier(node) && !isKey && !isLocal(node)) names.add(node.text);
+    if (ts.isIdentifier(node) && !isKey && !isLocalName(node)) names.add(node.text);
     return !imports.includes(node);
   });
   return names;
-}
-
-/** In `constructor(@Inject(queue) queue: queue.Client)`, the parameter hides neither of the other two. */
-function seesOuterNames(node: ts.Node): boolean {
-  return ts.isDecorator(node) || ts.isTypeNode(node);
 }

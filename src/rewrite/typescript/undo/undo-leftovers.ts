@@ -7,7 +7,7 @@ import { ts } from '../../../core/typescript.js';
 import { enclosingClass, functionLabel, isFunctionNode, lineOf, walk } from '../../../editing/ast.js';
 import { parse } from '../../../editing/edits.js';
 import { projectOf } from '../../../editing/project.js';
-import { moduleNames } from '../../../editing/scope.js';
+import { isLocalName, moduleNames } from '../../../editing/scope.js';
 import type { Change } from '../../../workspace/sink.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import { methodOf } from '../reading/code/method-name.js';
@@ -40,7 +40,7 @@ function lostName(file: string, current: ts.SourceFile, undone: ts.SourceFile): 
   return firstIn(undone, (node) => {
     if (!ts.isIdentifier(node)) return null;
     if (!lost.has(node.text)) return null;
-    if (isMemberName(node)) return null;
+    if (isMemberName(node) || isLocalName(node)) return null;
     return `'${node.text}' would no longer be imported in '${file}', and line ${lineOf(node)} uses it`;
   });
 }

@@ -196,10 +196,26 @@ describe('handlers that share a repository and a publisher', () => {
 });
 
 it('is undone in a file that has a variable named like its import', async () => {
-  const other = "\nexports.clear = () =>\n  db.transaction((transaction) =>\n    transaction('fees').del(),\n  );\n\n";
-  const [file, text] = toFile('lend', `${save}\n${send}`, other);
-  const files = { 'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n", 'src/queue.js': queue };
-  const cwd = await setUp({ ...files, [file]: text }, ['knex', 'pg']);
+  const file = 'src/lend.ts';
+  const text = `import { db } from './db';
+import { queue } from './queue';
+
+export const clear = () =>
+  db.transaction((transaction) =>
+    transaction('fees').del(),
+  );
+
+export async function lend(id: number): Promise<void> {
+  ${save}
+  ${send}
+}
+`;
+  const files = {
+    'tsconfig.json': nest['tsconfig.json'],
+    'src/db.ts': "import knex from 'knex';\nexport const db = knex({ client: 'pg' });\n",
+    'src/queue.ts': "import { Queue } from 'bullmq';\nexport const queue = new Queue('loans');\n",
+  };
+  const cwd = await setUp({ ...files, [file]: text }, ['knex', 'pg', 'typescript']);
   await outboxify(['rewrite', 'lend', '--to', 'dual-publish', '--write'], { cwd });
   expect(readFileSync(path.join(cwd, file), 'utf8')).toContain('await transaction(');
   writeFileSync(path.join(cwd, file), readFileSync(path.join(cwd, file), 'utf8').replace('fees', 'fines'));
