@@ -74,7 +74,7 @@ describe('the README', () => {
   });
 
   test("shows the tutorial's proof, which a long test runs", () => {
-    expect(read('docs/tutorial.md')).toContain(/^.*same statements.*$/m.exec(read('README.md'))[0]);
+    expect(read('docs/tutorial.md')).toContain(/^.*outbox rows deliverable$/m.exec(read('README.md'))[0]);
   });
 
   test('links to at most eight places', () => {

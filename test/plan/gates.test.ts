@@ -330,7 +330,10 @@ describe('what comes next', () => {
     expect(first(project({ ...legacy, files: {} }), { hasBaseline: false })).toBe('baseline');
     expect(first(project({ ...legacy, files: {} }))).toBe('outbox-table orders');
     expect(first(project({ ...legacy, files: migrated }))).toBe('dual-publish Orders.place');
-    expect(first(project({ ...legacy, files: migrated }), { canRewrite: () => false })).toBe('inbox-table orders');
+    const refused = { canRewrite: () => false };
+    expect(first(project({ ...legacy, files: migrated }), refused)).toBe('upgrade orders');
+    const upgraded = { ...migrated, 'src/outbox/scope.ts': '', 'src/outbox/delivery-column.ts': '' };
+    expect(first(project({ ...legacy, files: upgraded }), refused)).toBe('inbox-table orders');
     expect(first(project({ inbox: false, files: migrated, evidence: [], figures: null }))).toBe('inbox-table orders');
     expect(first(project({ inbox: false, files: { ...migrated, ...inboxCode }, evidence: [], figures: null }))).toBe(
       'inbox Mails.onPlaced',
