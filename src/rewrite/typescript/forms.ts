@@ -8,7 +8,7 @@
  * A service that uses the explicit form falls back to the captured one. There is no fallback in the other direction.
  */
 import type { CodemodResult } from '../../core/outcome.js';
-import { isJoined } from '../../workspace/joins.js';
+import { hasDatabase } from '../../workspace/joins.js';
 import type { CodemodContext, Planned } from '../engine/codemod.js';
 
 /** The plan of one form. */
@@ -48,7 +48,7 @@ export function chooseForm(candidates: Candidates, context: CodemodContext): Pla
 
 /** True if the service's form is the captured one. Only the explicit form takes an aggregate from the command line. */
 export function prefersCaptured({ form, service, workspace, aggregate }: CodemodContext): boolean {
-  const serviceForm = service.form ?? (isJoined(workspace, service) ? 'captured' : 'explicit');
+  const serviceForm = service.form ?? (hasDatabase(workspace, service) ? 'captured' : 'explicit');
   return form === null && serviceForm === 'captured' && aggregate.id === null && aggregate.type === null;
 }
 
