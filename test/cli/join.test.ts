@@ -10,7 +10,7 @@ import { findTenantSwitches } from '../../src/workspace/tenants.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
-import { orderProject } from './project.js';
+import { databaseModule, orderProject } from './project.js';
 
 // test/services/cli/demo.test.ts and ../services/release/node.test.ts run what set-up and update write.
 
@@ -561,4 +561,32 @@ export class ${name} {
     });
     expect(planJoin(input, service)).toContain('was not found');
   });
+});
+
+it('gives a service that has only registered its database an inbox that reads headers', async () => {
+  const cwd = temporaryProject({
+    ...orderProject,
+    ...databaseModule,
+    'src/copies.controller.ts': `import { Controller } from '@nestjs/common';
+import { EventPattern, Payload } from '@nestjs/microservices';
+import { Repository } from 'typeorm';
+import { Order } from './order';
+
+@Controller()
+export class Copies {
+  constructor(private readonly orders: Repository<Order>) {}
+
+  @EventPattern('order.placed')
+  async keep(@Payload() order: Order): Promise<void> {
+    await this.orders.save(order);
+  }
+}
+`,
+  });
+  for (const table of ['outbox', 'inbox']) await outboxify(['migration', table, '--write'], { cwd });
+  await outboxify(['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write'], { cwd });
+  const inbox = ['inbox', 'Copies.keep', '--transaction', '--answer', 'early-ack=accept-loss', '--write'];
+  expect(await outboxify(inbox, { cwd })).toMatchObject({ code: 0 });
+  const { stdout } = await outboxify(['relay', '--repeat', '--format', 'json'], { cwd });
+  expect(JSON.parse(stdout).reasons.map(({ code }) => code)).not.toContain('message-without-id');
 });
