@@ -26,15 +26,27 @@ export function renderCounts(tried) {
   const toLine = (cells) => `| ${cells.join(' | ')} |\n`;
   const sum = (group) =>
     Object.values(COLUMNS).map((count) => group.reduce((total, { trial }) => total + count(trial), 0));
-  const lines = [...new Set(tried.map(({ service }) => service.platform))].flatMap((platform) => {
-    const group = tried.filter(({ service }) => service.platform === platform);
+  const groups = [...new Set(tried.map(({ service }) => service.platform))].map((platform) => ({
+    platform,
+    group: tried.filter(({ service }) => service.platform === platform),
+  }));
+  const lines = groups.flatMap(({ platform, group }) => {
     const total = [`${platform}, ${group.length} in all`, ...sum(group)].map((cell) => `**${cell}**`);
     return [...group.map((each) => toLine([each.service.repository, ...sum([each])])), toLine(total)];
   });
   const names = Object.keys(COLUMNS);
-  return [toLine(['Service', ...names]), `|---|${'--:|'.repeat(names.length)}\n`, ...lines, renderCommits(tried)].join(
-    '',
-  );
+  const head = `${toLine(['Service', ...names])}|---|${'--:|'.repeat(names.length)}\n`;
+  return [head, ...lines, '\n', ...groups.map(renderCoverage), renderCommits(tried)].join('');
+}
+
+/** Counts the services of a platform by their share of protected handlers. One without a handler has no share. */
+function renderCoverage({ platform, group }) {
+  const shares = group
+    .filter(({ trial }) => COLUMNS.Handlers(trial) > 0)
+    .map(({ trial }) => COLUMNS.Protected(trial) / COLUMNS.Handlers(trial));
+  const none = shares.filter((share) => share === 0).length;
+  const half = shares.filter((share) => share >= 0.5).length;
+  return `- ${platform} services with a handler: ${shares.length}. None is protected in ${none}, and at least half in ${half}\n`;
 }
 
 function renderCommits(tried) {
@@ -42,8 +54,7 @@ function renderCommits(tried) {
   if (commits.length === 0) return '';
   const independent = commits.filter(({ isIndependent }) => isIndependent).length;
   const ofNest = commits.filter(({ isNestMethod }) => isNestMethod);
-  return `
-- Independent branches: ${independent} of ${commits.length} (${Math.floor((100 * independent) / commits.length)}%)
+  return `- Independent branches: ${independent} of ${commits.length} (${Math.floor((100 * independent) / commits.length)}%)
 - Median words of a handler's commit message: ${findMedian(commits.map(({ words }) => words))}
 - Median changed lines of a Nest method's commit: ${findMedian(ofNest.map(({ lines }) => lines))} (of ${ofNest.length})
 `;
@@ -134,7 +145,9 @@ export function renderDifferences(earlier, later) {
 /** The hash of a commit and the time in a migration's name differ in every run. */
 function withoutStamps(trial) {
   const stamp = /(?<=Committed )[\da-f]+|(?<!\d)\d{13,14}(?!\d)|\d{8}T\d{6}/g;
-  return JSON.parse(JSON.stringify(trial), (_, value) => (typeof value === 'string' ? value.replace(stamp, '…') : value));
+  return JSON.parse(JSON.stringify(trial), (_, value) =>
+    typeof value === 'string' ? value.replace(stamp, '…') : value,
+  );
 }
 
 /** @type {(before: number, after: number) => string} */

@@ -96,3 +96,22 @@ test('conditional never counts as protected', () => {
   const table = renderCounts([{ service: { repository: 'a/b', platform: 'Node' }, trial: { handlers, inboxes: [] } }]);
   expect(table).toContain('| a/b | 4 | 4 | 2 | 0 | 1 | 1 |');
 });
+
+test('the table counts the services in which none, and at least half, of the handlers are protected', () => {
+  const services: [string, string[]][] = [
+    ['Node', []],
+    ['Node', ['gap', 'conditional']],
+    ['Node', ['last-write', 'gap', 'gap']],
+    ['Node', ['last-write', 'gap']],
+    ['Node', ['all-writes']],
+    ['Symfony', ['gap']],
+  ];
+  const tried = services.map(([platform, protections]) => ({
+    service: { repository: 'a/b', platform },
+    trial: { handlers: protections.map((protection) => ({ status: 'made', protection })), inboxes: [] },
+  }));
+  expect(renderCounts(tried).match(/^- .*/gm)).toEqual([
+    '- Node services with a handler: 4. None is protected in 1, and at least half in 2',
+    '- Symfony services with a handler: 1. None is protected in 1, and at least half in 0',
+  ]);
+});
