@@ -150,6 +150,8 @@ export interface MigrationOptions extends WriteOptions {
   readonly database?: 'postgresql' | 'mysql' | 'mariadb' | 'sqlite';
   /** The form of the service's rewrites. */
   readonly form?: 'explicit' | 'captured';
+  /** Where the service gets its pool. */
+  readonly pool?: string;
   /** Name of the migration. */
   readonly name?: string;
   /** Names of the table, its schema, its index and its primary key. */

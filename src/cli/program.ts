@@ -296,6 +296,7 @@ function addMigration(program: Command, commands: Commands, run: Run): void {
       ).choices([...migrationToolIds]),
     )
     .addOption(databaseOption())
+    .option('--pool <place>', "where the service gets its pool, if that is not found: 'src/db.ts#database.getPool()'")
     .option('--service <name>', 'in a monorepo, the service to generate this for')
     .option('--table <name>', 'name of the table (default: outbox or inbox)')
     .option('--schema <name>', 'database schema of both tables')

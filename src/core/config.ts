@@ -140,6 +140,8 @@ export interface ServiceConfig {
   readonly runtimeImport?: string;
   /** Name of the environment variable that holds the connection string; never the string itself. */
   readonly databaseUrlEnv: string;
+  /** Where set-up finds the pool or client, such as `src/db.ts#database.getPool()`. Missing: it looks for that itself. */
+  readonly pool?: string;
   /** The form of the service's rewrites. Missing: the captured one if the pool is joined, else the explicit one. */
   readonly form?: 'explicit' | 'captured';
   /** @internal The PSR-4 roots of its composer.json that lie outside `root`. */
@@ -148,3 +150,6 @@ export interface ServiceConfig {
 
 /** A symbol, so that what composer.json says is never copied into outboxify.json. */
 export const OUTER_FOLDERS = Symbol('outer folders');
+
+/** Matches a service's `pool`: a file, `#`, and a name with properties and calls without arguments. */
+export const POOL_PLACE = /^[^#]+#[A-Za-z_$][\w$]*(?:\.[A-Za-z_$][\w$]*|\(\))*$/;

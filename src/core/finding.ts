@@ -115,6 +115,8 @@ export interface Receiver {
   readonly type: string;
   /** The client that the receiver is a member of: `prisma` in `prisma.order`. */
   readonly owner?: Span;
+  /** @internal Set if only its use shows its type. `package` has made it; null if its origin is not known. */
+  readonly usedAs?: { readonly package: string | null } | undefined;
 }
 
 /** One numbered step of the proof that a finding is real. */

@@ -2,6 +2,7 @@ import {
   isStorageParameter,
   migrationToolIds,
   ormIds,
+  POOL_PLACE,
   storageRanges,
   type MigrationToolId,
   type StorageParameters,
@@ -118,6 +119,10 @@ const service = object<PartialServiceConfig>(
         ? value
         : fail(at, "a package's name or a path alias, such as '@shop/outbox/dist'", value),
     form: oneOf('explicit', 'captured'),
+    pool: (value, at) =>
+      typeof value === 'string' && POOL_PLACE.test(value)
+        ? value
+        : fail(at, "a file and an expression in it, such as 'src/db.ts#database.getPool()'", value),
     databaseUrlEnv: (value, at) =>
       typeof value === 'string' && /^[A-Za-z_][A-Za-z0-9_]*$/.test(value)
         ? value

@@ -401,6 +401,9 @@ function detectDatabase(
     orm !== null &&
     !(orm === 'prisma' && hasPrismaSchema(workspace, root)) &&
     !OTHER_DRIVERS.some((name) => dependencies.has(name));
+  // A package may bring the driver.
+  if (isOpen && (orm === 'pg' || orm === 'mysql2'))
+    return withMysqlFlavour(workspace, root, { value: orm === 'pg' ? 'postgresql' : 'mysql' });
   const named = isOpen ? namedDatabase(workspace, root) : null;
   return withMysqlFlavour(
     workspace,

@@ -172,7 +172,7 @@ export function findStacks(
       )
       .reverse(),
   );
-  const hasOrm = [...imported.keys(), ...declared.keys()].some(isReadStore);
+  const hasOrm = [...imported.keys(), ...declared.keys()].some(isKnownStore);
   const candidates = hasOrm ? imported : new Map([...imported, ...declared]);
   const found = (drivers: boolean): readonly UnsupportedStack[] =>
     unreadStacks.flatMap(({ isDriver, ...stack }) => {
@@ -186,12 +186,12 @@ export function findStacks(
 /** Whether a package is one of those that write to databases, or that publish or subscribe. */
 export function isKnownStack(name: string): boolean {
   return (
-    isReadStore(name) ||
+    isKnownStore(name) ||
     unreadStacks.some((stack) => stack.package === name) ||
     Object.values(busPackages).some((names) => names.includes(name))
   );
 }
 
-function isReadStore(name: string): boolean {
+export function isKnownStore(name: string): boolean {
   return storePackages.has(name) || WRAPPER.test(name);
 }

@@ -1,3 +1,4 @@
+import type { Receiver } from '../../core/finding.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { DecoratorFact, Expression } from '../../ir/facts.js';
 import { EVENT_TYPE_FIELD } from '../heuristics/buses.js';
@@ -89,6 +90,8 @@ export interface ExternalValue {
   readonly extra: ReadonlyMap<string, Value> | null;
   /** Might be undefined: a parameter of a function whose callers are not known. */
   readonly isUncertain: boolean;
+  /** Set if only its use shows what it is. */
+  readonly usedAs?: Receiver['usedAs'];
   /** The class of the project that it is the base of. */
   readonly heir?: ClassRef;
   /** Of an in-process bus or a router, the place where it was made, as far as it can't be another one. */

@@ -5,6 +5,7 @@ import type { Span } from '../../core/place.js';
 import type { OnProgress } from '../../core/progress.js';
 import type { ScanResult, SkippedFile } from '../../core/report.js';
 import type { Frontend } from '../../ir/frontend.js';
+import { readStorage } from '../../workspace/handles.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { findManifests, findParts } from '../../workspace/manifests.js';
 import { toModuleName } from '../../workspace/runtime-modules.js';
@@ -97,6 +98,7 @@ export function analyseProgram({
     ...specialFunctions({ program, config, outboxes, isRuntime, isDependency }),
     packageOf,
     serviceOf,
+    storageOf: readStorage(workspace, config),
     isTogether,
     missingModules,
     isJavaScript,

@@ -25,6 +25,7 @@ import { groupsOf } from './field-based.js';
 import { readFunctionProperty } from './function-properties.js';
 import { globalName } from './globals.js';
 import { callInGroup } from './groups.js';
+import { findHandleByUse } from './handles-by-use.js';
 import { invoke } from './invoke.js';
 import { spreadOut } from './language-calls.js';
 import { noteListeners } from './listeners.js';
@@ -84,6 +85,8 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
       : collect(frame, () => {
           object = evaluate(state, frame, receiver);
         });
+  const mayBeHandle = state.isJavaScript && receiver !== null && !isSuper;
+  if (mayBeHandle) object = findHandleByUse(state, frame, { fact, object, args: null }) ?? object;
   // `save().then(…)` or `query.exec(callback)`: `runChain` adds the receiver's effects, and then the callbacks'.
   const isChain =
     state.isJavaScript &&
@@ -112,6 +115,7 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
   if (!isBatch) frame.nodes.push(...argumentEffects);
   const expanded = spreadOut(fact, args);
   const spread = state.model.arguments(state, frame, expanded) ?? expanded;
+  if (mayBeHandle) object = findHandleByUse(state, frame, { fact, object, args: spread.args }) ?? object;
   const callStart = frame.nodes.length;
   const outcomes: Outcome[] = [];
   const readsBefore = frame.reads;
@@ -320,6 +324,7 @@ export function callMember(state: InterpreterState, frame: Frame, object: Value,
             module: external.module,
             type: external.type,
             ...ownerOf(state, frame, external, call.receiver),
+            ...(external.usedAs === undefined ? {} : { usedAs: external.usedAs }),
           };
     return { value, callee: calleeOf(external, method), receiver };
   }
@@ -345,7 +350,7 @@ export function callMember(state: InterpreterState, frame: Frame, object: Value,
 function ownerOf(
   state: InterpreterState,
   frame: Frame,
-  { module, type }: ExternalValue,
+  { module, type, usedAs }: ExternalValue,
   receiver: Expression,
 ): { owner?: Span } {
   const { client, depth = 0 } = state.catalog.type(`${module}:${type}`)?.memberOf ?? {};
@@ -355,6 +360,7 @@ function ownerOf(
     if (owner.kind !== 'member' && owner.kind !== 'index') return {};
     owner = owner.object;
   }
+  if (usedAs !== undefined) return { owner: spanOf(frame.file, owner) };
   let value: Value = UNKNOWN;
   // Its effects were recorded when the receiver was evaluated.
   collect(frame, () => (value = evaluate(state, frame, owner)));

@@ -99,9 +99,8 @@ function findMakers(program: Program): ReadonlyMap<string, readonly Maker[]> {
   for (const { file, functions, top } of program.files.values()) {
     if (isOfTests(file)) continue;
     for (const { id, parent, classId, returns, hasBody } of functions) {
-      const makes =
-        parent === null && classId === null && hasBody ? producedType(program, { file, type: returns }) : null;
-      if (makes !== null) note({ file, makes, id });
+      const made = parent === null && classId === null && hasBody ? producedTypes(program, { file, type: returns }) : [];
+      for (const makes of made) note({ file, makes, id });
     }
     for (const step of top) {
       if (step.kind === 'declare' && step.type?.kind === 'reference' && step.value?.kind === 'object')
@@ -111,28 +110,29 @@ function findMakers(program: Program): ReadonlyMap<string, readonly Maker[]> {
   return found;
 }
 
-/** Unwraps a return type to `Store`: from `Promise<Store>`, `Effect.Effect<Store>`, `() => Store` or an alias of a function type. */
-function producedType(
+/** Unwraps a return type to `Store`: from `Promise<Store>`, `Store & Closable`, `Effect.Effect<Store>`, `() => Store` or an alias of a function type. */
+function producedTypes(
   program: Program,
   {
     file,
     type,
     isLater,
   }: { readonly file: string; readonly type: TypeFact | null | undefined; readonly isLater?: boolean },
-): TypeInFile | null {
+): readonly TypeInFile[] {
+  if (type?.kind === 'union') return type.args.flatMap((each) => producedTypes(program, { file, type: each, ...(isLater === true ? { isLater } : {}) }));
   if (type?.kind === 'function')
-    return isLater === true ? null : producedType(program, { file, type: type.args[0], isLater: true });
-  if (type?.kind !== 'reference') return null;
+    return isLater === true ? [] : producedTypes(program, { file, type: type.args[0], isLater: true });
+  if (type?.kind !== 'reference') return [];
   if (type.name === 'Promise' || type.name === 'Effect.Effect')
-    return producedType(program, { file, type: type.args[0], ...(isLater === true ? { isLater } : {}) });
+    return producedTypes(program, { file, type: type.args[0], ...(isLater === true ? { isLater } : {}) });
   const symbol = isLater === true ? null : symbolOf(program, file, type);
   const alias =
     symbol?.kind === 'alias'
       ? program.facts(symbol.file).aliases.find(({ name }) => name === symbol.name)?.type
       : undefined;
   return symbol?.kind === 'alias' && alias?.kind === 'function'
-    ? producedType(program, { file: symbol.file, type: alias })
-    : { file, type, ...(isLater === true ? { isLater } : {}) };
+    ? producedTypes(program, { file: symbol.file, type: alias })
+    : [{ file, type, ...(isLater === true ? { isLater } : {}) }];
 }
 
 function symbolOf(program: Program, file: string, { module, name }: TypeFact): Symbol | null {

@@ -22,8 +22,10 @@ export function recordCall(
   fact: CallFact,
   { outcomes: all, kinds }: { outcomes: readonly Outcome[]; kinds: Kinds },
 ): void {
-  const outcomes = all.map(unreadAsUnknown);
   const previous = state.calls.get(fact);
+  // A context that knows the receiver's origin outranks one that has only its use.
+  const isTraced = previous?.receiver != null && previous.receiver.usedAs === undefined;
+  const outcomes = all.filter(({ receiver }) => !isTraced || receiver?.usedAs === undefined).map(unreadAsUnknown);
   const effects = addEffects(previous?.effects, kinds, frame.reads);
   const callee = joinCallees(outcomes, previous?.callee);
   if (previous !== undefined && previous.callee === callee && previous.effects === effects) return;

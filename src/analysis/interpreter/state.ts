@@ -3,6 +3,7 @@ import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
 import type { DisabledHeuristics } from '../../core/heuristic.js';
 import { lineAt as lineIn } from '../../core/place.js';
 import type { CallFact, Expression, FunctionFact, Range } from '../../ir/facts.js';
+import type { Storage } from '../../workspace/handles.js';
 import type { Batch, Node, Transaction } from '../domain/effects.js';
 import type { Lists, ListUse } from '../domain/lists.js';
 import type { ExternalValue, FunctionValue, Scope, Value } from '../domain/values.js';
@@ -59,6 +60,7 @@ export interface Project {
   readonly packageOf: (file: string) => string;
   /** Returns the folder of a file's package, or of its application if the package has several. */
   readonly serviceOf: (file: string) => string;
+  readonly storageOf: (file: string) => Storage;
   /** Whether two files may run in one process, and so share an in-process bus. */
   readonly isTogether: Together;
   /** Specifiers of imports that cannot be resolved, by the module name of their symbols. */

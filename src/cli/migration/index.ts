@@ -1,4 +1,4 @@
-import type { ServiceConfig } from '../../core/config.js';
+import { POOL_PLACE, type ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { ChangeOutcome } from '../../core/outcome.js';
@@ -34,6 +34,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     now: clock(),
     tool: options.tool ?? null,
     form: options.form,
+    pool: checkedPool(options.pool),
     database: options.database,
     isConcurrent: options.concurrently === true,
     isUpgrade: options.upgrade === true,
@@ -107,6 +108,14 @@ function checkedName(name: string | undefined): string | null {
       hint: "Give a name such as '--name create-outbox'.",
     },
   );
+}
+
+function checkedPool(pool: string | undefined): string | undefined {
+  if (pool === undefined || POOL_PLACE.test(pool)) return pool;
+  throw new UsageError(`'--pool' takes a file and an expression in it, and got '${pool}'.`, {
+    code: 'option-not-possible',
+    hint: "Give both with a '#' between them, as in --pool 'src/db.ts#database.getPool()'.",
+  });
 }
 
 function chooseService({ workspace, config }: CommandContext, name: string | undefined): ServiceConfig {

@@ -103,9 +103,14 @@ export function joinCommand({ name }: Pick<ServiceConfig, 'name'>): string {
   return `${invocation} update --join --service ${shellWord(name)} --write`;
 }
 
+/** Asks the owner where a service gets its pool, without a full stop. */
+export function adviseNamingPool(service: string): string {
+  return `Name its pool or client once, as in: ${invocation} migration outbox --service ${shellWord(service)} --pool 'src/db.ts#database.pool' --write`;
+}
+
 /** Says how a service whose runtime does not know its database yet can change that, without a full stop. */
 export function adviseRegistration(workspace: Workspace, service: ServiceConfig): string {
   return isExported(workspace, service, 'registerDatabase')
-    ? `Pass its pool or client to 'registerDatabase' of '${service.outbox}' where it is made`
+    ? `${adviseNamingPool(service.name)}. Or pass it to 'registerDatabase' of '${service.outbox}' where it is made`
     : `Set its 'form' to 'explicit' in outboxify.json, and run '${invocation} update --write'`;
 }

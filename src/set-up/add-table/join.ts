@@ -3,10 +3,11 @@ import { choosePoolCall, isFirstSetUp, joinCommand } from '../../outbox-code/nod
 import { chain, withChanges } from '../../workspace/changes.js';
 import { prepareJoin, toRegisterByHand } from '../join/prepare-join.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
+import { hasDatabase } from '../../workspace/joins.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 import type { Analyser } from '../project.js';
 
-/** The first set-up of a service registers or joins its pool. */
+/** The first set-up of a service registers or joins its pool. So does a later one, once the owner has named that. */
 export async function withJoin(
   analyser: Analyser,
   { workspace, config, service: given, role, isManual }: MigrationRequest,
@@ -14,8 +15,9 @@ export async function withJoin(
 ): Promise<MigrationPlan> {
   const service = { ...given, database: plan.database };
   const hasCapture = role === 'inbox' || plan.code.some(({ file }) => /\/capture\.[jt]s$/.test(file));
-  if (!isFirstSetUp(workspace, service) || !hasCapture || plan.code.length === 0 || plan.refusals.length > 0)
-    return plan;
+  const isFirst = isFirstSetUp(workspace, service);
+  const isNamed = service.pool !== undefined && !hasDatabase(workspace, service);
+  if (!(isFirst ? hasCapture && plan.code.length > 0 : isNamed) || plan.refusals.length > 0) return plan;
   const call = choosePoolCall(workspace, service);
   if (call === null) return plan;
   const generated = new Set(plan.code.map(({ file }) => file));
@@ -32,6 +34,10 @@ export async function withJoin(
     return isManual === true || service.form === 'explicit'
       ? plan
       : { ...plan, refusals: [{ code: 'several-data-sources', message: obstacle ?? '' }] };
+  if (isNamed && obstacle !== null) {
+    const message = `The pool of '${service.name}' cannot be registered: ${obstacle}. Correct that with '--pool'.`;
+    return { ...plan, refusals: [{ code: 'pool-not-joined', message }] };
+  }
   const more = code.filter(({ file }) => !generated.has(file));
   const taken = more.find(({ file }) => workspace.read(file) !== null && !isRuntimeFile(service, file));
   const isByHand = obstacle !== null && call === 'registerDatabase' && taken === undefined;

@@ -41,7 +41,7 @@ export function withInboxPurge({ workspace, service, role }: MigrationRequest, p
   };
 }
 
-/** The first outbox of a service with a joined or registered pool comes with recovery. */
+/** Recovery comes with the first set-up that has both an outbox and a joined or registered pool. */
 export function withRecovery(
   { workspace, config, service: given, role }: MigrationRequest,
   plan: MigrationPlan,
@@ -66,8 +66,9 @@ export function withRecovery(
   const isWanted =
     role === 'outbox' &&
     layoutOf(service).allowsRecovery &&
-    plan.code.some(({ file }) => /\/capture\.[jt]s$/.test(file)) &&
-    !hasTableCode(workspace, service, role);
+    (hasTableCode(workspace, service, role)
+      ? (plan.joinedIn ?? []).length > 0
+      : plan.code.some(({ file }) => /\/capture\.[jt]s$/.test(file)));
   if (!isWanted || !isJoined || plan.refusals.length > 0 || !supports(workspace, service, 'recovery')) return plan;
   const planned = new Set(plan.code.map(({ file }) => file));
   const hasCheck = hasOutboxCheck(planned);

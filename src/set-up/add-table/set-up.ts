@@ -61,6 +61,7 @@ export interface SetUpWishes extends Pick<
   'role' | 'name' | 'now' | 'tool' | 'isConcurrent' | 'isUpgrade' | 'isManual'
 > {
   readonly form: ServiceConfig['form'];
+  readonly pool: ServiceConfig['pool'];
   readonly database: Dialect | undefined;
   readonly hasTests: boolean;
   /** True if the changes will be written. Only then is the code recorded. */
@@ -96,8 +97,10 @@ export async function planSetUp(
   wishes: SetUpWishes,
 ): Promise<SetUp> {
   const written = await withWrittenOrm(analyser, project, chosen);
-  const { form } = wishes;
-  const imported = inImportedLayout(project.workspace, form === undefined ? written : { ...written, form });
+  const { form, pool } = wishes;
+  const answers = { ...(form === undefined ? {} : { form }), ...(pool === undefined ? {} : { pool }) };
+  const answered = form === undefined && pool === undefined ? written : { ...written, ...answers };
+  const imported = inImportedLayout(project.workspace, answered);
   const service = withPossibleRuntime(project.workspace, imported);
   const plan = (taken: TakenPackage | null): Promise<SetUp> =>
     planFor(analyser, project, { chosen, service: taken?.service ?? service, taken }, wishes);
@@ -193,6 +196,7 @@ async function planFor(
     ...(taken === null || dependency === null ? {} : packagePlace),
     ...(database === undefined || database === service.database ? {} : { database }),
     ...(form === undefined || form === chosen.form ? {} : { form }),
+    ...(service.pool === undefined || service.pool === chosen.pool ? {} : { pool: service.pool }),
   };
   const listed = resolveServices(workspace, config);
   const among = [...new Set([...listed, chosen])];

@@ -1,7 +1,9 @@
 import { type PoolCall } from '../../core/scope-names.js';
 import { ts } from '../../core/typescript.js';
+import { isInside } from '../../editing/ast.js';
 import type { EditSet } from '../../editing/edits.js';
 import { refuseEdit } from '../../editing/refusal.js';
+import { findVariable } from '../../editing/scope.js';
 import { indentAt, quoted } from '../../editing/style.js';
 import { describe, fileOf } from '../../rewrite/typescript/reading/code/steps.js';
 import type { Token } from '../../rewrite/typescript/reading/pools/pool-makers.js';
@@ -16,19 +18,48 @@ const COMMENTS = {
 /** Passes the pool of a site to that function. The caller imports it. */
 export function addCall(edits: EditSet, site: Site, name: PoolCall): void {
   if (site.kind === 'class') return addToConstructor(edits, site.node, name);
-  if (site.kind === 'injected') return addForParameter(edits, site.node, name);
+  if (site.kind === 'injected') return addForParameter(edits, site.node, renderCall(site, name));
+  if ('path' in site) return addStatement(edits, site, renderCall(site, name));
   if (site.kind === 'module') return addProvider(edits, site.node, site.token, name);
   if (site.kind === 'promise') return edits.insert(fileOf(site.node), site.node.end, `.then(${name})`);
   edits.insert(fileOf(site.node), site.node.getStart(), `${name}(`);
   edits.insert(fileOf(site.node), site.node.end, ')');
 }
 
-function addForParameter(edits: EditSet, parameter: ts.ParameterDeclaration, name: PoolCall): void {
+type NamedSite = Extract<Site, { kind: 'injected' | 'assigned' | 'imported' }>;
+
+export function toPoolText({ node, path = '' }: NamedSite): string {
+  return (ts.isParameter(node) ? node.name : node).getText() + path;
+}
+
+/** True if the pool is a part of another object, which may make it later. The runtime is then given a function. */
+export function callsGetter(site: Site): boolean {
+  return 'path' in site && site.path !== '';
+}
+
+function renderCall(site: NamedSite, name: PoolCall): string {
+  return `${name}(${callsGetter(site) ? '() => ' : ''}${toPoolText(site)})`;
+}
+
+/** Adds the call after the statement that assigns a name, or else after the imports of its file. */
+function addStatement(edits: EditSet, { kind, node }: NamedSite, call: string): void {
+  const source = node.getSourceFile();
+  const { text, style } = edits.open(source.fileName);
+  const declared = findVariable(node, node.getText());
+  const imports = source.statements.filter((each) => ts.isImportDeclaration(each) || isInside(declared ?? source, each));
+  const statement = kind === 'assigned' ? ts.findAncestor(node, ts.isStatement) : imports.at(-1);
+  if (statement === undefined) refuseEdit('helper-unresolved', `the import of ${describe(node)} was not found`);
+  const end = ts.getTrailingCommentRanges(text, statement.end)?.at(-1)?.end ?? statement.end;
+  const gap = kind === 'assigned' ? style.eol : style.eol.repeat(2);
+  edits.insert(source.fileName, end, `${gap}${indentAt(text, statement.getStart())}${call}${style.semicolon}`);
+}
+
+function addForParameter(edits: EditSet, parameter: ts.ParameterDeclaration, poolCall: string): void {
   const { parent } = parameter;
   const { text, style } = edits.open(fileOf(parent));
   const indent = indentAt(text, parent.getStart());
   const start = parent.getStart() + parent.getText().slice(0, -1).trimEnd().length;
-  const call = `${style.indent}${name}(${parameter.name.getText()})${style.semicolon}`;
+  const call = `${style.indent}${poolCall}${style.semicolon}`;
   edits.replace(fileOf(parent), { start, end: parent.end }, ['', call, '}'].join(`${style.eol}${indent}`));
 }
 

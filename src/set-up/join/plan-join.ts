@@ -19,10 +19,10 @@ import { canImportOutbox } from '../../workspace/libraries.js';
 import { isInFolder } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { addCall } from './add-call.js';
+import { addCall, callsGetter, toPoolText } from './add-call.js';
 import { withoutCovered } from './covered-modules.js';
 import { findSharing, findSitesOfRunner } from './sharing.js';
-import { findSites, type Site } from './sites.js';
+import { findHandleSites, findSites, type Site } from './sites.js';
 import { findTestSites } from './test-sites.js';
 
 interface Project {
@@ -50,12 +50,13 @@ export interface JoinPlan {
 export function planJoin(project: Project, service: ServiceConfig, wanted: PoolCall = 'joinPool'): JoinPlan | string {
   if (service.orm === null) return 'its ORM has no pool that joinPool supports';
   const code = new Code({ ...contextFor(project, service.outbox, {}), service });
-  const own = findSites(code);
-  const sites = own.length === 0 ? findSitesOfRunner(code) : own;
+  const sites = chooseSites(code);
   if (typeof sites === 'string') return sites;
   const sharing = findSharing(code, sites);
   if (typeof sharing === 'string') return sharing;
   const call = sharing.pool === null ? wanted : 'joinPool';
+  const getter = sites.find(callsGetter);
+  if (getter !== undefined && call === 'joinPool') return `the pool of ${describe(getter.node)} may not exist at once`;
   const needed = withoutCovered(code, sharing.open);
   const verdict = new Verdict({});
   const edits = new ScopeEdits(code, verdict);
@@ -82,6 +83,16 @@ export function planJoin(project: Project, service: ServiceConfig, wanted: PoolC
     call,
     notes: notesOn(code, needed, sharing.pool, call),
   };
+}
+
+/** The owner's word comes first, then the place that makes the pool, and then the name under which the code gets it. */
+function chooseSites(code: Code): readonly Site[] | string {
+  if (code.context.service.pool !== undefined) return findHandleSites(code);
+  const own = findSites(code);
+  const made = own.length === 0 ? findSitesOfRunner(code) : own;
+  if (typeof made !== 'string') return made;
+  const held = findHandleSites(code);
+  return held.length === 0 || (typeof held === 'string' && own.length > 0) ? made : held;
 }
 
 /** A test that cannot be edited stays as it is, and does not keep the service from being joined. */
@@ -125,7 +136,13 @@ function notesOn(code: Code, joined: readonly Site[], sharedPool: string | null,
   } = choosePool(code);
   const module = joined.find(({ kind }) => kind === 'module');
   const notes: Reason[] = [];
-  if (first !== undefined && others.length > 0)
+  const [held] = joined.flatMap((site) => ('path' in site ? site : []));
+  if (held !== undefined)
+    notes.push({
+      code: 'pool-chosen',
+      message: `'${name}' does not show where its pool is made, so '${toPoolText(held)}' of '${fileOf(held.node)}' is passed to '${call}'. Run the migration on that database, or move '${call}' to the right one.`,
+    });
+  else if (first !== undefined && others.length > 0)
     notes.push({
       code: 'pool-chosen',
       message: `The source of '${name}' has several connections, and ${module === undefined ? describe(first.at) : `the default connection of '${fileOf(module.node)}'`} is passed to '${call}'. Run the migration on its database, or move '${call}' to the right pool.`,

@@ -6,7 +6,7 @@ import { formatChanges, formatNewChanges } from '../../editing/format.js';
 import { projectOf } from '../../editing/project.js';
 import { findUnsupported, planJoin } from './plan-join.js';
 import { removeEnlist } from './remove-enlist.js';
-import { joinsPool, renderJoinFiles, renderRegistrationFiles } from '../../outbox-code/node/join.js';
+import { adviseNamingPool, joinsPool, renderJoinFiles, renderRegistrationFiles } from '../../outbox-code/node/join.js';
 import { callsRegistration, isJoined, isRegistered } from '../../workspace/joins.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
@@ -97,6 +97,6 @@ export async function removeEnlistCalls(
 }
 
 export function toRegisterByHand({ name, outbox }: ServiceConfig, obstacle: string): Reason {
-  const message = `The outbox of '${name}' does not know its database yet: ${obstacle}. Until it does, there is no recovery, and more handlers are refused. Before the first rewrite, pass its pool or client to 'registerDatabase' of '${outbox}' where it is made, and run '${invocation} recovery --service ${shellWord(name)} --write'.`;
+  const message = `The outbox of '${name}' does not know its database yet: ${obstacle}. Until it does, there is no recovery, and more handlers are refused. ${adviseNamingPool(name)}. Or pass it to 'registerDatabase' of '${outbox}' yourself, and run '${invocation} recovery --service ${shellWord(name)} --write'.`;
   return { code: 'pool-not-joined', message };
 }

@@ -1,3 +1,4 @@
+import { hasPoolCall } from '../../core/scope-names.js';
 import type { Code } from '../../rewrite/typescript/reading/code/code.js';
 import { findImportingServices, importsService, peersOf } from '../../rewrite/typescript/reading/code/peers.js';
 import { sourcesOf } from '../../rewrite/typescript/reading/code/sources.js';
@@ -49,6 +50,7 @@ function toSharing(code: Code, sites: readonly Site[]): Sharing | string {
 function isDone({ kind, node }: Site): boolean {
   if (kind === 'module') return /\buseFactory:\s*(?:joinPool|registerDatabase)\b/.test(node.getSourceFile().text);
   if (kind === 'injected') return /\b(?:joinPool|registerDatabase)\(/.test(node.parent.getText());
+  if (kind === 'assigned' || kind === 'imported') return hasPoolCall(node.getSourceFile().text, '%(');
   return isJoinedAt(node) || /^(?:joinPool|registerDatabase)\(/.test(node.getText());
 }
 

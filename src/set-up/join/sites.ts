@@ -1,9 +1,10 @@
 import { posix } from 'node:path';
 import { ts } from '../../core/typescript.js';
-import { decoratorsOf, enclosingFunction, findIn } from '../../editing/ast.js';
+import { decoratorsOf, enclosingFunction, findIn, isFunctionNode, isInside, nodesBelow, type FunctionNode } from '../../editing/ast.js';
 import type { Code } from '../../rewrite/typescript/reading/code/code.js';
 import { findInSources } from '../../rewrite/typescript/reading/code/sources.js';
 import { describe, fileOf } from '../../rewrite/typescript/reading/code/steps.js';
+import { chooseHandle } from '../../rewrite/typescript/reading/pools/handle-choice.js';
 import { choosePool } from '../../rewrite/typescript/reading/pools/pool-choice.js';
 import type { PoolInstance } from '../../rewrite/typescript/reading/pools/pool-instances.js';
 import {
@@ -28,8 +29,10 @@ export type Site =
   | { readonly kind: 'promise'; readonly node: ts.Expression }
   /** A subclass of the client. */
   | { readonly kind: 'class'; readonly node: ts.ClassLikeDeclaration }
-  /** The parameter of a constructor for which Nest injects it. */
-  | { readonly kind: 'injected'; readonly node: ts.ParameterDeclaration }
+  /** The parameter of a constructor for which Nest injects it, or an object from which `path` leads to it. */
+  | { readonly kind: 'injected'; readonly node: ts.ParameterDeclaration; readonly path?: string }
+  /** A name at its assignment, or one that its file imports. `path` leads from there to the pool. */
+  | { readonly kind: 'assigned' | 'imported'; readonly node: ts.Node; readonly path: string }
   /** The `forRoot` of a Nest module, with the token by which Nest gives the pool. */
   | { readonly kind: 'module'; readonly node: ts.Expression; readonly token: Token };
 
@@ -95,6 +98,19 @@ export function findInjectedSites(code: Code): readonly Site[] {
     : [];
 }
 
+/** Returns the places where the service gets a pool that it does not visibly make, none, or why they cannot be told. */
+export function findHandleSites(code: Code): readonly Site[] | string {
+  const handles = chooseHandle(code, null);
+  if (typeof handles === 'string') return handles;
+  const outside = handles.find(({ holder }) => cannotImportOutbox(code, fileOf(holder)));
+  if (outside !== undefined)
+    return `${describe(outside.holder)} is in JavaScript outside the sources, and cannot import TypeScript`;
+  return handles.flatMap(({ kind, holder, path }): Site | readonly Site[] => {
+    if (kind !== 'injected') return { kind, node: holder, path };
+    return ts.isParameter(holder.parent) ? { kind, node: holder.parent, path } : [];
+  });
+}
+
 export function toSite(code: Code, node: Maker): Site | null {
   if (ts.isClassLike(node)) return nameOf(code, node) === 'postgres:default' ? null : { kind: 'class', node };
   const token = tokenOf(code, node);
@@ -112,8 +128,22 @@ export function toSite(code: Code, node: Maker): Site | null {
 /** A result that nothing uses may be no promise: with a callback, the drivers return none. */
 function toPromiseSite(node: ts.Expression): Site | null {
   if (ts.isAwaitExpression(node.parent)) return { kind: 'value', node: node.parent };
-  const hasCallback = ts.isCallExpression(node) && node.arguments.some(ts.isFunctionLike);
-  return hasCallback || ts.isExpressionStatement(node.parent) ? null : { kind: 'promise', node };
+  const given: readonly ts.Node[] = ts.isCallExpression(node) ? node.arguments : [];
+  const callback = given.find(isFunctionNode);
+  if (callback !== undefined) return toCallbackSite(callback);
+  return ts.isExpressionStatement(node.parent) ? null : { kind: 'promise', node };
+}
+
+/** Returns `client` in `(error, client) => { …; db = client.db(); }`, where the code itself takes it for connected. */
+function toCallbackSite(callback: FunctionNode): Site | null {
+  const name = callback.parameters[1]?.name.getText();
+  const isUse = (node: ts.Node): boolean =>
+    ts.isPropertyAccessExpression(node) && node.getText() === `${name ?? ''}.db` && !ts.isOptionalChain(node);
+  const use = nodesBelow(callback).filter(ts.isPropertyAccessExpression).find(isUse);
+  const block = ts.findAncestor(use, ts.isStatement)?.parent;
+  const isElsewhere = (node: ts.Node): boolean =>
+    ts.isIdentifier(node) && node.text === name && !ts.isParameter(node.parent) && !isInside(node, block);
+  return use !== undefined && findIn(callback, isElsewhere) === undefined ? { kind: 'value', node: use.expression } : null;
 }
 
 /** Of a factory that also makes other pools, only one call is joined. It has to return the pool itself. */

@@ -166,3 +166,15 @@ export function bypassQuestion(write: string): Wording {
     ],
   };
 }
+
+export function handleQuestion({ query, origin }: Readonly<{ query: string; origin: string }>): Wording {
+  return {
+    text: `${query} goes through an object ${origin}. Does that run its statements on the pool that is passed to 'registerDatabase'?`,
+    choices: [
+      {
+        value: 'yes',
+        text: "If it does not, the write commits by itself, as it does today, and a crash can still lose its event. 'prove' and 'status --db' then say so.",
+      },
+    ],
+  };
+}

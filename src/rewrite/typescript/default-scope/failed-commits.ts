@@ -17,7 +17,7 @@ import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { assignedBy } from '../rules/changed-values.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { indexOf, stepsUnder } from '../reading/trace/step-index.js';
-import { calleeFunctions } from '../reading/values/origins.js';
+import { calleeFunctions, endsOf } from '../reading/values/origins.js';
 import { catchesAround, findErrorName, statementsOf, type Catch } from './catches.js';
 import { classifyCall, findCleanUp, type Hold } from './holds.js';
 import { isInSeparateScope } from './inner-scopes.js';
@@ -57,7 +57,7 @@ function onlyFails(state: ScopeState, handler: Catch): boolean {
   const name = findErrorName(handler) ?? '';
   const pending = [...statementsOf(handler)];
   for (let node = pending.shift(); node !== undefined; node = pending.shift()) {
-    const outcome = ts.isIfStatement(node) ? testUnexpectedError(node.expression, name) : null;
+    const outcome = ts.isIfStatement(node) ? testUnexpectedError(state.code, node.expression, name) : null;
     if (ts.isBlock(node)) pending.unshift(...node.statements);
     else if (ts.isIfStatement(node) && outcome !== null)
       pending.unshift(...[(outcome ? node.thenStatement : node.elseStatement) ?? []].flat());
@@ -70,24 +70,38 @@ function onlyFails(state: ScopeState, handler: Catch): boolean {
 
 /** What the errors of a statement are told by. The commit has none of these, since the scope checks constraints at the write. */
 const STATEMENT_ERROR =
-  /unique|dup|conflict|constraint|foreign|validat|not_?found|\b(?:2[23]\d{3}|P20[012]\d|E?11000|1062)\b/i;
+  /unique|dup|conflict|constraint|foreign|validat|not_?found|\b(?:2[23][\dP]\d{2}|P20[012]\d|E?11000|1062)\b/i;
 
 /** Returns what a condition such as `error.code === '23505'` gives for a failed commit, or null if that is unknown. */
-function testUnexpectedError(condition: ts.Expression, name: string): boolean | null {
-  if (ts.isParenthesizedExpression(condition)) return testUnexpectedError(condition.expression, name);
+function testUnexpectedError(code: Code, condition: ts.Expression, name: string): boolean | null {
+  if (ts.isParenthesizedExpression(condition)) return testUnexpectedError(code, condition.expression, name);
   if (ts.isPrefixUnaryExpression(condition)) {
-    const inner = testUnexpectedError(condition.operand, name);
+    const inner = testUnexpectedError(code, condition.operand, name);
     return inner === null ? null : !inner;
   }
   const operator = ts.isBinaryExpression(condition) ? condition.operatorToken.getText() : '';
   if (ts.isBinaryExpression(condition) && (operator === '&&' || operator === '||')) {
-    const sides = [condition.left, condition.right].map((side) => testUnexpectedError(side, name));
+    const sides = [condition.left, condition.right].map((side) => testUnexpectedError(code, side, name));
     const deciding = operator === '||';
     if (sides.includes(deciding)) return deciding;
     return sides.includes(null) ? null : !deciding;
   }
-  const text = condition.getText();
+  const constants = ts.isBinaryExpression(condition) ? endsOf(code, condition.right).filter(ts.isLiteralExpression) : [];
+  const text = [condition, ...constants].map((each) => each.getText()).join(' ');
   return name !== '' && text.includes(name) && STATEMENT_ERROR.test(text) ? operator.startsWith('!') : null;
+}
+
+/** True for `toAppError(error)`, if that function translates only the errors of a statement, and returns any other. */
+function passesOtherErrors(code: Code, call: ts.Node): boolean {
+  const [fn, other] = calleeFunctions(code, call).filter(isFunctionNode);
+  const [given] = ts.isCallExpression(call) ? call.arguments : [];
+  const name = fn?.parameters[0]?.name.getText();
+  if (fn?.body === undefined || other !== undefined || name === undefined || !ts.isBlock(fn.body)) return false;
+  if (given === undefined || !ts.isIdentifier(unwrap(given)) || findVariable(given, unwrap(given).getText())?.initializer) return false;
+  const isSkipped = (node: ts.Statement): boolean =>
+    ts.isIfStatement(node) && node.elseStatement === undefined && testUnexpectedError(code, node.expression, name) === false;
+  const next = fn.body.statements.find((each) => !isSkipped(each));
+  return next !== undefined && ts.isReturnStatement(next) && next.expression !== undefined && unwrap(next.expression).getText() === name;
 }
 
 function hasEffect(state: ScopeState, { node }: Level, handler: Catch): boolean {
@@ -119,6 +133,7 @@ function translatesError({ code }: ScopeState, root: ts.Node): boolean {
     if (given === undefined) return false;
     const error = unwrap(given);
     if (ts.isIdentifier(error)) return findVariable(error, error.text)?.initializer !== undefined;
+    if (passesOtherErrors(code, error)) return false;
     const name = ts.isNewExpression(error) ? error.expression.getText() : '';
     return !PLAIN_FAILURE.test(name) || (name !== 'Error' && isInSources(code, `instanceof ${name}`));
   };

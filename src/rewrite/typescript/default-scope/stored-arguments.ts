@@ -5,11 +5,12 @@
 import { ts } from '../../../core/typescript.js';
 import { callsIn, enclosingFunction, isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
+import { isKnownStack } from '../../../workspace/stacks.js';
 import { onlyObserves } from '../reading/calls/observing-calls.js';
 import { findPackage } from '../reading/calls/outside-effects.js';
 import { oncePerView, type Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
-import { bare, calleeFunctions, valuesOf } from '../reading/values/origins.js';
+import { bare, calleeFunctions, packageExportOf, valuesOf } from '../reading/values/origins.js';
 
 const CONTEXT_PACKAGES = /async_hooks|\bcls\b|continuation-local-storage|(?:http|request)-context|^next\/headers$/;
 const REQUEST_NAMES = /^(?:req|res|trx|tx|queryRunner|entityManager)$/;
@@ -33,14 +34,17 @@ function listParts(code: Code, node: ts.Node): readonly ts.Node[] {
   if (ts.isShorthandPropertyAssignment(node)) return [node.name];
   if (ts.isConditionalExpression(node)) return [node.whenTrue, node.whenFalse];
   if (ts.isNewExpression(node)) return node.arguments?.filter(ts.isNewExpression) ?? [];
+  if (ts.isPropertyAccessExpression(node)) return valuesOf(code, node).filter(ts.isNewExpression);
   if (!ts.isIdentifier(node)) return [];
   const variable = findVariable(node, node.text);
   return variable !== null && ts.isParameter(variable) ? [variable] : valuesOf(code, node);
 }
 
-/** True for a function, and for a request, a response or a transaction. */
+/** True for a function, a connected client, and a request, a response or a transaction. */
 export function isUnstorable(code: Code, value: ts.Node): boolean {
   if (isFunctionNode(value) || ts.isClassLike(value)) return !ts.isGetAccessor(value);
+  const module = ts.isNewExpression(value) ? packageExportOf(code, value.expression) : null;
+  if (module !== null && /^(?:default|Redis|Cluster|Queue|Pool|\w*Client)$/.test(module.name)) return isKnownStack(module.module) || /redis/.test(module.module);
   if (ts.isCallExpression(value))
     return value.arguments.length === 0 && /^(?:transaction|connect|startSession)$/.test(methodOf(value));
   if (!ts.isParameter(value) || !ts.isIdentifier(value.name)) return false;

@@ -11,6 +11,7 @@ import { describe, fileOf, rangeOf, type QueryStep, type TraceFrame } from '../r
 import { useOf } from '../reading/code/uses.js';
 import { isModel } from '../reading/queries/models.js';
 import { keyOf } from '../reading/values/origins.js';
+import { isOnWrapper } from '../rules/handle-rules.js';
 import { addArgument, findGivenArgument, findOmittedParameter } from './parameters.js';
 import { hasMockingTests } from './project-tests.js';
 import type { FormState } from './sites.js';
@@ -76,6 +77,7 @@ export function readBinding(state: FormState, host: TraceFrame, write: QueryStep
   const isOfTypeorm = orm.id === 'typeorm' && /^(?:Repository|DataSource)$/.test(type);
   if (
     (!isOnClient && !isOfTypeorm) ||
+    isOnWrapper(state.code, write) ||
     chain.links.some(({ method }) => /^(?:promise|transacting|batchInsert)$/.test(method))
   )
     refuse('receiver-unknown', `${describe(node)} does not start from an object that can open a transaction.`);

@@ -12,6 +12,7 @@ import {
   isInside,
   unwrap,
 } from '../../../editing/ast.js';
+import { assignedTo } from '../../../editing/outline.js';
 import { assignedNames, findVariable, identifiersIn } from '../../../editing/scope.js';
 import { isJavaScript } from '../../engine/languages.js';
 import { refuse } from '../../engine/refusal.js';
@@ -67,8 +68,7 @@ export function findLastingChange(code: Code, root: ts.Node): ts.Node | undefine
   for (const each of roots) {
     const change = findIn(each, (node) => {
       const target = findChanged(code, node);
-      const variable = target && findVariable(target, /^[\w$]*/.exec(target.getText())?.[0] ?? '');
-      return target !== null && (variable === null || ts.isParameter(variable) || !isInside(variable, each));
+      return target !== null && outlives(target, each) && !isMadeOnce(node, target);
     });
     if (change !== undefined && !ts.isConstructorDeclaration(each)) return change;
     const calls = callsIn(each).filter((call) => !onlyObserves(code, call) && code.generatedName(call) === null);
@@ -76,6 +76,34 @@ export function findLastingChange(code: Code, root: ts.Node): ts.Node | undefine
       for (const fn of calls.flatMap((call) => calleeFunctions(code, call))) roots.add(fn);
   }
   return undefined;
+}
+
+/** False for a local of `root`, a new object, and a parameter that is only replaced, or was replaced by a copy. */
+function outlives(target: ts.Node, root: ts.Node): boolean {
+  if (ts.isObjectLiteralExpression(target)) return false;
+  const variable = findVariable(target, /^[\w$]*/.exec(target.getText())?.[0] ?? '');
+  if (variable === null || !isInside(variable, root)) return true;
+  if (!ts.isParameter(variable)) return false;
+  if (ts.isIdentifier(target)) return !isAssignment(target.parent);
+  const name = variable.name.getText();
+  const isOwnProperty =
+    (ts.isPropertyAccessExpression(target) || ts.isElementAccessExpression(target)) &&
+    target.expression.getText() === name;
+  const [copy, ...later] = assignedTo(variable.parent, name);
+  const isCopied =
+    copy !== undefined &&
+    copy.end <= target.pos &&
+    copy.parent.parent.parent.parent === variable.parent &&
+    /^(?:Object\.assign\(\s*)?\{/.test(copy.getText());
+  return !isOwnProperty || !isCopied || later.length > 0;
+}
+
+/** True for the assignment in `if (!queue) queue = new Queue(…)`, which a second attempt skips. */
+function isMadeOnce(change: ts.Node, target: ts.Node): boolean {
+  if (!ts.isBinaryExpression(change) || !ts.isNewExpression(change.right)) return false;
+  if (/^(?:\?\?|\|\|)=$/.test(change.operatorToken.getText())) return true;
+  const test = ts.findAncestor(change, ts.isIfStatement);
+  return test?.expression.getText() === `!${target.getText()}` && isInside(change, test.thenStatement);
 }
 
 /** Returns a call in `within` that runs after a level's node, and that may throw. */

@@ -25,14 +25,15 @@ export function listMoved({ prefix, enclosed, statements, publications }: Tail):
   return [...prefix.map((each) => ('condition' in each ? each.condition : each)), ...enclosed, ...publishing];
 }
 
-/** True for code that stays behind the transaction. A guard is copied, so it does. */
+/** True for code that stays behind the transaction. A guard is copied, so it does, like some declarations. */
 export function staysBehind(tail: Tail, node: ts.Node): boolean {
   const isGuard = tail.prefix.some((each) => 'condition' in each && isInside(node, each.condition));
-  return isGuard || !listMoved(tail).some((each) => isInside(node, each));
+  return isGuard || tail.copied.some((each) => isInside(node, each)) || !listMoved(tail).some((each) => isInside(node, each));
 }
 
-export function listDeclarations({ prefix }: Tail): readonly ts.VariableStatement[] {
-  return prefix.flatMap((each) => ('condition' in each ? [] : each));
+/** Returns the declarations that leave their place. */
+export function listDeclarations({ prefix, copied }: Tail): readonly ts.VariableStatement[] {
+  return prefix.flatMap((each) => ('condition' in each || copied.includes(each) ? [] : each));
 }
 
 /** Returns those of `names` that the moved code reads. */
@@ -53,7 +54,7 @@ export function checkNames(tail: Tail, place: ts.Node, provided: readonly string
   };
   const isTaken = (name: string): boolean => !isMoved(findVariable(place, name) ?? moved[0] ?? place);
   const name =
-    moved.flatMap(identifiersIn).find(changes)?.text ?? listDeclarations(tail).flatMap(declaredNames).find(isTaken);
+    moved.flatMap(identifiersIn).find(changes)?.text ?? [...listDeclarations(tail), ...tail.copied].flatMap(declaredNames).find(isTaken);
   if (name !== undefined) refuse('name-taken', `'${name}' would mean something else at ${describe(place)}.`);
 }
 

@@ -29,6 +29,8 @@ export interface Tail {
   readonly publications: readonly [Publication, ...Publication[]];
   /** The declarations that move into the transaction, and the guards between them. */
   readonly prefix: readonly (ts.VariableStatement | Guard)[];
+  /** Those of these declarations that also stay, since later code uses them and they give the same value again. */
+  readonly copied: readonly ts.VariableStatement[];
   /** The declarations that move into the callback of `store`, where an error of theirs is kept for `send`. */
   readonly enclosed: readonly ts.VariableStatement[];
   /** The statements with the publishes. `send` takes the place of the first. */
@@ -167,7 +169,7 @@ function placeDeclarations(
   { state, site, publications, results }: Reading,
   all: Tail['prefix'],
   statements: Tail['statements'],
-): Pick<Tail, 'prefix' | 'enclosed'> {
+): Pick<Tail, 'prefix' | 'copied' | 'enclosed'> {
   const { code } = state;
   const [{ statement: only, expression, timing }] = publications;
   const prefix: Tail['prefix'][number][] = [];
@@ -185,12 +187,20 @@ function placeDeclarations(
     }
     const keepsItsError = statements[0] === only && statements.length === 1 && each.parent === only.parent;
     const isEnclosable = keepsItsError && timing !== 'unawaited' && prefix.length === 0;
-    const isRepeatable = code.context.service.database !== 'mongodb' || findLastingChange(code, each) === undefined;
-    if (!isEnclosable || !isRepeatable || isUsedOutside(each, [expression, ...enclosed]))
+    const mayRunAgain = code.context.service.database !== 'mongodb' || findLastingChange(code, each) === undefined;
+    if (!isEnclosable || !mayRunAgain || isUsedOutside(each, [expression, ...enclosed]))
       refuse('exit-in-span', `${describe(each)} may throw after ${describe(site.head)}, which would undo that write.`);
     enclosed.unshift(each);
   }
-  return { prefix, enclosed };
+  // Only a statement that declares the write's result, or has none, can also hand on other names.
+  const isNested = !ts.isVariableStatement(site.head) && !/^await\b/.test(site.head.getText());
+  const declarations = prefix.flatMap((each) => ('condition' in each ? [] : each));
+  const isUsedLater = declarations.some((each) => isUsedOutside(each, [...declarations, ...statements, ...enclosed]));
+  return { prefix, enclosed, copied: isNested && isUsedLater && declarations.every(isRepeatable) ? declarations : [] };
+}
+
+function isRepeatable({ declarationList }: ts.VariableStatement): boolean {
+  return declarationList.declarations.every(({ initializer }) => initializer !== undefined && isStable(initializer));
 }
 
 /** Returns the references to the variables that a statement declares. */

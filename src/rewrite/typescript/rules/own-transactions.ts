@@ -214,7 +214,9 @@ export function checkCovered(state: PlanState): void {
   for (const write of runs.filter((each) => !followsCommit(each))) {
     const { transaction, file, line, orm } = write;
     const matching = queries.filter(({ node, madeAt = node }) => isWithin(write.span, rangeOf(madeAt)));
-    if (matching.length === 0 && verdict.reasons.length === 0)
+    // Where the scan has had only a wrapper's type, it reports the call of that wrapper.
+    const isWrapped = (step: QueryStep): boolean => levelsOf(step).some(({ node }) => isSameSpan(write.span, rangeOf(node)));
+    if (matching.length === 0 && verdict.reasons.length === 0 && !queries.some(isWrapped))
       verdict.refuse('no-codemod', {
         cause: `The write through '${orm}' (${file}:${line}) cannot be put into a transaction.`,
         advice: "Store the event by hand, with 'store' in the transaction of the write.",

@@ -34,6 +34,7 @@ import { findClients, findPools } from '../reading/pools/pools.js';
 import { ormRewriters } from '../reading/stacks/orms.js';
 import type { OrmRewriter } from '../reading/stacks/seams.js';
 import { checkClients, describeClients, clientNamesOf, rootOf } from './client-rules.js';
+import { checkHandles } from './handle-rules.js';
 import { checkIndirectWrites } from './indirect-writes.js';
 import { findPackageWrite } from './package-writes.js';
 import { writesBefore, type PlanState } from './plan-state.js';
@@ -83,6 +84,7 @@ export function checkDatabase(
     );
     return null;
   }
+  checkHandles(state, queries);
   checkTransactionSupport(state, orm);
   for (const { message } of findOldLibraries(code.context.workspace, service))
     verdict.refuse('database-unsupported', message);

@@ -4,11 +4,16 @@ import { clientOf, joinClients } from './client.js';
 import { isVersion3 } from './versions.js';
 
 /**
- * Makes every query of a MongoClient, or of a TypeORM DataSource, part of the scope that it runs in.
+ * Makes every query of a MongoClient, of a database's client, or of a TypeORM DataSource, part of the scope that it runs in.
  * Returns its argument.
  */
 export function joinPool<Client>(client: Client): Client {
   if (propertyOf(propertyOf(client, 'options'), 'type') === 'mongodb') return joinDataSource(client);
+  const owner = hasMethod(client, 'collection') ? clientOf({ s: { db: client } }) : undefined;
+  if (owner !== undefined) {
+    joinPool(owner);
+    return client;
+  }
   if (isVersion3(propertyOf(client, 'constructor'))) return joinOlderClient(client);
   const { db } = Object(client) as { db?(name: string): { collection?(name: string): object | undefined } | undefined };
   const collection = hasMethod(client, 'startSession') ? db?.call(client, 'outbox')?.collection?.('outbox') : undefined;

@@ -2,7 +2,7 @@
 import { isTestRun } from '../../common/mocks.js';
 import { processWide } from '../../common/process-wide.js';
 import { log } from '../../telemetry/logger.js';
-import { poolBelow, resolved } from '../connection/pool.js';
+import { ignore, poolBelow, resolved } from '../connection/pool.js';
 import type { Connection, Pool } from '../connection/pool.js';
 import { findProcessPool } from '../connection/separate-connection.js';
 import { isPoolJoined, registerUnjoined } from '../state/join-link.js';
@@ -14,15 +14,20 @@ import { UnjoinedScope } from './unjoined-scope.js';
 /** The newest first. A process that makes clients again and again must not keep them all. */
 const registered = processWide<(Pool & Pick<Recognized, 'library'>)[]>('databases', []);
 const maxRegistered = 8;
+const maxDelayMs = 200;
 
 const state = processWide('registration', { join: null as (<Given>(given: Given) => Given) | null });
 
 /**
  * Names the database that has the outbox and the inbox, for `outboxEvent`, recovery and `skipDuplicates`. Call it once at
  * start-up with your pool, client or data source. Use the value that it returns. It hooks nothing, unless the
- * outbox's entry exports `joinsPool`.
+ * outbox's entry exports `joinsPool`. If the pool may not exist yet, pass a function: it is called until it returns one.
  */
 export function registerDatabase<Database>(given: Database): Database {
+  if (typeof given === 'function' && given.length === 0 && recognize(given) === null) {
+    void registerWhenMade(given as unknown as () => unknown, 10);
+    return given;
+  }
   if (state.join !== null) return state.join(given);
   const database = recognize(given) === null ? poolBelow(given) : given;
   const found = recognize(database);
@@ -43,6 +48,13 @@ export function registerDatabase<Database>(given: Database): Database {
   registered.splice(maxRegistered);
   registerUnjoined({ findPools: findRegistered, createQuiet: (scope) => new UnjoinedScope(scope, findDatabase()) });
   return given;
+}
+
+/** The first call waits until the modules have loaded, since a getter may make the pool from their settings. */
+async function registerWhenMade(find: () => unknown, delayMs: number): Promise<void> {
+  const found = await resolved.then(find).catch(ignore);
+  if (found) registerDatabase(found);
+  else if (!isTestRun) setTimeout(() => void registerWhenMade(find, Math.min(delayMs * 2, maxDelayMs)), delayMs).unref();
 }
 
 export function joinWhenRegistered(join: <Given>(given: Given) => Given): void {

@@ -26,7 +26,7 @@ const DROPS_PROMISES = /^(?:forEach|each|filter|find|findIndex|findLast|some|eve
 const RETRY_PACKAGES = /^(?:async-retry|p-retry|promise-retry)$/;
 /** Functions that run their callback at once, in a logging or tracing context, and return its result. */
 const CONTEXTS =
-  /^(?:(?:node:)?async_hooks:run|nestjs-pino(?:\/storage)?:run|newrelic:start(?:BackgroundTransaction|Segment)|@sentry\/\w+:(?:startSpan|withScope))$/;
+  /^(?:(?:node:)?async_hooks:run|nestjs-pino(?:\/storage)?:run|newrelic:start(?:BackgroundTransaction|Segment)|@sentry\/\w+:(?:startSpan|with(?:Isolation)?Scope|suppressTracing)|dd-trace:trace)$/;
 
 /**
  * Returns how a function outside the project runs the callback at an argument position, or null if that is not known.

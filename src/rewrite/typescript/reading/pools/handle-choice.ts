@@ -1,0 +1,84 @@
+/** Chooses the object that set-up registers as the database, if the service makes no pool that can be wrapped. */
+import type { ResolvedCall } from '../../../../core/finding.js';
+import { groupBy } from '../../../../core/group.js';
+import { isWithin } from '../../../../core/place.js';
+import { findNode } from '../../../../editing/ast.js';
+import { findTypedMember } from '../../../../editing/typed-members.js';
+import { findOldestVersion } from '../../../../workspace/versions.js';
+import type { Code } from '../code/code.js';
+import { oncePerService, sourcesOf } from '../code/sources.js';
+import { describe } from '../code/steps.js';
+import { findOrmRewriter } from '../stacks/orms.js';
+import { findHandleSource, readNamedHandle, type HandleSource } from './handle-sources.js';
+
+/** The types whose objects `registerDatabase` takes. */
+const DATABASE_TYPE = /^(?:Pool|PrismaClient|Db|Knex|DataSource|Sequelize|Kysely|Database)$/;
+
+interface Use extends HandleSource {
+  /** False for an object that only runs SQL, and so may be a wrapper. */
+  readonly isDatabase: boolean;
+  readonly isOfFinding: boolean;
+}
+
+/**
+ * Returns the holders of the database, each with the path to it. Several stand for one object, and any of them may be
+ * loaded alone. Returns none if no query leads to a holder, or else why the database cannot be told.
+ */
+export const chooseHandle = oncePerService((code, _: null): readonly HandleSource[] | string => {
+  const { workspace, service } = code.context;
+  const { pool, orm, root } = service;
+  if (pool !== undefined) {
+    const named = readNamedHandle(code, pool);
+    return typeof named === 'string' ? named : [named];
+  }
+  // In version 3 of MongoDB's driver, a database does not lead to its client.
+  if (orm === 'mongodb' && (findOldestVersion(workspace, root, 'mongodb')?.[0] ?? 4) < 4) return [];
+  const countWrites = (uses: readonly Use[]): number => uses.filter(({ isOfFinding }) => isOfFinding).length;
+  const [uses, rival] = [...groupBy(listUses(code), ({ key }) => key).values()].sort(
+    (one, other) => countWrites(other) - countWrites(one) || other.length - one.length,
+  );
+  const [first] = uses ?? [];
+  if (uses === undefined || first === undefined) return [];
+  if (rival?.[0] !== undefined && countWrites(rival) === countWrites(uses) && countWrites(uses) > 0)
+    return `its handlers write through both ${describe(first.holder)} and ${describe(rival[0].holder)}`;
+  const paths = new Set(uses.filter(({ isDatabase }) => isDatabase).map(({ path }) => path));
+  const [path = findPathInTypings(code, first), otherPath] = paths;
+  if (otherPath !== undefined) return `${describe(first.holder)} has several pools`;
+  if (path === null) return `its queries go through ${describe(first.holder)}, which does not show its pool`;
+  const needed = countWrites(uses) === 0 ? [first] : uses.filter(({ isOfFinding }) => isOfFinding);
+  const byPlace = groupBy(needed, ({ kind, holder }) => (kind === 'imported' ? holder.getSourceFile() : holder));
+  return [...byPlace.values()].map(([use = first]) => ({ ...use, path }));
+});
+
+function findPathInTypings({ context }: Code, { holder, path }: HandleSource): string | null {
+  return path === '' ? findTypedMember(context.workspace, holder, DATABASE_TYPE) : null;
+}
+
+function listUses(code: Code): readonly Use[] {
+  const { analysis } = code.context;
+  const files = new Set(sourcesOf(code).map(({ file }) => file));
+  const writes = analysis.result.findings.flatMap((finding) => finding.writes).filter(({ file }) => files.has(file));
+  return [...analysis.calls()]
+    .filter(({ span }) => files.has(span.file))
+    .flatMap((call): Use | readonly Use[] => {
+      const source = findSourceOfCall(code, call);
+      if (source === null) return [];
+      const isOfFinding = writes.some(({ span }) => isWithin(call.span, span));
+      return { ...source, isDatabase: !onlyRunsSql(call), isOfFinding };
+    });
+}
+
+/** Returns the holder of the database on which a call is made. Null for a call on anything else. */
+export function findSourceOfCall(code: Code, { receiver, callee }: ResolvedCall): HandleSource | null {
+  if (receiver === null || callee.kind !== 'external' || findOrmRewriter(receiver.module)?.id !== code.context.service.orm) return null;
+  if (receiver.owner === undefined && !DATABASE_TYPE.test(receiver.type)) return null;
+  const source = code.project.source(receiver.span.file);
+  const root = source && findNode(source, receiver.owner ?? receiver.span);
+  return root && findHandleSource(code, root, receiver.usedAs?.package ?? null);
+}
+
+/** True for a statement on an object of which nothing else is known. It may be a wrapper, and cannot open a transaction. */
+export function onlyRunsSql({ receiver, callee }: ResolvedCall): boolean {
+  const method = callee.kind === 'external' ? callee.member : null;
+  return receiver?.usedAs !== undefined && receiver.type === 'Pool' && /^(?:query|execute)$/.test(method ?? '');
+}
