@@ -30,6 +30,8 @@ export interface TypeShape {
   readonly isOpen?: boolean;
   /** A query being built, executed when it is waited for. A call that writes yields it, so that what follows may still say in which transaction. */
   readonly isQuery?: boolean;
+  /** Members that return a query's SQL, and do not run it: `knex('orders').insert(order).toString()`. */
+  readonly printedBy?: readonly string[];
   /** What the callback of a member is given: `client.withSession((session) => …)`. */
   readonly gives?: Readonly<Record<string, ExternalName>>;
   /** Members that call the function that they are given on the value itself, with what else they are given, and give it back: `schema.plugin(publishing, { topic })`. */

@@ -363,6 +363,8 @@ export interface ResolvedCall {
     readonly publish: boolean;
     readonly store: boolean;
     readonly transaction: boolean;
+    /** It may do more, as a statement does whose SQL is not known. */
+    readonly doubt?: true;
   };
   /** Of a publish to an in-process bus: the listeners of each event that it may publish. */
   readonly deliveries?: readonly InProcessDelivery[];

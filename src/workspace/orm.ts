@@ -38,13 +38,7 @@ export function detectOrm(
   const recorded = [...candidates, ...drivers].find((id) => id === record['orm']);
   if (recorded !== undefined) return recorded;
   const mostImported = (ids: readonly OrmId[], folders: readonly string[]): OrmId | undefined => {
-    const imports = folders
-      .flatMap((folder) => filesIn(workspace, folder))
-      .filter(
-        (file) =>
-          /\.[cm]?[jt]sx?$/.test(file) && !isOfTests(file) && !isInFolder(file, outbox) && !MIGRATION.test(file),
-      )
-      .map((file) => importsIn(workspace.read(file) ?? ''));
+    const imports = readSources(workspace, folders, outbox).map(importsIn);
     const counts = ids.map((id) => imports.filter((names) => names.some((name) => isOf(id, name))).length);
     return ids[counts.indexOf(Math.max(1, ...counts))];
   };
@@ -71,11 +65,24 @@ export function declaredOrms(dependencies: ReadonlySet<string>): {
   return { candidates, drivers: candidates.join() === 'knex' ? declared.filter((id) => id !== 'knex') : [] };
 }
 
-/** Returns the package that the generated code imports. The data layer `mysql2` also works with `mysql`. */
+/** Returns the package that the generated code imports. The data layer `mysql2` also works with `mysql` and `mariadb`. */
 export function findMainPackage(workspace: Workspace, root: string, orm: OrmId): string {
   const [main = orm] = ormPackages[orm];
   if (orm !== 'mysql2') return main;
-  return ormPackages.mysql2.find((name) => findRange(workspace, root, name) !== null) ?? main;
+  const declared = ormPackages.mysql2.filter((name) => findRange(workspace, root, name) !== null);
+  if (declared.length < 2 || !declared.includes('mariadb')) return declared[0] ?? main;
+  // Beside mariadb, the other driver may be there only for Knex's migrations.
+  const imported = readSources(workspace, [root]).flatMap(importsIn);
+  return (imported.includes('mariadb') ? 'mariadb' : declared[0]) ?? main;
+}
+
+/** Returns the text of the source files in some folders, without tests and migrations. */
+function readSources(workspace: Workspace, folders: readonly string[], outbox?: string): readonly string[] {
+  return folders
+    .flatMap((folder) => filesIn(workspace, folder))
+    .filter((file) => /\.[cm]?[jt]sx?$/.test(file) && !isOfTests(file) && !MIGRATION.test(file))
+    .filter((file) => outbox === undefined || !isInFolder(file, outbox))
+    .map((file) => workspace.read(file) ?? '');
 }
 
 function importsIn(text: string): readonly string[] {

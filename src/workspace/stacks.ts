@@ -25,7 +25,7 @@ export const ormPackages: Readonly<Record<OrmId, readonly string[]>> = {
   kysely: ['kysely'],
   knex: ['knex', 'objection', 'nest-knexjs'],
   pg: ['pg', 'pg-promise'],
-  mysql2: ['mysql2', 'mysql'],
+  mysql2: ['mysql2', 'mysql', 'mariadb'],
   mongoose: ['mongoose', '@nestjs/mongoose', '@typegoose/typegoose'],
   mongodb: ['mongodb'],
   doctrine: ['doctrine/orm', 'doctrine/doctrine-bundle', 'symfony/orm-pack'],

@@ -54,7 +54,7 @@ export function createFolder(tool?: InstalledTool): string {
   mkdirSync(cache, { recursive: true });
   const folder = mkdtempSync(path.join(cache, 'outboxify-scope-'));
   writeFileSync(path.join(folder, 'package.json'), '{"type":"commonjs"}');
-  if (tool !== undefined) linkPackages(folder, tool);
+  if (tool !== undefined) linkPackages(folder, tool, tool === 'mikro-orm-6' ? ['mariadb'] : []);
   return folder;
 }
 

@@ -270,7 +270,12 @@ export async function createHost(
       calls.map((call) =>
         withDeadline(Promise.resolve(orm.inRequest?.(call) ?? call())).then(
           (result) => ({ result: JSON.stringify(result ?? 'undefined'), error: null }),
-          (error: unknown) => ({ result: null, error: String(error), errorCode: (error as Row | null)?.['code'] }),
+          // The driver mariadb names the number of its connection in each error.
+          (error: unknown) => ({
+            result: null,
+            error: String(error).replace(/\(conn:\d+,/, '('),
+            errorCode: (error as Row | null)?.['code'],
+          }),
         ),
       ),
     );

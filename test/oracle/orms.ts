@@ -306,6 +306,27 @@ export const close = () => orm.close(true);
     insert: (root, id) => `${root('Item')}.insertOne({ _id: ${id} })`,
     count: (root) => `${root('Item')}.countDocuments()`,
   },
+  mariadb: {
+    orm: 'mysql2',
+    engines: ['mariadb'],
+    packages: ['mariadb'],
+    tool: 'mikro-orm-6',
+    hasJavaScript: true,
+    // Without a collation each new connection sends SET NAMES, and the driver ends the process if that is cut off.
+    module: () =>
+      `import { createPool } from 'mariadb';\n${exportsOf(`createPool(String(${url}).replace('mysql:', 'mariadb:') + '?collation=UTF8MB4_GENERAL_CI')`, 'null', 'db.end()')}`,
+    insert: (root, id) => `${root('db')}.query('INSERT INTO items (id) VALUES (?)', [${id}])`,
+    count: (root) => `${root('db')}.query('SELECT id FROM items')`,
+    readReport: "db.query('SELECT id FROM report')",
+    own: {
+      type: ["import type { PoolConnection } from 'mariadb';", 'PoolConnection'],
+      insert: (id) => `tx.query('INSERT INTO items (id) VALUES (?)', [${id}])`,
+      unmanaged: (root) => ({
+        ...byHand(`${root('db')}.getConnection();\nawait tx.beginTransaction()`),
+        release: 'await tx.release();',
+      }),
+    },
+  },
 } satisfies Record<string, OrmSyntax>;
 
 export type OrmName = keyof typeof orms;

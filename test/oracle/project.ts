@@ -122,7 +122,7 @@ export function withSetUp(legacy: Files, { syntax, engine, isJoined }: Setting, 
   const wishes = {
     name: null,
     now: 0,
-    tool: syntax.packages.length === 0 || syntax.orm === 'drizzle' ? 'sql' : null,
+    tool: /^(?:pg|mysql2|drizzle)$/.test(syntax.orm) ? 'sql' : null,
     database: engine === 'mongodb' ? null : engine,
     live: null,
     isConcurrent: false,

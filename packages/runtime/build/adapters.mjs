@@ -13,6 +13,7 @@ const dataLayers = {
   'kysely-mysql': ['kysely', 'pool'],
   'kysely-postgres-js': ['kysely', 'postgres-js'],
   'mikro-orm': [],
+  mariadb: ['mysql2', 'pool'],
   mongodb: [],
   mongoose: [],
   mysql: ['mysql2', 'pool'],

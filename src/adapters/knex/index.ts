@@ -39,6 +39,7 @@ const STARTS = Object.fromEntries(
     'transacting',
   ].map((member) => [`${member}()`, BUILDER] as const),
 );
+const PRINTS = ['toString', 'toQuery', 'toSQL'];
 const CLIENT = {
   members: {
     ...STARTS,
@@ -69,8 +70,10 @@ const knex = {
       joins: ['transacting'],
       gives: { modify: BUILDER },
       isQuery: true,
+      printedBy: PRINTS,
     },
-    'knex:Knex.Raw': { members: {}, fluent: true, joins: ['transacting'], isQuery: true },
+    'knex:Knex.Raw': { members: {}, fluent: true, joins: ['transacting'], isQuery: true, printedBy: PRINTS },
+    'knex:Knex.Sql': { members: { 'toNative()': 'this' } },
     'knex:TransactionProvider': { members: { '()': 'knex:Knex.Transaction' } },
     'knex:Knex.SchemaBuilder': { members: {}, fluent: true },
   },

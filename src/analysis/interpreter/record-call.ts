@@ -60,8 +60,16 @@ function addEffects(
   const publish = hasKind(kinds, 'publish') || before?.publish === true;
   const store = hasKind(kinds, 'store') || before?.store === true;
   const transaction = hasKind(kinds, 'transaction') || before?.transaction === true;
+  const doubt = hasKind(kinds, 'doubt') || before?.doubt === true;
   const bits = Number(write) + 2 * Number(read) + 4 * Number(publish) + 8 * Number(store) + 16 * Number(transaction);
-  return (sharedEffects[bits] ??= { write, read, publish, store, transaction });
+  return (sharedEffects[bits + 32 * Number(doubt)] ??= {
+    write,
+    read,
+    publish,
+    store,
+    transaction,
+    ...(doubt && { doubt }),
+  });
 }
 
 /** Joins the callee with that of earlier contexts. Project functions accumulate, and take precedence over other callees. */

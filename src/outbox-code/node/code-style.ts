@@ -31,8 +31,8 @@ export interface CodeStyle extends ImportStyle {
   readonly tracing?: 'opentelemetry';
   /** Whether TypeORM is older than 0.3. */
   readonly hasOldTypeorm?: boolean;
-  /** Whether it depends on the driver `mysql`, and not on `mysql2`. */
-  readonly hasMysql?: boolean;
+  /** The driver that it uses in place of `mysql2`. */
+  readonly mysqlDriver?: string;
   /** Whether it depends on Postgres.js. */
   readonly hasPostgresJs?: boolean;
   /** Whether its copy of the runtime has each module under its name, so that new ones have to go there too. */
@@ -44,10 +44,14 @@ export const defaultCodeStyle: CodeStyle = { importExtension: '', quotes: 'singl
 
 /** The style of a service, by majority of what its own sources do; its configuration decides where there are none. */
 export const codeStyleOf = whileUnchanged(
-  (workspace: Workspace, service: Pick<ServiceConfig, 'root'> & Partial<Layout>): CodeStyle => {
+  (
+    workspace: Workspace,
+    service: Pick<ServiceConfig, 'root'> & Partial<Layout & Pick<ServiceConfig, 'orm'>>,
+  ): CodeStyle => {
     const { root, outbox } = service;
     const language = outbox === undefined ? 'ts' : outboxLanguage(workspace, { ...service, outbox });
     const prefix = service.root === '.' ? '' : `${service.root}/`;
+    const mysqlDriver = findMainPackage(workspace, root, 'mysql2');
     return {
       ...(language === 'ts' ? {} : { language }),
       ...importStyleOf(workspace, { root, outbox, language }),
@@ -56,7 +60,8 @@ export const codeStyleOf = whileUnchanged(
       ...(hasOldTypeorm(workspace, service) ? { hasOldTypeorm: true } : {}),
       ...(hasMongoose5(workspace, root) ? { hasMongoose5: true } : {}),
       ...(findRange(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
-      ...(findMainPackage(workspace, root, 'mysql2') === 'mysql' ? { hasMysql: true } : {}),
+      // Below an ORM, mariadb changes nothing in the generated code.
+      ...(mysqlDriver === 'mysql' || (mysqlDriver === 'mariadb' && service.orm === 'mysql2') ? { mysqlDriver } : {}),
       ...(language === 'ts' ? oldTypeScriptOf(workspace, root) : {}),
       ...(language !== 'ts' && needsOldSyntax(workspace, root) ? { needsOldSyntax: true } : {}),
     };
@@ -82,10 +87,11 @@ function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 't
 }
 
 /** The template of a file, or its variant for what the service keeps metrics with, traces with, or connects with. */
-export function forLibraries(template: string, { metrics, tracing, hasPostgresJs, hasMysql }: CodeStyle): string {
-  if (hasMysql === true && /\/open(?:-database)?\.mysql2\.ts$/.test(template))
-    return template.replace('mysql2', 'mysql');
+export function forLibraries(template: string, { metrics, tracing, hasPostgresJs, mysqlDriver }: CodeStyle): string {
+  if (mysqlDriver !== undefined && /\/open(?:-database)?\.mysql2\.ts$/.test(template))
+    return template.replace('mysql2', mysqlDriver);
   if (template === 'outbox/join.pool.ts' && hasPostgresJs === true) return 'outbox/join.postgres-js.ts';
+  if (template === 'outbox/join.pool.ts' && mysqlDriver === 'mariadb') return 'outbox/join.mariadb.ts';
   const library =
     template === 'outbox/telemetry/registry.ts'
       ? metrics

@@ -48,7 +48,7 @@ export function listCopyNeeds(workspace: Workspace, service: ServiceConfig): str
   if (oldest !== undefined && isOlder(workspace, service.root, name, oldest))
     needs.push(`the typings of ${name} ${formatVersion(oldest)} or later`);
   const has = (driver: string): boolean => findRange(workspace, service.root, driver) !== null;
-  if (name === 'mysql2' && has('mysql') && !has('mysql2')) needs.push('the typings of mysql2');
+  if (name === 'mysql2' && (has('mysql') || has('mariadb')) && !has('mysql2')) needs.push('the typings of mysql2');
   return needs;
 }
 

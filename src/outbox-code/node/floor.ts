@@ -22,6 +22,7 @@ interface Floor {
 const floors: readonly Floor[] = [
   { name: 'pg', oldest: [7, 0], usedBy: ['postgresql'] },
   { name: 'mysql', oldest: [2, 0], usedBy: ['mysql', 'mariadb'] },
+  { name: 'mariadb', oldest: [2, 0], usedBy: ['mysql2'] },
   { name: 'knex', oldest: [0, 20], usedBy: ['knex'] },
   { name: 'objection', oldest: [2, 0], usedBy: ['knex'] },
   { name: 'sequelize', oldest: [4, 0], usedBy: ['sequelize'] },

@@ -52,7 +52,7 @@ function chooseAdapters(service: ServiceConfig, tables: TablesConfig, style: Cod
   const dialect = service.database === 'mariadb' ? 'mysql' : (service.database ?? 'postgresql');
   let dataLayer: string = dataLayerOf(service) ?? 'typeorm';
   if (dataLayer === 'kysely' && dialect === 'mysql') dataLayer += '-mysql';
-  else if (dataLayer === 'mysql2' && style.hasMysql === true) dataLayer = 'mysql';
+  else if (dataLayer === 'mysql2') dataLayer = style.mysqlDriver ?? dataLayer;
   else if (['kysely', 'drizzle'].includes(dataLayer) && style.hasPostgresJs === true) dataLayer += '-postgres-js';
   return {
     dataLayer: `data-layers/${dataLayer}`,

@@ -44,6 +44,7 @@ import { callInVisit } from '../middleware/visits.js';
 import { callWrapped, toWrapped } from '../middleware/wrapped-handlers.js';
 import { createdValue } from '../orm/entities.js';
 import { noteHooks } from '../orm/hook-registrations.js';
+import { printRead } from '../orm/queries.js';
 import { callTransaction, controlOf } from '../orm/transactions.js';
 import { refineReceiver, nameOfTarget, pushWrapperWrite, pushWrite } from '../orm/writes.js';
 import { storesPassedToSuper } from './base-stores.js';
@@ -90,6 +91,7 @@ export function callExternal(state: InterpreterState, frame: Frame, receiver: Ex
     callFramework(state, frame.file, receiver, call);
   if (found !== null) return found;
   const shape = state.catalog.type(type);
+  if (shape?.printedBy?.includes(method) === true) return printRead(receiver, call);
   const subRouter =
     shape?.routing === undefined ? null : noteRouting(state, frame, { receiver, call, routing: shape.routing });
   if (subRouter !== null) return subRouter;

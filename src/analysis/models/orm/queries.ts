@@ -1,4 +1,5 @@
-import type { ExternalValue, Value } from '../../domain/values.js';
+import type { WriteEffect } from '../../domain/effects.js';
+import { externalOf, UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
 import { yieldValue } from '../../interpreter/members.js';
 import { pushWithAwaitState } from '../../interpreter/push-calls.js';
@@ -27,6 +28,7 @@ export function returnedQueryBuilder(
 /** Evaluates a later call in a write's chain, `insert(…).transacting(trx)`. Returns the same query, in the transaction that the call passes, if any. */
 export function continueQuery(state: InterpreterState, frame: Frame, query: WrittenQuery, call: Call): Value {
   const shape = state.catalog.type(`${query.of.module}:${query.of.type}`);
+  if (shape?.printedBy?.includes(call.method ?? '') === true) return printWrite(frame, query.write, call);
   // `runs` lists the methods that execute the query synchronously, so that it needs no `await`.
   const runsNow = shape?.runs?.includes(call.method ?? '') === true;
   // `.prepare()` removes the write from the frame. Each later call on the prepared statement adds it at that call.
@@ -58,4 +60,25 @@ export function continueQuery(state: InterpreterState, frame: Frame, query: Writ
         write: moveWriteToTransaction(frame, query.write, joined.transaction),
         of: { ...query.of, transaction: joined.transaction },
       };
+}
+
+/** Returns the SQL of a write, for a driver to run. A query in a variable may still be run itself, so its write stays. */
+function printWrite(frame: Frame, write: WriteEffect, call: Call): Value {
+  const { span, operation, target } = write;
+  if (span.file === frame.file && span.start >= call.fact.start && span.end <= call.fact.end)
+    removePreparedWrite(frame, write);
+  const table = target ?? '${}';
+  if (write.isInsert === true || /^(?:in|up)sert$/.test(operation)) return toSql(`insert into ${table} \${}`, call);
+  return toSql(/^(?:del|truncate)/.test(operation) ? `delete from ${table} \${}` : `update ${table} set \${}`, call);
+}
+
+/** Returns the SQL of a builder that has no write. Knex's `raw` has its own text, which is not known here. */
+export function printRead({ type, target }: ExternalValue, call: Call): Value {
+  return type.endsWith('Raw') ? UNKNOWN : toSql(`select * from ${target ?? 'rows'}`, call);
+}
+
+/** `toSQL()` returns an object, whose `toNative()` has the same fields. */
+function toSql(text: string, { method }: Call): Value {
+  const sql: Value = { kind: 'template', text };
+  return method === 'toSQL' ? externalOf('knex:Knex.Sql', { extra: new Map([['sql', sql]]) }) : sql;
 }

@@ -183,7 +183,7 @@ function findSingleConnections(code: Code, { id }: OrmRewriter): readonly ts.Nod
     const imported = ts.isCallOrNewExpression(node) ? packageExportOf(code, node.expression) : null;
     return (
       imported !== null &&
-      /^(?:pg|@neondatabase\/serverless):Client$|^mysql2\b.*:createConnection$/.test(
+      /^(?:pg|@neondatabase\/serverless):Client$|^(?:mysql2|mariadb)\b.*:createConnection$/.test(
         `${imported.module}:${imported.name}`,
       )
     );

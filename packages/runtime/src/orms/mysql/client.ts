@@ -12,11 +12,13 @@ import { checkEarlierWrapper } from '../shared/checkout.js';
 import { beyondLimit } from '../shared/extra-connection.js';
 import { bindCallback, overlay, releaseStandIn, SqlPool } from '../shared/sql-pool.js';
 import type { Client, Route } from '../shared/sql-pool.js';
+import { isOfMariadb, queryMariadb } from './mariadb.js';
 
 /** A connection of mysql2 or mysql, with callbacks, or one of mariadb. */
 export interface Raw {
   query(...args: unknown[]): unknown;
   execute?(...args: unknown[]): unknown;
+  batch?(...args: unknown[]): unknown;
   prepare?(query: unknown, callback: Callback): unknown;
   changeUser?(...args: unknown[]): unknown;
   reset?(...args: unknown[]): unknown;
@@ -24,7 +26,7 @@ export interface Raw {
   destroy?(): void;
 }
 
-type Method = 'query' | 'execute';
+type Method = 'query' | 'execute' | 'batch';
 type Callback = (error: unknown, ...results: unknown[]) => void;
 type OnConnection = (error: unknown, connection?: Raw) => void;
 
@@ -48,7 +50,7 @@ export const client: Client<Raw> = {
     return Array.isArray(answer) ? { rows: answer, affected: answer.length } : { rows: [], affected };
   },
   watch(raw, watch) {
-    const methods = (['query', 'execute'] as const).filter((name) => hasMethod(raw, name));
+    const methods = (['query', 'execute', 'batch'] as const).filter((name) => hasMethod(raw, name));
     const plain = overlay(raw, Object.fromEntries(methods.map((name) => [name, raw[name]?.bind(raw)])));
     const route = watch.routeTo(plain);
     for (const name of methods)
@@ -57,7 +59,7 @@ export const client: Client<Raw> = {
           ? plain[name]?.(...bindCallback(bindCommand(args)))
           : send(route, raw, name, args);
     const prepare = raw.prepare?.bind(raw);
-    if (prepare !== undefined && !takesPromises(raw))
+    if (prepare !== undefined && !isOfMariadb(raw))
       raw.prepare = (query, callback) =>
         prepare(
           query,
@@ -78,6 +80,7 @@ export const client: Client<Raw> = {
     const standIn: Raw = overlay(raw, {
       query: sender('query'),
       execute: sender('execute'),
+      ...(hasMethod(raw, 'batch') ? { batch: sender('batch') } : {}),
       beginTransaction: sender('query', 'START TRANSACTION'),
       commit: sender('query', 'COMMIT'),
       rollback: sender('query', 'ROLLBACK'),
@@ -100,20 +103,21 @@ export const client: Client<Raw> = {
 /** True for a query whose rows the code reads from the driver's own command, which cannot be delayed unnoticed. */
 function isStreamed(raw: Raw, args: readonly unknown[]): boolean {
   const callbacks = [...args, propertyOf(args[0], 'onResult'), propertyOf(args[0], '_callback')];
-  return !takesPromises(raw) && !callbacks.some((each) => typeof each === 'function');
+  return !isOfMariadb(raw) && !callbacks.some((each) => typeof each === 'function');
 }
 
 const plainRows = { rowsAsArray: false, nestTables: false, typeCast: (_: unknown, next: () => unknown) => next() };
 
 /** Sends a statement of the runtime without the pool's own formats for values and rows. */
 function queryPlainly(raw: Raw, sql: string, values: readonly unknown[]): Promise<unknown[]> {
+  if (isOfMariadb(raw)) return queryMariadb(raw, sql, values).then((answer) => [answer]);
   const config = Object(propertyOf(raw, 'config')) as Record<string, unknown>;
   const { queryFormat, rowsAsArray, nestTables, typeCast = true } = config;
   const hasOwnRows = Boolean(rowsAsArray || nestTables) || typeCast !== true;
   // The driver formats a statement before `query` returns, and has no option for one statement.
   if (queryFormat) config['queryFormat'] = undefined;
   try {
-    return call(raw, 'query', [hasOwnRows ? { sql, ...plainRows } : sql, values], takesPromises(raw));
+    return call(raw, 'query', [hasOwnRows ? { sql, ...plainRows } : sql, values], false);
   } finally {
     if (queryFormat) config['queryFormat'] = queryFormat;
   }
@@ -148,8 +152,8 @@ function routePrepared(
 function restart(route: Route<Raw>, like: Raw, name: 'changeUser' | 'reset', args: readonly unknown[]): unknown {
   const callback = args.find((each): each is Callback => typeof each === 'function');
   const rest = args.filter((each) => each !== callback);
-  const done = route({ kind: 'apart', reason: 'statement' }, (raw) => call(raw, name, rest, takesPromises(raw)));
-  return takesPromises(like)
+  const done = route({ kind: 'apart', reason: 'statement' }, (raw) => call(raw, name, rest, isOfMariadb(raw)));
+  return isOfMariadb(like)
     ? done
     : answer(
         new EventEmitter(),
@@ -158,12 +162,7 @@ function restart(route: Route<Raw>, like: Raw, name: 'changeUser' | 'reset', arg
       );
 }
 
-/** The driver mariadb has a connection with promises. */
-function takesPromises(raw: Raw): boolean {
-  return hasMethod(raw, 'queryStream') && !/callback/i.test(raw.constructor.name);
-}
-
-function textOf(query: unknown): string {
+export function textOf(query: unknown): string {
   const text = typeof query === 'string' ? query : propertyOf(query, 'sql');
   return typeof text === 'string' ? text : '';
 }
@@ -191,7 +190,7 @@ function send(route: Route<Raw>, like: Raw, name: Method, args: readonly unknown
     route(statement, sendTo).then((answer) =>
       isAnswer(answer) ? [{ affectedRows: 0, insertId: 0, warningStatus: 0 }] : answer,
     );
-  if (takesPromises(like)) return run((raw) => call(raw, name, args, true)).then(([result]) => result);
+  if (isOfMariadb(like)) return run((raw) => call(raw, name, args, true)).then(([result]) => result);
   const callback = args.find((each): each is Callback => typeof each === 'function');
   const rest = args.filter((each, at) => each !== callback && (at < 2 || each !== undefined));
   if (callback !== undefined)

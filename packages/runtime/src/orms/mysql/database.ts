@@ -2,6 +2,7 @@
 
 import type { Connection, Pool, ResultSetHeader } from 'mysql2/promise';
 import type { Result } from '../../store/shared/types.js';
+import { isOfMariadb, queryMariadb } from './mariadb.js';
 import { withPromises } from './promises.js';
 
 /** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
@@ -14,10 +15,13 @@ const statusInTransaction = 1; // SERVER_STATUS_IN_TRANS of the protocol
 
 /** Whether the handle has an open transaction. Without one, each statement would commit by itself. */
 export async function isActive(transaction: Transaction): Promise<boolean> {
-  const [{ serverStatus }] = await withPromises(transaction).query<ResultSetHeader & { readonly serverStatus: number }>(
-    'DO 0',
-  );
+  const { serverStatus } = (await query(transaction, 'DO 0', [])) as { readonly serverStatus: number };
   return (serverStatus & statusInTransaction) !== 0;
+}
+
+async function query(handle: Transaction | Database, statement: string, values: readonly unknown[]): Promise<unknown> {
+  if (isOfMariadb(handle)) return queryMariadb(handle, statement, values);
+  return (await withPromises(handle).query(statement, [...values]))[0];
 }
 
 /** Runs one statement, in a transaction or directly on the database. `Row` is the unchecked type of the result rows. */
@@ -26,10 +30,10 @@ export async function run<Row>(
   statement: string,
   values: readonly unknown[] = [],
 ): Promise<Result<Row>> {
-  const [answer] = await withPromises(transaction).query(statement, [...values]);
+  const answer = await query(transaction, statement, values);
   return Array.isArray(answer)
     ? { rows: answer as Row[], affected: answer.length }
-    : { rows: [], affected: answer.affectedRows };
+    : { rows: [], affected: (answer as ResultSetHeader).affectedRows };
 }
 
 /** Runs `work` in a new READ COMMITTED transaction, which commits if `work` resolves and rolls back if it rejects. */

@@ -5,9 +5,10 @@ import type { Connection, Pool, PoolConnection } from 'mysql2/promise';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { commandOf, lastStep, replay, unsupported } from '../../scope/orm-transaction/driver-types.js';
 import type { Driver, Session } from '../../scope/orm-transaction/driver-types.js';
+import { isOfMariadb } from './mariadb.js';
 import { isOfMysql, withPromises } from './promises.js';
 
-/** A pool of mysql2 or mysql. Every statement counts as a write, because a SELECT can call a function that writes. */
+/** A pool of mysql2, mysql or mariadb. Every statement counts as a write, because a SELECT can call a function that writes. */
 export const driver: Driver<Connection> = {
   isRoot: (target) => isPool(target) || isSingleConnection(target),
   ownerOf({ target }) {
@@ -38,7 +39,7 @@ function corePoolOf(pool: object): object {
 }
 
 function promisePoolOf(pool: object): Pool {
-  if (isOfMysql(pool)) return withPromises(pool as Pool);
+  if (isOfMysql(pool) || isOfMariadb(pool)) return withPromises(pool as Pool);
   return (corePoolOf(pool) as { promise(): Pool }).promise();
 }
 
@@ -52,7 +53,7 @@ function isSingleConnection(value: object): boolean {
 }
 
 function isOfDriver(core: object): boolean {
-  return hasMethod(core, 'promise') || isOfMysql(core);
+  return hasMethod(core, 'promise') || isOfMysql(core) || isOfMariadb(core);
 }
 
 async function inTransaction(
@@ -106,6 +107,6 @@ function connect(pool: Pool, session: Session<Connection>): unknown {
     destroy: ender('destroy'),
     escape: pool.escape.bind(pool),
     escapeId: pool.escapeId.bind(pool),
-    format: pool.format.bind(pool),
+    ...(isOfMariadb(pool) ? { batch: sender('batch') } : { format: pool.format.bind(pool) }),
   };
 }

@@ -1,8 +1,9 @@
-// Plain transactions with mysql2 and mysql, with promises or callbacks. `scope/explicit/library-types` describes each method.
+// Plain transactions with mysql2, mysql and mariadb. `scope/explicit/library-types` describes each method.
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { beyondSize, toHandle } from '../../scope/explicit/library-types.js';
 import type { Body, Library } from '../../scope/explicit/library-types.js';
 import type { Handle } from '../../store/run.js';
+import { isOfMariadb, queryMariadb } from './mariadb.js';
 
 type Client = Record<string, (...args: unknown[]) => unknown>;
 
@@ -12,13 +13,15 @@ const used = new WeakSet<object>();
 
 export const mysql: Library<Client> = {
   dialectOf: (given) =>
-    hasMethod(given, 'query') && propertyOf(coreOf(given), 'config') !== undefined && hasMethod(given, 'escapeId')
+    isOfMariadb(given) ||
+    (hasMethod(given, 'query') && propertyOf(coreOf(given), 'config') !== undefined && hasMethod(given, 'escapeId'))
       ? 'mysql'
       : null,
   stateOf(database) {
     const core = coreOf(database);
-    if (propertyOf(core, '_closed') === true) return 'closed';
-    if (propertyOf(propertyOf(core, '_allConnections'), 'length') !== 0) used.add(database);
+    if ((propertyOf(core, '_closed') ?? propertyOf(core, 'closed')) === true) return 'closed';
+    const count = database['totalConnections']?.() ?? propertyOf(propertyOf(core, '_allConnections'), 'length');
+    if (count !== 0) used.add(database);
     return used.has(database) ? 'connected' : 'idle';
   },
   findObstacle: (database) =>
@@ -56,7 +59,7 @@ function coreOf(given: unknown): unknown {
 
 /** Resolves to the first result. */
 function call(client: Client, method: string, ...args: unknown[]): Promise<unknown> {
-  if (hasMethod(client, 'Promise'))
+  if (hasMethod(client, 'Promise') || isOfMariadb(client))
     return Promise.resolve(client[method]?.(...args)).then((all): unknown => (Array.isArray(all) ? all[0] : all));
   return new Promise((resolve, reject) => {
     client[method]?.(...args, (error: Error | null, result: unknown) => (error ? reject(error) : resolve(result)));
@@ -65,6 +68,7 @@ function call(client: Client, method: string, ...args: unknown[]): Promise<unkno
 
 /** The pool's own formats for values and rows do not apply. */
 function query(client: Client, statement: string, values: readonly unknown[] = []): Promise<unknown> {
+  if (isOfMariadb(client)) return queryMariadb(client, statement, values);
   let next = 0;
   const escape = (): string => String(client['escape']?.(values[next++]));
   return call(client, 'query', {

@@ -46,7 +46,7 @@ interface NestModule {
 
 /** Captures `Client` in `import { PrismaClient as Client }` and in `const { PrismaClient: Client }`. */
 const PRISMA_ALIAS = /\bPrismaClient\s*(?:as\s|:)\s*([\w$]+)/g;
-const DRIVERS = /^pg:Pool$|^mysql2?(?:\/promise)?:createPool(?:Cluster)?$|^postgres:default$/;
+const DRIVERS = /^pg:Pool$|^mysql2?(?:\/promise)?:createPool(?:Cluster)?$|^mariadb:createPool$|^postgres:default$/;
 const drivers: PoolPatterns = { mention: /Pool|postgres/, value: DRIVERS };
 const DEFAULT_NAME = /^@nestjs\/(?:typeorm|sequelize)\b.*:DEFAULT_(?:DATA_SOURCE|CONNECTION)_NAME$/;
 const nestModule = (name: string, token: string | null, from: string): NestModule => ({ name, token, package: from });

@@ -60,7 +60,9 @@ export function readQuery(code: Code, chain: Chain, frame: TraceFrame, verdict: 
       'query-unsupported',
       `The code in '${code.context.service.outbox}' is too old for pg-promise: run 'outboxify update --write' first.`,
     );
-  const { action, root, isLazy, locksTable, enlistment } = query;
+  const { root, isLazy, locksTable, enlistment } = query;
+  const action =
+    query.action === 'write' && /^(?:pg|mysql2)$/.test(orm.id) && isCalledToRead(code, frame) ? 'read' : query.action;
   if (action === 'transaction') checkTransactionOptions(code, chain, frame, verdict);
   else if (!isTask(code, node) && reportsToCallback(chain, action) && !isCallbackWaitedFor(code, chain, frame))
     verdict.refuse('write-in-closure', {
@@ -79,6 +81,14 @@ export function readQuery(code: Code, chain: Chain, frame: TraceFrame, verdict: 
       advice: 'Write the whole query in one expression, starting from the client, repository or model.',
     });
   return { kind: 'query', node, orm, action, root, isLazy, locksTable, enlistment, frame };
+}
+
+/** True below a call that only reads. A project's query function writes for some of its callers, and reads for others. */
+function isCalledToRead(code: Code, { kind, site, parent }: TraceFrame): boolean {
+  const call = kind === 'call' && site !== null ? code.resolved(site) : undefined;
+  const effects = call?.callee.kind === 'project' ? call.effects : undefined;
+  if (effects?.read === true && !effects.write && !effects.store && effects.doubt !== true) return true;
+  return parent !== null && isCalledToRead(code, parent);
 }
 
 const SESSION_ACTIONS: Readonly<Record<string, QueryStep['action']>> = {
@@ -251,6 +261,8 @@ function classifyChain({ node, orm, links }: Chain, isSession: boolean, isLazy: 
   if (orm.opensSession?.test(method) === true) return 'session';
   // pg-promise's `batch` only waits for the queries that it is given.
   if (orm.tasks !== undefined && method === 'batch') return null;
+  // Knex may only build the SQL, which a driver then runs.
+  if (orm.id === 'knex' && links.some((link) => /^to(?:SQL|String|Query)$/.test(link.method)) && isLazy) return null;
   if (links.some(({ call, type }) => type !== null && call?.effects.transaction === true)) return 'transaction';
   if (links.some(({ call }) => call?.effects.write === true)) return 'write';
   const { kind, isStarted } = useOf(node);

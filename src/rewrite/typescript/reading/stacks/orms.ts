@@ -194,13 +194,13 @@ const pgPromise: OrmRewriter = {
 
 const mysql2: OrmRewriter = {
   id: 'mysql2',
-  modules: ['mysql2', 'mysql'],
+  modules: ['mysql2', 'mysql', 'mariadb'],
   roots: /^Pool$/,
   sessions: /^(?:Connection|PreparedStatementInfo)$/,
   opensSession: /^getConnection$/,
   reads: /^(?:query|execute)$/,
   local: /^(?:escape\w*|format|prepare|unprepare|close)$/,
-  unsupported: /^(?:end|promise|stream|destroy)$/,
+  unsupported: /^(?:end|promise|stream|queryStream|importFile|destroy)$/,
   joinable: /^promise$/,
   connection: /\bcreatePool\(/,
   pool: /\bcreatePool\(/g,

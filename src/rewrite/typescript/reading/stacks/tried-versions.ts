@@ -18,6 +18,7 @@ export const triedVersions: Readonly<Record<string, readonly string[]>> = {
   postgres: ['3', '4'],
   mysql2: ['3'],
   mysql: ['2'],
+  mariadb: ['2', '3'],
   mongoose: ['5', '8', '9'],
   mongodb: ['3', '6', '7'],
 
