@@ -33,10 +33,10 @@ export function detectOrm(
   dependencies: ReadonlySet<string>,
 ): OrmId | null {
   const { candidates, drivers } = declaredOrms(dependencies);
-  if (candidates.length + drivers.length < 2) return candidates[0] ?? null;
   const record = readObject(workspace, joinPath(outbox, '.generated.json'));
-  const recorded = [...candidates, ...drivers].find((id) => id === record['orm']);
+  const recorded = [...candidates, ...declaredSqlDrivers(dependencies)].find((id) => id === record['orm']);
   if (recorded !== undefined) return recorded;
+  if (candidates.length + drivers.length < 2) return candidates[0] ?? null;
   const mostImported = (ids: readonly OrmId[], folders: readonly string[]): OrmId | undefined => {
     const imports = readSources(workspace, folders, outbox).map(importsIn);
     const counts = ids.map((id) => imports.filter((names) => names.some((name) => isOf(id, name))).length);
@@ -63,6 +63,23 @@ export function declaredOrms(dependencies: ReadonlySet<string>): {
   const candidates = declared.filter((id) => !declared.some((orm) => standsOn[orm]?.includes(id)));
   // Knex often only runs the migrations of a service that queries through the driver.
   return { candidates, drivers: candidates.join() === 'knex' ? declared.filter((id) => id !== 'knex') : [] };
+}
+
+/** Returns the SQL drivers that a service's own source imports. It may write through one beside its ORM, or in place of it. */
+export function findImportedDrivers(
+  workspace: Workspace,
+  root: string,
+  dependencies: ReadonlySet<string>,
+): readonly OrmId[] {
+  const isImported = (id: OrmId, text: string): boolean =>
+    ormPackages[id].some((name) => text.includes(name)) && importsIn(text).some((name) => isOf(id, name));
+  return declaredSqlDrivers(dependencies).filter((id) =>
+    readSources(workspace, [root]).some((text) => isImported(id, text)),
+  );
+}
+
+function declaredSqlDrivers(dependencies: ReadonlySet<string>): readonly OrmId[] {
+  return sqlDrivers.filter((id) => ormPackages[id].some((name) => dependencies.has(name)));
 }
 
 /** Returns the package that the generated code imports. The data layer `mysql2` also works with `mysql` and `mariadb`. */

@@ -4,7 +4,7 @@ import type { PartialServiceConfig } from './config.js';
 import { findDatabaseVariable, variablesIn } from './database-variable.js';
 import { findManifests, findManifestsBeside, findNestProjects, isNestApplication, type Manifest } from './manifests.js';
 import { manifestIn, readObject, toObject, toStrings } from './json.js';
-import { declaredOrms, detectOrm } from './orm.js';
+import { declaredOrms, detectOrm, findImportedDrivers } from './orm.js';
 import { foldersUp, isInFolder, isOfTests, joinPath } from './paths.js';
 import { namedDatabase } from './compose.js';
 import { hasPrismaSchema, prismaDatabase } from './prisma.js';
@@ -366,8 +366,9 @@ function dependenciesOf(workspace: Workspace, { root, dependencies }: Manifest):
 /** Returns the ORMs and drivers that a service may write through. */
 export function ormsOf(workspace: Workspace, { root }: Pick<ServiceConfig, 'root'>): readonly OrmId[] {
   const manifest = manifestOf(inheritingManifests(workspace), root);
-  const { candidates, drivers } = declaredOrms(dependenciesOf(workspace, manifest));
-  return [...candidates, ...drivers];
+  const dependencies = dependenciesOf(workspace, manifest);
+  const { candidates, drivers } = declaredOrms(dependencies);
+  return [...new Set([...candidates, ...drivers, ...findImportedDrivers(workspace, root, dependencies)])];
 }
 
 /** Drivers of databases that the tables are not described for. */

@@ -130,6 +130,71 @@ exports.place = async function place(id) {
   expect(await runOk(temporaryProject(files), ['init'])).toMatchObject({ config: { services: [{ orm: 'pg' }] } });
 });
 
+describe.each([
+  ['drizzle-orm', 'drizzle'],
+  ['sequelize', 'sequelize'],
+  ['typeorm', 'typeorm'],
+  ['kysely', 'kysely'],
+])('a service that declares %s beside pg', (name, orm) => {
+  const orders = (pool: string): string => `import { Queue } from 'bullmq';
+${pool}
+
+const queue = new Queue('orders');
+
+export async function place(id) {
+  await pool.query('INSERT INTO orders VALUES ($1)', [id]);
+  await queue.add('placed', { id });
+}
+`;
+  const project = (pool: string): string =>
+    temporaryProject({ 'package.json': manifest('orders', name, 'pg', 'bullmq'), 'src/orders.js': orders(pool) });
+
+  it('is set up for the driver if its handlers write through that', async () => {
+    const root = project("import pg from 'pg';\n\nconst pool = new pg.Pool();");
+    const { findings } = JSON.parse((await run(root, ['scan'])).stdout);
+    expect(findings).toMatchObject([{ rewrite: { possible: true, protection: 'all-writes' } }]);
+    await runOk(root, ['migration', 'outbox', '--tool', 'sql', '--write']);
+    expect(await runOk(root, ['rewrite', 'place', '--to', 'dual-publish'])).toMatchObject({ outcome: 'dry-run' });
+  });
+
+  it('keeps its ORM if it does not import the driver', async () => {
+    const root = project("import { pool } from '@harbour/storage';");
+    expect(await runOk(root, ['init'])).toMatchObject({ config: { services: [{ orm }] } });
+  });
+});
+
+it("offers and makes a rewrite where Prisma's datasource lists its schemas", async () => {
+  const root = temporaryProject({
+    'package.json': manifest('orders', '@prisma/client', 'bullmq'),
+    'prisma/schema.prisma': `datasource db {
+  provider = "postgresql"
+  schemas  = ["sales", "staff"]
+}
+
+model Order {
+  id String @id
+
+  @@schema("sales")
+}
+`,
+    'src/events.js': events,
+    'src/orders.js': `import { PrismaClient } from '@prisma/client';
+import { announce } from './events.js';
+
+const prisma = new PrismaClient();
+
+export async function place(id) {
+  await prisma.order.create({ data: { id } });
+  await announce(id);
+}
+`,
+  });
+  const { findings } = JSON.parse((await run(root, ['scan'])).stdout);
+  expect(findings).toMatchObject([{ rewrite: { possible: true, protection: 'all-writes' } }]);
+  await runOk(root, ['migration', 'outbox', '--write']);
+  expect(await runOk(root, ['rewrite', 'place', '--to', 'dual-publish'])).toMatchObject({ outcome: 'dry-run' });
+});
+
 it('reports the handler first, and notes that fit a JavaScript project', async () => {
   const root = temporaryProject({
     'package.json': manifest('orders', 'knex', 'pg', 'bullmq'),

@@ -10,7 +10,9 @@ import { readGenerated } from '../../workspace/generated.js';
 import { isOfTests } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
+import { toolProject } from '../migrations/choose.js';
 import { readAdapterSchemas } from '../migrations/prisma/adapter.js';
+import { readSchemas as readPrismaSchemas } from '../migrations/prisma/schema.js';
 import { settingOf } from '../migrations/settings.js';
 import type { MigrationSource } from '../migrations/tool.js';
 import type { Project } from '../project.js';
@@ -55,11 +57,12 @@ export function planOrmSchema(
   return { tables: { schema: name }, followUps: isComputed ? [{ code: 'schema-needed', message }] : [] };
 }
 
-function findOrmSchema(workspace: Workspace, { orm, root, database }: ServiceConfig): OrmSchema | null {
+function findOrmSchema(workspace: Workspace, service: ServiceConfig): OrmSchema | null {
+  const { orm, root, database } = service;
   const connection = CONNECTIONS[orm ?? ''];
   if (database !== 'postgresql') return null;
   if (orm === 'drizzle') return findDrizzleSchema(readSources(workspace, root, /\bpg(?:Schema|Table)/));
-  if (orm === 'prisma') return findPrismaSchema(workspace, root);
+  if (orm === 'prisma') return findListedSchema(workspace, service) ?? findPrismaSchema(workspace, root);
   if (connection === undefined) return null;
   const sources =
     connection.file === undefined
@@ -105,6 +108,15 @@ function readSchemas({ file, text }: MigrationSource, key: string, beside: RegEx
     }
   });
   return found;
+}
+
+/** If Prisma's datasource lists schemas, each model has to name one of them, and any will do for the outbox. */
+function findListedSchema(workspace: Workspace, service: ServiceConfig): OrmSchema | null {
+  const [schema, other] = readPrismaSchemas(toolProject(workspace, service));
+  const listed = schema?.schemas?.filter(isSchemaName) ?? [];
+  const name = listed.includes('public') ? 'public' : listed[0];
+  if (schema === undefined || other !== undefined || name === undefined) return null;
+  return { file: schema.main.file, name, isComputed: false };
 }
 
 /** Without a driver adapter, Prisma's connection resolves plain names. */

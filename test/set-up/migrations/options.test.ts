@@ -420,4 +420,19 @@ describe("the ORM's schema", () => {
     expect(read('src/outbox/runtime-settings.ts')).toContain(`schema: '${schema}'`);
     expect(outcome.reasons.some(({ message }) => message.includes('computes its schema'))).toBe(isAsked);
   });
+
+  it.each([
+    ['"billing", "public"', {}, 'public'],
+    ['"billing", "staff"', {}, 'billing'],
+    ['"billing", "staff"', { schema: 'staff' }, 'staff'],
+  ])("is one that Prisma's datasource lists: %s", async (listed, flags, schema) => {
+    const files = {
+      'prisma/schema.prisma': `datasource db {\n  provider = "postgresql"\n  schemas = [${listed}]\n}\n`,
+      'tsconfig.json': '{}',
+    };
+    const { read, text } = await migration(project(['@prisma/client'], files), flags);
+    expect(read('src/outbox/runtime-settings.ts')).toContain(`schema: '${schema}'`);
+    expect(read('prisma/schema.prisma')).toContain(`@@schema("${schema}")`);
+    expect(text).toContain(`CREATE TABLE "${schema}"."outbox"`);
+  });
 });
