@@ -462,6 +462,9 @@ export class Tracer {
   private visitGenerated(name: string, node: ts.CallExpression, frame: TraceFrame): void {
     const callback = node.arguments.find(isCallback);
     if (name === 'commitSoFar' && this.listsCommits) this.steps.push({ kind: 'external', role: 'other', node, frame });
+    // The call that it was put there for may be out of sight by now, as in `afterCommit`.
+    else if (name === 'commitSoFar' && this.isForDefaultScope)
+      this.steps.push({ kind: 'external', role: 'other', wait: 'certain', node, frame });
     if (name === 'afterCommit' || name === 'commitSoFar') return;
     for (const argument of node.arguments) this.visit(argument, frame);
     if (OUTBOX_SCOPE_NAMES.includes(name) && callback !== undefined)
