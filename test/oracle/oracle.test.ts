@@ -82,7 +82,7 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
       plain,
       /tx\.withRepository\(this\.items\)/,
       'this.items',
-      'measure-untrue',
+      'protection-broken',
     ],
   ];
 

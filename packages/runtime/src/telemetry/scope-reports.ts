@@ -83,12 +83,16 @@ export function noteWriteSeen(site: string): void {
 }
 
 /** Reports a default scope that keeps storing messages, and has never seen a write. */
-export function reportNoWrite(scope: string, site: string): void {
+export function reportNoWrite(
+  scope: string,
+  site: string,
+  cause = "goes through a pool that is not passed to 'joinPool'",
+): void {
   const runs = (runsWithoutWrite.get(site) ?? 0) + 1;
   runsWithoutWrite.set(site, runs);
   if (runs !== runsBeforeReport) return;
   log.warn(
-    `the scope of '${scope}' (${site}) has stored messages in ${runs} runs, and saw no write. If the handler writes through a pool that is not passed to 'joinPool', a crash after that write loses its event.`,
+    `the scope of '${scope}' (${site}) has stored messages in ${runs} runs, and saw no write. If the handler's write ${cause}, a crash after that write loses its event.`,
   );
 }
 

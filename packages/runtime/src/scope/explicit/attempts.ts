@@ -5,6 +5,7 @@ import type { RowState, StoredRow } from '../../store/shared/row-state.js';
 import type { Pool } from '../connection/pool.js';
 import { endsInTime, runAlone } from '../connection/separate-connection.js';
 import type { Library } from './library-types.js';
+import type { WriteState } from './write-check.js';
 
 /** One run of the callback of `transaction`. */
 export interface Attempt {
@@ -13,6 +14,8 @@ export interface Attempt {
   /** True from the end of a store until the code waits for anything. So no statement can have failed after it. */
   isStoreLast: boolean;
   readonly onRollBack: (() => void)[];
+  /** Only on MySQL, while the callback is watched. */
+  findWriteState?: (() => Promise<WriteState>) | undefined;
 }
 
 const running = new WeakMap<object, Attempt>();

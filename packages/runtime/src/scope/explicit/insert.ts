@@ -9,12 +9,15 @@ import type { Work } from '../connection/separate-connection.js';
 import { LockLimit } from '../quiet/lock-timeout.js';
 import { toHandle } from './library-types.js';
 import type { Entered } from './library-types.js';
+import { hasWrittenSql } from './write-check.js';
 
 export type Insertion =
   /** `transactionId` is empty except on PostgreSQL. */
   | { readonly kind: 'stored'; readonly transactionId: string }
   | { readonly kind: 'failed'; readonly error: unknown }
-  | { readonly kind: 'no-transaction' };
+  | { readonly kind: 'no-transaction' }
+  /** Nothing is inserted, because the transaction has written nothing, or the server cannot tell. */
+  | { readonly kind: 'empty' | 'unknown' };
 
 /** What an event remembers across its stores, and the attempts of its transaction. */
 export interface Refusal {
@@ -22,17 +25,24 @@ export interface Refusal {
   since?: number;
   /** Set once a further attempt is not to insert. */
   failure?: { readonly error: unknown };
+  /** The attempt that had written nothing. The rows of its first store must not count as a write for the next. */
+  emptyAttempt?: unknown;
 }
 
-/** Rejects if the transaction cannot commit any more. */
-export async function insertIn(pool: Pool, entered: Entered, insert: Work, refusal: Refusal): Promise<Insertion> {
+/** Rejects if the transaction cannot commit any more. `needsWrite` is for PostgreSQL. */
+export async function insertIn(
+  pool: Pool,
+  entered: Entered,
+  insert: Work,
+  { refusal, needsWrite }: { readonly refusal: Refusal; readonly needsWrite: boolean },
+): Promise<Insertion> {
   if (pool.dialect === 'mongodb') return insertInMongodb(entered.handle, insert, refusal);
   // Only one of an event's stores waits for a locked outbox.
   const limit = new LockLimit(pool, refusal.since === undefined ? Infinity : 1);
   try {
     const insertion = await (pool.dialect === 'mysql'
       ? insertInMysql(entered.handle, () => insert(limit.addTo(entered.handle)))
-      : insertInPostgres(entered, insert, limit.ms));
+      : insertInPostgres(entered, insert, limit.ms, needsWrite));
     if (insertion.kind === 'failed') refusal.since ??= now();
     return insertion;
   } finally {
@@ -52,19 +62,31 @@ function runOn<Row>(
 const restoring =
   " RETURNING set_config('lock_timeout', current_setting('outbox.lock_timeout'), true), txid_current()::text AS id";
 
+const nothingWritten = new Error('The transaction has written nothing.');
+
 async function insertInPostgres(
   { handle, takesOneStatement, inSavepoint }: Entered,
   insert: Work,
   ms: number,
+  needsWrite: boolean,
 ): Promise<Insertion> {
-  const setLimit = `SELECT set_config('lock_timeout', '${ms}', true)
+  // Libraries do not return the rows of two statements that are sent at once, so the insert reports this.
+  const check = needsWrite ? `, set_config('outbox.has_written', (${hasWrittenSql})::text, true)` : '';
+  const reporting = needsWrite ? ", current_setting('outbox.has_written') AS written" : '';
+  const setLimit = `SELECT set_config('lock_timeout', '${ms}', true) AS timeout${check}
     FROM (SELECT set_config('outbox.lock_timeout', current_setting('lock_timeout'), true) OFFSET 0) AS kept`;
   let transactionId = '';
   const failures: unknown[] = [];
+  let lacksCheck = false;
+  const noteSetUpError = (error: unknown): void => {
+    lacksCheck = needsWrite && hasCode(error, /^(?:42\w{3}|0A000)$/);
+    failures.push(error);
+  };
   const store: Work = async (on) => {
     const returning = toHandle(async (statement, values) => {
-      const text = statement.startsWith('INSERT') ? statement + restoring : statement;
-      const { rows } = await runOn<{ readonly id?: string }>(on, text, values);
+      const text = statement.startsWith('INSERT') ? statement + restoring + reporting : statement;
+      const { rows } = await runOn<{ readonly id?: string; readonly written?: string }>(on, text, values);
+      if (rows[0]?.written === 'false') throw nothingWritten;
       transactionId = rows[0]?.id ?? transactionId;
       return { rows, affected: rows.length };
     });
@@ -72,10 +94,7 @@ async function insertInPostgres(
   };
   if (inSavepoint !== undefined) {
     const storeOrThrow: Work = async (on) => {
-      await runOn(on, setLimit).then(
-        () => store(on),
-        (error: unknown) => failures.push(error),
-      );
+      await runOn(on, setLimit).then(() => store(on), noteSetUpError);
       if (failures.length > 0) throw failures[0];
     };
     await inSavepoint(storeOrThrow);
@@ -85,12 +104,15 @@ async function insertInPostgres(
       for (const each of takesOneStatement === true ? statements : [statements.join('; ')]) await runOn(handle, each);
     } catch (error) {
       if (hasCode(error, /^25P01$/)) return { kind: 'no-transaction' };
-      throw error;
+      noteSetUpError(error);
+      if (!lacksCheck) throw error;
     }
-    await store(handle);
+    if (!lacksCheck) await store(handle);
     if (failures.length > 0)
       await runOn(handle, 'ROLLBACK TO SAVEPOINT outbox_store').catch(() => Promise.reject(failures[0] as Error));
   }
+  if (lacksCheck) return { kind: 'unknown' };
+  if (failures[0] === nothingWritten) return { kind: 'empty' };
   return failures.length > 0 ? { kind: 'failed', error: failures[0] } : { kind: 'stored', transactionId };
 }
 

@@ -5,13 +5,14 @@ import { currentTrace } from '../../prove/trace.js';
 import type { Trace } from '../../prove/trace.js';
 import type { RowState } from '../../store/shared/row-state.js';
 import type { OutboxRow } from '../../store/shared/types.js';
-import { reportStoreFailure } from '../../telemetry/scope-reports.js';
+import { noteWriteSeen, reportNoWrite, reportStoreFailure } from '../../telemetry/scope-reports.js';
 import { ignore, limits } from '../connection/pool.js';
 import type { Pool } from '../connection/pool.js';
 import type { Work } from '../connection/separate-connection.js';
 import { enterScope } from '../enter.js';
 import type { Stored } from '../quiet/sends.js';
 import { holdRows, releaseRows } from '../sends/recovery-link.js';
+import { noWrite } from '../state/commit-note.js';
 import { openFrame, outside } from '../state/frames.js';
 import { insertCompleted } from '../state/incomplete-rows.js';
 import type { LevelOptions } from '../state/options.js';
@@ -21,8 +22,9 @@ import type { Attempt } from './attempts.js';
 import { insertIn, readTransactionId } from './insert.js';
 import type { Insertion, Refusal } from './insert.js';
 import type { Entered } from './library-types.js';
-import { findWriteState } from './traced-store.js';
 import { storedIn, toRows, UnjoinedScope } from './unjoined-scope.js';
+import { findSessionState } from './write-check.js';
+import type { WriteState } from './write-check.js';
 
 export type State = RowState | 'unknown';
 
@@ -37,6 +39,15 @@ export interface Pending {
   /** Gives the message up. With `deletes`, its committed rows go too. Never rejects. */
   drop?(deletes: boolean): Promise<void> | undefined;
 }
+
+interface Inserted {
+  readonly rows: readonly OutboxRow[];
+  readonly insertion: Insertion | null;
+  readonly written: WriteState;
+}
+
+/** The databases that lack a function of `hasWrittenSql`, such as PostgreSQL 9. */
+const cannotTell = new WeakSet<object>();
 
 export class StoredPublish implements Pending {
   attempt: readonly unknown[] = [];
@@ -92,10 +103,7 @@ export class StoredPublish implements Pending {
     this.messages = this.quiet?.takeWaiting() ?? [];
     this.known = findAttempt(transaction);
     this.askLibrary = entered.findState;
-    const rows = toRows(this.messages, null);
-    const insert: Work = (handle) => insertCompleted(handle, rows);
-    const written = this.trace === undefined ? 'unknown' : await findWriteState(this.pool, entered);
-    const insertion = rows.length === 0 ? null : await insertIn(this.pool, entered, insert, refusal);
+    const { rows, insertion, written } = await this.insertRows(entered, refusal);
     this.insertion = insertion;
     if (insertion?.kind !== 'no-transaction') this.trace?.noteStore(this.messages.length === 0 ? 'late' : written);
     if (insertion?.kind === 'failed') reportStoreFailure(rows[0]?.type ?? '', rows.length, insertion.error);
@@ -106,6 +114,33 @@ export class StoredPublish implements Pending {
       this.transactionId = await readTransactionId(this.pool, entered);
     this.attempt = [this.known ?? entered.attempt, this.transactionId];
     if (this.known !== undefined) noteStore(this.known);
+  }
+
+  /** Each row says whether its transaction had written nothing, as when the write went through another connection. */
+  private async insertRows(entered: Entered, refusal: Refusal): Promise<Inserted> {
+    const { pool, known } = this;
+    const attempt = known ?? entered.attempt;
+    let written: WriteState = pool.dialect === 'mongodb' ? findSessionState(entered) : 'unknown';
+    if (attempt !== undefined && refusal.emptyAttempt === attempt) written = 'empty';
+    else if (known?.findWriteState !== undefined) written = await known.findWriteState();
+    let rows = toRows(this.messages, written === 'empty' ? noWrite : null);
+    if (rows.length === 0) return { rows, insertion: null, written };
+    const insert: Work = (handle) => insertCompleted(handle, rows);
+    const needsWrite = pool.dialect === 'postgresql' && written === 'unknown' && !cannotTell.has(pool.database);
+    let insertion = await insertIn(pool, entered, insert, { refusal, needsWrite });
+    if (insertion.kind === 'empty' || insertion.kind === 'unknown') {
+      written = insertion.kind;
+      if (written === 'unknown') cannotTell.add(pool.database);
+      else rows = toRows(this.messages, noWrite);
+      insertion = await insertIn(pool, entered, insert, { refusal, needsWrite: false });
+    } else if (needsWrite && insertion.kind === 'stored') written = 'written';
+    const site = this.options.origin?.site ?? '';
+    if (written !== 'empty') noteWriteSeen(site);
+    else {
+      refusal.emptyAttempt = attempt;
+      reportNoWrite(rows[0]?.type ?? '', site, "does not use the transaction that 'store' gets, or follows 'store'");
+    }
+    return { rows, insertion, written };
   }
 
   /** Nothing reports the rollback of the application's own transaction, so this expires. */

@@ -6,11 +6,12 @@ import { areAllSwitchedOff } from '../off-switch.js';
 import { openFrame } from '../state/frames.js';
 import { isPoolJoined } from '../state/join-link.js';
 import { findQuiet } from '../state/scope.js';
-import { runAttempt } from './attempts.js';
+import { findAttempt, runAttempt } from './attempts.js';
 import { libraries } from './libraries.js';
 import { decidesCommit } from './outer-scope.js';
 import { findDatabase, isTest, recognize } from './register.js';
 import type { Recognized } from './library-types.js';
+import { watchMysql } from './write-check.js';
 
 /**
  * What the callback of `transaction` gets: TypeORM's entity manager, Sequelize's transaction or MongoDB's session. For the
@@ -55,8 +56,12 @@ export async function transaction<Database, Result>(
   if (outer !== null) await outer.commitSoFar();
   let hasBegun = false;
   try {
-    return await runAttempt(found.library, database, (handle) => {
+    return await runAttempt(found.library, database, async (handle) => {
       hasBegun = true;
+      const attempt = found.dialect === 'mysql' ? findAttempt(handle) : undefined;
+      const entered = attempt && found.library.enter(handle);
+      // A transaction that is joined keeps the count from its start.
+      if (attempt && entered) attempt.findWriteState ??= await watchMysql(entered, work);
       return run(handle);
     });
   } catch (error) {
