@@ -10,7 +10,7 @@
 import { applyEdits } from '../../../core/edit.js';
 import { SCOPE_CALL } from '../../../core/scope-names.js';
 import { ts } from '../../../core/typescript.js';
-import { isFunctionNode } from '../../../editing/ast.js';
+import { enclosingFunction, isFunctionNode } from '../../../editing/ast.js';
 import { mergeDeletions } from '../../../editing/deletions.js';
 import { linesAround, parse } from '../../../editing/edits.js';
 import { applyHunks, findHunks, toBody, type Body, type Hunk } from '../../engine/hunks.js';
@@ -62,7 +62,7 @@ export function toFileUndo(versions: Versions): FileUndo {
     // Removed lines were between two others, and belong to what is around both.
     const enclosesAbove = (each: ts.Node): boolean => each.pos <= (above?.pos ?? 0);
     const inner = hunk.from.length > 0 ? first : ts.findAncestor(first, enclosesAbove);
-    const node = inner ?? source;
+    const node = outsideUnedited(inner ?? source, before);
     const isBody = (each: ts.Node): boolean =>
       findScopeDecorator(each) !== null ||
       (ts.isBlock(each) && isFunctionNode(each.parent) && !ts.isConstructorDeclaration(each.parent));
@@ -76,6 +76,14 @@ export function toFileUndo(versions: Versions): FileUndo {
     };
   });
   return { ...versions, parts, body };
+}
+
+/** A function that the rewrite has only indented has no edit of its own: its hunks belong to the function around it. */
+function outsideUnedited(node: ts.Node, before: string): ts.Node {
+  const withoutLayout = (text: string): string => text.replace(/[\s,]/g, '');
+  const fn = ts.findAncestor(node, isFunctionNode);
+  if (fn === undefined || enclosingFunction(fn) === null) return node;
+  return withoutLayout(before).includes(withoutLayout(fn.getText())) ? outsideUnedited(fn.parent, before) : node;
 }
 
 /**

@@ -132,3 +132,46 @@ test('the undo of an inbox leaves the wraps that a later rewrite relies on', asy
   await run('rewrite renew --undo --write');
   expect(tree()).toEqual(before);
 });
+
+test('the undo of a scope takes back the indentation of a callback that another scope runs', async () => {
+  const { run, tree, cwd } = await service();
+  writeFileSync(
+    path.join(cwd, 'src/orders.js'),
+    `const { db } = require('./db');
+const { announce } = require('./events');
+
+async function price(order, { onPriced }) {
+  const rate = await db('rates').first();
+  return onPriced(order.amount * rate.factor);
+}
+
+async function place(order) {
+  await db('orders').insert(order);
+  const total = await price(order, {
+    onPriced: (amount) => {
+      const rounded = Math.round(amount);
+
+      return Math.max(rounded, 1);
+    },
+  });
+  await announce({ total });
+}
+
+async function renew(order) {
+  await db('renewals').insert(order);
+  await place(order);
+  await announce({ renewed: order.id });
+}
+
+module.exports = { place, renew };
+`,
+  );
+  const original = tree();
+  for (const name of ['place', 'renew']) await run(`rewrite ${name} --to dual-publish --write --answer gap=as-is`);
+  await run('rewrite place --undo --write');
+  const place = (files) =>
+    /async function place[^]*?\n}/.exec(files['src/orders.js'])[0].replace(/enlist\(db\)/g, 'db');
+  expect(place(tree())).toBe(place(original));
+  await run('rewrite renew --undo --write');
+  expect(tree()).toEqual(original);
+});
