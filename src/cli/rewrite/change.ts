@@ -100,11 +100,13 @@ export async function undoChange(
   );
   const notes = typeNotes(verification.typesChecked, changes);
   notes.push(...tasks.map((text) => note('task', text)));
-  for (const { name, file } of records.filter(({ stage }) => stage === 'inbox'))
+  const inboxes = records.filter(({ stage }) => stage === 'inbox');
+  for (const name of new Set(inboxes.map((each) => each.name)))
     notes.push(
       note('task', `'${name}' no longer drops duplicates. Do not deploy this while a relay repeats its events.`),
-      ...removedConsumerNotes(plan.changes, file).map(toNote),
     );
+  for (const file of new Set(inboxes.map((each) => each.file)))
+    notes.push(...removedConsumerNotes(plan.changes, file).map(toNote));
   if (plan.kept.length > 0)
     notes.push(
       toNote(
