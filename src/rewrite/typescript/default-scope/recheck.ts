@@ -32,6 +32,7 @@ import { indexOf } from '../reading/trace/step-index.js';
 import { followsUsualSend } from './commits-first.js';
 import { followsSend, isAwaited, isBarrier } from './commits.js';
 import { findCommitBetween } from './deferral.js';
+import { endsHandler } from './handed-exits.js';
 import { classifyCall, listHeldWrites, listOutsideCalls, type Hold } from './holds.js';
 import { isSentByHelper, listInnerScopes } from './inner-scopes.js';
 import { listDroppedWork } from './late-calls.js';
@@ -205,7 +206,7 @@ function findSeparateWrites({ scope, state, sends, writes }: Traced): readonly S
   const isOutside = (write: Write): boolean =>
     write.order === 'committed' && ![write, ...write.path].some(({ span }) => isWithin(span, rangeOf(scope.work)));
   const outside = scope.findings.flatMap(({ writes: all, protection, statedProtection: stated }) => {
-    const write = all.findLast(isOutside);
+    const write = all.findLast((each) => isOutside(each) && !endsHandler(scope, each));
     if (write === undefined || protection === stated) return [];
     const { file, line, operation } = write;
     const culprit = { file, line, description: `'${operation}' (${file}:${line})` };
