@@ -157,9 +157,10 @@ export function findIn(root: ts.Node, test: (node: ts.Node) => boolean): ts.Node
   return search(root);
 }
 
-/** Whether a node lies in another one of the same file, or is that. */
+/** Whether a node lies in another one, or is that. */
 export function isInside(inner: ts.Node, outer: ts.Node | undefined): boolean {
-  return outer !== undefined && inner.pos >= outer.pos && inner.end <= outer.end;
+  if (outer === undefined || inner.pos < outer.pos || inner.end > outer.end) return false;
+  return inner === outer || inner.getSourceFile().fileName === outer.getSourceFile().fileName;
 }
 
 /** Whether nobody takes what a call gives, nor waits for it: `tell();`, `void tell();`. */

@@ -7,7 +7,7 @@ import { isInFolder, isOfTests } from './paths.js';
 import { toSourcePath } from './runtime-modules.js';
 import { filesIn, type Workspace } from './workspace.js';
 import { libraryOutboxes } from './library-outboxes.js';
-import { sharedPoolOf } from './shared-pools.js';
+import { assumeSharedPool, sharedPoolOf } from './shared-pools.js';
 import { pathInLayout } from './layout.js';
 
 type Service = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
@@ -73,6 +73,14 @@ function callsJoin(workspace: Workspace, service: Service): boolean {
 export function assumeJoined(workspace: Workspace, service: Service, call: PoolCall = 'joinPool'): void {
   knownOf(workspace).set(`${call === 'joinPool' ? '' : 'registered '}${service.root} ${service.outbox}`, true);
   assumedIn(workspace).add(service.outbox);
+}
+
+/** Makes an edited workspace count on the same set-up of a service as its original does. */
+export function keepAssumedJoin(original: Workspace, edited: Workspace, service: Service): void {
+  if (!isJoinAssumed(original, service)) return;
+  assumeJoined(edited, service, isJoined(original, service) ? 'joinPool' : 'registerDatabase');
+  const pool = sharedPoolOf(original, service);
+  if (pool !== null) assumeSharedPool(edited, service, pool);
 }
 
 export function isJoinAssumed(workspace: Workspace, service: Service): boolean {

@@ -4,7 +4,10 @@
  */
 import type { Edit } from '../../core/edit.js';
 import { isStorable } from '../../core/finding.js';
+import { getOrMake, oncePerObject } from '../../core/memo.js';
 import type { CodemodResult, Question } from '../../core/outcome.js';
+import { keepAssumedJoin } from '../../workspace/joins.js';
+import type { Workspace } from '../../workspace/workspace.js';
 import type { CodemodContext, HandlerFindings, Planned } from './codemod.js';
 import { CANNOT_MOVE, PUBLISH_FIRST } from './questions/protection.js';
 import { changed, toChanges } from './verification.js';
@@ -32,30 +35,41 @@ export function planAfterMove(
 }
 
 /**
- * Plans a handler as it is after some edits of its body. The first edit of the result replaces its whole file. Returns
- * null if the handler then has no finding.
+ * Plans a handler as it is after some edits. In the result, one edit replaces each of their files. Returns null if the
+ * handler then has no finding.
  */
 export function planAfterEdits(
   edits: readonly Edit[],
-  [{ handler }]: HandlerFindings,
+  findings: HandlerFindings,
   context: CodemodContext,
   plan: (findings: HandlerFindings, context: CodemodContext) => Planned,
 ): Planned | null {
-  const workspace = changed(context.workspace, toChanges(context.workspace, edits));
-  const analysis = context.analyse(workspace);
-  // Lines move only inside the handler, so it begins where it did.
+  const [{ handler }] = findings;
+  const { workspace, analysis } = getOrMake(editedStates(context.workspace), JSON.stringify(edits), () => {
+    const edited = changed(context.workspace, toChanges(context.workspace, edits));
+    return { workspace: edited, analysis: context.analyse(edited) };
+  });
+  keepAssumedJoin(context.workspace, workspace, context.service);
+  const start = edits
+    .filter(({ file, end }) => file === handler.file && end <= handler.span.start)
+    .reduce((at, edit) => at + edit.text.length - (edit.end - edit.start), handler.span.start);
   const [first, ...rest] = analysis.result.findings.filter(
-    (each) => isStorable(each) && each.handler.file === handler.file && each.handler.span.start === handler.span.start,
+    (each) => isStorable(each) && each.handler.file === handler.file && each.handler.span.start === start,
   );
   if (first === undefined) return null;
   const next = plan([first, ...rest], { ...context, workspace, analysis });
   const { result } = next;
   if (result.kind !== 'edits') return next;
-  const own = result.edits.filter(({ file }) => file === handler.file);
-  const text = toChanges(workspace, own)[0]?.after ?? workspace.read(handler.file) ?? '';
-  const whole = { file: handler.file, start: 0, end: context.workspace.read(handler.file)?.length ?? 0, text };
-  return { ...next, result: { ...result, edits: [whole, ...result.edits.filter((edit) => !own.includes(edit))] } };
+  const files = [...new Set(edits.map(({ file }) => file))];
+  const whole = files.map((file) => {
+    const own = result.edits.filter((edit) => edit.file === file);
+    const text = toChanges(workspace, own)[0]?.after ?? workspace.read(file) ?? '';
+    return { file, start: 0, end: context.workspace.read(file)?.length ?? 0, text };
+  });
+  return { ...next, result: { ...result, edits: [...whole, ...result.edits.filter(({ file }) => !files.includes(file))] } };
 }
+
+const editedStates = oncePerObject((_: Workspace) => new Map<string, Pick<CodemodContext, 'workspace' | 'analysis'>>());
 
 /** Takes the choice out of the question, once the move has turned out to leave a gap. */
 function withoutMove(result: CodemodResult, id: string): CodemodResult {

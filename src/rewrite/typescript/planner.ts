@@ -10,6 +10,7 @@ import { needsCompletion } from './outbox-event/hand-patch.js';
 import { outboxOnly } from './outbox-only.js';
 import { findReleasedScopes, planReleasedScopes } from './default-scope/released-scopes.js';
 import { renderSnippet } from './writing/edits/snippet.js';
+import { planWithStoredListeners } from './stored-listeners.js';
 import { guardBus, guardStores } from './rules/unfit-handlers.js';
 
 /** The refusals that no patch by hand would lift. */
@@ -35,7 +36,7 @@ export function planNodeRewrite(findings: HandlerFindings, to: RewriteStage, con
   });
   if (reason !== null) return { codemod: null, result: withSnippet(reason, findings, context) };
   if (to === 'outbox-only') return { codemod: outboxOnly.id, result: outboxOnly.plan(findings, context) };
-  const planned = planInBestForm(findings, context);
+  const planned = planWithStoredListeners(findings, context, planInBestForm);
   const { result } = planned;
   const isMisfit = result.kind === 'skip' && planned.codemod !== dualPublishScope.id;
   return isMisfit ? { ...planned, result: withSnippet(result.reason, findings, context) } : planned;

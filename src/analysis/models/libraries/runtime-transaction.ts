@@ -1,6 +1,7 @@
 /** Evaluates the runtime's `transaction(db, work)` as the transaction of the library that `db` belongs to. */
 import type { ExternalName, TransactionMatcher } from '../../../adapters/adapter.js';
 import { packageName } from '../../../ir/modules.js';
+import { ormPackages } from '../../../workspace/stacks.js';
 import { alternatives, externalOf, UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
 import { externalBase } from '../../interpreter/class-hierarchy.js';
@@ -36,7 +37,7 @@ export function callRuntimeTransaction(state: InterpreterState, frame: Frame, ca
   const db = alternatives(call.args[0] ?? UNKNOWN)
     .map((each) => toLibraryValue(state, each))
     .find((each) => each !== null && HANDLES.has(each.module));
-  const module = db?.module ?? findImportedLibrary(state);
+  const module = db?.module ?? findLibrary(state, frame.file);
   const receiver = db ?? externalOf(`${module}:*`);
   return callTransaction(state, frame, chooseMatcher(state, receiver), receiver, call);
 }
@@ -49,9 +50,11 @@ function toLibraryValue(state: InterpreterState, value: Value): ExternalValue | 
 }
 
 /** The fallback for a database of unknown type. */
-function findImportedLibrary({ program }: InterpreterState): string {
+function findLibrary({ program, storageOf }: InterpreterState, file: string): string {
   const imported = new Set([...program.importedModules()].map(packageName));
-  return [...HANDLES.keys()].find((name) => imported.has(name)) ?? '';
+  const { orm } = storageOf(file);
+  const own = orm === null ? undefined : ormPackages[orm][0];
+  return [...HANDLES.keys()].find((name) => imported.has(name) || name === own) ?? '';
 }
 
 function chooseMatcher({ catalog }: InterpreterState, { module, transaction }: ExternalValue): TransactionMatcher {

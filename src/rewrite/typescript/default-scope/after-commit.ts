@@ -3,7 +3,8 @@
  *
  *   unit.afterCommit(storeAhead(() => events.placed(id)));
  *
- * `storeAhead` begins the callback at once, so the handler is planned as if it published inside that transaction.
+ * `storeAhead` begins the callback at once, so the handler is planned as if it published inside that transaction. The same
+ * serves a callback that runs in the next turn of the event loop, as in `setImmediate(storeAhead(() => …))`.
  */
 import { transactionsOf, type Finding, type Write } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
@@ -21,10 +22,12 @@ import { methodOf } from '../reading/code/method-name.js';
 import { ancestorsOf, describe, isInFrame, isPublish, rangeOf, levelsOf, type Level } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
+import { indexOf } from '../reading/trace/step-index.js';
 import { seesOtherValues } from '../rules/changed-values.js';
 import { readsChangingVariable } from '../rules/deferral.js';
 import { isInFinally } from '../rules/lock-shapes.js';
 import { findCatchWithEffects, levelAt } from './compensation.js';
+import { precedes } from './order.js';
 import type { Send } from './sends.js';
 
 /** How Sequelize and typeorm-transactional register such a callback. */
@@ -38,6 +41,11 @@ export function withCallbacksAhead(
   const callbacks: FunctionNode[] = [];
   const moveAhead = (finding: Finding): Finding => {
     const calls = listCalls(code, finding.publish);
+    const [deferred, other] = calls.map(enclosingFunction).filter((fn) => fn !== null && runsInNextTurn(fn));
+    if (deferred != null && other === undefined && finding.writes.every((write) => isMadeBefore(code, write, deferred))) {
+      callbacks.push(deferred);
+      return finding;
+    }
     const callback = calls.map(enclosingFunction).find((fn) => fn !== null && runsAfterCommit(code, fn)) ?? null;
     if (callback === null) return finding;
     const hosts = [...calls, callback.parent].map(hostOf);
@@ -57,6 +65,19 @@ export function withCallbacksAhead(
   const findings: HandlerFindings = [moveAhead(first), ...rest.map(moveAhead)];
   if (callbacks.length === 0) return null;
   return { code: new Code({ ...code.context, storedAhead: callbacks.map(rangeOf) }, true), findings };
+}
+
+/** True for the callback of `setImmediate(() => …)` and the like, if nothing can cancel it. */
+function runsInNextTurn(fn: FunctionNode): boolean {
+  const { parent: call } = fn;
+  if (!ts.isArrowFunction(fn) || fn.parameters.length > 0 || !ts.isCallExpression(call)) return false;
+  const form = [call.expression, ...call.arguments.slice(1)].map((each) => each.getText()).join(' ');
+  return /^(?:setImmediate|process\.nextTick|queueMicrotask|setTimeout(?: 0)?)$/.test(form) && useOf(call).kind === 'discarded';
+}
+
+/** True for a write that is not made by a callback. */
+function isMadeBefore(code: Code, write: Write, callback: FunctionNode): boolean {
+  return write.order === 'committed' && !listCalls(code, write).some((call) => isInside(call, callback));
 }
 
 /** Returns the function around a node, leaving out the callbacks of `map`. */
@@ -111,7 +132,10 @@ export function writeStoreAhead(state: ScopeState, { step, parts, ahead, isSynch
     seesOtherValues(state, { frame, node: fn }) ||
     levelsOf({ frame, node: fn }).some(({ node }) => seesOtherValues(state, levelAt(node))) ||
     findIn(fn, readsField) !== undefined;
-  if (inside[0] !== step || inside.filter(isPublish).length > 1 || isSynchronous || mayChange)
+  // The call of such a callback commits, so no later message could be stored with the write.
+  const { awaits, publishes } = indexOf(steps);
+  const isOvertaken = runsInNextTurn(fn) && publishes.after(step).some((later) => awaits.after(step).some((pause) => !isInFrame(pause, ahead) && precedes(steps, pause, later)));
+  if (isOvertaken || inside[0] !== step || inside.filter(isPublish).length > 1 || isSynchronous || mayChange)
     verdict.refuse('publish-in-closure', `${describe(fn)} cannot begin before the commit.`);
   edits.needNewer(fn, 'storedCalls', 'storeAhead');
   edits.wrap(fn, 'storeAhead');

@@ -91,7 +91,7 @@ export interface DroppedWork {
 
 /** Returns the work that queries and that nothing awaits. Work that publishes counts only if the handler goes on beside it. */
 export function listDroppedWork({ state, sends }: Hold): readonly DroppedWork[] {
-  const { steps, region } = state;
+  const { code, steps, region } = state;
   if (region.isInTransaction === true) return [];
   const { queries, externals } = indexOf(steps);
   const background = externals.all.filter(({ role }) => role === 'background').map((step) => ({ step, work: step }));
@@ -101,8 +101,16 @@ export function listDroppedWork({ state, sends }: Hold): readonly DroppedWork[] 
     const work = [...detached, lost ?? []].flat().find((each) => !mayBeAwaited(each) && startsQuery(step, each));
     return work === undefined ? [] : { step, work };
   });
-  const hasCompany = ({ step, work }: DroppedWork): boolean =>
-    steps.some((each) => (isQuery(each) || isPublish(each)) && !isUnder(each, work) && leadsTo(steps, step, each));
+  // Listeners that only read before they publish wait for each other's queries, and the handler has none beside them.
+  const onlyForwards = (work: Level): boolean =>
+    code.resolved(work.node)?.deliveries !== undefined &&
+    stepsUnder(steps, work).some(isPublish) &&
+    stepsUnder(steps, work).every((each) => (isQuery(each) ? each.action === 'read' : each.kind !== 'external'));
+  const hasCompany = ({ step, work }: DroppedWork): boolean => {
+    const peers = onlyForwards(work) ? dropped.map((each) => each.work).filter(onlyForwards) : [work];
+    const isOwn = (each: TraceStep): boolean => peers.some((peer) => isUnder(each, peer));
+    return steps.some((each) => (isQuery(each) || isPublish(each)) && !isOwn(each) && leadsTo(steps, step, each));
+  };
   const isInOwnTransaction = ({ step, work }: DroppedWork): boolean =>
     queries.all.some((each) => !isUnder(each, work) && isWrite(each) && isUndoneWith(state, each, step));
   return [...background, ...dropped]

@@ -90,6 +90,18 @@ export const findPublisher = oncePerView((code, call: ts.CallExpression): Publis
   return getOrMake(knownPublishers(code.view), key, () => readPublisher(code, functions));
 });
 
+/** True for a listener that does more than send, and whose call recovery could repeat with the arguments of an emit. */
+export function canStoreListener(code: Code, fn: FunctionNode, emit: ts.CallExpression): boolean {
+  if ([...listGivenValues(code, emit), ...fn.parameters].some((each) => isUnstorable(code, each))) return false;
+  const publisher = getOrMake(knownPublishers(code.view), JSON.stringify([rangeOf(fn)]), () => readPublisher(code, [fn]));
+  return publisher !== null && publisher.work.length > 0 && !maySkipReplay(publisher);
+}
+
+/** True if a publisher decides whether to send by what its own first run may have changed. */
+export function maySkipReplay({ alwaysSends, mayRemember, work }: Publisher): boolean {
+  return !alwaysSends && (mayRemember || work.some(({ kind }) => /^(?:write|removal|effect|unfollowed)$/.test(kind)));
+}
+
 /** True for a stored call that cannot wait for a later commit: the code after it could miss what it changes. */
 export function isSeenByLaterCode({ code, steps }: PlanState, step: PublishStep): boolean {
   const publisher = isStoredCall(step) ? findPublisher(code, step.call) : null;

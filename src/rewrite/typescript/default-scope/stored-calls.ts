@@ -16,7 +16,7 @@ import { findHeldBack, lacksBus, passesThrough } from '../reading/calls/repeated
 import { Code } from '../reading/code/code.js';
 import { describe, rangeOf } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
-import { findPublisher, type Publisher } from './publishers.js';
+import { findPublisher, maySkipReplay, type Publisher } from './publishers.js';
 import { storedCallId } from './stored-call-edits.js';
 
 interface Candidate {
@@ -131,6 +131,8 @@ function listCandidates(code: Code, { publish, writes }: Finding, isUsualRefused
   const candidates = calls.flatMap((call, at) => {
     const publisher = isAnnounced(call) ? null : findPublisher(code, call);
     if (publisher === null || (call !== send && !waitsForSend(code, publisher, path.slice(at), send))) return [];
+    const isInListener = path.slice(0, at).some((each) => code.resolved(each)?.deliveries !== undefined);
+    if (isInListener && maySkipReplay(publisher) && countWrites(publisher) > 0) return [];
     return { call, publisher, id: storedCallId(publisher, call) };
   });
   return candidates.filter((each) => isUsualRefused || countObstacles(each) > 0);
