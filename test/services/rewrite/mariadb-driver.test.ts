@@ -132,4 +132,32 @@ describe.skipIf(!mariadb.available || !redis.available)('the driver mariadb', ()
     expect(await queue.getCompletedCount()).toBe(2);
     expect(await database.rows('parts')).toHaveLength(1);
   });
+
+  it.for(cases.slice(2))('$version has the same connections inside a scope as outside', async (given, context) => {
+    const { database, run } = await setUp(given, context);
+    const output = await run(`const { pool } = require('./src/db');
+      const { dualPublish, ...others } = require('./src/outbox');
+      const insert = 'INSERT INTO items (id) VALUES (?)';
+      const work = async (name) => {
+        const seen = [(await pool.batch(insert, [[name + 1], [name + 2]])).affectedRows];
+        const abandoned = await pool.getConnection();
+        await abandoned.beginTransaction();
+        await abandoned.query(insert, [name + ' abandoned']);
+        await abandoned.release();
+        const connection = await pool.getConnection();
+        await connection.beginTransaction();
+        seen.push(typeof (await connection.query(insert, [name + 3])).insertId, typeof connection.prepare);
+        await connection.commit();
+        await (await connection.prepare?.('DELETE FROM items WHERE id = ?'))?.execute([name + 2]);
+        const rows = connection.queryStream('SELECT RIGHT(id, 1) AS n FROM items WHERE id LIKE ?', [name + '%']);
+        await require('events').once(rows.on('data', ({ n }) => seen.push(n)), 'end');
+        await connection.end();
+        return seen.join();
+      };
+      const route = Object.entries(others).find(([name]) => name.endsWith('Route'))[1];
+      console.log('seen', await work('out'), await dualPublish(route, () => work('in')))`);
+    const seen = given.version === 3 ? '2,bigint,function,1,3' : '2,number,undefined,1,2,3';
+    expect(output).toContain(`seen ${seen} ${seen}`);
+    expect(await database.query("SELECT id FROM items WHERE id LIKE '%abandoned'")).toEqual([]);
+  });
 });

@@ -103,7 +103,7 @@ function lend(connection: Raw, onRelease: (isBroken: boolean) => void): Raw {
     release,
     end: release,
     destroy,
-    ...(isVersion3 ? { execute, prepare, close: release } : { close: destroy }),
+    ...(isVersion3 ? { execute, prepare, close: release } : { execute: undefined, prepare: undefined, close: destroy }),
   });
 }
 
