@@ -46,7 +46,11 @@ export async function watchMysql({ handle }: Entered, work: unknown): Promise<((
 
 async function countWrites(runner: Runner): Promise<number | null> {
   const show = "SHOW SESSION STATUS WHERE Variable_name REGEXP '^Com_(insert|update|delete|replace|load|call)'";
-  const { rows } = await runner.runStatement<{ readonly Value: unknown }>(show, []).catch(() => ({ rows: [] }));
-  const total = rows.map(({ Value }) => Number(Value)).reduce((sum, count) => sum + count, 0);
-  return rows.length === 0 || Number.isNaN(total) ? null : total;
+  try {
+    const { rows } = await runner.runStatement<{ readonly Value: unknown }>(show, []);
+    const total = rows.reduce((sum, { Value }) => sum + Number(Value), 0);
+    return rows.length === 0 || Number.isNaN(total) ? null : total;
+  } catch {
+    return null;
+  }
 }
