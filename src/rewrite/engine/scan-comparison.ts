@@ -3,7 +3,7 @@
  * the handler or subscriber being changed, must be at the promised stage, and nothing else may have changed.
  *
  * Each `compare…` function returns a sentence about the first unexpected difference, or null. Handlers are matched by
- * file and name, since their positions move.
+ * file and name, since their positions move. Callbacks that share a name are told apart by the ids of their findings.
  */
 import type { Analysis } from '../../analysis/analysis.js';
 import {
@@ -35,6 +35,8 @@ export interface Scans {
 interface Named {
   readonly file: string;
   readonly name: string;
+  /** For a handler: the id of one of its findings. */
+  readonly id?: string | null;
 }
 
 /** Returns what a scan after a rewrite shows that was not promised, or null. */
@@ -52,7 +54,7 @@ export function compareSubject(scans: Scans, promised: Promised, others: Others)
 export function compareOthers(scans: Scans, promises: readonly Promised[], others: Others): string | null {
   const subscribers = promises.flatMap((each) => (each.kind === 'subscriber' ? each.subscriber : []));
   if (subscribers.length > 0) return compareBesideInboxes(scans, subscribers, others);
-  const handlers = promises.flatMap((each) => (each.kind === 'handler' ? (each.findings[0]?.handler ?? []) : []));
+  const handlers = promises.flatMap((each) => (each.kind === 'handler' ? (toSubject(each.findings) ?? []) : []));
   const difference = others === 'stay' ? compareHandlers(scans, handlers) : findWorseHandler(scans, handlers);
   return difference ?? compareSubscribers(scans, () => false);
 }
@@ -68,7 +70,7 @@ function compareStage(
   { findings, stage, untouched = [] }: Promised & { readonly kind: 'handler' },
   others: Others,
 ): string | null {
-  const handler = findings[0]?.handler;
+  const handler = toSubject(findings);
   if (handler === undefined) return null;
   const current = findingsOf(after, handler).filter(isStorable);
   const untouchedCount = findings.filter(({ id }) => untouched.includes(id)).length;
@@ -178,8 +180,19 @@ function isAmong(handler: Named, subjects: readonly Named[]): boolean {
   return subjects.some((subject) => isSame(handler, subject));
 }
 
-function findingsOf({ result }: Analysis, subject: Named): readonly Finding[] {
-  return result.findings.filter(({ handler, publish }) => isSame(handler, subject) && !isNotification(publish));
+function toSubject([first]: readonly Finding[]): Named | undefined {
+  return first && { file: first.handler.file, name: first.handler.name, id: first.id };
+}
+
+/** If no finding has the subject's id, those of all its namesakes count. */
+function allFindingsOf({ result }: Analysis, subject: Named): readonly Finding[] {
+  const named = result.findings.filter(({ handler }) => isSame(handler, subject));
+  const own = named.find(({ id }) => id === subject.id)?.handler;
+  return own === undefined ? named : named.filter(({ handler }) => handler.span.start === own.span.start);
+}
+
+function findingsOf(analysis: Analysis, subject: Named): readonly Finding[] {
+  return allFindingsOf(analysis, subject).filter(({ publish }) => !isNotification(publish));
 }
 
 function findWrongStage(findings: readonly Finding[], stage: Stage): string | null {
@@ -198,13 +211,15 @@ function compareHandlers(
   subjects: readonly Named[],
   subscribers: readonly Subscriber[] = [],
 ): string | null {
-  const keysOf = ({ result }: Analysis): readonly string[] =>
-    result.findings
-      .filter(({ handler }) => !isAmong(handler, subjects) && !isForwardedTo(handler, subscribers))
+  const keysOf = (analysis: Analysis): readonly string[] => {
+    const own = new Set(subjects.flatMap((subject) => allFindingsOf(analysis, subject)));
+    return analysis.result.findings
+      .filter((finding) => !own.has(finding) && !isForwardedTo(finding.handler, subscribers))
       .map(
         ({ handler, kind, stage, publish }) =>
           `${handler.file} ${handler.name} ${kind} ${stage} ${publish.destination ?? ''}`,
       );
+  };
   return describeChange('handler', keysOf(before), keysOf(after));
 }
 

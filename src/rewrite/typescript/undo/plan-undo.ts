@@ -9,13 +9,15 @@
 import type { Config } from '../../../core/config.js';
 import { ToolError } from '../../../core/errors.js';
 import { REWRITE_CALL } from '../../../core/scope-names.js';
+import { ts } from '../../../core/typescript.js';
+import { lineOf } from '../../../editing/ast.js';
 import { readBytes } from '../../../workspace/folder.js';
 import { libraryOutboxes } from '../../../workspace/library-outboxes.js';
 import type { Change } from '../../../workspace/sink.js';
 import { filesIn, overlay, type Workspace } from '../../../workspace/workspace.js';
 import { isSource, projectOf } from '../../../editing/project.js';
 import { importsFile, undoEntry } from './entry.js';
-import { isWhole, locate, revert, toFileUndo, type FileUndo, type PlacedHunk } from './file-undo.js';
+import { bodyOf, isWhole, locate, revert, toFileUndo, type FileUndo, type PlacedHunk } from './file-undo.js';
 import { applyHunks, type Hunk } from '../../engine/hunks.js';
 import { placesInScopes, placesOfNotedSends, offersClientOfScope } from './other-scopes.js';
 import { placeOf } from './places.js';
@@ -93,7 +95,7 @@ export function planUndo(
     parts.some(({ place, hunk }) => neededPlaces.has(place) && removes(hunk, CAPTURE)),
   );
   const isOfferNeeded = (file: string, hunk: Hunk): boolean =>
-    !keepsItsScope && offersClientOfScope(workspace, file, hunk, (scope) => removesScopeAt(placeOf(scope), undos));
+    !keepsItsScope && offersClientOfScope(workspace, file, hunk, (scope) => removesScope(scope, undos));
   // A later rewrite may have added its offer to the same constructor. This one then goes once that has.
   const enclosesOtherOffer = ({ place, hunk }: PlacedHunk, undo: FileUndo): boolean =>
     locate(undo, workspace.read(undo.file) ?? '', [hunk]) === null &&
@@ -146,7 +148,7 @@ export function findNeededPlaces(
   );
   const undos = undone.flatMap(editedFiles);
   return new Set([
-    ...placesInScopes(workspace, config, (scope) => removesScopeAt(placeOf(scope), undos)),
+    ...placesInScopes(workspace, config, (scope) => removesScope(scope, undos)),
     ...placesOfNotedSends(workspace, config, undone, others),
     ...placesOfWrappers(undone, others),
   ]);
@@ -187,8 +189,20 @@ function exposesNeededField({ place, hunk }: PlacedHunk, neededPlaces: ReadonlyS
   return isExposing && [...neededPlaces].some((each) => each.startsWith(owner));
 }
 
-function removesScopeAt(place: string, undos: readonly FileUndo[]): boolean {
-  return undos.some(({ parts }) => parts.some((part) => part.place === place && removes(part.hunk, SCOPE)));
+/** The callbacks of one function have one place, so a scope's call also has to be on a line that the undo takes back. */
+function removesScope(scope: ts.Node, undos: readonly FileUndo[]): boolean {
+  const { fileName, text } = scope.getSourceFile();
+  const place = placeOf(scope);
+  return undos.some((undo) => {
+    const hunks = undo.parts
+      .filter((part) => part.place === place && removes(part.hunk, SCOPE))
+      .map(({ hunk }) => hunk);
+    if (hunks.length === 0) return false;
+    const located = ts.isCallExpression(scope) ? locate(undo, text, hunks) : null;
+    if (located === null) return true;
+    const line = bodyOf(fileName, text).indexes.indexOf(lineOf(scope) - 1);
+    return located.some(({ start, from }) => start <= line && line < start + from.length);
+  });
 }
 
 function refuseWraps(file: string): never {
