@@ -22,6 +22,8 @@ export interface PrettyOptions {
   readonly urlOf?: (place: Place) => string;
   /** Whether to name the command that rewrites a finding's handler. Missing: no command is named. */
   readonly hasCodemod?: (finding: Finding) => boolean;
+  /** What blocks most handlers of a service. */
+  readonly obstacles?: readonly string[];
   /** The line that says what to do next. */
   readonly next?: string | null;
   /** Columns of the terminal. */
@@ -48,7 +50,16 @@ interface Layout extends PrettyOptions {
 export function renderPretty(result: ScanResult, options: PrettyOptions): string {
   const [served, oneOffs] = splitOneOffs(result.findings);
   const title = oneOffs.length === 0 ? '' : options.style.bold(ONE_OFF_TITLE);
-  return [renderWitnesses(served, options), title, renderWitnesses(oneOffs, options), summary(result, options)]
+  const obstacles = (options.obstacles ?? []).map((text) =>
+    wrap(printable(text), options.width ?? Infinity).join('\n'),
+  );
+  return [
+    ...obstacles,
+    renderWitnesses(served, options),
+    title,
+    renderWitnesses(oneOffs, options),
+    summary(result, options),
+  ]
     .filter((part) => part !== '')
     .join('\n\n');
 }

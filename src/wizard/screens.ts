@@ -36,12 +36,13 @@ const PHASES: readonly { readonly title: string; readonly about: string; readonl
 /** The phases after which a handler is protected. */
 const FIRST_HALF = 2;
 
-export function showOpening({ print, style }: Session, { summary }: ProjectView): void {
+export function showOpening({ print, style }: Session, { summary, obstacles }: ProjectView): void {
   const phases = PHASES.map(({ title, about }, index) => `  ${index + 1}. ${title.padEnd(14)}${style.dim(about)}`);
   print(
     [
       style.bold('outboxify'),
       summary,
+      ...obstacles.map((text) => `\n${style.yellow(printable(text))}`),
       '',
       'The steps:',
       ...phases.slice(0, FIRST_HALF),

@@ -58,6 +58,8 @@ export interface SetUpRequest {
 export interface ProjectView {
   /** What the scan found, as sentences. */
   readonly summary: string;
+  /** What blocks most handlers of a service. */
+  readonly obstacles: readonly string[];
   readonly figures: Figures;
   readonly facts: ProjectFacts;
   /** What can be done now, in order. */
@@ -85,6 +87,8 @@ export interface ProjectView {
   ): Promise<Proposal>;
   /** Lists the services to which the rewrite of all handlers that are ready would add hooks. */
   listHookedServices(): readonly FormComparison[];
+  /** Returns why the first set-up of a service cannot find its pool, or null. */
+  missingPool(service: string): string | null;
   /** Returns the environment variable for a service's connection string if it is not set. */
   missingUrl(service: string): string | null;
 }

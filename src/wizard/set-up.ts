@@ -1,4 +1,6 @@
+import { POOL_PLACE } from '../core/config.js';
 import type { NextStep, StepId } from '../plan/next.js';
+import { printable } from '../report/text.js';
 import { DATABASES } from './question.js';
 import { chooseSaving, placeOf } from './saving.js';
 import type { ProjectView, Session } from './session.js';
@@ -41,7 +43,10 @@ export async function setUp(session: Session, view: ProjectView): Promise<void> 
   const saving = await chooseSaving(session, { message: 'Set it up?', offered: ['commit', 'pr', 'branch', 'write'] });
   if (saving === null) return;
   const complete: Task[] = [];
-  for (const task of all) complete.push({ ...task, args: [...(await withDatabase(session, task.args)), ...flags] });
+  for (const task of all) {
+    const args = [...(await withDatabase(session, task.args)), ...(await askForPool(session, view, task)), ...flags];
+    complete.push({ ...task, args });
+  }
   // Services share the configuration and perhaps the runtime, so each branch stays checked out and the next starts from it.
   for (const { service, branch, tasks } of toCommits(complete)) {
     const title = `Set-up of ${service ?? 'the project'}`;
@@ -51,6 +56,20 @@ export async function setUp(session: Session, view: ProjectView): Promise<void> 
     const except = failed.length === 0 ? '' : `. Failed: ${failed.map((task) => task.title).join('; ')}`;
     if (kept.length > 0) done.push(`${title}: ${await placeOf(session, saving)}${except}`);
     if (failed.some(isInit)) return;
+  }
+}
+
+/** Returns the flag that names a service's pool, if the set-up would not find that. */
+async function askForPool({ asker, print }: Session, view: ProjectView, task: Task): Promise<readonly string[]> {
+  const obstacle = task.id === 'outbox-table' ? view.missingPool(task.service ?? '') : null;
+  if (obstacle === null) return [];
+  print(printable(`The pool of '${task.service ?? ''}' was not found: ${obstacle}.`));
+  for (;;) {
+    const place = await asker.text(
+      'Where does it get its pool or client? Write it like src/db.ts#database.pool, or leave this empty',
+    );
+    if (place === '') return [];
+    if (POOL_PLACE.test(place)) return ['--pool', place];
   }
 }
 

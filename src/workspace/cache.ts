@@ -37,7 +37,16 @@ const cleaned = new Set<string>();
 export function openCache(
   root: string,
   name:
-    'facts' | 'php-facts' | 'analysis' | 'php-analysis' | 'proposed' | 'php-proposed' | 'result' | 'plans' | 'refusals',
+    | 'facts'
+    | 'php-facts'
+    | 'analysis'
+    | 'php-analysis'
+    | 'proposed'
+    | 'php-proposed'
+    | 'result'
+    | 'plans'
+    | 'obstacles'
+    | 'refusals',
 ): Cache {
   const own = path.join(root, 'node_modules');
   const folder = existsSync(own) ? path.join(own, '.cache', 'outboxify') : path.join(userFolder(), 'outboxify');

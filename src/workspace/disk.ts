@@ -51,6 +51,7 @@ export function openWorkspace(root: string, config: Pick<Config, 'exclude'>, { i
             phpProposed: openCache(realRoot, 'php-proposed'),
             result: openCache(realRoot, 'result'),
             plans: openCache(realRoot, 'plans'),
+            obstacles: openCache(realRoot, 'obstacles'),
             refusals: openCache(realRoot, 'refusals'),
           },
         }

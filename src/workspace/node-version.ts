@@ -38,7 +38,8 @@ export function findNodeVersions(workspace: Workspace, root: string): readonly F
 function readImage(workspace: Workspace, root: string): FoundVersion[] {
   const { file = '', stages = [] } = findDockerfile(workspace, root) ?? {};
   const tag = stages
-    .map(([from]) => /(?:^|[\s/-])node(?:js)?:([\w.]+)/.exec(from?.rest ?? '')?.[1])
+    // A company's own image may have its own version first, as in `acme/node:3.0.8-node24`.
+    .map(([from]) => /(?:^|[\s/-])node(?:js)?:(?:[\w.]+-node(?=\d))?([\w.]+)/.exec(from?.rest ?? '')?.[1])
     .findLast((each) => each !== undefined);
   return [parseTag(tag, file) ?? []].flat();
 }

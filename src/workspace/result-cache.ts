@@ -23,7 +23,7 @@ interface RecordedResult<T> extends Recorded<T> {
  */
 export async function withResultCache<T>(
   workspace: Workspace,
-  { name, inputs }: { readonly name: 'result' | 'plans'; readonly inputs: unknown },
+  { name, inputs }: { readonly name: 'result' | 'plans' | 'obstacles'; readonly inputs: unknown },
   work: (workspace: Workspace) => Promise<T>,
 ): Promise<T> {
   const cache = workspace.caches?.[name];

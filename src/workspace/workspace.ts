@@ -42,6 +42,7 @@ export interface Workspace {
     readonly phpProposed?: Cache;
     readonly result?: Cache;
     readonly plans?: Cache;
+    readonly obstacles?: Cache;
     readonly refusals?: Cache;
   };
 }

@@ -80,6 +80,7 @@ test.each<[Files, string[]]>([
   [{ '.nvmrc': '\uFEFFlts/Erbium\r\n', 'package.json': { engines: { node: '10.x' } } }, ['12', '10']],
   [{ Dockerfile: 'ARG V=12.16\nFROM node:8 AS web\nFROM node:${V}-alpine\nFROM nginx:1' }, ['12.16']],
   [{ Dockerfile: 'from mhart/alpine-node:14', '.node-version': 'v14.1.0' }, ['14', '14.1.0']],
+  [{ Dockerfile: 'FROM acme/node:3.0.8-node24.15.0' }, ['24.15.0']],
   [{ Dockerfile: 'FROM node:lts-alpine', '.nvmrc': 'lts/*' }, []],
 ])("Node's version in %j", (files, expected) => {
   const found = findNodeVersions(memoryWorkspace(texts(files)), '.');

@@ -99,7 +99,8 @@ function findMakers(program: Program): ReadonlyMap<string, readonly Maker[]> {
   for (const { file, functions, top } of program.files.values()) {
     if (isOfTests(file)) continue;
     for (const { id, parent, classId, returns, hasBody } of functions) {
-      const made = parent === null && classId === null && hasBody ? producedTypes(program, { file, type: returns }) : [];
+      const made =
+        parent === null && classId === null && hasBody ? producedTypes(program, { file, type: returns }) : [];
       for (const makes of made) note({ file, makes, id });
     }
     for (const step of top) {
@@ -119,7 +120,10 @@ function producedTypes(
     isLater,
   }: { readonly file: string; readonly type: TypeFact | null | undefined; readonly isLater?: boolean },
 ): readonly TypeInFile[] {
-  if (type?.kind === 'union') return type.args.flatMap((each) => producedTypes(program, { file, type: each, ...(isLater === true ? { isLater } : {}) }));
+  if (type?.kind === 'union')
+    return type.args.flatMap((each) =>
+      producedTypes(program, { file, type: each, ...(isLater === true ? { isLater } : {}) }),
+    );
   if (type?.kind === 'function')
     return isLater === true ? [] : producedTypes(program, { file, type: type.args[0], isLater: true });
   if (type?.kind !== 'reference') return [];

@@ -4,6 +4,7 @@ import type { Format } from '../../report/format.js';
 import { configFileName } from '../../workspace/config.js';
 import { version } from '../../workspace/package.js';
 import type { CommandContext } from '../context.js';
+import { findCommonObstacles } from './obstacles.js';
 import type { Scan } from './run.js';
 import { adviseNext } from '../embedding.js';
 
@@ -27,6 +28,7 @@ export async function render({ result, analysis }: Scan, { format, context, urlO
         style,
         read: (file) => context.workspace.read(file),
         hasCodemod,
+        obstacles: await findCommonObstacles(context, { result, analysis }),
         next: adviseNext(await nextFirstStep(context, result.findings, { hasConfig }))[0] ?? null,
         urlOf: hasLinks ? urlOf : undefined,
         width: process.stdout.columns || undefined,

@@ -20,6 +20,9 @@ import { printable } from '../../report/text.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
 import type { ProjectView, Proposal, Rewrite } from '../../wizard/session.js';
+import { describeCommonObstacles, groupOpenHandlers } from '../../plan/common-obstacles.js';
+import { planJoin } from '../../set-up/join/plan-join.js';
+import { hasDatabase } from '../../workspace/joins.js';
 import { findDatabaseSettings } from '../../workspace/database-settings.js';
 import { toPatch } from '../../workspace/patch.js';
 import { findProviders } from '../ci/index.js';
@@ -58,6 +61,10 @@ export async function readView(context: CommandContext, plansAll = false): Promi
   return {
     figures,
     summary: `${figuresSentence(figures)} ${statsSentence(analysis.result)}`,
+    get obstacles() {
+      const services = facts.services.map(({ config }) => config);
+      return describeCommonObstacles(groupOpenHandlers(services, analysis.result.findings), rewriteOf);
+    },
     facts,
     steps,
     // It takes more plans, and the menu does not show it before the set-up.
@@ -97,6 +104,12 @@ export async function readView(context: CommandContext, plansAll = false): Promi
           step !== 'inbox' && isProvable(prepared.record) ? subjectAfter(target.name, step, subject) : undefined,
         observed: 'findings' in subject ? observedLines(facts.proofs?.get(subject)) : [],
       };
+    },
+    missingPool: (name) => {
+      const service = facts.services.find(({ config }) => config.name === name)?.config;
+      if (service === undefined || !isHookless(workspace, service) || hasDatabase(workspace, service)) return null;
+      const plan = planJoin(input, service, 'registerDatabase');
+      return typeof plan === 'string' ? plan : null;
     },
     missingUrl: (name) => {
       const service = facts.services.find(({ config }) => config.name === name)?.config;

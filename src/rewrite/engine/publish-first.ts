@@ -66,7 +66,10 @@ export function planAfterEdits(
     const text = toChanges(workspace, own)[0]?.after ?? workspace.read(file) ?? '';
     return { file, start: 0, end: context.workspace.read(file)?.length ?? 0, text };
   });
-  return { ...next, result: { ...result, edits: [...whole, ...result.edits.filter(({ file }) => !files.includes(file))] } };
+  return {
+    ...next,
+    result: { ...result, edits: [...whole, ...result.edits.filter(({ file }) => !files.includes(file))] },
+  };
 }
 
 const editedStates = oncePerObject((_: Workspace) => new Map<string, Pick<CodemodContext, 'workspace' | 'analysis'>>());

@@ -9,7 +9,7 @@
 import type { CodemodResult, Question } from '../../core/outcome.js';
 import type { FunctionNode } from '../../editing/ast.js';
 import { supports } from '../../outbox-code/api-level.js';
-import { isHookless } from '../../outbox-code/node/join.js';
+import { choosePoolCall, isHookless } from '../../outbox-code/node/join.js';
 import { hasDatabase } from '../../workspace/joins.js';
 import type { HandlerCodemod, CodemodContext, HandlerFindings } from '../engine/codemod.js';
 import { kindOf } from '../engine/questions/kinds.js';
@@ -28,6 +28,7 @@ import { planWithStoredCalls } from './default-scope/stored-calls.js';
 import { Code } from './reading/code/code.js';
 import { checkPublishCount } from './reading/code/limits.js';
 import { anchorsOf } from './reading/region/region.js';
+import { describeMissingPool } from './rules/handle-rules.js';
 
 export const dualPublishScope = {
   id: 'dual-publish-scope',
@@ -50,7 +51,7 @@ function chooseScope(findings: HandlerFindings, context: CodemodContext): Codemo
   const code = new Code(context, true);
   const fn = code.functionAt(findings[0].handler.span);
   if (fn === null || !hasDefaultScopes(code))
-    return withNote(planOneTransaction(findings, context), adviseUpdate(code));
+    return withMissingPool(code, withNote(planOneTransaction(findings, context), adviseUpdate(code)));
   guardAbsentWrites(code, fn, findings);
   const inOneTransaction = (): CodemodResult =>
     planOneTransaction(findings, context, isCompensated(code, fn, findings));
@@ -116,6 +117,20 @@ function adviseUpdate({ isJoined, context: { workspace, service } }: Code): stri
     ? "run 'outboxify update --write' first"
     : "join the pool first: 'outboxify update --join --write' does that, or says how";
   return `This scope is one transaction, which an error rolls back${needsRelay}. For a scope that keeps today's commits, ${step}.`;
+}
+
+/** Without a pool, only a scope of one transaction can be written. What stands in its way is then not the first obstacle. */
+function withMissingPool({ context: { workspace, service } }: Code, result: CodemodResult): CodemodResult {
+  const lacksPool = choosePoolCall(workspace, service) === 'registerDatabase' && !hasDatabase(workspace, service);
+  if (!lacksPool || result.kind !== 'blocked' || result.reasons.length === 0) return result;
+  if (
+    result.reasons.some(({ code }) =>
+      /^(?:no-outbox|no-delivery-column|database-unsupported|several-data-sources)$/.test(code),
+    )
+  )
+    return result;
+  const missing = { code: 'no-data-source', message: describeMissingPool(service) };
+  return { ...result, reasons: [missing, ...result.reasons.filter(({ message }) => message !== missing.message)] };
 }
 
 function withNote(result: CodemodResult, text: string): CodemodResult {

@@ -39,7 +39,9 @@ export function planWithStoredListeners(findings: HandlerFindings, context: Code
   const stored = planAfterEdits(toEdits(split), findings, context, plan);
   if (stored === null || isRefused(stored.result) || countProtected(stored.result, findings) <= count) return usual;
   // Only the question may come from the code in which all listeners are split.
-  const asksForListener = stored.result.kind === 'blocked' && stored.result.questions.some(({ id }) => listeners.some((each) => each.id === id));
+  const asksForListener =
+    stored.result.kind === 'blocked' &&
+    stored.result.questions.some(({ id }) => listeners.some((each) => each.id === id));
   if (isAnswered || asksForListener) return stored;
   return planAfterEdits(toEdits(listeners), findings, context, plan) ?? usual;
 }

@@ -46,7 +46,9 @@ function addStatement(edits: EditSet, { kind, node }: NamedSite, call: string): 
   const source = node.getSourceFile();
   const { text, style } = edits.open(source.fileName);
   const declared = findVariable(node, node.getText());
-  const imports = source.statements.filter((each) => ts.isImportDeclaration(each) || isInside(declared ?? source, each));
+  const imports = source.statements.filter(
+    (each) => ts.isImportDeclaration(each) || isInside(declared ?? source, each),
+  );
   const statement = kind === 'assigned' ? ts.findAncestor(node, ts.isStatement) : imports.at(-1);
   if (statement === undefined) refuseEdit('helper-unresolved', `the import of ${describe(node)} was not found`);
   const end = ts.getTrailingCommentRanges(text, statement.end)?.at(-1)?.end ?? statement.end;

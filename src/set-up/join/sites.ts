@@ -1,6 +1,14 @@
 import { posix } from 'node:path';
 import { ts } from '../../core/typescript.js';
-import { decoratorsOf, enclosingFunction, findIn, isFunctionNode, isInside, nodesBelow, type FunctionNode } from '../../editing/ast.js';
+import {
+  decoratorsOf,
+  enclosingFunction,
+  findIn,
+  isFunctionNode,
+  isInside,
+  nodesBelow,
+  type FunctionNode,
+} from '../../editing/ast.js';
 import type { Code } from '../../rewrite/typescript/reading/code/code.js';
 import { findInSources } from '../../rewrite/typescript/reading/code/sources.js';
 import { describe, fileOf } from '../../rewrite/typescript/reading/code/steps.js';
@@ -143,7 +151,9 @@ function toCallbackSite(callback: FunctionNode): Site | null {
   const block = ts.findAncestor(use, ts.isStatement)?.parent;
   const isElsewhere = (node: ts.Node): boolean =>
     ts.isIdentifier(node) && node.text === name && !ts.isParameter(node.parent) && !isInside(node, block);
-  return use !== undefined && findIn(callback, isElsewhere) === undefined ? { kind: 'value', node: use.expression } : null;
+  return use !== undefined && findIn(callback, isElsewhere) === undefined
+    ? { kind: 'value', node: use.expression }
+    : null;
 }
 
 /** Of a factory that also makes other pools, only one call is joined. It has to return the pool itself. */

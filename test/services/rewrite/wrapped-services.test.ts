@@ -36,7 +36,8 @@ interface Shape {
 
 const insert = "'INSERT INTO items (id) VALUES ($1)', [id]";
 const send = "await queue.add('fired', { id });";
-const ownPool = "const { Pool } = require('pg');\nexports.db = new Pool({ connectionString: process.env.DATABASE_URL });";
+const ownPool =
+  "const { Pool } = require('pg');\nexports.db = new Pool({ connectionString: process.env.DATABASE_URL });";
 const opened = "const { open } = require('@kiln/store');\nconst db = open();\nexports.db = db;";
 /** Its pool exists only once it has been started. */
 const lateStore = `const { Pool } = require('pg');
@@ -174,10 +175,13 @@ exports.fire = async function fire(id) {
       'prisma/schema.prisma': 'datasource db {\n  provider = "postgresql"\n}\n\nmodel Item {\n  id String @id\n}\n',
     }),
   });
-  const tool = async (...args: string[]) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
+  const tool = async (...args: string[]) =>
+    JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
   await tool('init');
   const migrationTool = library === 'pg' ? ['--tool', 'sql'] : [];
-  expect(await tool('migration', 'outbox', '--write', ...migrationTool, ...flags)).toMatchObject({ outcome: 'written' });
+  expect(await tool('migration', 'outbox', '--write', ...migrationTool, ...flags)).toMatchObject({
+    outcome: 'written',
+  });
   const command = ['rewrite', 'fire', '--to', 'dual-publish', '--write'];
   const first = await tool(...command);
   const { questions = [] } = first;
@@ -231,14 +235,18 @@ describe.skipIf(Object.values(servers).some(({ available }) => !available))('a s
     expect(checked.problems.filter(({ severity }) => severity === 'error')).toEqual([]);
 
     const kill = "require('bullmq').Queue.prototype.add = () => process.kill(process.pid, 'SIGKILL')";
-    expect(await run(`${kill}; await fire('vase'); await new Promise(() => setInterval(() => {}, 1000))`)).toBe('SIGKILL');
+    expect(await run(`${kill}; await fire('vase'); await new Promise(() => setInterval(() => {}, 1000))`)).toBe(
+      'SIGKILL',
+    );
     expect(await database.rows('items')).toHaveLength(1);
     expect(await database.rows('outbox')).toMatchObject(jobs.map(() => ({ status: 'pending' })));
     expect(await queue.count()).toBe(0);
 
     // Recovery repeats no other listener.
     expect(await run(`await warmUp?.(); ${waitForJobs(jobs.length)}`)).not.toMatch(/other listener|SIG|Error/);
-    await run(`await warmUp?.(); await fire('vase').catch(() => {}); await fire('jug'); ${waitForJobs(2 * jobs.length)}`);
+    await run(
+      `await warmUp?.(); await fire('vase').catch(() => {}); await fire('jug'); ${waitForJobs(2 * jobs.length)}`,
+    );
     const sent = (await queue.getJobs()).map(({ name, data }) => `${data.id} ${name}`);
     expect(sent.filter((each) => !each.startsWith('warm')).sort()).toEqual(
       ['jug', 'vase'].flatMap((id) => jobs.map((name) => `${id} ${name}`)),

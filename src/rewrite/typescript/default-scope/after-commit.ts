@@ -42,7 +42,11 @@ export function withCallbacksAhead(
   const moveAhead = (finding: Finding): Finding => {
     const calls = listCalls(code, finding.publish);
     const [deferred, other] = calls.map(enclosingFunction).filter((fn) => fn !== null && runsInNextTurn(fn));
-    if (deferred != null && other === undefined && finding.writes.every((write) => isMadeBefore(code, write, deferred))) {
+    if (
+      deferred != null &&
+      other === undefined &&
+      finding.writes.every((write) => isMadeBefore(code, write, deferred))
+    ) {
       callbacks.push(deferred);
       return finding;
     }
@@ -72,7 +76,10 @@ function runsInNextTurn(fn: FunctionNode): boolean {
   const { parent: call } = fn;
   if (!ts.isArrowFunction(fn) || fn.parameters.length > 0 || !ts.isCallExpression(call)) return false;
   const form = [call.expression, ...call.arguments.slice(1)].map((each) => each.getText()).join(' ');
-  return /^(?:setImmediate|process\.nextTick|queueMicrotask|setTimeout(?: 0)?)$/.test(form) && useOf(call).kind === 'discarded';
+  return (
+    /^(?:setImmediate|process\.nextTick|queueMicrotask|setTimeout(?: 0)?)$/.test(form) &&
+    useOf(call).kind === 'discarded'
+  );
 }
 
 /** True for a write that is not made by a callback. */
@@ -134,7 +141,11 @@ export function writeStoreAhead(state: ScopeState, { step, parts, ahead, isSynch
     findIn(fn, readsField) !== undefined;
   // The call of such a callback commits, so no later message could be stored with the write.
   const { awaits, publishes } = indexOf(steps);
-  const isOvertaken = runsInNextTurn(fn) && publishes.after(step).some((later) => awaits.after(step).some((pause) => !isInFrame(pause, ahead) && precedes(steps, pause, later)));
+  const isOvertaken =
+    runsInNextTurn(fn) &&
+    publishes
+      .after(step)
+      .some((later) => awaits.after(step).some((pause) => !isInFrame(pause, ahead) && precedes(steps, pause, later)));
   if (isOvertaken || inside[0] !== step || inside.filter(isPublish).length > 1 || isSynchronous || mayChange)
     verdict.refuse('publish-in-closure', `${describe(fn)} cannot begin before the commit.`);
   edits.needNewer(fn, 'storedCalls', 'storeAhead');

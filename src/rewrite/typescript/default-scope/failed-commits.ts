@@ -86,7 +86,9 @@ function testUnexpectedError(code: Code, condition: ts.Expression, name: string)
     if (sides.includes(deciding)) return deciding;
     return sides.includes(null) ? null : !deciding;
   }
-  const constants = ts.isBinaryExpression(condition) ? endsOf(code, condition.right).filter(ts.isLiteralExpression) : [];
+  const constants = ts.isBinaryExpression(condition)
+    ? endsOf(code, condition.right).filter(ts.isLiteralExpression)
+    : [];
   const text = [condition, ...constants].map((each) => each.getText()).join(' ');
   return name !== '' && text.includes(name) && STATEMENT_ERROR.test(text) ? operator.startsWith('!') : null;
 }
@@ -97,11 +99,23 @@ function passesOtherErrors(code: Code, call: ts.Node): boolean {
   const [given] = ts.isCallExpression(call) ? call.arguments : [];
   const name = fn?.parameters[0]?.name.getText();
   if (fn?.body === undefined || other !== undefined || name === undefined || !ts.isBlock(fn.body)) return false;
-  if (given === undefined || !ts.isIdentifier(unwrap(given)) || findVariable(given, unwrap(given).getText())?.initializer) return false;
+  if (
+    given === undefined ||
+    !ts.isIdentifier(unwrap(given)) ||
+    findVariable(given, unwrap(given).getText())?.initializer
+  )
+    return false;
   const isSkipped = (node: ts.Statement): boolean =>
-    ts.isIfStatement(node) && node.elseStatement === undefined && testUnexpectedError(code, node.expression, name) === false;
+    ts.isIfStatement(node) &&
+    node.elseStatement === undefined &&
+    testUnexpectedError(code, node.expression, name) === false;
   const next = fn.body.statements.find((each) => !isSkipped(each));
-  return next !== undefined && ts.isReturnStatement(next) && next.expression !== undefined && unwrap(next.expression).getText() === name;
+  return (
+    next !== undefined &&
+    ts.isReturnStatement(next) &&
+    next.expression !== undefined &&
+    unwrap(next.expression).getText() === name
+  );
 }
 
 function hasEffect(state: ScopeState, { node }: Level, handler: Catch): boolean {

@@ -93,7 +93,9 @@ export const findPublisher = oncePerView((code, call: ts.CallExpression): Publis
 /** True for a listener that does more than send, and whose call recovery could repeat with the arguments of an emit. */
 export function canStoreListener(code: Code, fn: FunctionNode, emit: ts.CallExpression): boolean {
   if ([...listGivenValues(code, emit), ...fn.parameters].some((each) => isUnstorable(code, each))) return false;
-  const publisher = getOrMake(knownPublishers(code.view), JSON.stringify([rangeOf(fn)]), () => readPublisher(code, [fn]));
+  const publisher = getOrMake(knownPublishers(code.view), JSON.stringify([rangeOf(fn)]), () =>
+    readPublisher(code, [fn]),
+  );
   return publisher !== null && publisher.work.length > 0 && !maySkipReplay(publisher);
 }
 

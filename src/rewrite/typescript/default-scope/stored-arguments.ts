@@ -44,7 +44,8 @@ function listParts(code: Code, node: ts.Node): readonly ts.Node[] {
 export function isUnstorable(code: Code, value: ts.Node): boolean {
   if (isFunctionNode(value) || ts.isClassLike(value)) return !ts.isGetAccessor(value);
   const module = ts.isNewExpression(value) ? packageExportOf(code, value.expression) : null;
-  if (module !== null && /^(?:default|Redis|Cluster|Queue|Pool|\w*Client)$/.test(module.name)) return isKnownStack(module.module) || /redis/.test(module.module);
+  if (module !== null && /^(?:default|Redis|Cluster|Queue|Pool|\w*Client)$/.test(module.name))
+    return isKnownStack(module.module) || /redis/.test(module.module);
   if (ts.isCallExpression(value))
     return value.arguments.length === 0 && /^(?:transaction|connect|startSession)$/.test(methodOf(value));
   if (!ts.isParameter(value) || !ts.isIdentifier(value.name)) return false;

@@ -28,7 +28,9 @@ export function listMoved({ prefix, enclosed, statements, publications }: Tail):
 /** True for code that stays behind the transaction. A guard is copied, so it does, like some declarations. */
 export function staysBehind(tail: Tail, node: ts.Node): boolean {
   const isGuard = tail.prefix.some((each) => 'condition' in each && isInside(node, each.condition));
-  return isGuard || tail.copied.some((each) => isInside(node, each)) || !listMoved(tail).some((each) => isInside(node, each));
+  return (
+    isGuard || tail.copied.some((each) => isInside(node, each)) || !listMoved(tail).some((each) => isInside(node, each))
+  );
 }
 
 /** Returns the declarations that leave their place. */
@@ -54,7 +56,8 @@ export function checkNames(tail: Tail, place: ts.Node, provided: readonly string
   };
   const isTaken = (name: string): boolean => !isMoved(findVariable(place, name) ?? moved[0] ?? place);
   const name =
-    moved.flatMap(identifiersIn).find(changes)?.text ?? [...listDeclarations(tail), ...tail.copied].flatMap(declaredNames).find(isTaken);
+    moved.flatMap(identifiersIn).find(changes)?.text ??
+    [...listDeclarations(tail), ...tail.copied].flatMap(declaredNames).find(isTaken);
   if (name !== undefined) refuse('name-taken', `'${name}' would mean something else at ${describe(place)}.`);
 }
 

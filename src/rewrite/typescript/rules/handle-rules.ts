@@ -1,6 +1,7 @@
 /** Checks queries whose object is known only by its use: nothing shows that they reach the outbox's pool. */
+import type { ServiceConfig } from '../../../core/config.js';
 import type { ResolvedCall } from '../../../core/finding.js';
-import { adviseRegistration } from '../../../outbox-code/node/join.js';
+import { adviseNamingPool } from '../../../outbox-code/node/join.js';
 import { hasDatabase } from '../../../workspace/joins.js';
 import { handleQuestion } from '../../engine/questions/databases.js';
 import { questionId } from '../../engine/verdict.js';
@@ -25,18 +26,17 @@ export function isOnWrapper(code: Code, query: QueryStep): boolean {
   return typeof chosen === 'string' || !chosen.some(({ key, path }) => key === source?.key && path === source.path);
 }
 
+export function describeMissingPool({ name }: ServiceConfig): string {
+  return `The pool of '${name}' was not found, so its writes cannot share a transaction with their events. ${adviseNamingPool(name)}.`;
+}
+
 export function checkHandles({ code, verdict }: PlanState, queries: readonly QueryStep[]): void {
   const { workspace, service } = code.context;
   for (const query of queries) {
     const call = findCallByUse(code, query);
     const madeBy = call?.receiver?.usedAs?.package ?? null;
     if (call === undefined) continue;
-    const origin = madeBy === null ? 'whose origin is not known' : `that '${madeBy}' makes`;
-    if (!hasDatabase(workspace, service))
-      return verdict.refuse('receiver-unknown', {
-        cause: `The queries of '${service.name}' go through an object ${origin}, and its pool was not found.`,
-        advice: `${adviseRegistration(workspace, service)}.`,
-      });
+    if (!hasDatabase(workspace, service)) return verdict.refuse('no-data-source', describeMissingPool(service));
     // The other rules on connections cover a client of the project's own.
     if (madeBy === null && !onlyRunsSql(call)) continue;
     const chosen = chooseHandle(code, null);
@@ -46,6 +46,7 @@ export function checkHandles({ code, verdict }: PlanState, queries: readonly Que
     // The project's one pool is the only one that a value of its own can be.
     if (madeBy === null && made.length > 0 && others.length === 0) continue;
     if (isChosen && made.length === 0) continue;
+    const origin = madeBy === null ? 'whose origin is not known' : `that '${madeBy}' makes`;
     verdict.decide({
       id: questionId('database', service.name, madeBy ?? query.root.getText().replace('this.', '')),
       ...handleQuestion({ query: describe(query.node), origin }),

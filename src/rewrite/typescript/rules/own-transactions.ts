@@ -29,6 +29,7 @@ import {
   isWrite,
 } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
+import { findOrmRewriter } from '../reading/stacks/orms.js';
 import { backgroundCalls, isDeferredAlready, leadsTo } from '../reading/trace/background.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { indexOf } from '../reading/trace/step-index.js';
@@ -212,15 +213,13 @@ export function checkCovered(state: PlanState): void {
   const followsCommit = (write: Write): boolean =>
     steps.some(isWrite) && (background.some((call) => leadsTo(call, write)) || isDeferredAlready(code, write));
   for (const write of runs.filter((each) => !followsCommit(each))) {
-    const { transaction, file, line, orm } = write;
+    const { transaction, file, line } = write;
     const matching = queries.filter(({ node, madeAt = node }) => isWithin(write.span, rangeOf(madeAt)));
     // Where the scan has had only a wrapper's type, it reports the call of that wrapper.
-    const isWrapped = (step: QueryStep): boolean => levelsOf(step).some(({ node }) => isSameSpan(write.span, rangeOf(node)));
+    const isWrapped = (step: QueryStep): boolean =>
+      levelsOf(step).some(({ node }) => isSameSpan(write.span, rangeOf(node)));
     if (matching.length === 0 && verdict.reasons.length === 0 && !queries.some(isWrapped))
-      verdict.refuse('no-codemod', {
-        cause: `The write through '${orm}' (${file}:${line}) cannot be put into a transaction.`,
-        advice: "Store the event by hand, with 'store' in the transaction of the write.",
-      });
+      verdict.refuse('no-codemod', describeUnknownWrite(state, write));
     // A repository function can be reached by several call paths, and the scan reports only one.
     const isOnReportedPath = (step: TraceStep): boolean =>
       levelsOf(step).some(({ node }) => isWithin((write.path[0] ?? write).span, rangeOf(node)));
@@ -251,6 +250,33 @@ export function checkCovered(state: PlanState): void {
       advice: 'Await it in a statement of its own.',
     });
   checkPassedHandle(state);
+}
+
+/** Says why a write of the scan is no query of the trace. */
+function describeUnknownWrite({ code }: PlanState, write: Write): { cause: string; advice: string } {
+  const { orm, file, line, receiver, span } = write;
+  const byHand = "Store the event by hand, with 'store' in the transaction of the write.";
+  const [call, { service }] = [code.callAt(span), code.context];
+  const name = call === null ? `The write (${file}:${line})` : describe(call);
+  if (receiver !== null && findOrmRewriter(receiver.module) === undefined)
+    return {
+      cause: `The write (${file}:${line}) goes through '${orm}', whose transactions outboxify cannot open.`,
+      advice: byHand,
+    };
+  if (receiver !== null)
+    return {
+      cause: `${name} runs in code that could not be followed from the handler.`,
+      advice: `Call that code directly. Or s${byHand.slice(1)}`,
+    };
+  if (service.orm !== null)
+    return {
+      cause: `${name} looks like a write, but its object is not known to belong to ${service.orm}.`,
+      advice: `If it does, give that object its type. Otherwise s${byHand.slice(1)}`,
+    };
+  return {
+    cause: `The database library of '${service.name}' is not known, so the write (${file}:${line}) cannot be put into a transaction.`,
+    advice: "If a package wraps pg, mysql2, prisma or mongodb, set that as 'orm' of the service in outboxify.json.",
+  };
 }
 
 /**

@@ -54,7 +54,8 @@ export function registerDatabase<Database>(given: Database): Database {
 async function registerWhenMade(find: () => unknown, delayMs: number): Promise<void> {
   const found = await resolved.then(find).catch(ignore);
   if (found) registerDatabase(found);
-  else if (!isTestRun) setTimeout(() => void registerWhenMade(find, Math.min(delayMs * 2, maxDelayMs)), delayMs).unref();
+  else if (!isTestRun)
+    setTimeout(() => void registerWhenMade(find, Math.min(delayMs * 2, maxDelayMs)), delayMs).unref();
 }
 
 export function joinWhenRegistered(join: <Given>(given: Given) => Given): void {

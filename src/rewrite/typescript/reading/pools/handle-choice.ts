@@ -70,7 +70,12 @@ function listUses(code: Code): readonly Use[] {
 
 /** Returns the holder of the database on which a call is made. Null for a call on anything else. */
 export function findSourceOfCall(code: Code, { receiver, callee }: ResolvedCall): HandleSource | null {
-  if (receiver === null || callee.kind !== 'external' || findOrmRewriter(receiver.module)?.id !== code.context.service.orm) return null;
+  if (
+    receiver === null ||
+    callee.kind !== 'external' ||
+    findOrmRewriter(receiver.module)?.id !== code.context.service.orm
+  )
+    return null;
   if (receiver.owner === undefined && !DATABASE_TYPE.test(receiver.type)) return null;
   const source = code.project.source(receiver.span.file);
   const root = source && findNode(source, receiver.owner ?? receiver.span);

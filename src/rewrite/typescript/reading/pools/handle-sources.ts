@@ -89,7 +89,9 @@ function findInjected(at: ts.Node, name: string): ts.ParameterDeclaration | null
 }
 
 function isInjected(node: ts.Node): node is ts.ParameterDeclaration {
-  return ts.isParameter(node) && ts.isConstructorDeclaration(node.parent) && decoratorsOf(node.parent.parent).length > 0;
+  return (
+    ts.isParameter(node) && ts.isConstructorDeclaration(node.parent) && decoratorsOf(node.parent.parent).length > 0
+  );
 }
 
 function isPackageCall(code: Code, value: ts.Node): boolean {
@@ -120,7 +122,9 @@ function toAssignedSource(value: ts.Node): HandleSource | null {
 /** Returns the variables that hold what a package's functions and classes make. */
 const listResultsOf = oncePerService((code, module: string): readonly HandleSource[] =>
   findInSources(code, new RegExp(module.replace(/\W/g, '\\$&')), ts.isCallOrNewExpression)
-    .filter((call) => packageExportOf(code, call.expression)?.module === module && !call.getText().startsWith('require'))
+    .filter(
+      (call) => packageExportOf(code, call.expression)?.module === module && !call.getText().startsWith('require'),
+    )
     .flatMap((call) => (ts.isIdentifier(findBase(call)) && isImport(code, findBase(call)) ? call : []))
     .flatMap((call) => toAssignedSource(call) ?? []),
 );

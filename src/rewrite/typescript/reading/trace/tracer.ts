@@ -716,10 +716,15 @@ export class Tracer {
   private refuseCallback(node: ts.CallExpression, inner?: readonly TraceStep[]): void {
     const isWaitedFor = useOf(node).kind !== 'discarded' && readForeignCall(this.code, node).usual !== 'timer';
     const isTaken = this.isForDefaultScope && inner?.filter(isPublish).every(({ bus }) => bus.isAsync && isWaitedFor);
-    this.verdict[isTaken === true ? 'refuse' : 'refuseHiddenWork']('write-in-closure', {
-      cause: `${describe(node)} is passed a callback that queries or publishes, and may run it after the transaction ends.`,
-      advice: 'Move that work out of the callback.',
-    });
+    const isTimer = /^(?:set(?:Timeout|Interval|Immediate)|process\.nextTick)\(/.test(node.getText());
+    const objection =
+      isTimer && inner?.some(isPublish) === true
+        ? toLatePublish(node)
+        : {
+            cause: `${describe(node)} is passed a callback that queries or publishes, and may run it after the transaction ends.`,
+            advice: 'Move that work out of the callback.',
+          };
+    this.verdict[isTaken === true ? 'refuse' : 'refuseHiddenWork']('write-in-closure', objection);
   }
 
   private askAboutCallback(node: ts.CallExpression): void {
@@ -744,6 +749,13 @@ export class Tracer {
       advice: 'Call the function directly.',
     });
   }
+}
+
+function toLatePublish(timer: ts.CallExpression): { cause: string; advice: string } {
+  return {
+    cause: `${describe(timer)} publishes later, when the write has committed, so a crash before then loses the event.`,
+    advice: "Publish at once, with the broker's own delay if you need one.",
+  };
 }
 
 function isCallback(node: ts.Expression): node is ts.ArrowFunction | ts.FunctionExpression {

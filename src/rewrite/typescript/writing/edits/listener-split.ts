@@ -5,7 +5,14 @@
  */
 import type { Edit } from '../../../../core/edit.js';
 import { ts } from '../../../../core/typescript.js';
-import { decoratorsOf, enclosingFunction, findIn, isAsync, isInside, type FunctionNode } from '../../../../editing/ast.js';
+import {
+  decoratorsOf,
+  enclosingFunction,
+  findIn,
+  isAsync,
+  isInside,
+  type FunctionNode,
+} from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { indentAt, styleOf } from '../../../../editing/style.js';
 import { isJavaScript } from '../../../engine/languages.js';
@@ -48,7 +55,8 @@ function splitMethod(method: ts.MethodDeclaration, name: string): ListenerSplit 
   const { eol, indent, semicolon } = styleOf(text, Infinity);
   const names = listNames(method);
   const typed = method.parameters.map(
-    ({ type, questionToken }, at) => `${names[at] ?? ''}${questionToken ? '?' : ''}${type ? `: ${type.getText()}` : ''}`,
+    ({ type, questionToken }, at) =>
+      `${names[at] ?? ''}${questionToken ? '?' : ''}${type ? `: ${type.getText()}` : ''}`,
   );
   const margin = eol + indentAt(text, method.getStart());
   const result = method.type === undefined ? '' : `: ${method.type.getText()}`;
@@ -78,7 +86,9 @@ function splitCallback(fn: FunctionNode, body: ts.Block, name: string): Listener
   // An emitter of Node gives its listeners `any`.
   const parameters = fn.parameters.map((each) => each.getText() + (isTyped && each.type === undefined ? ': any' : ''));
   const [inner, outer] = [fn, host].map((node) => indentAt(text, node.getStart()));
-  const block = /`[^`]*\n/.test(body.getText()) ? body.getText() : body.getText().replaceAll(`\n${inner ?? ''}`, `\n${outer ?? ''}`);
+  const block = /`[^`]*\n/.test(body.getText())
+    ? body.getText()
+    : body.getText().replaceAll(`\n${inner ?? ''}`, `\n${outer ?? ''}`);
   const head = usesThis ? `${isTyped ? 'private ' : ''}async ${name}` : `async function ${name}`;
   const end = ts.getTrailingCommentRanges(text, host.end)?.at(-1)?.end ?? host.end;
   const names = listNames(fn).join(', ');
@@ -96,8 +106,7 @@ function callByName(code: Code, fn: FunctionNode): ListenerSplit | null {
   const given = findInSources(code, new RegExp(`\\b${name}\\b`), ts.isCallExpression)
     .filter(({ expression }) => SUBSCRIBES.test(expression.getText()))
     .flatMap(({ arguments: [, listener] }) => listener ?? []);
-  const isBound = (each: ts.Node): boolean =>
-    each.getText() === `this.${name}.bind(this)` && isInside(each, fn.parent);
+  const isBound = (each: ts.Node): boolean => each.getText() === `this.${name}.bind(this)` && isInside(each, fn.parent);
   const isFree = (each: ts.Node): boolean => endsOf(code, each).includes(fn) && !/\bthis\b/.test(fn.getText());
   const [listener, other] = given.filter((each) => isBound(each) || isFree(each));
   if (listener === undefined || other !== undefined) return null;
