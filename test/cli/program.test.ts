@@ -114,6 +114,11 @@ describe('a command line and the options it becomes', () => {
     ['migration outbox --upgrade', 'migration', { ...usual, table: 'outbox', upgrade: true }],
     ['migration outbox --no-tests', 'migration', { ...usual, table: 'outbox', tests: false }],
     [
+      'migration outbox --pool src/db.ts#db.pool',
+      'migration',
+      { ...usual, table: 'outbox', pool: 'src/db.ts#db.pool' },
+    ],
+    [
       'migration outbox --concurrently --db postgres://localhost/shop',
       'migration',
       { ...usual, table: 'outbox', concurrently: true, db: 'postgres://localhost/shop' },

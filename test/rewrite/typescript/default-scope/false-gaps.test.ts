@@ -340,7 +340,7 @@ export class Listeners {
   @OnEvent('read') async read(id: number) { await mail.add('lent', await db('loans').first()); }
   @OnEvent('caught') async guard(id: number) { try { await mail.add('lent', { id }); } catch (error) { console.error(error); } }
   @OnEvent('later', { async: true }) async later(id: number) { await mail.add('lent', { id }); }
-  @OnEvent('told') async tell(id: number) { await fetch('/'); await mail.add('lent', { id }); }
+  @OnEvent('told') async tell(id: Request) { await fetch('/'); await mail.add('lent', { id }); }
 }
 plain.on('sent', (id) => { mail.add('lent', { id }).catch(console.error); });`;
   const before = (emit: string): string => `${save}\n${emit}\n${add}`;

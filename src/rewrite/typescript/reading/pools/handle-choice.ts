@@ -11,8 +11,8 @@ import { describe } from '../code/steps.js';
 import { findOrmRewriter } from '../stacks/orms.js';
 import { findHandleSource, readNamedHandle, type HandleSource } from './handle-sources.js';
 
-/** The types whose objects `registerDatabase` takes. */
-const DATABASE_TYPE = /^(?:Pool|PrismaClient|Db|Knex|DataSource|Sequelize|Kysely|Database)$/;
+/** The types whose objects both `registerDatabase` and `joinPool` take. */
+const DATABASE_TYPE = /^(?:Pool|PrismaClient|Db|Knex|DataSource|Sequelize|Database)$/;
 
 interface Use extends HandleSource {
   /** False for an object that only runs SQL, and so may be a wrapper. */
