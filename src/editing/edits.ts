@@ -27,6 +27,7 @@ const styleOfSource = oncePerPair(({ text }: ts.SourceFile, width: number) => st
 /** Collects the edits of one rewrite over all of its files. */
 export class EditSet {
   private readonly collected: Edit[] = [];
+  private readonly closing: Edit[] = [];
   private readonly opened = new Map<string, EditedFile>();
   /** Names that files will need, by file. */
   readonly imports = new Map<string, NeededImport[]>();
@@ -60,6 +61,11 @@ export class EditSet {
 
   insert(file: string, offset: number, text: string): void {
     this.collected.push({ file, start: offset, end: offset, text });
+  }
+
+  /** Like `insert`, but the text follows all else that is inserted there, such as the import that it needs. */
+  insertLast(file: string, offset: number, text: string): void {
+    this.closing.push({ file, start: offset, end: offset, text });
   }
 
   /** Asks for a name to be importable in a file; `finishEdits` adds the statements. */
@@ -97,7 +103,7 @@ export class EditSet {
   }
 
   all(): readonly Edit[] {
-    return [...this.collected];
+    return [...this.collected, ...this.closing];
   }
 }
 

@@ -99,15 +99,24 @@ function insertRequires(edits: EditSet, file: string, lines: readonly string[]):
           edit.start >= statement.getStart() &&
           edit.start < statement.end,
       );
-  const isHead = (statement: ts.Statement): boolean =>
-    (requiredBy(statement) !== null && !isWrapped(statement)) ||
-    (ts.isExpressionStatement(statement) && ts.isStringLiteral(statement.expression));
-  const count = source.statements.findIndex((statement) => !isHead(statement));
+  const count = source.statements.findIndex((statement) => !isOfHead(statement) || isWrapped(statement));
   const last = source.statements[count - 1];
   if (last === undefined)
     return edits.insert(file, source.statements[0]?.getStart() ?? 0, [...lines, '', ''].join(style.eol));
   const end = ts.getTrailingCommentRanges(text, last.end)?.at(-1)?.end ?? last.end;
   edits.insert(file, end, ['', ...lines].join(style.eol) + endLine(edits, file, end));
+}
+
+/** Returns the last statement after which a new import or require may be put, if there is one. */
+export function findLastImport(source: ts.SourceFile): ts.Statement | undefined {
+  if (!isCommonJs(source)) return source.statements.findLast(ts.isImportDeclaration);
+  return source.statements[source.statements.findIndex((statement) => !isOfHead(statement)) - 1];
+}
+
+function isOfHead(statement: ts.Statement): boolean {
+  return (
+    requiredBy(statement) !== null || (ts.isExpressionStatement(statement) && ts.isStringLiteral(statement.expression))
+  );
 }
 
 function requiredBy(statement: ts.Statement): string | null {

@@ -1,8 +1,8 @@
 import { type PoolCall } from '../../core/scope-names.js';
 import { ts } from '../../core/typescript.js';
-import { isInside } from '../../editing/ast.js';
 import type { EditSet } from '../../editing/edits.js';
 import { refuseEdit } from '../../editing/refusal.js';
+import { findLastImport } from '../../editing/requires.js';
 import { findVariable } from '../../editing/scope.js';
 import { indentAt, quoted } from '../../editing/style.js';
 import { describe, fileOf } from '../../rewrite/typescript/reading/code/steps.js';
@@ -41,19 +41,18 @@ function renderCall(site: NamedSite, name: PoolCall): string {
   return `${name}(${callsGetter(site) ? '() => ' : ''}${toPoolText(site)})`;
 }
 
-/** Adds the call after the statement that assigns a name, or else after the imports of its file. */
+/** Adds the call after the statement that declares or assigns a name. At the top of a file, it also follows the imports. */
 function addStatement(edits: EditSet, { kind, node }: NamedSite, call: string): void {
   const source = node.getSourceFile();
   const { text, style } = edits.open(source.fileName);
-  const declared = findVariable(node, node.getText());
-  const imports = source.statements.filter(
-    (each) => ts.isImportDeclaration(each) || isInside(declared ?? source, each),
-  );
-  const statement = kind === 'assigned' ? ts.findAncestor(node, ts.isStatement) : imports.at(-1);
+  const declared = kind === 'assigned' ? node : findVariable(node, node.getText());
+  const own = ts.findAncestor(declared ?? undefined, ts.isStatement);
+  const last = findLastImport(source);
+  const statement = own === undefined || (own.parent === source && own.end < (last?.end ?? 0)) ? last : own;
   if (statement === undefined) refuseEdit('helper-unresolved', `the import of ${describe(node)} was not found`);
   const end = ts.getTrailingCommentRanges(text, statement.end)?.at(-1)?.end ?? statement.end;
-  const gap = kind === 'assigned' ? style.eol : style.eol.repeat(2);
-  edits.insert(source.fileName, end, `${gap}${indentAt(text, statement.getStart())}${call}${style.semicolon}`);
+  const gap = kind === 'assigned' && statement === own ? style.eol : style.eol.repeat(2);
+  edits.insertLast(source.fileName, end, `${gap}${indentAt(text, statement.getStart())}${call}${style.semicolon}`);
 }
 
 function addForParameter(edits: EditSet, parameter: ts.ParameterDeclaration, poolCall: string): void {
