@@ -23,7 +23,7 @@ export interface StoredCallFacts {
   readonly hasFallback: boolean;
   /** It may return without a send, also after a failure, or because it remembers its first run. */
   readonly maySkipSilently: boolean;
-  /** It changes an argument or a list, or asks the broker whether to send. */
+  /** It changes an argument, a list or a variable outside itself, or asks the broker whether to send. */
   readonly mayRemember: boolean;
 }
 

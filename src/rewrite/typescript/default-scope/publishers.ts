@@ -5,7 +5,15 @@
 import { getOrMake, oncePerObject } from '../../../core/memo.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { isAsync, isFunctionNode, unwrap, findIn, isInside, type FunctionNode } from '../../../editing/ast.js';
+import {
+  isAsync,
+  isFunctionNode,
+  unwrap,
+  findIn,
+  isInside,
+  nodesBelow,
+  type FunctionNode,
+} from '../../../editing/ast.js';
 import { Verdict } from '../../engine/verdict.js';
 import { findBuffer } from '../reading/calls/buffers.js';
 import { testsClientState } from '../reading/calls/client-publish.js';
@@ -37,6 +45,7 @@ import { catchesAround, passesOn } from './catches.js';
 import { findReaction } from './compensation.js';
 import { isRetryLoop, addsToOuterList } from './failed-sends.js';
 import { loopsAround, mayPrecede } from './order.js';
+import { readsChangingState } from './outer-state.js';
 import { returnsValue } from './sends.js';
 import { isUnstorable, listGivenValues, readsRequest } from './stored-arguments.js';
 
@@ -96,7 +105,16 @@ export function canStoreListener(code: Code, fn: FunctionNode, emit: ts.CallExpr
   const publisher = getOrMake(knownPublishers(code.view), JSON.stringify([rangeOf(fn)]), () =>
     readPublisher(code, [fn]),
   );
-  return publisher !== null && publisher.work.length > 0 && !maySkipReplay(publisher);
+  return (
+    publisher !== null && publisher.work.length > 0 && !maySkipReplay(publisher) && !hasChangingGuard(code, publisher)
+  );
+}
+
+/** True if the clock or a variable that changes can keep a publisher from sending. A test of its client is a failed send. */
+export function hasChangingGuard(code: Code, { sends }: Publisher): boolean {
+  return sends.some((send) =>
+    listConditions(send, true).some((each) => !testsClientState(code, send, each) && readsChangingState(code, each)),
+  );
 }
 
 /** True if a publisher decides whether to send by what its own first run may have changed. */
@@ -198,10 +216,11 @@ function mayHideFailure(code: Code, send: PublishStep): boolean {
   );
 }
 
-/** Returns what decides whether a send runs: the branches around it, and those around each earlier `return`. */
-function listConditions(send: PublishStep): readonly ts.Node[] {
+/** Returns what decides whether a send runs: the branches around it, and those around each earlier `return` or `throw`. */
+function listConditions(send: PublishStep, withThrows = false): readonly ts.Node[] {
   return levelsOf(send).flatMap(({ frame, node }) => {
-    const exits = findExits(frame.fn, [frame.fn.body ?? node]).filter(({ end }) => end <= node.pos);
+    const throws = withThrows ? nodesBelow(frame.fn).filter(ts.isThrowStatement) : [];
+    const exits = [...findExits(frame.fn, [frame.fn.body ?? node]), ...throws].filter(({ end }) => end <= node.pos);
     return [node, ...exits]
       .flatMap((each) => ancestorsOf({ frame, node: each }))
       .flatMap((each): readonly ts.Node[] => {

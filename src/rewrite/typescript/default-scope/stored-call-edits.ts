@@ -22,6 +22,7 @@ import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { findHome, mayBeMadeLate, runsInRequest } from '../writing/recovery/offer.js';
 import { findRecipe } from '../writing/recovery/recipe.js';
 import { importOf } from '../reading/values/client-source.js';
+import { assignsOuterState } from './outer-state.js';
 import { findPublisher, type Publisher, type Work } from './publishers.js';
 import type { Send } from './sends.js';
 import { listGivenValues } from './stored-arguments.js';
@@ -60,7 +61,7 @@ export function writeStoredCall(state: ScopeState, { step, isInTransaction, ahea
       writes: listWork('write'),
       unfollowed: listWork('unfollowed'),
       takesInstances,
-      mayRemember: publisher.mayRemember,
+      mayRemember: publisher.mayRemember || (fn !== null && assignsOuterState(code, fn)),
       isWatched: sends.length > 0,
       hasFallback: fallback !== null,
       maySkipSilently: (hidesFailure || !alwaysSends) && !mustSend,

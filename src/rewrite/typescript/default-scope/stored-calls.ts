@@ -16,7 +16,7 @@ import { findHeldBack, lacksBus, passesThrough } from '../reading/calls/repeated
 import { Code } from '../reading/code/code.js';
 import { describe, rangeOf } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
-import { findPublisher, maySkipReplay, type Publisher } from './publishers.js';
+import { findPublisher, hasChangingGuard, maySkipReplay, type Publisher } from './publishers.js';
 import { storedCallId } from './stored-call-edits.js';
 
 interface Candidate {
@@ -133,6 +133,7 @@ function listCandidates(code: Code, { publish, writes }: Finding, isUsualRefused
     if (publisher === null || (call !== send && !waitsForSend(code, publisher, path.slice(at), send))) return [];
     const isInListener = path.slice(0, at).some((each) => code.resolved(each)?.deliveries !== undefined);
     if (isInListener && maySkipReplay(publisher) && countWrites(publisher) > 0) return [];
+    if (isInListener && hasChangingGuard(code, publisher)) return [];
     return { call, publisher, id: storedCallId(publisher, call) };
   });
   return candidates.filter((each) => isUsualRefused || countObstacles(each) > 0);
