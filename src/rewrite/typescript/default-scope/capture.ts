@@ -242,7 +242,14 @@ function checkSend(state: ScopeState, send: Send): void {
   writeStoreAhead(state, send);
   writeParallelCall(state, send);
   const untracked = send.lateWork.filter(({ node }) => useOf(node).kind !== 'tracked');
-  if (send.lostWork === null) for (const work of untracked) edits.wrap(work.callback ?? work.node, 'waitFor');
+  for (const work of send.lostWork === null ? untracked : []) {
+    edits.wrap(work.callback ?? work.node, 'waitFor');
+    verdict.notes.addAbout(
+      describe(step.call),
+      (calls) =>
+        `The handler now waits for the queries before ${calls}, which ran in the background. If one of them is slow, so is the handler.`,
+    );
+  }
   if (send.isDeferred || !getsStandIn(send)) return;
   checkResult(state, step, flow, { isInBlock: block !== null });
   if (send.ahead !== null) return;
