@@ -252,4 +252,16 @@ describe.skipIf(Object.values(servers).some(({ available }) => !available))('a s
       ['jug', 'vase'].flatMap((id) => jobs.map((name) => `${id} ${name}`)),
     );
   });
+
+  it.for(['a transaction on', 'a read after'])('no loaded registration says so once: %s', async (name, context) => {
+    const [, shape] = Object.entries(shapes).find(([each]) => each.startsWith(name))!;
+    const { cwd, queue, run } = await setUp(shape, context);
+    const file = path.join(cwd, 'src/db.js');
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/^registerDatabase\(.*/m, ''));
+
+    const output = await run("console.warn = console.error = console.log; await fire('vase'); await fire('jug')");
+
+    expect(output.split("no database was passed to 'registerDatabase'")).toHaveLength(2);
+    expect(await queue.count()).toBe(2);
+  });
 });

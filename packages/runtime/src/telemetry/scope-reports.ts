@@ -1,5 +1,6 @@
 // Logs and counts the cases in which a scope could not protect a message: an early commit, or a send without a row.
 
+import { isTestRun } from '../common/mocks.js';
 import { log } from './logger.js';
 import { addToCounter } from './scope-metrics.js';
 
@@ -125,6 +126,13 @@ export function reportMissingUpdate(): void {
   if (!isDue('missing-update', Infinity)) return;
   log.warn(
     "this service was set up for release 0.9, whose patches are not safe to hold a write on this runtime. Events are still stored and recovered, but a crash between a write and its publish loses one. Run 'outboxify update --write'.",
+  );
+}
+
+export function reportNoDatabase(): void {
+  if (isTestRun || process.env['NODE_ENV'] === 'test') return;
+  logOnce(
+    "messages are sent without an outbox row, because no database was passed to 'registerDatabase' or 'joinPool' in this process, or it is closed. A crash can lose an event. Load the file with that call at start-up.",
   );
 }
 

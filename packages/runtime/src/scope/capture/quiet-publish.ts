@@ -9,7 +9,12 @@ import { findMock, lacksSettings } from '../../common/mocks.js';
 import { dropsSend } from '../../prove/crash-pass.js';
 import { findPreload } from '../../prove/trace.js';
 import { log } from '../../telemetry/logger.js';
-import { reportStoreFailure, reportUnknownClient, reportUnstored } from '../../telemetry/scope-reports.js';
+import {
+  reportNoDatabase,
+  reportStoreFailure,
+  reportUnknownClient,
+  reportUnstored,
+} from '../../telemetry/scope-reports.js';
 import { findRecovery } from '../sends/recovery-link.js';
 import { bindToScope, outside } from '../state/frames.js';
 import { quietOf } from '../state/join-link.js';
@@ -55,6 +60,7 @@ export function publishQuietly(publish: Publish): unknown {
   // `prove` needs the row of a mock's message even if the scope has no statement.
   if (quiet === null || !(isDouble && findPreload() === undefined ? quiet.usesDatabase : quiet.hasPool)) {
     reportUnstored(nameOf(frame.scope), 'no-write', 1);
+    if (!isDouble) reportNoDatabase();
     return send(call.args);
   }
   const prepared = prepare(publish, mock !== null);

@@ -1,7 +1,7 @@
 // Opens a plain transaction of the service's own library, wherever that is safe.
 import { findMock, isTestRun } from '../../common/mocks.js';
 import type { Runner } from '../../store/run.js';
-import { logOnce } from '../../telemetry/scope-reports.js';
+import { logOnce, reportNoDatabase } from '../../telemetry/scope-reports.js';
 import { areAllSwitchedOff } from '../off-switch.js';
 import { openFrame } from '../state/frames.js';
 import { isPoolJoined } from '../state/join-link.js';
@@ -12,6 +12,8 @@ import { decidesCommit } from './outer-scope.js';
 import { findDatabase, isTest, recognize } from './register.js';
 import type { Recognized } from './library-types.js';
 import { watchMysql } from './write-check.js';
+
+const NO_DATABASE = 'it has no database';
 
 /**
  * What the callback of `transaction` gets: TypeORM's entity manager, Sequelize's transaction or MongoDB's session. For the
@@ -48,7 +50,8 @@ export async function transaction<Database, Result>(
   if (areAllSwitchedOff() || decidesCommit(openFrame(), null)) return runPlainly();
   const obstacle = found === null ? 'it got no pool, client or data source' : await findObstacle(found, database);
   if (found === null || obstacle !== null) {
-    if (!isTest()) logOnce(`transaction() opens none, because ${obstacle ?? ''}. A crash can lose an event.`);
+    if (obstacle === NO_DATABASE) reportNoDatabase();
+    else if (!isTest()) logOnce(`transaction() opens none, because ${obstacle ?? ''}. A crash can lose an event.`);
     return runPlainly();
   }
   // The write that a caller's scope holds must not be taken for an open transaction.
@@ -77,7 +80,7 @@ function withoutTransaction(database: unknown): unknown {
 
 async function findObstacle(found: Recognized, database: unknown): Promise<string | null> {
   const { library } = found;
-  if (!isPoolJoined() && findDatabase() === null) return "no database was passed to 'registerDatabase'";
+  if (!isPoolJoined() && findDatabase() === null) return NO_DATABASE;
   if (isTestRun && (library.stateOf(database) !== 'connected' || isMocked(database))) return 'this is a unit test';
   const obstacle = (await library.findObstacle?.(database)) ?? null;
   if (obstacle !== null || !isTest() || library.enter(database) !== null) return obstacle;
