@@ -66,7 +66,7 @@ async function askForPool({ asker, print }: Session, view: ProjectView, task: Ta
   print(printable(`The pool of '${task.service ?? ''}' was not found: ${obstacle}.`));
   for (;;) {
     const place = await asker.text(
-      'Where does it get its pool or client? Write it like src/db.ts#database.pool, or leave this empty',
+      'Where does it get its pool or client? Write <file>#<variable>, with the way to the pool if that only wraps it, or leave this empty',
     );
     if (place === '') return [];
     if (POOL_PLACE.test(place)) return ['--pool', place];

@@ -1,9 +1,12 @@
 /** What a project says of its database where no source file makes the handle. */
 import type { Config, OrmId, ServiceConfig } from '../core/config.js';
 import { oncePerObject, oncePerText } from '../core/memo.js';
+import { manifestIn, toObject } from './json.js';
 import { findManifests } from './manifests.js';
+import { declaredOrms } from './orm.js';
+import { foldersUp, joinPath } from './paths.js';
 import { resolveServices, serviceOf } from './services.js';
-import { isKnownStore } from './stacks.js';
+import { isKnownStack, isKnownStore } from './stacks.js';
 import { filesIn, type Workspace } from './workspace.js';
 
 export interface Storage {
@@ -33,12 +36,29 @@ export function readStorage(workspace: Workspace, config: Config): (file: string
   });
 }
 
-function findWrappedOrm(workspace: Workspace, root: string): OrmId | null {
+/** Returns the one library that a package of a service wraps, if the service declares none itself. */
+export function findWrappedOrm(workspace: Workspace, root: string): OrmId | null {
   const names = [...(findManifests(workspace).find((each) => each.root === root)?.dependencies ?? [])];
   if (names.some(isKnownStore)) return null;
-  const [one, other] = WRAPPERS.filter(([, pattern]) => names.some((name) => pattern.test(name)));
-  return one !== undefined && other === undefined ? one[0] : null;
+  const named = WRAPPERS.filter(([, pattern]) => names.some((name) => pattern.test(name))).map(([orm]) => orm);
+  const [one = null, other] = named.length > 0 ? named : listInstalledOrms(workspace, root, names);
+  return other === undefined ? one : null;
 }
+
+/** Returns the libraries that some installed packages depend on. That of a queue is for its own tables. */
+function listInstalledOrms(workspace: Workspace, root: string, names: readonly string[]): readonly OrmId[] {
+  const needed = names
+    .filter((name) => !isKnownStack(name))
+    .flatMap((name) =>
+      [...new Set([root, ...foldersUp(root), '.'])].map((each) => joinPath(each, 'node_modules', name)),
+    )
+    .flatMap((folder) => Object.keys(toObject(manifestIn(workspace, folder)['dependencies'])));
+  return declaredOrms(new Set(needed)).candidates.filter((orm) => WRAPPERS.some(([id]) => id === orm));
+}
+
+/** Tells the owner of a service without a known library how to name it. */
+export const NAME_THE_ORM =
+  "If a package wraps pg, mysql2, prisma or mongodb, set that as 'orm' of the service in outboxify.json.";
 
 function listPrismaModels(workspace: Workspace, root: string): readonly string[] {
   const isSchema = (file: string): boolean => file.endsWith('.prisma');

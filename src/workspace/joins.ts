@@ -70,15 +70,22 @@ function callsJoin(workspace: Workspace, service: Service): boolean {
 }
 
 /** For a workspace that stands for the project after its set-up. */
-export function assumeJoined(workspace: Workspace, service: Service, call: PoolCall = 'joinPool'): void {
+export function assumeJoined(
+  workspace: Workspace,
+  service: Service,
+  { call, isByName }: { readonly call: PoolCall; readonly isByName: boolean },
+): void {
   knownOf(workspace).set(`${call === 'joinPool' ? '' : 'registered '}${service.root} ${service.outbox}`, true);
-  assumedIn(workspace).add(service.outbox);
+  assumedIn(workspace).set(service.outbox, isByName);
 }
 
 /** Makes an edited workspace count on the same set-up of a service as its original does. */
 export function keepAssumedJoin(original: Workspace, edited: Workspace, service: Service): void {
   if (!isJoinAssumed(original, service)) return;
-  assumeJoined(edited, service, isJoined(original, service) ? 'joinPool' : 'registerDatabase');
+  assumeJoined(edited, service, {
+    call: isJoined(original, service) ? 'joinPool' : 'registerDatabase',
+    isByName: isNameAssumed(original, service),
+  });
   const pool = sharedPoolOf(original, service);
   if (pool !== null) assumeSharedPool(edited, service, pool);
 }
@@ -87,7 +94,12 @@ export function isJoinAssumed(workspace: Workspace, service: Service): boolean {
   return assumedIn(workspace).has(service.outbox);
 }
 
-const assumedIn = oncePerObject((_: Workspace) => new Set<string>());
+/** True if the assumed set-up passes a name that holds the pool, and does not wrap the place that makes it. */
+export function isNameAssumed(workspace: Workspace, service: Service): boolean {
+  return assumedIn(workspace).get(service.outbox) === true;
+}
+
+const assumedIn = oncePerObject((_: Workspace) => new Map<string, boolean>());
 
 export function hasJoinCode(workspace: Pick<Workspace, 'read'>, service: Pick<Service, 'outbox' | 'runtime'>): boolean {
   const files = ['join.ts', 'join.js'].flatMap((name) => [name, toSourcePath(name)]);

@@ -64,7 +64,9 @@ export function completeServices(
   return partial.map((service) => {
     const { root, name } = service;
     const found = describe(workspace, { root, name, manifest: manifestOf(manifests, root) }, service.orm);
-    const complete = { ...withoutRuntime(found), ...service };
+    // A driver that was named after `init` tells the database that was left open then.
+    const isTold = service.database === null && /^(?:pg|mysql2|mongodb)$/.test(service.orm ?? '');
+    const complete = { ...withoutRuntime(found), ...service, ...(isTold && { database: found.database }) };
     return withLayout(
       workspace,
       isUnusedNodeFolder(workspace, complete) ? { ...complete, outbox: found.outbox } : complete,

@@ -16,7 +16,7 @@ export function expectJoins(project: RewriteInput, withCode: Workspace): (servic
     const call = isFirstSetUp(workspace, service) ? choosePoolCall(workspace, service) : null;
     const plan = call === null ? null : planJoin(project, service, call);
     if (plan === null || typeof plan === 'string') return;
-    assumeJoined(withCode, service, plan.call);
+    assumeJoined(withCode, service, plan);
     if (plan.sharedPool !== null) assumeSharedPool(withCode, service, plan.sharedPool);
   };
 }

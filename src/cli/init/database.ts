@@ -2,6 +2,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import { DATABASES, type Asker } from '../../wizard/question.js';
 import type { PartialServiceConfig } from '../../workspace/config.js';
 import type { Database } from '../../workspace/data-source.js';
+import { NAME_THE_ORM } from '../../workspace/handles.js';
 import { hasSetting, isOnMongodb } from '../../workspace/prisma.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
@@ -40,6 +41,8 @@ async function askDatabase(asker: Asker | null, { name }: ServiceConfig): Promis
 
 /** Returns what to do about a service whose database is still unknown. */
 export function databaseNotes(workspace: Workspace, service: ServiceConfig, file: string): readonly string[] {
+  if (service.orm === null && service.buses.length > 0)
+    return [`The database library of '${service.name}' is not known. ${NAME_THE_ORM}`];
   if (!lacksDatabase(service)) return [];
   return [
     isOnMongodb(workspace, service)

@@ -21,6 +21,7 @@ import type { Prepared } from '../../rewrite/execute.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
 import type { ProjectView, Proposal, Rewrite } from '../../wizard/session.js';
 import { describeCommonObstacles, groupOpenHandlers } from '../../plan/common-obstacles.js';
+import { withWrittenOrms } from '../../set-up/add-table/written-orm.js';
 import { planJoin } from '../../set-up/join/plan-join.js';
 import { hasDatabase } from '../../workspace/joins.js';
 import { findDatabaseSettings } from '../../workspace/database-settings.js';
@@ -106,7 +107,9 @@ export async function readView(context: CommandContext, plansAll = false): Promi
       };
     },
     missingPool: (name) => {
-      const service = facts.services.find(({ config }) => config.name === name)?.config;
+      // Until `init` has run, only the writes tell the driver that a package brings.
+      const detected = facts.services.map(({ config }) => config);
+      const service = withWrittenOrms(input, detected, analysis.result).find((each) => each.name === name);
       if (service === undefined || !isHookless(workspace, service) || hasDatabase(workspace, service)) return null;
       const plan = planJoin(input, service, 'registerDatabase');
       return typeof plan === 'string' ? plan : null;

@@ -103,9 +103,10 @@ export function joinCommand({ name }: Pick<ServiceConfig, 'name'>): string {
   return `${invocation} update --join --service ${shellWord(name)} --write`;
 }
 
-/** Asks the owner where a service gets its pool, without a full stop. */
-export function adviseNamingPool(service: string): string {
-  return `Name its pool or client once, as in: ${invocation} migration outbox --service ${shellWord(service)} --pool 'src/db.ts#database.pool' --write`;
+/** Asks the owner where a service gets its pool, without a full stop. `place` is the object that its queries go through. */
+export function adviseNamingPool(service: string, place: string | null = null): string {
+  const command = `${invocation} migration outbox --service ${shellWord(service)} --pool '${place ?? '<file>#<variable>'}' --write`;
+  return `Name its pool or client once: ${command}. If that object only wraps the pool, add the way to it, such as '.pool'`;
 }
 
 /** Says how a service whose runtime does not know its database yet can change that, without a full stop. */

@@ -6,7 +6,7 @@
  *   runtime is too old, if the message precedes every write, or if the user has asked for it with an answer such as
  *   `gap=close`.
  */
-import type { CodemodResult, Question } from '../../core/outcome.js';
+import type { CodemodResult, Question, Reason } from '../../core/outcome.js';
 import type { FunctionNode } from '../../editing/ast.js';
 import { supports } from '../../outbox-code/api-level.js';
 import { choosePoolCall, isHookless } from '../../outbox-code/node/join.js';
@@ -29,6 +29,7 @@ import { Code } from './reading/code/code.js';
 import { checkPublishCount } from './reading/code/limits.js';
 import { anchorsOf } from './reading/region/region.js';
 import { describeMissingPool } from './rules/handle-rules.js';
+import { describeUnknownLibrary } from './rules/own-transactions.js';
 
 export const dualPublishScope = {
   id: 'dual-publish-scope',
@@ -51,7 +52,7 @@ function chooseScope(findings: HandlerFindings, context: CodemodContext): Codemo
   const code = new Code(context, true);
   const fn = code.functionAt(findings[0].handler.span);
   if (fn === null || !hasDefaultScopes(code))
-    return withMissingPool(code, withNote(planOneTransaction(findings, context), adviseUpdate(code)));
+    return withServiceObstacle(code, findings, withNote(planOneTransaction(findings, context), adviseUpdate(code)));
   guardAbsentWrites(code, fn, findings);
   const inOneTransaction = (): CodemodResult =>
     planOneTransaction(findings, context, isCompensated(code, fn, findings));
@@ -120,17 +121,24 @@ function adviseUpdate({ isJoined, context: { workspace, service } }: Code): stri
 }
 
 /** Without a pool, only a scope of one transaction can be written. What stands in its way is then not the first obstacle. */
-function withMissingPool({ context: { workspace, service } }: Code, result: CodemodResult): CodemodResult {
+function withServiceObstacle(code: Code, findings: HandlerFindings, result: CodemodResult): CodemodResult {
+  if (result.kind !== 'blocked' || result.reasons.length === 0) return result;
+  const first = findServiceObstacle(code, findings, result.reasons);
+  if (first === undefined) return result;
+  return { ...result, reasons: [first, ...result.reasons.filter(({ message }) => message !== first.message)] };
+}
+
+function findServiceObstacle(code: Code, findings: HandlerFindings, reasons: readonly Reason[]): Reason | undefined {
+  const { workspace, service } = code.context;
+  if (service.orm === null && findings.every(({ writes }) => writes.every(({ receiver }) => receiver === null))) {
+    const { cause, advice } = describeUnknownLibrary(service);
+    return { code: 'no-codemod', message: `${cause} ${advice}` };
+  }
+  const unfit = reasons.find((each) => /^(?:database-unsupported|several-data-sources)$/.test(each.code));
+  if (unfit !== undefined) return service.database === null ? unfit : undefined;
+  if (reasons.some((each) => /^(?:no-outbox|no-delivery-column)$/.test(each.code))) return undefined;
   const lacksPool = choosePoolCall(workspace, service) === 'registerDatabase' && !hasDatabase(workspace, service);
-  if (!lacksPool || result.kind !== 'blocked' || result.reasons.length === 0) return result;
-  if (
-    result.reasons.some(({ code }) =>
-      /^(?:no-outbox|no-delivery-column|database-unsupported|several-data-sources)$/.test(code),
-    )
-  )
-    return result;
-  const missing = { code: 'no-data-source', message: describeMissingPool(service) };
-  return { ...result, reasons: [missing, ...result.reasons.filter(({ message }) => message !== missing.message)] };
+  return lacksPool ? { code: 'no-data-source', message: describeMissingPool(code) } : undefined;
 }
 
 function withNote(result: CodemodResult, text: string): CodemodResult {

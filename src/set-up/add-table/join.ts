@@ -27,6 +27,7 @@ export async function withJoin(
     changes,
     code,
     obstacle,
+    place,
     notes = [],
     isUnsupported,
   } = await prepareJoin(analyser, context, service, config.tables, call);
@@ -56,6 +57,6 @@ export async function withJoin(
     joinedIn: changes
       .filter(({ before, after }) => before !== null && hasPoolCall(after ?? '', '%'))
       .map(({ file }) => file),
-    followUps: [...plan.followUps, ...notes, ...(isByHand ? [toRegisterByHand(service, obstacle)] : [])],
+    followUps: [...plan.followUps, ...notes, ...(isByHand ? [toRegisterByHand(service, obstacle, place)] : [])],
   };
 }

@@ -3,6 +3,7 @@ import { isForOutbox } from '../../core/finding.js';
 import type { ScanResult } from '../../core/report.js';
 import { ormRewriters } from '../../rewrite/typescript/reading/stacks/orms.js';
 import { generatedFile } from '../../workspace/generated.js';
+import { findWrappedOrm } from '../../workspace/handles.js';
 import { completeServices, ormsOf, serviceOf } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
@@ -34,7 +35,7 @@ export function withWrittenOrms(
     const declared = ormsOf(workspace, service);
     const orm = (declared.length > 0 ? declared : ormRewriters.map(({ id }) => id)).reduce(
       (best, each) => (countHandlers(each) > countHandlers(best) ? each : best),
-      service.orm,
+      service.orm ?? (own.length > 0 ? findWrappedOrm(workspace, service.root) : null),
     );
     const { name, root } = service;
     return orm === service.orm ? service : (completeServices(workspace, [{ name, root, orm }])[0] ?? service);

@@ -10,6 +10,7 @@ import { toChanges } from '../../rewrite/engine/verification.js';
 import { Code } from '../../rewrite/typescript/reading/code/code.js';
 import { describe, fileOf } from '../../rewrite/typescript/reading/code/steps.js';
 import { ScopeEdits } from '../../rewrite/typescript/writing/edits/scope-edits.js';
+import { suggestPool } from '../../rewrite/typescript/reading/pools/handle-choice.js';
 import { choosePool, findUnjoinedReplicas } from '../../rewrite/typescript/reading/pools/pool-choice.js';
 import { findOtherKindOf } from '../../rewrite/typescript/reading/pools/pool-kinds.js';
 import { findTenantDatabases } from '../../rewrite/typescript/reading/pools/tenant-pools.js';
@@ -43,6 +44,8 @@ export interface JoinPlan {
   readonly sharedPool: string | null;
   /** The function that gets the pool. One that other packages use is always joined. */
   readonly call: PoolCall;
+  /** The call gets a name that holds the pool, and does not wrap the place that makes it. */
+  readonly isByName: boolean;
   readonly notes: readonly Reason[];
 }
 
@@ -81,6 +84,7 @@ export function planJoin(project: Project, service: ServiceConfig, wanted: PoolC
         : edits.supportFiles().filter(({ file }) => !isInFolder(file, service.outbox) && !isRuntimeFile(service, file)),
     sharedPool: sharing.pool,
     call,
+    isByName: sites.some((site) => 'path' in site),
     notes: notesOn(code, needed, sharing.pool, call),
   };
 }
@@ -114,6 +118,11 @@ function joinTests(code: Code, joined: readonly Site[], call: PoolCall): readonl
   });
 }
 
+/** Returns the object that a service's queries go through, as a value for `--pool`, or null. */
+export function findPoolPlace(project: Project, service: ServiceConfig): string | null {
+  return suggestPool(new Code({ ...contextFor(project, service.outbox, {}), service }));
+}
+
 /** Returns why a service cannot have the outbox as it is configured, or null. */
 export function findUnsupported(project: Project, service: ServiceConfig): string | null {
   const code = new Code({ ...contextFor(project, service.outbox, {}), service });
@@ -129,7 +138,7 @@ function findWrongKind(code: Code): string | null {
 }
 
 function notesOn(code: Code, joined: readonly Site[], sharedPool: string | null, call: PoolCall): readonly Reason[] {
-  const { name, root } = code.context.service;
+  const { name, root, pool } = code.context.service;
   const {
     chosen: [first],
     others,
@@ -137,12 +146,12 @@ function notesOn(code: Code, joined: readonly Site[], sharedPool: string | null,
   const module = joined.find(({ kind }) => kind === 'module');
   const notes: Reason[] = [];
   const [held] = joined.flatMap((site) => ('path' in site ? site : []));
-  if (held !== undefined)
+  if (held !== undefined && pool === undefined)
     notes.push({
       code: 'pool-chosen',
       message: `'${name}' does not show where its pool is made, so '${toPoolText(held)}' of '${fileOf(held.node)}' is passed to '${call}'. Run the migration on that database, or move '${call}' to the right one.`,
     });
-  else if (first !== undefined && others.length > 0)
+  else if (held === undefined && first !== undefined && others.length > 0)
     notes.push({
       code: 'pool-chosen',
       message: `The source of '${name}' has several connections, and ${module === undefined ? describe(first.at) : `the default connection of '${fileOf(module.node)}'`} is passed to '${call}'. Run the migration on its database, or move '${call}' to the right pool.`,

@@ -4,7 +4,7 @@ import { invocation, shellWord } from '../../core/invocation.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
 import { formatChanges, formatNewChanges } from '../../editing/format.js';
 import { projectOf } from '../../editing/project.js';
-import { findUnsupported, planJoin } from './plan-join.js';
+import { findPoolPlace, findUnsupported, planJoin } from './plan-join.js';
 import { removeEnlist } from './remove-enlist.js';
 import { adviseNamingPool, joinsPool, renderJoinFiles, renderRegistrationFiles } from '../../outbox-code/node/join.js';
 import { callsRegistration, isJoined, isRegistered } from '../../workspace/joins.js';
@@ -29,6 +29,8 @@ export interface Join {
   readonly obstacle: string | null;
   /** True if no call can serve the service, because it has a database for each tenant, or of another kind than its outbox. */
   readonly isUnsupported?: boolean;
+  /** With an obstacle, a value for `--pool` that may remove it. */
+  readonly place?: string | null;
   readonly notes?: readonly Reason[];
 }
 
@@ -55,7 +57,8 @@ export async function prepareJoin(
   analyser.progress(null);
   const unsupported = findUnsupported({ ...context, analysis }, service);
   if (unsupported !== null) return { changes: [], code, obstacle: unsupported, isUnsupported: true };
-  if (typeof planned === 'string') return { changes: [], code, obstacle: planned };
+  if (typeof planned === 'string')
+    return { changes: [], code, obstacle: planned, place: findPoolPlace({ ...context, analysis }, service) };
   const added = await formatNewChanges(
     workspace,
     planned.libraryFiles().map(({ file, content }) => ({ file, before: null, after: content })),
@@ -96,7 +99,11 @@ export async function removeEnlistCalls(
   return [...(await formatChanges(workspace, changes)), ...records];
 }
 
-export function toRegisterByHand({ name, outbox }: ServiceConfig, obstacle: string): Reason {
-  const message = `The outbox of '${name}' does not know its database yet: ${obstacle}. Until it does, there is no recovery, and more handlers are refused. ${adviseNamingPool(name)}. Or pass it to 'registerDatabase' of '${outbox}' yourself, and run '${invocation} recovery --service ${shellWord(name)} --write'.`;
+export function toRegisterByHand(
+  { name, outbox }: ServiceConfig,
+  obstacle: string,
+  place: string | null = null,
+): Reason {
+  const message = `The outbox of '${name}' does not know its database yet: ${obstacle}. Until it does, there is no recovery, and more handlers are refused. ${adviseNamingPool(name, place)}. Or pass it to 'registerDatabase' of '${outbox}' yourself, and run '${invocation} recovery --service ${shellWord(name)} --write'.`;
   return { code: 'pool-not-joined', message };
 }

@@ -16,6 +16,7 @@ import { isLoadedByOthers, withPlace, type Sharing } from './shared-runtime.js';
 import { listImages } from './build-context.js';
 import { mayBePublished } from './published.js';
 import { admitTarball, findUnmended } from './tarball.js';
+import { NAME_THE_ORM } from '../../workspace/handles.js';
 import { hasGeneratedCode } from '../../workspace/generated.js';
 
 /** `init --runtime package`. The dependency itself comes with the code that imports it. */
@@ -28,7 +29,10 @@ export function dependOnRuntime(workspace: Workspace, given: readonly ServiceCon
   if (users.length === 0 && !given.some((each) => each.orm === 'doctrine' || wouldPublishTarball(workspace, each)))
     throw new UsageError(reasons.join(' ') || 'No Node service with a supported ORM or driver was found.', {
       code: 'option-not-possible',
-      hint: "Leave out '--runtime package' to get a copy of the runtime.",
+      hint:
+        reasons.length === 0 && given.some(({ orm }) => orm === null)
+          ? `Run 'outboxify init' without '--runtime package'. ${NAME_THE_ORM}`
+          : "Leave out '--runtime package' to get a copy of the runtime.",
     });
   return {
     services: given.map((each) => (users.includes(each) ? withPlace(each, packagePlace) : each)),

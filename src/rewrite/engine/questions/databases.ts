@@ -173,7 +173,7 @@ export function handleQuestion({ query, origin }: Readonly<{ query: string; orig
     choices: [
       {
         value: 'yes',
-        text: "If it does not, the write commits by itself, as it does today, and a crash can still lose its event. 'prove' and 'status --db' then say so.",
+        text: "The write commits together with its event. On another pool it would commit by itself, as it does today, and a crash could still lose its event. 'prove' and 'status --db' then say so.",
       },
     ],
   };

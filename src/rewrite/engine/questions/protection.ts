@@ -107,7 +107,10 @@ const NOT_DECLARABLE =
   'The cause of the gap is not an outside call, or it is one that writes or publishes, or that cannot move into a callback.';
 
 function listNames(calls: readonly DeclarableCall[]): string {
-  const names = calls.map((call) => `'${call.name}' of ${'library' in call ? call.library : call.file}`);
+  const names = calls.map((call) => {
+    const owner = 'library' in call ? call.library : call.file;
+    return owner === call.name ? `'${owner}'` : `'${call.name}' of ${owner}`;
+  });
   return [...new Set(names)].join(', ');
 }
 

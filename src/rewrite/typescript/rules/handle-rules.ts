@@ -1,5 +1,4 @@
 /** Checks queries whose object is known only by its use: nothing shows that they reach the outbox's pool. */
-import type { ServiceConfig } from '../../../core/config.js';
 import type { ResolvedCall } from '../../../core/finding.js';
 import { adviseNamingPool } from '../../../outbox-code/node/join.js';
 import { hasDatabase } from '../../../workspace/joins.js';
@@ -8,7 +7,7 @@ import { questionId } from '../../engine/verdict.js';
 import { findChain, isInvocation } from '../reading/code/chains.js';
 import type { Code } from '../reading/code/code.js';
 import { describe, type QueryStep } from '../reading/code/steps.js';
-import { chooseHandle, findSourceOfCall, onlyRunsSql } from '../reading/pools/handle-choice.js';
+import { chooseHandle, findSourceOfCall, onlyRunsSql, suggestPool } from '../reading/pools/handle-choice.js';
 import { choosePool } from '../reading/pools/pool-choice.js';
 import type { PlanState } from './plan-state.js';
 
@@ -26,8 +25,9 @@ export function isOnWrapper(code: Code, query: QueryStep): boolean {
   return typeof chosen === 'string' || !chosen.some(({ key, path }) => key === source?.key && path === source.path);
 }
 
-export function describeMissingPool({ name }: ServiceConfig): string {
-  return `The pool of '${name}' was not found, so its writes cannot share a transaction with their events. ${adviseNamingPool(name)}.`;
+export function describeMissingPool(code: Code): string {
+  const { name } = code.context.service;
+  return `The pool of '${name}' was not found, so its writes cannot share a transaction with their events. ${adviseNamingPool(name, suggestPool(code))}.`;
 }
 
 export function checkHandles({ code, verdict }: PlanState, queries: readonly QueryStep[]): void {
@@ -36,7 +36,7 @@ export function checkHandles({ code, verdict }: PlanState, queries: readonly Que
     const call = findCallByUse(code, query);
     const madeBy = call?.receiver?.usedAs?.package ?? null;
     if (call === undefined) continue;
-    if (!hasDatabase(workspace, service)) return verdict.refuse('no-data-source', describeMissingPool(service));
+    if (!hasDatabase(workspace, service)) return verdict.refuse('no-data-source', describeMissingPool(code));
     // The other rules on connections cover a client of the project's own.
     if (madeBy === null && !onlyRunsSql(call)) continue;
     const chosen = chooseHandle(code, null);

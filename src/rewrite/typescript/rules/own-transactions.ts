@@ -9,6 +9,8 @@
  *   `enlist(…)`, and `present` if it is already. Its `action` is `session` if it takes such a connection from the pool.
  * - A state's `kind` says whose code the scope wraps: a handler's, a subscriber's, or that of a handler's caller.
  */
+import type { ServiceConfig } from '../../../core/config.js';
+import { NAME_THE_ORM } from '../../../workspace/handles.js';
 import { transactionsOf, type Write } from '../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -273,9 +275,13 @@ function describeUnknownWrite({ code }: PlanState, write: Write): { cause: strin
       cause: `${name} looks like a write, but its object is not known to belong to ${service.orm}.`,
       advice: `If it does, give that object its type. Otherwise s${byHand.slice(1)}`,
     };
+  return describeUnknownLibrary(service);
+}
+
+export function describeUnknownLibrary(service: ServiceConfig): { cause: string; advice: string } {
   return {
-    cause: `The database library of '${service.name}' is not known, so the write (${file}:${line}) cannot be put into a transaction.`,
-    advice: "If a package wraps pg, mysql2, prisma or mongodb, set that as 'orm' of the service in outboxify.json.",
+    cause: `The database library of '${service.name}' is not known, so its writes cannot be put into a transaction.`,
+    advice: NAME_THE_ORM,
   };
 }
 

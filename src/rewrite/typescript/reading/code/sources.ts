@@ -6,6 +6,7 @@ import { walk } from '../../../../editing/ast.js';
 import { isSource, isTestFile, type Project } from '../../../../editing/project.js';
 import { builtBy } from '../../../../frontends/typescript/built.js';
 import { isBuilt, isTestSuite } from '../../../../frontends/typescript/sources.js';
+import { isNameAssumed } from '../../../../workspace/joins.js';
 import { isInFolder } from '../../../../workspace/paths.js';
 import { filesIn } from '../../../../workspace/workspace.js';
 import type { Code } from './code.js';
@@ -142,7 +143,8 @@ export function oncePerService<Key, Fact>(find: (code: Code, key: Key) => Fact):
   };
 }
 
-/** Whether the sources call `joinPool` or `registerDatabase` themselves, and not through a provider. */
+/** Whether the sources call `joinPool` or `registerDatabase` themselves, and not through a provider, or will after the set-up. */
 export function passesPool(code: Code): boolean {
+  if (isNameAssumed(code.context.workspace, code.context.service)) return true;
   return isInSources(code, 'joinPool(') || isInSources(code, 'registerDatabase(');
 }

@@ -2,12 +2,13 @@
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';
 import { isWithin } from '../../../../core/place.js';
+import { ts } from '../../../../core/typescript.js';
 import { findNode } from '../../../../editing/ast.js';
 import { findTypedMember } from '../../../../editing/typed-members.js';
 import { findOldestVersion } from '../../../../workspace/versions.js';
 import type { Code } from '../code/code.js';
-import { oncePerService, sourcesOf } from '../code/sources.js';
-import { describe } from '../code/steps.js';
+import { findInSources, oncePerService, sourcesOf } from '../code/sources.js';
+import { describe, fileOf } from '../code/steps.js';
 import { findOrmRewriter } from '../stacks/orms.js';
 import { findHandleSource, readNamedHandle, type HandleSource } from './handle-sources.js';
 
@@ -29,16 +30,15 @@ export const chooseHandle = oncePerService((code, _: null): readonly HandleSourc
   const { pool, orm, root } = service;
   if (pool !== undefined) {
     const named = readNamedHandle(code, pool);
-    return typeof named === 'string' ? named : [named];
+    return typeof named === 'string' ? named : (describeFunction(code, named) ?? withNamesakes(code, named));
   }
   // In version 3 of MongoDB's driver, a database does not lead to its client.
   if (orm === 'mongodb' && (findOldestVersion(workspace, root, 'mongodb')?.[0] ?? 4) < 4) return [];
-  const countWrites = (uses: readonly Use[]): number => uses.filter(({ isOfFinding }) => isOfFinding).length;
-  const [uses, rival] = [...groupBy(listUses(code), ({ key }) => key).values()].sort(
-    (one, other) => countWrites(other) - countWrites(one) || other.length - one.length,
-  );
+  const [uses, rival] = rankUses(code, null);
   const [first] = uses ?? [];
   if (uses === undefined || first === undefined) return [];
+  // TypeORM's handlers may get only a repository, so `findInjectedSites` decides whether their classes will do.
+  if (orm === 'typeorm' && first.kind === 'injected') return [];
   if (rival?.[0] !== undefined && countWrites(rival) === countWrites(uses) && countWrites(uses) > 0)
     return `its handlers write through both ${describe(first.holder)} and ${describe(rival[0].holder)}`;
   const paths = new Set(uses.filter(({ isDatabase }) => isDatabase).map(({ path }) => path));
@@ -46,9 +46,55 @@ export const chooseHandle = oncePerService((code, _: null): readonly HandleSourc
   if (otherPath !== undefined) return `${describe(first.holder)} has several pools`;
   if (path === null) return `its queries go through ${describe(first.holder)}, which does not show its pool`;
   const needed = countWrites(uses) === 0 ? [first] : uses.filter(({ isOfFinding }) => isOfFinding);
-  const byPlace = groupBy(needed, ({ kind, holder }) => (kind === 'imported' ? holder.getSourceFile() : holder));
-  return [...byPlace.values()].map(([use = first]) => ({ ...use, path }));
+  return onePerPlace(needed, path);
 });
+
+/** Returns the value of `--pool` for the object that most handlers write through, or null. */
+export function suggestPool(code: Code): string | null {
+  const use = rankUses(code, null)[0]?.[0];
+  return use === undefined ? null : `${fileOf(use.holder)}#${use.holder.getText()}${use.path}`;
+}
+
+/** Returns the uses of each object, first those of the one with the most dual writes. */
+const rankUses = oncePerService((code, _: null): readonly (readonly Use[])[] =>
+  [...groupBy(listUses(code), ({ key }) => key).values()].sort(
+    (one, other) => countWrites(other) - countWrites(one) || other.length - one.length,
+  ),
+);
+
+function countWrites(uses: readonly Use[]): number {
+  return uses.filter(({ isOfFinding }) => isOfFinding).length;
+}
+
+function onePerPlace(sources: readonly HandleSource[], path: string): readonly HandleSource[] {
+  const byPlace = groupBy(sources, ({ kind, holder }) => (kind === 'imported' ? holder.getSourceFile() : holder));
+  return [...byPlace.values()].flatMap(([source]) => (source === undefined ? [] : { ...source, path }));
+}
+
+/** Adds the other places where handlers import or are given the same object, since a process may load only one of them. */
+function withNamesakes(code: Code, named: HandleSource): readonly HandleSource[] {
+  if (named.kind === 'assigned') return [named];
+  const others = rankUses(code, null)
+    .flat()
+    .filter(({ key, isOfFinding }) => isOfFinding && key === named.key);
+  return onePerPlace([named, ...others], named.path);
+}
+
+/** Says why a function that runs statements is no database. Returns null for anything else. Knex's object is a function. */
+function describeFunction(code: Code, { holder, key, path }: HandleSource): string | null {
+  if (code.context.service.orm === 'knex') return null;
+  const name = /[\w$]*$/.exec(holder.getText() + path)?.[0] ?? '';
+  const call = findInSources(code, new RegExp(`${name.replaceAll('$', '\\$')}[(<]`), ts.isCallExpression).find(
+    ({ expression, arguments: given }) => {
+      const isNamed = name !== '' && given.length > 0 && expression.getText().endsWith(name);
+      const source = isNamed ? findHandleSource(code, expression, null) : null;
+      return source?.key === key && source.path === path;
+    },
+  );
+  return call === undefined
+    ? null
+    : `its 'pool' names a function, which ${describe(call)} calls. A function cannot open a transaction, so its package has to export the pool or client too`;
+}
 
 function findPathInTypings({ context }: Code, { holder, path }: HandleSource): string | null {
   return path === '' ? findTypedMember(context.workspace, holder, DATABASE_TYPE) : null;
