@@ -7,28 +7,26 @@ export function programHelp(): string {
 
 Usage: outboxify [command] [flags]        without a command, on a terminal: the wizard
 
-Look (nothing changes)
-  scan [paths...]               handlers that can lose an event or announce one that never happened
-  explain <finding|handler>     the path that proves it, and what the rewrite would do
+The first day (a change prints its patch, until you add --write, --commit, --branch or --pr)
+  scan [paths...]               1. find the handlers that can lose an event or announce one that never happened
+  init                          2. set up: detect ORM, bus, database and migrations; write outboxify.json
+  migration outbox              and add the table, in your own migration tool, and its code
+  rewrite <handler> --to dual-publish   3. have a handler store its event and still publish it; --all previews all
+  prove [handlers] -- <command> 4. check: run your tests without and with the outbox, and compare
+  check                         and fail, in CI, on a new dual write, a regression, or a faulty table or index
+
+Any time
+  explain <finding|handler|id>  the path that proves a finding, or what a question, refusal or rule means
   status                        where each handler stands, and what the database says
-
-Prepare
-  init                          detect ORM, bus, database and migrations; write outboxify.json
   plan                          write OUTBOX-MIGRATION.md, a checklist per handler and event
-
-Change (a dry run that prints a patch, until you add --write, --commit, --branch or --pr)
-  migration outbox|inbox        the table, in your own migration tool, and its code
-  rewrite <handler> --to <step> dual-publish: store the event and still publish it; outbox-only: only store it
-  recovery                      have an older outbox send its unsent events from the service
-  inbox <subscriber>            make one subscriber ignore duplicates
-  relay                         optional: generate a process that sends stored events
+  ci                            write the GitHub workflow or GitLab job that runs the check
+  ops lag|failed|show|retry|purge   inspect and maintain the tables
   update                        update the generated code, and keep your edits
 
-Guard and operate
-  prove [handlers] -- <command> run your tests without and with the outbox, and compare
-  check                         for CI: fail on a new dual write, a regression, or a faulty table or index
-  ci                            write the GitHub workflow or GitLab job that runs the check
-  ops lag|failed|show|retry|purge|cut-over|parity   inspect and maintain the tables
+Later, if you need them
+  inbox <subscriber>            make one subscriber ignore duplicates; 'migration' adds its table too
+  relay                         generate a sender for handlers that only store their events (--to outbox-only)
+  recovery                      write alert rules (--with monitoring), or have an older outbox send its unsent events
 
 Flags of every command
   --cwd <dir>                   directory of the project (default: the current one)
@@ -43,9 +41,10 @@ Exit codes: 0 clean or done, 1 findings or a refused step, 2 usage or tool error
 
 Examples
   $ ${invocation} scan
-  $ ${invocation} explain OrderService.place
+  $ ${invocation} init
+  $ ${invocation} migration outbox --write
   $ ${invocation} rewrite OrderService.place --to dual-publish --write
-  $ ${invocation} check --format github
+  $ ${invocation} prove -- npm test
 `;
 }
 
@@ -93,7 +92,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   migration: {
     usage: 'migration outbox|inbox [flags]',
     about:
-      "Writes the table's migration for the project's own tool, and the code that uses the table. In Node, it also passes your connection pool to joinPool, so that your queries can share a transaction with the outbox.\nIf the table exists, the migration adds only what is missing. Without --write, it only prints the patch.",
+      "Writes the table's migration for the project's own tool, and the code that uses the table. In Node, it also passes your database client to registerDatabase, which hooks nothing.\nIf the table exists, the migration adds only what is missing. Without --write, it only prints the patch.",
     examples: ['migration outbox', 'migration inbox --service payments --write'],
   },
   rewrite: {
@@ -120,7 +119,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   inbox: {
     usage: 'inbox <subscriber> [flags]\n       outboxify inbox --all [flags]',
     about:
-      'Makes one subscriber skip the copies of an event. It claims each event before its work, or, if the work only queries and publishes or the service does not call joinPool, records it in the same transaction.\nName the subscriber by its function, its queue or topic, or file:line.',
+      'Makes one subscriber skip the copies of an event. It claims each event before its work. If the work only queries and publishes, and needs no new hooks for that, it records the event in the same transaction instead.\nName the subscriber by its function, its queue or topic, or file:line.',
     examples: [
       'inbox PaymentsController.onOrderPlaced',
       'inbox PaymentsController.onOrderPlaced --write',
@@ -196,7 +195,7 @@ const gitFlags = 'commit branch pr allow-dirty';
 
 /** The flags that a first migration does not need, by command. */
 const advancedFlags: Readonly<Record<string, string>> = {
-  init: 'runtime shared-runtime no-shared-runtime',
+  init: 'shared-runtime no-shared-runtime',
   migration:
     'table schema key index columns two-columns partial-index partitions traceparent storage form manual upgrade no-tests concurrently db',
   rewrite: 'force event form integration-event aggregate-type aggregate-id',

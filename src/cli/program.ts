@@ -194,7 +194,7 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .addOption(
       new Option(
         '--transaction',
-        'run all of the work in one transaction with the inbox record; by default, in a service that calls joinPool, only work that just queries and publishes gets that',
+        'run all of the work in one transaction with the inbox record; by default, only work that just queries and publishes, and needs no new hooks, gets that',
       ).conflicts('idempotent'),
     )
     .action((subscriber, options) => run(commands.inbox)({ ...options, subscriber }));

@@ -10,16 +10,18 @@ import { commandLine } from './question.js';
 import type { ProjectView, Session } from './session.js';
 
 const PHASES: readonly { readonly title: string; readonly about: string; readonly steps: readonly StepId[] }[] = [
+  { title: 'Scan', about: 'done: the result is above', steps: [] },
   {
     title: 'Set-up',
     about: 'configuration, outbox, baseline and CI job, once',
     steps: ['init', 'baseline', 'outbox-table'],
   },
   {
-    title: 'Dual-publish',
+    title: 'Rewrite',
     about: 'each handler stores its event, and the service resends a lost one',
     steps: ['dual-publish', 'upgrade', 'recovery'],
   },
+  { title: 'Check', about: 'your own tests prove a rewrite, and the CI job guards it', steps: [] },
   {
     title: 'Relay',
     about: 'takes over all sending, inside the service or as a separate process',
@@ -34,20 +36,24 @@ const PHASES: readonly { readonly title: string; readonly about: string; readonl
 ];
 
 /** The phases after which a handler is protected. */
-const FIRST_HALF = 2;
+const FIRST_DAY = 4;
 
 export function showOpening({ print, style }: Session, { summary, obstacles }: ProjectView): void {
-  const phases = PHASES.map(({ title, about }, index) => `  ${index + 1}. ${title.padEnd(14)}${style.dim(about)}`);
+  const phases = PHASES.map(
+    ({ title, about }, index) =>
+      `  ${index < FIRST_DAY ? `${index + 1}.` : ' -'} ${title.padEnd(14)}${style.dim(about)}`,
+  );
   print(
     [
       style.bold('outboxify'),
       summary,
       ...obstacles.map((text) => `\n${style.yellow(printable(text))}`),
       '',
-      'The steps:',
-      ...phases.slice(0, FIRST_HALF),
+      'The first day:',
+      ...phases.slice(0, FIRST_DAY),
+      '',
       SECOND_HALF,
-      ...phases.slice(FIRST_HALF),
+      ...phases.slice(FIRST_DAY),
       '',
       'Nothing changes until you confirm it. You can stop at any time and resume later.',
     ].join('\n'),
@@ -65,10 +71,9 @@ export function showPosition(
     (stage) => `${facts.handlers.filter((handler) => handler.stage === stage).length} ${stageLabel(stage)}`,
   );
   const waiting = inFlight.length === 0 ? '' : `; ${count(inFlight.length, 'branch', 'branches')} to merge`;
-  const title =
-    index < 0
-      ? 'No automatic step is left'
-      : `Step ${index + 1} of ${PHASES.length}: ${PHASES[index]?.title ?? ''}${index >= FIRST_HALF && isSecondHalfOptional(facts) ? ' (optional)' : ''}`;
+  const place = index < FIRST_DAY ? `Step ${index + 1} of ${FIRST_DAY}` : 'Later step';
+  const remark = index >= FIRST_DAY && isSecondHalfOptional(facts) ? ' (optional)' : '';
+  const title = index < 0 ? 'No automatic step is left' : `${place}: ${PHASES[index]?.title ?? ''}${remark}`;
   print(`\n${style.bold(title)}  ${style.dim(`Handlers: ${stages.join(', ')}${waiting}`)}`);
 }
 

@@ -179,9 +179,17 @@ function alwaysOffered(session: Session, view: ProjectView): readonly Action[] {
     about: 'A commit for each handler that is ready, for one pull request. Lists those that need an answer.',
     run: () => rewriteWhole(session, view, handlers),
   };
+  const check = {
+    value: 'check',
+    label: 'Check the rewritten handlers',
+    about: 'Runs what the CI job runs. Changes nothing.',
+    run: () => runShown(session, ['check']),
+  };
+  const hasRewrite = view.facts.handlers.some(({ stage }) => stage !== 'legacy');
   return [
     ...(handlers > 1 ? [overview] : []),
     ...(handlers > 1 && session.git !== null ? [whole] : []),
+    ...(hasRewrite ? [check] : []),
     { value: 'scan', label: 'Show all findings', about: 'Changes nothing.', run: () => runShown(session, ['scan']) },
     { value: 'plan', label, about: 'An overview and a checklist for the team.', run: plan },
   ];

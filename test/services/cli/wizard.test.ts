@@ -103,10 +103,10 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     writeFileSync(path.join(bin, 'yarn'), '#!/bin/sh\n', { mode: 0o755 });
     const terminal = onTerminal([], root, env);
     await terminal.until('1 handler can lose an event');
-    await terminal.until('Step 1 of 5: Set-up');
+    await terminal.until('Step 2 of 4: Set-up');
     await terminal.choose('What next?', 'Set up the project');
     await terminal.choose('Set it up?', 'Commit to main');
-    await terminal.until('Step 2 of 5: Dual-publish');
+    await terminal.until('Step 3 of 4: Rewrite');
     expect(git(root, 'status', '--porcelain')).toBe('');
     expect(git(root, 'ls-files').split('\n')).toEqual(
       expect.arrayContaining([
