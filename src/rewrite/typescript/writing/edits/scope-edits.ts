@@ -342,7 +342,10 @@ export class ScopeEdits implements RegionEdits {
       NEEDS_NEWER_MESSAGE.test(stem) && has('buses/message') && !supports(workspace, owner, 'jobAndCloudBuses');
     // A new bus imports names that the files beside it have had since level 5.
     const lacksIds =
-      stem.startsWith('buses/') && has('buses/event-id') && findFilesBelow(workspace, owner, 5).length > 0;
+      stem.startsWith('buses/') &&
+      !supports(workspace, owner, 'defaultScope') &&
+      has('buses/event-id') &&
+      findFilesBelow(workspace, owner, 5).length > 0;
     if (!has(stem) && (lacksMessage || lacksIds))
       this.verdict.refuse(
         'no-outbox',
