@@ -1,4 +1,4 @@
-// Writes docs/reference.md from the sources of `--help` and `explain`. Build first. `--print` prints the page instead.
+// Writes docs/reference.md from the sources of `--help`, `explain`, the configuration and the runtime's settings. Build first. `--print` prints the page instead.
 import { writeFileSync } from 'node:fs';
 import { adapters } from '../dist/src/adapters/registry.js';
 import { BROKER_BUSES } from '../dist/src/analysis/models/symfony/brokers.js';
@@ -6,7 +6,10 @@ import { allRules, findQuestionKind, pagedRules, unlistedHeuristics } from '../d
 import { commandTexts, describeFlag, flagGroups } from '../dist/src/cli/help.js';
 import { createProgram } from '../dist/src/cli/program.js';
 import { questionKinds } from '../dist/src/rewrite/engine/questions/kinds.js';
+import { earlyCommits } from '../dist/src/cli/explain/ids/early-commits.js';
+import { relayEvents } from '../dist/src/cli/explain/ids/relay-events.js';
 import { caughtSummary } from './caught.mjs';
+import { readAlerts, readConfigFields, readMetrics, readRelayVariables } from './reference-sources.mjs';
 
 /** @type {(text: string) => string} */
 const code = (text) => `\`${text}\``;
@@ -93,8 +96,16 @@ function heuristicTable(isListed) {
   return table(['Id', 'What it assumes'], rules.map(({ id, text }) => [code(id), prose(text)]));
 }
 
+const namedTable = (head, rows) => table(head, rows.map(([name, ...cells]) => [code(name), ...cells.map(prose)]));
+
 const sections = {
   Commands: commandSections(),
+  Configuration: [namedTable(['Field of outboxify.json', 'Meaning'], readConfigFields())],
+  'Settings of the relay': [namedTable(['Variable on Node', 'Default', 'Meaning'], readRelayVariables())],
+  Metrics: [namedTable(['Metric', 'Meaning'], readMetrics())],
+  Alerts: [namedTable(['Alert', 'Meaning'], readAlerts())],
+  'Events of the relay': [namedTable(['Event in its log', 'Meaning'], Object.entries(relayEvents))],
+  'Early commits': [namedTable(['Reason', 'Meaning'], Object.entries(earlyCommits))],
   Questions: [
     'See [how to answer](commands.md#questions-and-risks).',
     table(

@@ -9,7 +9,7 @@ groups:
           severity: critical
         annotations:
           summary: Events of example-service wait for more than half a minute.
-          description: Requests still succeed, and nothing is lost. The broker is down or refuses these events; the service's log says which.
+          description: Nothing is lost. The broker is down or refuses these events; the service's log says which. Requests go on, unless their client queues its sends.
       - alert: OutboxMessagesUnrouted
         expr: min(outbox_unrouted_seconds{job="example-service"}) > 300
         for: 1m

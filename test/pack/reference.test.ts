@@ -15,6 +15,8 @@ test.each([
   ['cache-table', /is a cache[^]*disabledHeuristics/],
   ['lock-in-span', /pg_advisory_unlock/],
   ['external', /is not offered/],
+  ['gap', /serializable[^]*FOSElasticaBundle/],
+  ['call-in-hold', /released lock/],
   ['idle', /early commit[^]*idleMs/],
   ['connection', /question of a rewrite[^]*early commit/],
   ['no-write', /safe publish[^]*refusal of a rewrite/],
@@ -39,4 +41,11 @@ test('--help puts the shape of a table under Advanced', async () => {
   expect(usual).toMatch(/^ +--write/m);
   expect(usual).not.toContain('--partitions');
   expect(advanced).toContain('--partitions');
+});
+
+test('--help shows the first day first', async () => {
+  const { stdout } = await outboxify(['--help']);
+  const listed = [...stdout.matchAll(/^ {2}([a-z]+) /gm)].map(([, command]) => command);
+  expect(listed.slice(0, 6)).toEqual(['scan', 'init', 'migration', 'rewrite', 'prove', 'check']);
+  expect(listed.at(-1)).toBe('recovery');
 });

@@ -14,7 +14,16 @@ export const questionDetails: Readonly<Record<string, readonly string[]>> = {
   connection: [
     'This question does not block a rewrite. By default (`own`) the route gets its own connection: `relay` names the variable for its address, and the relay does not start without it. `default` shares the usual connection.',
   ],
+  gap: [
+    'Beside an awaited outside call, these leave a gap: a write that nothing awaits, a second message that needs the result of the first, a serializable transaction, and a query in `Promise.race`. So does an ORM hook that publishes after the commit. A hook that a package registers by itself is not seen.',
+    'In Node, so do a `catch`, retry or writing `finally` around the write, which a failed commit would miss; a released lock, a shared limiter or a change to shared state in between; a publish after your own MongoDB transaction, or after a read that follows one of Prisma; and `aggregate`, or `find` on the written collection. Publishing inside your transaction closes the gap after it.',
+    "In PHP, so do a query that calls a function or reads `now()`, a count or search in the written table, a dispatch before the flush that may report a failure, and the `postFlush` listeners of FOSElasticaBundle, TypesenseBundle, SolrBundle, Turbo's `#[Broadcast]` and API Platform's cache invalidation or Mercure.",
+    '`harmless` covers the outside calls of that function, but no write, publish or callback. Node still commits early if such a call takes long. In PHP, the write stays uncommitted for as long as it takes, so prefer `publish-first` for a call over the network.',
+    '`publish-first` is offered if the call and the publish are statements of one block, with no write, `return` or `throw` between them, and nothing that may change the message. `after-flush` drops the message if its flush fails, and lets other messages overtake it.',
+    'The answers also work unasked, for a handler whose protection is `conditional`. To change an answer, undo the rewrite and run it again.',
+  ],
   'early-ack': [
+    "With Nest's RabbitMQ transport or amqplib, set `noAck: false` and a prefetch limit; every subscriber of that server then has to acknowledge. With node-rdkafka, set `enable.auto.commit` to false. With Service Bus, use `peekLock`. Core NATS, Redis pub/sub, MQTT and TCP keep no message, so move to a queue or a stream. A custom strategy of Nest is not judged.",
     'Acknowledge after the work, and run `inbox` again: nothing is asked then, and a restart loses nothing. Answer `accept-loss` only if the broker cannot do that, and a duplicate is worse than a lost message.',
   ],
   'event-id': [
@@ -23,7 +32,12 @@ export const questionDetails: Readonly<Record<string, readonly string[]>> = {
   subscriptions: [
     'This happens with a loop, a factory or a base class. Answer `yes` if each event reaches only one of the subscriptions. Otherwise give each its own function.',
   ],
-  entry: ['Answer `yes` if recovery or the relay may replay the call, with all that the question lists.'],
+  entry: [
+    'Answer `yes` if recovery or the relay may replay the call, with all that the question lists. Each replay makes its writes again, also each attempt during an outage. Take most care if it removes something: a late run could undo a later request.',
+    'A call is not offered if it needs a request, a tenant, a transaction, a function or a connected client, which a restarted process lacks. Nor is it if the function reads an async context, returns before its send begins, waits for its job, or writes in the transaction of the handler.',
+    'A listener is stored by moving its work into a function, so that a replay runs no other listener. It is not offered if it changes something and sends only under a condition.',
+    'The row has all arguments, so pass no secret that the function does not need. It is replayed by the code that is deployed then, so let rows drain before you change the parameters or their classes.',
+  ],
   loader: ['Answer `yes` if each request has its own loader.'],
   callback: ['Answer `yes` if the function only calls its callback and waits for it.'],
   'request-context': ['Answer `yes` if the code always runs in a RequestContext or on a fork.'],

@@ -7,6 +7,12 @@ export const refusalDetails: Readonly<Record<string, readonly string[]>> = {
     'In Node, these count as a release: a call named like `release` or `unlock`; a call of a function or handle that an awaited call returned; the removal of a key, flag or set entry that was taken exclusively; a change to state that a loop or a promise waits for; a write whose promise is kept in shared state; and the end of a `using` or a decorator that holds a lock. Any other release, or one more than twelve calls deep, gets at most the question `external`.',
     "In PHP, Symfony's Lock and Semaphore, `flock` and System V semaphores are released by their own call, `unset`, `= null`, `fclose`, or the end of the function that holds the variable. `pg_advisory_unlock` and `RELEASE_LOCK` count too. So does deleting a Redis or cache key that is named like a lock, whose class sets a key exclusively, or that is set to a flag before the write. A class named like a lock, mutex or semaphore releases in methods such as `release`, `unlock` or `leave`, in a call that takes a callback, and in its destructor. Helpers, `finally` blocks and the middleware of a synchronous command are followed. Other locks are not recognised.",
   ],
+  'external-await': [
+    'In the explicit form, only logs, pure declarations and exits that test local variables may stand between the write and the publish, since `send` has to follow the commit directly. A new transaction takes no read, second write or outside call, not even in a hook: it would hold the locks of the write, or wait for them. A publisher that waits before its send fits only as a stored call.',
+  ],
+  'helper-not-plain': [
+    'The function implements an interface, or the tests may compare its arguments. Without `--form explicit`, the handler gets a scope, which changes no signature.',
+  ],
   'query-unsupported': [
     "In Node, this covers TRUNCATE, a session setting with Prisma or without a joined pool, and a write to a capped or time series collection. Without a joined pool, or before `update`, it also covers mysql2's `prepare`, MongoDB's bulk builders, `client.bulkWrite` and `sql.file`. If the publish follows the handler's own MongoDB transaction, move it into that transaction.",
     'In PHP, it covers TRUNCATE, `LOCK TABLES`, a `RESET` that a rollback would undo, and a `SET LOCAL` that would reach later queries.',

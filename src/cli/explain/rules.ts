@@ -17,6 +17,7 @@ import { notices } from './ids/notices.js';
 import { relayEvents } from './ids/relay-events.js';
 import { questionDetails } from './question-details.js';
 import { refusalDetails } from './refusal-details.js';
+import { ruleDetails } from './rule-details.js';
 
 /** A rule, reason or stage that `explain` knows by its id. */
 export interface ExplainedRule {
@@ -162,6 +163,7 @@ export function allRules(): readonly ExplainedRule[] {
       text: `${title}.`,
       pain: problem,
       cure: solution.replaceAll('`', "'"),
+      ...(ruleDetails[id] === undefined ? {} : { details: ruleDetails[id] }),
     })),
   ];
 }

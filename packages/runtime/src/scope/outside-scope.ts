@@ -15,6 +15,7 @@ const storages: readonly AsyncLocalStorage<unknown>[] = [switchedOff, claimed, s
 /**
  * Wraps a limiter, a pool or a mutex for one call: `await outsideScope(limit)(() => send(order))`. The limiter runs
  * outside the scope, so that other requests' work stays out of it. The callbacks that you pass run in your scope.
+ * `rewrite` adds it for p-limit, p-queue, Bottleneck, async-mutex and similar packages. Wrap any other limiter yourself.
  */
 export function outsideScope<Limiter>(limiter: Limiter): Limiter {
   if (limiter === null || limiter === undefined) return limiter;

@@ -16,7 +16,10 @@ export type Level = keyof Logger;
 const loggerKey = Symbol.for('outboxify.logger.v1');
 const shared = globalThis as unknown as { [loggerKey]?: Logger };
 
-/** Sends all of the runtime's lines to this logger. The default is `console`. */
+/**
+ * Sends all of the runtime's lines to this logger, for the whole process. The default is `console`, which also gets a line
+ * for which the logger throws. Lines have only an error's message, without credentials, statements or quoted values.
+ */
 export function setLogger(logger: Logger): void {
   shared[loggerKey] = logger;
 }

@@ -51,6 +51,9 @@ export function callBus(name: string, bodyAt = 0, { idIn, hasCallback, result }:
  * Returns a bus for a function of your own that publishes. It stores all arguments, with their classes, and
  * recovery or the relay calls the function again. A captured send inside it carries the row's id, and decides whether
  * the row is sent. `name` is the route's destination, and ends with the function's name.
+ *
+ * An instance is restored with its fields, without its constructor. A function, an instance with `#fields`, and a populated
+ * or unsaved document of Mongoose cannot be stored: that is logged, and the call runs without a row.
  */
 export function storedCall(name: string, options: StoredCallOptions = {}): Bus {
   return {
@@ -67,6 +70,7 @@ export function storedCall(name: string, options: StoredCallOptions = {}): Bus {
 /**
  * Names classes whose instances are passed to stored calls, so that a restarted process can restore them:
  * `storedClasses(() => [OrderPlaced])`. A class that a loaded CommonJS module exports is found without it.
+ * If a class is missing or its source has changed, or if two match, the replay fails and the function is not called.
  */
 export function storedClasses(list: () => readonly unknown[]): void {
   knownClasses.lists.push(list);

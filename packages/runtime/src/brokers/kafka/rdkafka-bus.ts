@@ -17,7 +17,11 @@ import { withInstances } from '../../message/instances.js';
 import { snapshot } from '../../message/snapshot.js';
 import type { Fields } from '../../message/snapshot.js';
 
-/** Captures `produce` of a Producer or HighLevelProducer of node-rdkafka, or of Confluent's client with the same API. */
+/**
+ * Captures `produce` of a Producer or HighLevelProducer of node-rdkafka, or of Confluent's client with the same API.
+ * Without a callback it reports no send, so only a relay protects its events. Serializers run twice, for the row and for
+ * the send. Set `partitioner: 'murmur2_random'`, or two copies of a message can go to different partitions.
+ */
 export const rdkafkaBus: Bus = {
   transport: 'kafka',
   isSynchronous: true,

@@ -15,6 +15,7 @@ import { withSerializer } from './run-serializer.js';
  * Captures `emit` of Nest's ClientProxy, on any transport. A default scope puts the event id into a header if the
  * transport has headers; otherwise plain data carries it in the body. The row keeps the output of a custom serializer.
  * The hook of `setOnDispatchHook` runs again for a resend, outside the request.
+ * With a custom transport, or if the serializer fails or takes over 1.5 seconds, a resend serializes parsed JSON instead.
  */
 export const nestBus: Bus = {
   transport: 'nest',

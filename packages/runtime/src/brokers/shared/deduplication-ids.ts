@@ -1,5 +1,8 @@
 // A broker drops a message whose id it has seen shortly before, and counts that time from arrival. A backlog arrives all at
 // once, so the broker would drop messages that were published far apart.
+//
+// This changes FIFO's `MessageDeduplicationId`, JetStream's `msgID`, a job's `deduplication` or `debounce` with a `ttl`, and
+// pg-boss's throttling. Two messages on either side of a window's edge therefore both arrive.
 import { createHash } from 'crypto';
 import type { OutboxMessage } from '../../message/outbox-message.js';
 import { isUnconfirmed, readNote } from '../../store/shared/row-notes.js';

@@ -20,7 +20,11 @@ const clients = (shared[clientsKey] ??= new Map<string, OpenClient[]>());
 /** A class may be constructed for each request. The first and the last entries are kept. */
 const maxEntries = 100;
 
-/** Tells recovery how to reach a broker's client. `name` is the one that routes give to `recoverRoute`. */
+/**
+ * Tells recovery how to reach a broker's client. `name` is the one that routes give to `recoverRoute`. A process sends a
+ * route's rows only after this call. A route with `takesNewestClient` uses the client of the last such publish until then,
+ * so after a restart its rows wait for one. That is wrong for clients that differ by tenant.
+ */
 export function recoverWith(name: string, open: OpenClient): void {
   const entries = clients.get(name) ?? [];
   clients.set(name, entries);

@@ -11,6 +11,7 @@ const patienceMs = 20_000;
 /**
  * Wraps a callback that publishes after the commit: `transaction.afterCommit(storeAhead(() => publish(id)))`. Its message
  * is stored now, in the open transaction, and sent when the callback is called. It must do nothing before its publish.
+ * The message has the values of this moment. If the callback is not called within 20 seconds of the commit, its row is deleted.
  */
 export function storeAhead<T>(callback: () => T): () => T {
   const frame = openFrame();
