@@ -142,7 +142,7 @@ export interface ServiceConfig {
   readonly databaseUrlEnv: string;
   /** Where set-up finds the pool or client, such as `src/db.ts#database.getPool()`. Missing: it looks for that itself. */
   readonly pool?: string;
-  /** The form of the service's rewrites. Missing: the captured one if the pool is joined, else the explicit one. */
+  /** The form of the service's rewrites. Missing: the explicit one where it fits and is no worse, else the captured one. */
   readonly form?: 'explicit' | 'captured';
   /** @internal The PSR-4 roots of its composer.json that lie outside `root`. */
   readonly [OUTER_FOLDERS]?: readonly string[];

@@ -14,6 +14,7 @@ const emptyView = {
   figures: { guessed: 0, inProcess: 0, isComplete: true },
   inFlight: [],
   ciWarnings: [],
+  obstacles: [],
   refused: [],
   listHookedServices: () => [],
 };
@@ -24,6 +25,17 @@ test('several handlers can be previewed together, which writes nothing', async (
   const run = vi.fn();
   await runSession({ ...sessionAnswering('overview', 'finish'), flags: [], read: () => view, run } as never);
   expect(run.mock.calls).toEqual([[['rewrite', '--all', '--to', 'dual-publish']]]);
+});
+
+test.each([
+  ['legacy', []],
+  ['outbox-only', [[['check']]]],
+])('the check is offered once a handler is rewritten: %s', async (stage, calls) => {
+  const facts = { ...emptyView.facts, handlers: [{ stage, findings: [] }] };
+  const view = { ...emptyView, facts, steps: [{ id: 'dual-publish', targets: [{ name: 'a', label: 'a', args: [] }] }] };
+  const run = vi.fn();
+  await runSession({ ...sessionAnswering('check', 'finish'), flags: [], read: () => view, run } as never);
+  expect(run.mock.calls).toEqual(calls);
 });
 
 test('all handlers can go into one pull request', async () => {
