@@ -44,7 +44,7 @@ export const everyChange = [
   'test/services/relay/relay.test.ts',
   'test/services/rewrite/without-hooks.test.ts',
   'test/services/scope/{default-scope,every-orm,explicit,joined,postgres-js}.test.ts',
-  'test/services/symfony/{default-scope,inbox,rabbitmq}.test.ts',
+  'test/services/symfony/{default-scope,explicit-form,inbox,rabbitmq}.test.ts',
 ];
 
 /** The service tests that run PHP. */

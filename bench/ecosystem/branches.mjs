@@ -10,7 +10,7 @@ import { FatalFault } from './copy.mjs';
  * @property {number} words Of its message.
  * @property {number} lines Added and removed in the service's own files.
  * @property {boolean} isNestMethod
- * @property {boolean} isExplicit Whether it adds an `outboxEvent`.
+ * @property {boolean} isExplicit Whether it adds an `outboxEvent`, or in PHP a `store`.
  */
 
 function git({ root, env }, ...args) {
@@ -46,7 +46,9 @@ export function mergeBranches(copy, rows) {
       words: git(copy, 'log', '-1', '--format=%B', branch).match(/\S*\w\S*/g).length,
       lines: countOwnLines(copy, branch),
       isNestMethod: /^[A-Z]\w*\./.test(name) && git(copy, 'show', `${branch}:${file}`).includes('@nestjs/'),
-      isExplicit: /^\+.*\boutboxEvent(?:<.*>)?\(/m.test(git(copy, 'diff', '--diff-filter=M', `${branch}~`, branch)),
+      isExplicit: /^\+.*(?:\boutboxEvent(?:<.*>)?\(|\balsoSends: true)/m.test(
+        git(copy, 'diff', '--diff-filter=M', `${branch}~`, branch),
+      ),
     };
     return { ...row, status: 'made', commit };
   });

@@ -62,7 +62,7 @@ export const eventMisused: CodeRule = {
   title: 'An outbox event is stored or sent in the wrong way',
   severity: 'error',
   problem:
-    'Its `store` is not awaited, its `send` is missing or inside the transaction, its publish is not captured, or a query after the write does not use the handle of the transaction.',
+    'Its `store` is not awaited, its `send` is missing or inside the transaction, its publish is not captured, or a query after the write does not use the handle of the transaction. In PHP, a dispatch gets another instance than `store` did.',
   solution: 'Follow the message. Or accept it with `outboxify check --update-baseline`.',
 };
 

@@ -39,6 +39,7 @@ const FEATURES = {
   phpBeforeFlush: 10,
   phpMails: 10,
   explicitForm: 11,
+  phpStoredInstances: 11,
   unheldBranches: 11,
 } as const;
 

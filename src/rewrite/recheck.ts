@@ -36,6 +36,13 @@ export async function findScopeFaults(input: RewriteInput): Promise<readonly Sco
     const { recheckExplicitForm } = await import('./php/explicit/recheck.js');
     faults.push(...explicit.flatMap((record) => recheckExplicitForm(input, record)));
   }
+  if (
+    (analysis.result.stored ?? []).some(({ file }) => isPhp(file)) ||
+    analysis.result.findings.some(({ handler }) => isPhp(handler.file))
+  ) {
+    const { findMisusedStores } = await import('./php/explicit/misuse.js');
+    faults.push(...findMisusedStores(input));
+  }
   // A chain such as `(await fetch(url)).text()` has several calls, and the first stands for its line.
   const byLine = groupBy(faults, ({ cause, handler, culprit }) =>
     [cause, handler.file, handler.span.start, culprit.file, culprit.line].join('\0'),

@@ -25,6 +25,12 @@ export const fixtures = path.join(root, 'fixtures/symfony-rewrites');
 
 const app = readTree(path.join(fixtures, 'app'));
 
+/** Leaves the form to the tool. */
+export const anyForm = { form: undefined };
+
+/** With an implementation that lacks `storeForRelay`, as with an earlier runtime, the explicit form passes envelopes on. */
+export const ownOutbox = { 'src/Testing/OwnOutbox.php': '<?php // class OwnOutbox implements OutboxInterface' };
+
 export type Target = 'dual-publish' | 'outbox-only' | 'inbox';
 
 /** The shop's files. Of its services only those that are named, and always the two that consume its events. */
@@ -80,7 +86,7 @@ export class Shop {
     return this.files().get(`src/Service/${service}.php`) ?? '';
   }
 
-  /** Plans and verifies a rewrite, and writes it with its undo record. */
+  /** Plans and verifies a rewrite, and writes it with its undo record. It is a scope, unless `wishes` has another form. */
   rewrite(name: string, to: Target, wishes: RewriteWishes = {}): Promise<Prepared> {
     return analysingOnce(() => this.rewriteNow(name, to, wishes));
   }
@@ -95,7 +101,7 @@ export class Shop {
     const prepared =
       to === 'inbox'
         ? subscriber && (await prepareInbox(input, subscriber, wishes))
-        : findings && (await prepareRewrite(input, findings, to, { gate: [], ...wishes }));
+        : findings && (await prepareRewrite(input, findings, to, { gate: [], form: 'captured', ...wishes }));
     const file = (to === 'inbox' ? subscriber : finding?.handler)?.file;
     if (prepared == null || file === undefined) throw new Error(`the scan has nothing called '${name}' for ${to}`);
     const subject = { name, file, destination: null, stage: to, id: null };

@@ -18,6 +18,7 @@ use Outboxify\Bundle\Scope\RecoverableSends;
 use Outboxify\Bundle\Scope\Scope;
 use Outboxify\Bundle\Scope\Scopes;
 use Outboxify\Bundle\Scope\ScopeSwitch;
+use Outboxify\Bundle\Scope\StoredMessages;
 use Outboxify\Bundle\Storage\Destination;
 use Outboxify\Bundle\Storage\LegacyNotes;
 use Outboxify\Bundle\Storage\OutboxMessageFactory;
@@ -52,6 +53,7 @@ class Outbox implements OutboxInterface
         private ?Servers $servers = null,
         private ?ProtectionCheck $protectionCheck = null,
         private ?Redispatches $redispatches = null,
+        private ?StoredMessages $storedMessages = null,
     ) {
         // In a caller's transaction, a handler may write before its scope begins.
         $scopes->tracer->watchConnection();
@@ -60,7 +62,10 @@ class Outbox implements OutboxInterface
     /** @param StampInterface[] $stamps */
     public function store(object $message, array $stamps = [], ?string $bus = null, bool $alsoSends = false): Envelope
     {
-        $envelope = Envelope::wrap($message, $stamps);
+        $envelope = self::toEnvelope($message, $stamps, $bus);
+        if ($alsoSends && null !== $this->storedMessages) {
+            return $this->storeAhead($envelope, true);
+        }
         if (0 === $this->transactions->level() && !$this->isOff) {
             throw new \LogicException(
                 sprintf(
@@ -70,11 +75,22 @@ class Outbox implements OutboxInterface
                 ),
             );
         }
-        if (null !== $bus && null === $envelope->last(BusNameStamp::class)) {
-            $envelope = $envelope->with(new BusNameStamp($bus));
-        }
 
-        return $this->insert($envelope, Destination::transports($this->transports->namesFor($envelope)), $alsoSends);
+        $row = $this->insert($envelope, Destination::transports($this->transports->namesFor($envelope)), $alsoSends);
+        $this->storedMessages?->remember($row, Scope::withoutMessages($this->transactions));
+
+        return $row;
+    }
+
+    /**
+     * Like store() with $alsoSends, but only the relay sends the message. The dispatch that follows sends it only if it
+     * could not be stored, or if `OUTBOX_SCOPES` is off.
+     *
+     * @param StampInterface[] $stamps
+     */
+    public function storeForRelay(object $message, array $stamps = [], ?string $bus = null): Envelope
+    {
+        return $this->storeAhead(self::toEnvelope($message, $stamps, $bus), false);
     }
 
     /**
@@ -130,15 +146,10 @@ class Outbox implements OutboxInterface
     ): QuietScope {
         $run = function (QuietScope $quiet, array $messageClasses, bool $alsoSends, callable $work): mixed {
             $scope = $this->createScope($messageClasses, $alsoSends, false);
-            $scope->quiet = $quiet;
+            $this->makeQuiet($scope, $quiet);
             $scope->joinsDeferred = [] === $messageClasses;
-            $scope->delete = fn(array $ids): bool => $this->withdraw($ids);
             $scope->storeApart =
                 null === $this->protectionCheck ? null : \Closure::fromCallable([$this->protectionCheck, 'storeApart']);
-            $scope->sendOrLeave =
-                null === $this->recoverableSends
-                    ? null
-                    : fn(QuietPublish $publish, array $messages) => $this->recoverableSends->send($publish, $messages);
 
             return $this->run($scope, $work, false, false);
         };
@@ -264,6 +275,37 @@ class Outbox implements OutboxInterface
         }
     }
 
+    /** @param StampInterface[] $stamps */
+    private static function toEnvelope(object $message, array $stamps, ?string $bus): Envelope
+    {
+        $envelope = Envelope::wrap($message, $stamps);
+
+        return null === $bus || null !== $envelope->last(BusNameStamp::class)
+            ? $envelope
+            : $envelope->with(new BusNameStamp($bus));
+    }
+
+    private function storeAhead(Envelope $envelope, bool $alsoSends): Envelope
+    {
+        $message = $envelope->getMessage();
+        $classes = [$message::class, ...array_values(class_parents($message) + class_implements($message))];
+        $scope = $this->toScope([], $alsoSends, false);
+        $this->makeQuiet($scope, $this->scope());
+
+        return $this->storedMessages->store($envelope, $scope, true === $this->switch?->isOff($classes));
+    }
+
+    /** Gives a scope what the one outcome of a failed send needs. */
+    private function makeQuiet(Scope $scope, QuietScope $quiet): void
+    {
+        $scope->quiet = $quiet;
+        $scope->delete = fn(array $ids): bool => $this->withdraw($ids);
+        $scope->sendOrLeave =
+            null === $this->recoverableSends
+                ? null
+                : fn(QuietPublish $publish, array $messages) => $this->recoverableSends->send($publish, $messages);
+    }
+
     private function commitQuietScope(): void
     {
         if (null !== $this->quietScopes?->current()) {
@@ -349,6 +391,12 @@ class Outbox implements OutboxInterface
     {
         $this->written?->beginScope();
 
+        return $this->toScope($messageClasses, $alsoSends, $logSendErrors);
+    }
+
+    /** @param class-string[] $messageClasses */
+    private function toScope(array $messageClasses, bool $alsoSends, bool $logSendErrors): Scope
+    {
         return Scope::create(
             $messageClasses,
             $alsoSends,

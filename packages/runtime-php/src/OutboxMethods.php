@@ -15,18 +15,23 @@ use Symfony\Component\Messenger\Stamp\StampInterface;
  * @method Scope\QuietScope scope(mixed ...$options)
  * @method Scope\QuietScope quiet(mixed ...$options)
  * @method void afterCommit(callable $call)
+ * @method Envelope storeForRelay(object $message, array $stamps = [], ?string $bus = null)
  */
 interface OutboxMethods
 {
     /**
      * Stores a message in the open transaction. Never flushes.
      *
+     * With $alsoSends, the caller dispatches the same instance after the commit, and it leaves with the id of its row.
+     * The bus's middleware runs here, and not again. What it throws is thrown by the dispatch, and nothing is stored. If
+     * the insert fails, or no transaction is open, that is logged and the message is only sent.
+     *
+     * Without it, no middleware runs here, and those two failures are thrown. A dispatch still gets the id of the row.
+     *
      * @param StampInterface[] $stamps
      * @param string|null      $bus       the id of the bus that handles the message, unless that is the default bus
-     * @param bool             $alsoSends the caller dispatches the envelope after the commit; if it never gets that
-     *                                    far, the cut-over leaves the row to the relay
      *
-     * @return Envelope the message with its stamps and its event id, for a dispatch after the commit
+     * @return Envelope the message with its stamps and its event id, which may be dispatched in its place
      */
     public function store(object $message, array $stamps = [], ?string $bus = null, bool $alsoSends = false): Envelope;
 

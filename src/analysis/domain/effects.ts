@@ -144,6 +144,10 @@ export interface PublishEffect extends At {
   readonly isCold?: boolean;
   /** Nobody does: it is never sent. */
   readonly isUnsent?: boolean;
+  /** The call makes its message itself, so that is no instance that was stored. */
+  readonly makesMessage?: boolean;
+  /** `event` is that of a `store` which got the same instance, and decides when it leaves. */
+  readonly isStoredAhead?: boolean;
 }
 
 export interface StoreEffect extends At {
@@ -155,6 +159,11 @@ export interface StoreEffect extends At {
   readonly isAlsoSent?: boolean;
   /** What the default scope that stores it states. */
   readonly protection?: Protection | undefined;
+  /**
+   * In PHP: the runtime knows the instance again at a dispatch that follows. That sends it after the commit, leaves it to
+   * the relay, or only gets its id. `home` is the function of this call.
+   */
+  readonly ahead?: { readonly dispatch: 'sends' | 'is-left-out' | 'gets-id'; readonly home: Span } | undefined;
 }
 
 /** What a scope of the generated PHP code stores of the messages that are sent inside it. All others wait for its commit. */

@@ -296,8 +296,12 @@ function toFinding(
   const decisive = deciding.filter((pair) => (pair.order === 'committed') === isLost);
   const writes = uniqueWrites(pairs, depth);
   const out = { ...toPublish(publish, [...effects], depth), transport: transportOf(publish.effect, decisive) };
+  // In a transaction, the dispatch of a stored instance waits for the commit.
+  const isStoredAhead = publish.effect.isStoredAhead === true && isStored(entry.walk, publish, decisive);
   const stage =
-    (isLost && isStored(entry.walk, publish, decisive)) || pairs.every((pair) => pair.isStored === true)
+    isStoredAhead ||
+    (isLost && isStored(entry.walk, publish, decisive)) ||
+    pairs.every((pair) => pair.isStored === true)
       ? (publish.defaultScope?.stage ?? 'dual-publish')
       : ('legacy' as const);
   const protection = stage === 'legacy' ? undefined : publish.defaultScope?.protection;
@@ -312,12 +316,15 @@ function toFinding(
   const event = findStoringEvent(handler.span, pairs, scopeCalls);
   return {
     id: fingerprint(handler, out, ordinals),
-    kind: isLost ? 'lost-event' : 'phantom-event',
+    kind: isLost || isStoredAhead ? 'lost-event' : 'phantom-event',
     handler,
     publish: out,
     writes,
     stage,
-    ...withSeparateWrites(protection, hasSeparateWrites),
+    ...withSeparateWrites(
+      protection ?? (isStoredAhead && hasSeparateWrites ? 'last-write' : undefined),
+      hasSeparateWrites,
+    ),
     ...(hasSeparateWrites && { hasSeparateWrites }),
     ...(isLost && decisive.some((pair) => isPendingInAnotherRun(pair, pairs)) && { mayBeUncommitted: true }),
     ...(event !== undefined && { event }),

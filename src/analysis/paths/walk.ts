@@ -39,6 +39,7 @@ import { besideWrites, relatedPairs } from './related-pairs.js';
 import { findCommittedBefore, findSplitDepth } from './separate-writes.js';
 import { deriveContext, isBeforeRead, isWithinItself, mayThrow, transactionOf, type Context } from './walk-context.js';
 import type { Walk } from './walk-result.js';
+import { StoresAhead, withClassesOf } from './stored-ahead.js';
 
 const EXITS = { return: 'returned', throw: 'thrown', break: 'breaks' } as const;
 
@@ -75,6 +76,7 @@ export function walk(nodes: readonly Node[], { begun, isShared }: Manner, around
     labels: [],
     leaving: null,
   });
+  walker.stores.push(...walker.ahead.listUntaken());
   if (walker.onlyStored.size > 0) Object.assign(walker, withoutStored(walker));
   const isStored = walker.stores.length > 0 || walker.publishes.some(({ effect }) => effect.bus === OUTBOX);
   const { disabledHeuristics } = around;
@@ -124,6 +126,7 @@ class Walker {
   publishes: Occurrence<PublishEffect>[] = [];
   readonly writes: Occurrence<WriteEffect>[] = [];
   readonly stores: Occurrence<StoreEffect>[] = [];
+  readonly ahead = new StoresAhead();
   readonly relayed = new Set<Occurrence<PublishEffect>>();
   /** Those of which a row of an outbox says afterwards that they were sent. */
   readonly marked = new Map<Occurrence<PublishEffect>, RelayMark>();
@@ -184,13 +187,16 @@ class Walker {
       }
       case 'publish':
         return this.publish(node, node.awaited ? publishMayFail(state, context) : state, context);
-      case 'store':
-        this.stores.push({
+      case 'store': {
+        const store = {
           effect: node,
           stack: context.stack,
           transaction: transactionOf(node.transaction, state, context),
-        });
+        };
+        if (node.ahead === undefined) this.stores.push(store);
+        else this.ahead.add(store);
         return state;
+      }
       case 'event-store':
         return this.eventStore(node, mayThrow(state, context), context);
       case 'event-send':
@@ -442,7 +448,21 @@ class Walker {
       classifyByReplyUse(published, context.stack, this.around.disabledHeuristics),
       context.stack,
     );
-    const effect = context.isTakenBack && heard.awaited && state.open.size === 0 ? asRequest(heard) : heard;
+    const asked = context.isTakenBack && heard.awaited && state.open.size === 0 ? asRequest(heard) : heard;
+    const store = this.ahead.take(asked, context.stack);
+    const isStoredAhead = store !== undefined && store.effect.ahead?.dispatch !== 'gets-id';
+    const effect = store === undefined ? asked : { ...asked, event: store.effect.event, isStoredAhead };
+    const isWithWrite =
+      isStoredAhead &&
+      store.transaction !== null &&
+      (state.open.size > 0 || state.writes.keys.at(-1)?.transaction === store.transaction);
+    if (store !== undefined && !(isStoredAhead && effect.transport === 'same-database')) {
+      this.stores.push(
+        ...withClassesOf(store, effect, findSplitDepth(state.writes.keys, context) >= context.stack.length),
+      );
+      // Only the relay sends it.
+      if (isWithWrite && store.effect.ahead?.dispatch === 'is-left-out') return state;
+    }
     if (context.isDelivered && effect.transport === 'in-process') return this.delivered(effect, state, context);
     const captured = capturedBy(effect, context);
     const transaction = captured === null ? null : outermostTransaction(state);
@@ -462,6 +482,8 @@ class Walker {
       splitDepth: findSplitDepth(state.writes.keys, context),
     };
     this.publishes.push(occurrence);
+    // `store` has put the message into the table of `doctrine://`.
+    if (isWithWrite && effect.transport === 'same-database') this.stored.add(occurrence);
     this.events?.publish(occurrence, state);
     if (captured?.store != null) this.stores.push({ ...captured.store, transaction, publish: occurrence });
     if (captured?.isSent === false) this.onlyStored.add(occurrence);

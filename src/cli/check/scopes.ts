@@ -1,4 +1,11 @@
-import { callInHold, protectionNotSure, protectionUntrue, unsafeScope, type CodeRule } from '../../check/code-rules.js';
+import {
+  callInHold,
+  eventMisused,
+  protectionNotSure,
+  protectionUntrue,
+  unsafeScope,
+  type CodeRule,
+} from '../../check/code-rules.js';
 import type { KeyedProblem } from '../../plan/ratchet.js';
 import type { RewriteInput } from '../../rewrite/engine/context.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
@@ -134,7 +141,19 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
       return {
         rule: unsafeScope,
         message: `${name} flushes inside a transaction, so ${call} tells others of the write before its commit.`,
-        fix: "Undo the rewrite, and run it again without '--form explicit'.",
+        fix: 'Undo the rewrite, and run it again, which writes a scope.',
+      };
+    case 'store-outside':
+      return {
+        rule: protectionUntrue,
+        message: `In ${name}, ${call} is not in the transaction of the write, so a crash can leave one without the other.`,
+        fix: "Put the flush and 'store' into one 'wrapInTransaction', and dispatch after it.",
+      };
+    case 'id-lost':
+      return {
+        rule: eventMisused,
+        message: `In ${name}, ${call} does not get the event id of the stored row. Subscribers would get the message twice, under two ids.`,
+        fix: "Keep the message in a variable, and pass that same instance to 'store' and to the dispatch. A runtime before 0.11 needs the envelope that 'store' returns.",
       };
     case 'unknown-wait':
       return {

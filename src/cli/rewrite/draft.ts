@@ -101,7 +101,9 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
     protection: prepared.protection,
     record: prepared.record,
   };
-  return job.lastProof !== undefined && isProvable(prepared.record) ? withProof(context, options, job, draft) : draft;
+  return job.lastProof !== undefined && isProvable(prepared.record, about.file)
+    ? withProof(context, options, job, draft)
+    : draft;
 }
 
 /** Adds the result of `prove` for the rewritten code, or says how to get one. */

@@ -7,6 +7,7 @@ import type { ProofState } from '../../plan/proofs.js';
 import { observedLines, proofSentence, proveCommand } from '../../plan/proof-text.js';
 import { git } from '../../workspace/git.js';
 import { proofFolder, proofPrefix, readProofs, type StoredProof } from '../../workspace/proofs.js';
+import { isPhp } from '../../rewrite/engine/languages.js';
 import type { Change } from '../../workspace/sink.js';
 import { overlay } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
@@ -16,9 +17,9 @@ import type { Analysed } from './job.js';
 
 export const PROOF_TITLE = 'Proof';
 
-/** Whether a rewrite brings a scope to a stage. `prove` switches scopes off, and the explicit form has none. */
-export function isProvable(record: RewriteRecord | undefined): boolean {
-  if (record === undefined || record.form === 'explicit') return false;
+/** Whether `prove` can switch a rewrite off. On Node it cannot do so for a plain `store`. */
+export function isProvable(record: RewriteRecord | undefined, file: string): boolean {
+  if (record === undefined || (record.form === 'explicit' && !isPhp(file))) return false;
   return record.messages.some(({ sender }) => sender !== 'same-database');
 }
 

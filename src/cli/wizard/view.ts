@@ -102,7 +102,9 @@ export async function readView(context: CommandContext, plansAll = false): Promi
         addsHooks: service !== undefined && addsHooks(proposal.patch) ? compareForms(input, service) : undefined,
         needs: needsOf(facts, subject, prepared),
         nameToProve:
-          step !== 'inbox' && isProvable(prepared.record) ? subjectAfter(target.name, step, subject) : undefined,
+          step !== 'inbox' && isProvable(prepared.record, subject.file)
+            ? subjectAfter(target.name, step, subject)
+            : undefined,
         observed: 'findings' in subject ? observedLines(facts.proofs?.get(subject)) : [],
       };
     },

@@ -47,6 +47,10 @@ export type FaultCause =
   | 'later-callback'
   /** The explicit form's transaction is open while a listener tells others of its flush. */
   | 'observed-flush'
+  /** A `store` is not in the transaction of its handler's write. */
+  | 'store-outside'
+  /** A dispatch follows a `store` of its class, but not with that instance. */
+  | 'id-lost'
   /** The planning has failed. The culprit is the handler, and its description the reason. */
   | 'not-planned';
 

@@ -1,8 +1,8 @@
 /**
  * Moves a PHP handler from dual-publish to outbox-only, where only the relay sends. There are three cases:
  * - The handler has a scope: `dualPublish(…)` becomes `storeOnly(…)`.
- * - It has the explicit form, `$envelope = …store(…); $bus->dispatch($envelope);`: the dispatch is removed.
- *   So is a loop that only dispatches such envelopes.
+ * - It has the explicit form: `store(…, alsoSends: true)` becomes `storeForRelay(…)`, and its dispatch stays as a fallback.
+ *   Where the code dispatches the envelope that `store` returns, that dispatch is removed, or the loop that only does so.
  * - The scope of a caller or of an inbox stores its messages: it gets a `storeOnly` scope of its own.
  */
 import type { Edit } from '../../core/edit.js';
@@ -20,7 +20,8 @@ import { planDefaultScope } from './default-scope/default-scope.js';
 import { isThroughPort } from './writing/capture/ports.js';
 import { blocked, readFunction } from './writing/capture/scope.js';
 import { describeSubject, type Plan } from './rules/plan-state.js';
-import { canHoldCommits } from './rules/runtime.js';
+import { dropsEnvelope, findStores } from './explicit/store-calls.js';
+import { canHoldCommits, hasStoredInstances } from './rules/runtime.js';
 import { isBlock, statementsOf } from './reading/source/flow.js';
 import { dropImport } from './reading/source/imports.js';
 import { deleteStatement, lineStart, replace, startsLine } from './reading/source/layout.js';
@@ -45,6 +46,9 @@ import { removeBus } from './unused-bus/remove-bus.js';
 const ONLY_THE_RELAY =
   "Only the relay sends these messages now. In development and in tests they wait in the outbox until 'app:outbox:dispatch' runs.";
 
+const DISPATCH_STAYS =
+  "The dispatch stays. It sends only a message that could not be stored, and every message while 'OUTBOX_SCOPES' is off.";
+
 /** Ends the legacy send: a scope becomes `storeOnly`, and the dispatch of a stored envelope goes. */
 export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodResult {
   const { context } = plan.code;
@@ -57,15 +61,26 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
   const { file } = handler;
   const scopes = findOutboxCalls(handler, /^dualPublish$/).filter((node) => storesOnly(plan, { file, node }, findings));
   const dispatches = new Map<PhpNode, readonly Edit[]>();
+  const stores = findStores(handler).filter(
+    (node) => nameOf(file, node) === 'store' && dropsEnvelope(node) && hasStoredInstances(plan),
+  );
   // The findings that neither a scope of this handler nor an explicit `store` covers.
   const uncovered = findings.filter((finding) => {
     const anchor = anchorOf(plan.code, handler, finding.publish);
     if (anchor === undefined) return true;
     const removal = removeDispatch(plan, { file, node: anchor }, finding);
     if (removal !== null) dispatches.set(anchor, removal);
-    return removal === null && !scopes.some((scope) => contains(scope, anchor));
+    return (
+      removal === null &&
+      !scopes.some((scope) => contains(scope, anchor)) &&
+      !stores.some(({ end }) => end <= anchor.start)
+    );
   });
-  const followUps = [ONLY_THE_RELAY, ...testsNote(plan, handler, findings)];
+  const followUps = [
+    ONLY_THE_RELAY,
+    ...(stores.length > 0 ? [DISPATCH_STAYS] : []),
+    ...testsNote(plan, handler, findings),
+  ];
   // The scope of a caller, or of an inbox, stores other messages too. The innermost scope decides the stage.
   if (uncovered.length === findings.length) {
     const [store] = findOutboxCalls(handler, /^store$/).filter((node) => /\balsoSends:/.test(sourceOf(file, node)));
@@ -86,6 +101,8 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
     );
   const removed = [...dispatches.values()].flat();
   const edits = [...scopes.map((scope) => replace(file, fieldOf(scope, 'name') ?? scope, 'storeOnly')), ...removed];
+  for (const node of stores)
+    edits.push(replace(file, fieldOf(node, 'name') ?? node, 'storeForRelay'), ...dropAlsoSends({ file, node }));
   const unusedImport = removed.length === 0 ? null : dropImport(file, ENVELOPE, removed);
   if (unusedImport !== null) edits.push(unusedImport);
   const [bus] = [...dispatches.keys()].flatMap((node) => fieldOf(node, 'object') ?? []);
@@ -111,7 +128,8 @@ function removeDispatch(plan: Plan, dispatch: Located, finding: Finding): readon
   const { file, node } = dispatch;
   const [argument, stamps] = argumentValues(node);
   if (nameOf(file, node) !== 'dispatch' || argument === undefined || finding.publish.path.length > 0) return null;
-  const isStore = (each: PhpNode): boolean => each.type === 'member_call_expression' && nameOf(file, each) === 'store';
+  const isStore = (each: PhpNode): boolean =>
+    each.type === 'member_call_expression' && nameOf(file, each) === 'store' && !dropsEnvelope(each);
   const loop = findEnvelopeLoop(dispatch);
   const variable = loop?.children[0] ?? argument;
   const values = variable.type === 'variable_name' ? assignedValues({ file, node: variable }) : [argument];

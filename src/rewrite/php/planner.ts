@@ -1,11 +1,13 @@
 /**
  * Chooses the form and the kind of scope of a rewrite or an inbox in PHP.
- * A default scope, the default, holds only the last write until its message is stored. `planOneTransaction` holds all
- * writes in one transaction. The explicit form spells the transaction out in the handler.
+ * The explicit form spells a transaction out in the handler. A default scope holds only the last write until its message
+ * is stored. `planOneTransaction` holds all writes in one transaction.
  */
 import { isNotification, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
+import { isBetter, servesCaller } from '../engine/form-choice.js';
+import { isRefused } from '../engine/results.js';
 import { chooseInbox, inPlaceOfClaim, INBOX_CLAIM } from '../engine/inbox-kind.js';
 import { explainHook, findHookObstacle, findOutsideFlush } from '../engine/php-hooks.js';
 import { PHP_ONE_TRANSACTION, PHP_ROLL_BACK } from '../engine/questions/errors.js';
@@ -26,7 +28,7 @@ import { findPhpScopesWithoutOutcome, planMissingOutcomes } from './default-scop
 import { recordTransaction, withRecord } from './writing/capture/record.js';
 import { needsOnlyTransaction } from './rules/own-database.js';
 import { idOf, type Plan } from './rules/plan-state.js';
-import { canHoldCommits, explainWhyNoClaim } from './rules/runtime.js';
+import { canHoldCommits, explainWhyNoClaim, hasStoredInstances } from './rules/runtime.js';
 import { PhpCode } from './reading/trace/code.js';
 
 /** The one codemod whose result calls no generated code. */
@@ -36,6 +38,7 @@ export const PLAIN_TRANSACTION = 'symfony-transaction';
  * The id of each rewrite to a scope, whether the default or with one transaction. It has been released, so its value stays.
  */
 const SCOPE_CODEMOD = 'symfony-scoped';
+const EXPLICIT_CODEMOD = 'symfony-explicit';
 const INBOX_CODEMOD = 'symfony-inbox';
 
 export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
@@ -77,7 +80,7 @@ function planFor(subject: Plan['subject'], context: CodemodContext): Plan {
   return { code: new PhpCode(context), subject, verdict: new Verdict(context.answers) };
 }
 
-/** A handler gets a default scope unless its owner chooses another form. */
+/** A handler gets the explicit form if that fits and is no worse, and else a default scope. Its owner can choose either. */
 function chooseScope(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   const attempt = (codemod: string, plan: (state: Plan, all: HandlerFindings) => CodemodResult): Planned => ({
     codemod,
@@ -92,14 +95,28 @@ function chooseScope(findings: HandlerFindings, to: RewriteStage, context: Codem
   // A `postFlush` listener runs after the commit, unless one transaction holds it together with its flush.
   if (findings.some(isAfterFlush)) return attempt(SCOPE_CODEMOD, planOneTransaction);
   const needsNoOutbox = findings.every(needsOnlyTransaction);
+  const planStores = (): Planned => attempt(EXPLICIT_CODEMOD, planExplicit);
   if (context.form === 'explicit') {
-    const [id, plan] = needsNoOutbox ? [PLAIN_TRANSACTION, planTransaction] : ['symfony-explicit', planExplicit];
-    return attempt(id, (state, all) => withRecord(state, plan(state, all), recordTransaction(state, all, 'explicit')));
+    if (!needsNoOutbox) return planStores();
+    const plain = attempt(PLAIN_TRANSACTION, (state, all) =>
+      withRecord(state, planTransaction(state, all), recordTransaction(state, all, 'explicit')),
+    );
+    const stores = isRefused(plain.result) ? planStores() : plain;
+    return isRefused(stores.result) ? plain : stores;
   }
-  if (!canHoldCommits(context) || wantsOneTransaction(findings[0].handler, context))
-    return attempt(SCOPE_CODEMOD, planWithGapAnswer);
-  const byDefault = attempt(SCOPE_CODEMOD, planDefaultScope);
-  return needsNoOutbox ? { ...byDefault, result: withPlainAlternative(byDefault.result) } : byDefault;
+  if (wantsOneTransaction(findings[0].handler, context)) return attempt(SCOPE_CODEMOD, planWithGapAnswer);
+  const planScope = (): Planned => {
+    if (!canHoldCommits(context)) return attempt(SCOPE_CODEMOD, planWithGapAnswer);
+    const scope = attempt(SCOPE_CODEMOD, planDefaultScope);
+    return needsNoOutbox ? { ...scope, result: withPlainAlternative(scope.result) } : scope;
+  };
+  const wantsScope = (context.form ?? context.service.form) === 'captured' || servesCaller(findings, context);
+  if (wantsScope || !hasStoredInstances(planFor(findings[0].handler, context))) return planScope();
+  const explicit = planStores();
+  if (isRefused(explicit.result)) return planScope();
+  if (explicit.result.kind === 'edits' && explicit.result.protection === 'all-writes') return explicit;
+  const scope = planScope();
+  return isBetter(scope.result, explicit.result, findings) ? scope : explicit;
 }
 
 /** In a default scope that release 0.5 wrote, a failed send both throws and is recovered. This chooses one of the two. */

@@ -5,13 +5,15 @@
  */
 import type { Place } from '../../core/place.js';
 import { Refusal } from '../../editing/refusal.js';
-import { lineOf, sourceOf } from '../../frontends/php/syntax.js';
+import { lineOf, sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
 import { shortName } from '../../ir/php.js';
 import { resolveServices } from '../../workspace/services.js';
 import { contextFor, type RewriteInput } from '../engine/context.js';
 import { questionId } from '../engine/verdict.js';
 import { explainLoss } from './default-scope/failure-notices.js';
 import { readScopeOptions } from './default-scope/scope-options.js';
+import { expectsDispatch, findStores } from './explicit/store-calls.js';
+import { hasStoredInstances } from './rules/runtime.js';
 import { methodAround } from './rules/callers.js';
 import { findReaction, findThrownSendReaction } from './rules/reactions.js';
 import { contains, describe, nameOf, type Located } from './reading/source/nodes.js';
@@ -61,6 +63,10 @@ export function findPhpRewritesToRedo(input: RewriteInput): readonly RewriteToRe
 function findReason(code: PhpCode, call: Located): string | null {
   if (nameOf(call.file, call.node) === 'afterCommit')
     return isAnswered(code, call) ? null : 'A call was moved after the commit by default, and may see later changes';
+  // The explicit form's transaction ends with its stores, and their runtime gives a failed send one outcome.
+  const hasOneOutcome = (node: PhpNode): boolean =>
+    expectsDispatch({ file: call.file, node }) && hasStoredInstances({ code });
+  if (!isDefaultScope(call) && findStores(call).some(hasOneOutcome)) return null;
   try {
     if (nameOf(call.file, call.node) === 'store') return findUndoneSend(code, call);
     if (isDefaultScope(call)) return findLostNotice(code, call);

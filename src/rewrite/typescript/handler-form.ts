@@ -2,11 +2,9 @@
  * Chooses the form of a handler's rewrite. It is the explicit one if that fits, protects no less than a scope, asks no
  * more, and lowers no caller's protection. `--form` and the service's `form` overrule this.
  */
-import type { Finding } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
-import { isWithin } from '../../core/place.js';
-import { isWeaker } from '../../core/protection.js';
 import type { CodemodContext, HandlerFindings, Planned } from '../engine/codemod.js';
+import { isBetter, servesCaller } from '../engine/form-choice.js';
 import { PUBLISH_FIRST } from '../engine/questions/protection.js';
 import { isMove, isRefused } from '../engine/results.js';
 import { planExplicitForm } from './dual-publish-explicit.js';
@@ -29,22 +27,6 @@ export function planInBestForm(findings: HandlerFindings, context: CodemodContex
     return explicit;
   const scope = planScope();
   return isBetter(scope.result, explicit.result, findings) ? scope : explicit;
-}
-
-/** True if another handler's write or publish lies in this one. Only scopes let the caller decide when to commit. */
-function servesCaller([{ handler }]: HandlerFindings, { analysis: { result } }: CodemodContext): boolean {
-  const passesHandler = ({ handler: caller, publish, writes }: Finding): boolean =>
-    !isWithin(caller.span, handler.span) &&
-    [publish, ...writes].some((effect) => [effect, ...effect.path].some(({ span }) => isWithin(span, handler.span)));
-  return [...result.findings, ...result.safe.flatMap(({ finding }) => finding ?? [])].some(passesHandler);
-}
-
-function isBetter(scope: CodemodResult, explicit: CodemodResult, findings: HandlerFindings): boolean {
-  if (isRefused(scope) || !('protection' in scope) || !('protection' in explicit)) return isMove(scope);
-  const protectsMore = ({ id }: Finding): boolean =>
-    isWeaker(explicit.protections?.[id] ?? 'gap', scope.protections?.[id] ?? scope.protection ?? 'gap');
-  const countQuestions = (result: CodemodResult): number => (result.kind === 'blocked' ? result.questions.length : 0);
-  return findings.some(protectsMore) || countQuestions(scope) < countQuestions(explicit);
 }
 
 function withReason(scope: Planned, refusal: CodemodResult): Planned {

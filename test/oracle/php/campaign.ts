@@ -2,6 +2,7 @@ import { getOrMake } from '../../../src/core/memo.js';
 import { loadPhpParser } from '../../../src/frontends/php/parse.js';
 import { breakRules } from './compare-default-scope.js';
 import { faultsOf, findBrokenRule, type Rule, type Runs } from './compare.js';
+import { withSurroundings, type Surrounding } from './explicit.js';
 import { all, generate, simplifications, type Program } from './grammar.js';
 import { createHost, type Case, type Fault, type Host, type Outcome } from './host.js';
 import { withMailer } from './mails.js';
@@ -21,6 +22,7 @@ export interface Batch {
   readonly form?: Form;
   /** Whether statements also time out, and the connection breaks at each. Only for default scopes. */
   readonly hasOutages?: boolean;
+  readonly surroundings?: readonly Surrounding[];
   /** How many failing programs are shrunk. */
   readonly shrink?: number;
   /** Changes each file of the rewritten project, to show that the oracle notices. */
@@ -78,8 +80,8 @@ async function shrink(host: Host, batch: Batch, failure: Failure): Promise<Failu
 const WEAKEST_FIRST = ['gap', 'last-write'] as const;
 
 /** Rewrites the programs, and runs the old code. No sabotage changes either. */
-async function prepare(host: Host, { programs, by, form = 'default', hasOutages = false }: Batch) {
-  const base = withMailer(baseFiles(), programs);
+async function prepare(host: Host, { programs, by, form = 'default', hasOutages = false, surroundings = [] }: Batch) {
+  const base = withSurroundings(withMailer(baseFiles(), programs), surroundings);
   // The set-up adds the classes for hooks only to a project that has some.
   const hooks = programs.filter(({ hook }) => hook !== undefined);
   const { files, rewrites } = (by === 'tool' ? byTool : byHand)(withOutbox(withPrograms(base, hooks)), programs, form);
@@ -128,14 +130,19 @@ async function check(host: Host, batch: Batch): Promise<Report> {
           (each) => each.program === program && each.caller === expected.caller && each.fault === fault,
         );
       const patched = ['Handler', 'Controller'].map((name) => files[stage][`${folderOf(program)}/${name}.php`]).join();
+      // The explicit form's COMMIT is no longer that of the flush, so Doctrine wraps the database's error differently.
+      const isOwnCommit =
+        rewrite.codemods.includes('symfony-explicit') && expected.fault?.startsWith('commit') === true;
+      const toCause = (outcome: Outcome): Outcome => (isOwnCommit ? { ...outcome, error: outcome.cause } : outcome);
       const runs: Runs = {
         ...expected,
+        old: toCause(expected.old),
         stage,
         questions: rewrite.questions,
-        rewritten: outcomes[at] as Outcome,
+        rewritten: toCause(outcomes[at] as Outcome),
         undisturbedRewritten: outcomes[find(null)] as Outcome,
         oldWithFailedSend: baseline[find(expected.fault?.replace(/^outbox/, 'send') ?? null)]?.old,
-        isQuiet: rewrite.form !== 'closed' && !rewrite.codemods.includes('symfony-explicit'),
+        isQuiet: rewrite.form !== 'closed',
         protection: WEAKEST_FIRST.find((each) => rewrite.protections.includes(each)) ?? 'all-writes',
         withdraws: patched.includes('withdraw: true'),
         unstored: (patched.match(/(?<=beforeFlush: \[)[^\]]+/g) ?? []).flatMap(
@@ -190,7 +197,10 @@ async function runOld(run: Run, programs: readonly Program[], hasTimeouts: boole
   const calm = programs.flatMap((program) => program.callers.map((caller): Case => ({ program, caller, fault: null })));
   const undisturbed = (await run(calm)).map((old, at) => ({ ...(calm[at] as Case), old, undisturbed: old }));
   const broken = undisturbed.find(
-    ({ old }) => old.error !== null && !/^(?:DomainException|Doctrine\\)/.test(old.error),
+    ({ old }) =>
+      old.error !== null &&
+      !/^(?:DomainException|Doctrine\\)/.test(old.error) &&
+      old.cause !== 'DomainException: rejected',
   );
   if (broken !== undefined)
     throw new Error(`The program of seed ${broken.program.seed} fails before any rewrite: ${broken.old.error}`);

@@ -50,6 +50,8 @@ export interface Snapshot {
 export interface Outcome {
   readonly result: string;
   readonly error: string | null;
+  /** The innermost error that `error` wraps. */
+  readonly cause: string | null;
   readonly openTransactions: number;
   /** The labels of the committed rows. */
   readonly items: readonly string[];

@@ -35,8 +35,11 @@ export interface Rewrite {
   stated?: Stated;
 }
 
-/** `default` leaves a gap as it is, and `closed` answers `close`. `explicit` is the default where that form does not fit. */
-export type Form = 'default' | 'closed' | 'explicit';
+/**
+ * `default` is a default scope that leaves a gap as it is, and `closed` answers `close`. `explicit` is a default scope
+ * where that form does not fit. With `chosen`, the tool decides.
+ */
+export type Form = 'default' | 'closed' | 'explicit' | 'chosen';
 
 export function toRewrite(form: Form): Rewrite {
   return { codemods: [], questions: [], protections: [], form, refusal: null };
@@ -186,7 +189,9 @@ export function plan(step: Step, answers: Readonly<Record<string, string>>): Fil
   const findings = findingsOfHandler(input.analysis, finding) ?? [finding];
   const context = contextFor(input, finding.handler.file, { answers, gate: [] });
   const explicit = rewrite.form === 'explicit' ? planRewrite(findings, to, { ...context, form: 'explicit' }) : null;
-  const { codemod, result } = explicit?.result.kind === 'edits' ? explicit : planRewrite(findings, to, context);
+  const form = rewrite.form === 'chosen' ? null : 'captured';
+  const { codemod, result } =
+    explicit?.result.kind === 'edits' ? explicit : planRewrite(findings, to, { ...context, form });
   if (result.kind === 'edits') {
     const changes = toChanges(input.workspace, result.edits, result.newFiles).map(
       ({ file, after }) => [file, after ?? ''] as const,

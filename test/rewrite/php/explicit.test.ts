@@ -1,14 +1,34 @@
 import { describe, expect, it } from 'vitest';
 import { loadPhpParser } from '../../../src/frontends/php/parse.js';
-import { Shop, shopFiles } from '../../symfony/rewrites.js';
-import { edited, FLUSH, open, outcomeOf } from '../../symfony/rules.js';
+import { run } from '../../release/command-line.js';
+import { shapes, tillFiles } from '../../symfony/explicit-shapes.js';
+import { anyForm, ownOutbox, Shop, shopFiles } from '../../symfony/rewrites.js';
+import { edited, FLUSH, HTTP, open, outcomeOf, php, SEND } from '../../symfony/rules.js';
 
 await loadPhpParser();
 
 const explicit = { form: 'explicit' } as const;
-const handler = 'src/Service/Direct.php';
-const deduplicated = (text: string): string =>
-  text.replace('new DelayStamp(1000)', String.raw`new \Symfony\Component\Messenger\Stamp\DeduplicateStamp('order')`);
+const lines = (...all: string[]): string => all.join('\n        ');
+const service = (name: string, body: string, head = ''): Record<string, string> => ({
+  [`src/Service/${name}.php`]: php(`class ${name} ${head}
+{
+    public function __construct(private MessageBusInterface $bus, private HttpClientInterface $http) {}
+    ${body}
+}`),
+});
+const onBus = (middleware: string) =>
+  edited('config/packages/messenger.yaml', 'event.bus: ~', `event.bus: { middleware: [${middleware}] }`);
+const middleware = (code: string) => ({
+  ...onBus('App\\Service\\Gate'),
+  ...service(
+    'Gate',
+    `public function handle($envelope, $stack): \\Symfony\\Component\\Messenger\\Envelope { ${code} return $stack->next()->handle($envelope, $stack); }`,
+    'implements \\Symfony\\Component\\Messenger\\Middleware\\MiddlewareInterface',
+  ),
+});
+const helper = (code: string): string => `private function tell(OrderEvent $event): void { ${code} }`;
+const TELL = lines(FLUSH, '$this->tell(new OrderPaid(1));');
+const PLAIN = lines(FLUSH, SEND);
 
 function edit(shop: Shop, file: string, change: (text: string) => string): void {
   const before = shop.files().get(file) ?? '';
@@ -16,55 +36,109 @@ function edit(shop: Shop, file: string, change: (text: string) => string): void 
 }
 
 describe('the explicit form', () => {
-  it('is refused for a message that the bus deduplicates', async () => {
-    const shop = new Shop(shopFiles(['Direct']));
-    edit(shop, handler, deduplicated);
+  // prettier-ignore
+  it.each<[string, string, string, { members?: string; files?: Record<string, string> }?]>([
+    ['a log line before the dispatch', '', lines(FLUSH, "$this->logger->info('paid');", SEND)],
+    ['a helper that only passes the message on', '', TELL, { members: helper('$this->bus->dispatch($event);') }],
+    ['validation', '', PLAIN, { files: onBus('validation') }],
+    ['middleware that rejects', '', PLAIN, { files: middleware('if (!$envelope) { throw new \\DomainException(); }') }],
+    ['an outside call before the dispatch', 'transaction-shape', lines(FLUSH, HTTP, SEND)],
+    ['a query for the message', 'transaction-shape', lines(FLUSH, "$this->bus->dispatch(new OrderPaid($this->db->fetchOne('SELECT 1')));")],
+    ['a change after the flush', 'transaction-shape', lines(FLUSH, '$order->pay();', SEND)],
+    ['a change that the write does not flush', 'transaction-shape', lines('$order->pay();', "$this->db->insert('log', []);", SEND, FLUSH)],
+    ['a dispatch before the flush', 'transaction-shape', lines('$order->pay();', SEND, FLUSH)],
+    ['a dispatch inside the transaction', 'transaction-shape', `$this->em->wrapInTransaction(function () { ${PLAIN} });`],
+    ['a catch that undoes the work', 'transaction-shape', lines(FLUSH, 'try {', SEND, '} catch (\\Throwable $e) {', "$this->db->delete('orders', []);", '}')],
+    ['a caught send before another', 'catch-in-span', lines(FLUSH, 'try {', SEND, '} catch (\\Throwable $e) {', '}', SEND)],
+    ['a caught write', 'transaction-shape', lines('try {', FLUSH, '} catch (\\Throwable $e) {', '}', SEND)],
+    ['two writes in one call', 'transaction-shape', lines('$this->both();', SEND), { members: `private function both() { ${FLUSH} $this->db->insert('log', []); }` }],
+    ['a retry after a failed commit', 'transaction-shape', PLAIN, { members: 'function retry() { try { f(); } catch (\\Doctrine\\ORM\\OptimisticLockException $e) {} }' }],
+    ['a helper with a condition', 'bridge', TELL, { members: helper('if (rand()) { $this->bus->dispatch($event); }') }],
+    ['a helper that adds a stamp', 'bridge', TELL, { members: helper('$this->bus->dispatch($event, [new DelayStamp(1)]);') }],
+    ['a helper that makes another message', 'bridge', TELL, { members: helper(SEND) }],
+    ['a helper that calls outside', 'publisher-does-more', TELL, { members: helper(`${HTTP} $this->bus->dispatch($event);`) }],
+    ['deduplication', 'publisher-does-more', lines(FLUSH, "$this->bus->dispatch(new OrderPaid(1), [new DeduplicateStamp('a')]);")],
+    ['middleware that calls outside', 'publisher-does-more', PLAIN, { files: middleware(HTTP) }],
+    ["a package's middleware", 'publisher-does-more', PLAIN, { files: onBus('acme.lock') }],
+    ['an onFlush that calls outside', 'hook', PLAIN, { files: service('Hook', `public function onFlush(): void { ${HTTP} }`) }],
+    ['a postFlush that calls outside', 'hook', PLAIN, { files: service('Hook', `public function postFlush(): void { ${HTTP} }`) }],
+  ])('with %s: %s', async (name, outcome, body, rest = {}) => {
+    const prepared = await open({ name, outcome, body, ...rest }, 'dual-publish').rewrite('Subject.run', 'dual-publish', explicit);
 
-    expect((await shop.rewrite('Direct.run', 'dual-publish', explicit)).reasons).toMatchObject([
-      { code: 'publisher-does-more' },
-    ]);
+    expect(outcomeOf(prepared), prepared.reasons[0]?.message).toBe(outcome);
   });
 
-  it('keeps its dispatch if that deduplicates', async () => {
-    const shop = new Shop(shopFiles(['Direct']));
-    await shop.rewrite('Direct.run', 'dual-publish', explicit);
-    edit(shop, handler, deduplicated);
+  it('is the default where it protects as much as a scope, and states what it protects', async () => {
+    const plan = async (body: string, wishes: object = anyForm) => {
+      const { record } = await open({ name: '', outcome: '', body }, 'dual-publish').rewrite(
+        'Subject.run',
+        'dual-publish',
+        wishes,
+      );
+      return [record?.form, record?.protection];
+    };
 
-    expect((await shop.rewrite('Direct.run', 'outbox-only')).reasons).toMatchObject([{ code: 'publisher-does-more' }]);
+    expect(await plan(PLAIN)).toEqual(['explicit', 'all-writes']);
+    expect(await plan(PLAIN, { form: 'captured' })).toEqual(['default-scope', 'all-writes']);
+    expect(await plan(lines("$this->db->insert('log', []);", PLAIN))).toEqual(['explicit', 'last-write']);
+    expect(await plan(lines(FLUSH, '$order->pay();', SEND))).toEqual(['default-scope', 'all-writes']);
   });
 
+  it('takes each shape to outbox-only and back, and passes the check on the way', async () => {
+    const shop = new Shop(tillFiles);
+    const original = shop.read('Till');
+    for (const { name } of shapes) await shop.rewrite(`Till.${name}`, 'dual-publish', anyForm);
+    expect(await listFaults(shop)).toEqual([]);
+    for (const { name } of shapes)
+      expect((await shop.rewrite(`Till.${name}`, 'outbox-only')).reasons, name).toEqual([]);
+    expect(await listFaults(shop)).toEqual([]);
+    expect(shop.read('Till')).not.toContain('alsoSends');
+
+    for (const stage of ['outbox-only', 'dual-publish'] as const)
+      for (const { name } of shapes) await shop.undo(`Till.${name}`, stage);
+    expect(shop.read('Till')).toBe(original);
+  });
+
+  it('passes the envelope on for a runtime that does not know the instance, and removes that dispatch at outbox-only', async () => {
+    const shop = new Shop({ ...shopFiles(['Direct']), ...ownOutbox }, undefined, 'split');
+
+    expect((await shop.rewrite('Direct.run', 'dual-publish', explicit)).reasons).toEqual([]);
+    expect(shop.read('Direct')).toContain('->dispatch($envelope);');
+    expect(await listFaults(shop)).toEqual([]);
+    expect((await shop.rewrite('Direct.run', 'outbox-only')).reasons).toEqual([]);
+    expect(shop.read('Direct')).not.toMatch(/dispatch|\$envelope/);
+  });
+});
+
+async function listFaults(shop: Shop): Promise<string[]> {
+  const { stdout } = await run(shop.folder, ['check']);
+  return stdout.match(/(?<="rule": ?")(?:protection-untrue|event-misused|unsafe-scope)/g) ?? [];
+}
+
+describe('a patch by hand', () => {
+  const STORE = '$this->outbox->store($event, alsoSends: true);';
+  const DISPATCH = '$this->bus->dispatch($event);';
+  const wrapped = (...body: string[]): string =>
+    lines('$this->em->wrapInTransaction(function () use ($event) {', ...body, '});');
+
+  // prettier-ignore
   it.each([
-    ['a field that is not mapped', '', ''],
-    ['a column, which the second flush would write', '#[ORM\\Column]\n    ', 'transaction-shape'],
-  ])("takes a loop over an entity's events in %s", async (_, mapping, outcome) => {
-    const members = `${mapping}private array $events = [];
-    public function record(): void { $this->events[] = new \\App\\Message\\OrderPaid(1); }
-    public function release(): array { $all = $this->events; $this->events = []; return $all; }
-    public function pay()`;
-    const body = `$order->record();
-        ${FLUSH}
-        foreach ($order->release() as $event) {
-            $this->bus->dispatch($event);
-        }`;
-    const files = edited('src/Entity/Order.php', 'public function pay()', members);
-    const shop = open({ name: '', outcome, body, files }, 'dual-publish');
-    edit(shop, 'src/Service/Subject.php', (text) => text.replace(/^use .*Stamp.*\n/m, ''));
-    const original = shop.read('Subject');
+    ['is right', lines(wrapped(FLUSH, STORE), DISPATCH), []],
+    ['leaves the flush to the transaction', lines('$order->pay();', wrapped(STORE), DISPATCH), []],
+    ['leaves out alsoSends', lines(wrapped(FLUSH, '$this->outbox->store($event);'), DISPATCH), []],
+    ['begins the transaction itself', lines('$this->em->beginTransaction();', FLUSH, STORE, '$this->em->commit();', DISPATCH), []],
+    ['has no transaction', lines(FLUSH, STORE, DISPATCH), ['protection-untrue']],
+    ['stores after the commit', lines(wrapped(FLUSH), STORE, DISPATCH), ['protection-untrue']],
+    ['flushes before the transaction', lines(FLUSH, wrapped(STORE), DISPATCH), ['protection-untrue']],
+    ['dispatches a new message', lines(wrapped(FLUSH, STORE), SEND), ['event-misused']],
+    ['dispatches a clone', lines(wrapped(FLUSH, STORE), '$this->bus->dispatch(clone $event);'), ['event-misused']],
+    ['replaces the message', lines(wrapped(FLUSH, STORE), '$event = new OrderPaid(1);', DISPATCH), ['event-misused']],
+    ['stores a new message', lines(wrapped(FLUSH, '$this->outbox->store(new OrderPaid(1), alsoSends: true);'), DISPATCH), ['event-misused']],
+  ])('that %s', async (name, body, faults) => {
+    const shop = open({ name, outcome: '', body: lines('$event = new OrderPaid(1);', body) }, 'dual-publish');
+    edit(shop, 'src/Service/Subject.php', (text) => text.replace('private Connection $db', 'private \\Outboxify\\Bundle\\OutboxInterface $outbox'));
 
-    expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', explicit))).toBe(outcome);
-    if (outcome !== '') return;
-    expect(outcomeOf(await shop.rewrite('Subject.run', 'outbox-only'))).toBe('');
-    expect(shop.read('Subject')).not.toMatch(/dispatch|envelope/);
-    await shop.undo('Subject.run', 'outbox-only');
-    await shop.undo('Subject.run', 'dual-publish');
-    expect(shop.read('Subject')).toBe(original);
-  });
-
-  it("passes no argument that an earlier release's store lacks", async () => {
-    const shop = new Shop(shopFiles(['Direct']), undefined, 'split');
-    edit(shop, 'src/Outbox/Runtime/Outbox.php', (text) => text.replace(', bool $alsoSends = false', ''));
-    await shop.rewrite('Direct.run', 'dual-publish', explicit);
-
-    expect(shop.read('Direct')).toContain('->store($message, [new DelayStamp(1000)]);');
+    expect(await listFaults(shop)).toEqual(faults);
+    if (faults.length === 0) expect((await shop.rewrite('Subject.run', 'outbox-only')).reasons).toEqual([]);
   });
 });

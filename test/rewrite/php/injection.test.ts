@@ -1,18 +1,21 @@
 import { describe, expect, it } from 'vitest';
 import { loadPhpParser } from '../../../src/frontends/php/parse.js';
-import { Shop, shopFiles } from '../../symfony/rewrites.js';
+import { ownOutbox, Shop, shopFiles } from '../../symfony/rewrites.js';
 
 await loadPhpParser();
 
-const files = shopFiles(['Direct']);
+const files: Record<string, string> = { ...shopFiles(['Direct']), ...ownOutbox };
 
 describe('a test that a rewrite would break', () => {
   it.each([
     { code: '$this->createPartialMock(Direct::class, [])', wishes: {} },
     { code: '$class = Direct::class; new $class($em, $bus)', wishes: {} },
-    { code: 'new Direct($em, $bus)', wishes: { form: 'explicit' as const } },
+    { code: '$class = Direct::class; new $class($em, $bus)', wishes: { form: 'explicit' as const } },
   ])('is asked about: $code', async ({ code, wishes }) => {
-    const shop = new Shop({ ...files, 'tests/DirectTest.php': `<?php\nuse App\\Service\\Direct;\n${code};\n` });
+    const shop = new Shop({
+      ...shopFiles(['Direct']),
+      'tests/DirectTest.php': `<?php\nuse App\\Service\\Direct;\n${code};\n`,
+    });
 
     const { questions } = await shop.rewrite('Direct.run', 'dual-publish', wishes);
 

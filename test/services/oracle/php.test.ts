@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { withBuses } from '../../oracle/php/buses.js';
 import { programsFrom, runBatch, type Batch } from '../../oracle/php/campaign.js';
+import { drawExplicit } from '../../oracle/php/explicit.js';
 import { generate, outsideShapes, type Program, type Statement } from '../../oracle/php/grammar.js';
 import { withHazards } from '../../oracle/php/hazards.js';
 import { drawEarlyDispatch, drawHook, drawPublishingHandler, drawReleasedEvents } from '../../oracle/php/indirect.js';
@@ -203,21 +204,42 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     ]);
   });
 
-  it.each([['closed', 'symfony-scoped'], ...repetitions(['explicit', 'symfony-explicit'])] as const)(
-    'finds no difference in the %s form that no answer allows',
-    async (form, codemod) => {
-      const programs = [direct, ...programsFrom(40, form === 'closed' && isLong() ? 10 : 3)];
-      const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', form, programs });
-      expect(failures).toEqual([]);
-      expect(rewrites[0]).toMatchObject({ refusal: null, codemods: [codemod] });
-    },
-  );
-
-  it.runIf(isLong())("finds none in the explicit form of a loop over an aggregate's events", async () => {
-    const programs = Array.from({ length: 8 }, (_, seed) => drawReleasedEvents(seed));
-    const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', form: 'explicit', programs });
+  it('finds no difference in the closed form that no answer allows', async () => {
+    const programs = [direct, ...programsFrom(40, isLong() ? 10 : 3)];
+    const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', form: 'closed', programs });
     expect(failures).toEqual([]);
-    expect(rewrites.flatMap(({ codemods }) => codemods)).toContain('symfony-explicit');
+    expect(rewrites[0]).toMatchObject({ refusal: null, codemods: ['symfony-scoped'] });
+  });
+
+  const drawn = (first: number, count: number): Program[] =>
+    Array.from({ length: isLong() ? 4 * count : count }, (_, at) => drawExplicit(first + at));
+  it.each<[string, Pick<Batch, 'programs' | 'surroundings' | 'hasOutages'>]>([
+    ['by itself', { programs: [...drawn(1, 8), drawReleasedEvents(2000), ...programsFrom(3000, 4).map(withBuses)] }],
+    ['with middleware and a flush listener', { programs: drawn(101, 8), surroundings: ['middleware', 'listener'] }],
+    ['with timeouts and broken connections', { programs: drawn(301, 2), hasOutages: true }],
+  ])('finds none in the explicit form %s', async (_, batch) => {
+    const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', form: 'chosen', ...batch });
+    expect(failures).toEqual([]);
+    expect(rewrites[0]).toMatchObject({ refusal: null, codemods: ['symfony-explicit'] });
+  });
+
+  it.each([
+    ['middleware that runs twice', 'other-content', '$hasRun = $stored->ranFor', '$hasRun = false && $stored->ranFor'],
+    ['a row that stays after a rejection', 'new-message', '$this->withdrawRest($stored);', ''],
+  ])('notices %s in the explicit form', async (_, rule, sound, broken) => {
+    skipRerun();
+    const rejected: Statement = { kind: 'publish', id: 'r4', path: 'direct', stamp: 'none', style: 'inline' };
+    const programs = [{ ...direct, body: [...direct.body, rejected, { ...rejected, id: 's5' }] }];
+    const sabotage = (text: string): string => text.replaceAll(sound, broken);
+    const { failures } = await runBatch({
+      ...setting,
+      by: 'tool',
+      form: 'chosen',
+      surroundings: ['middleware'],
+      programs,
+      sabotage,
+    });
+    expect(failures.map((each) => each.rule)).toEqual([expect.stringMatching(`${rule}|row-differs`)]);
   });
 
   it('finds no difference where a gap stays as it is', async () => {

@@ -151,10 +151,13 @@ final class Transactions
             return $work();
         }
         $connection->createSavepoint('outbox_row');
+        $wasDoomed = $connection->isRollbackOnly();
         try {
             $result = $work();
         } catch (\Throwable $error) {
             $connection->rollbackSavepoint('outbox_row');
+            // Before DBAL 4, the rollback of a nested transaction, as `doctrine://` has one, dooms the outer one.
+            \Closure::bind(fn() => ($this->isRollbackOnly = $wasDoomed), $connection, Connection::class)();
 
             throw $error;
         }

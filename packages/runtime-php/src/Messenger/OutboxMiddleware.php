@@ -6,6 +6,7 @@ namespace Outboxify\Bundle\Messenger;
 
 use Outboxify\Bundle\Scope\QuietScopes;
 use Outboxify\Bundle\Scope\Scopes;
+use Outboxify\Bundle\Scope\StoredMessages;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
@@ -29,6 +30,7 @@ final class OutboxMiddleware implements MiddlewareInterface
         private ?QuietSenders $quietSenders = null,
         private ?Deliveries $deliveries = null,
         private ?Redispatches $redispatches = null,
+        private ?StoredMessages $storedMessages = null,
     ) {}
 
     public function handle(Envelope $envelope, StackInterface $stack): Envelope
@@ -47,10 +49,12 @@ final class OutboxMiddleware implements MiddlewareInterface
         if (DeduplicationLocks::areTakenBy($envelope)) {
             $this->scopes->releaseRolledBackLocks();
         }
+        $ofStored = $this->storedMessages?->resume($envelope, $stack);
+        $stack = $ofStored ?? $stack;
         if ($this->scopes->tracer->isTracing($envelope->getMessage())) {
             $this->scopes->tracer->noteDispatch($envelope, $this->transports->reachesBroker($envelope));
         }
-        if ($this->wouldLeaveScope($envelope)) {
+        if (null === $ofStored && $this->wouldLeaveScope($envelope)) {
             if ($this->depth > 0 && null !== $this->inner && $this->quietSenders?->isActive()) {
                 // A message for `doctrine://` has to stay in the transaction of that flush.
                 $isListed = null !== $this->scopes->findListing($envelope->getMessage());
@@ -72,6 +76,7 @@ final class OutboxMiddleware implements MiddlewareInterface
             $this->quietSenders?->postponed->offsetUnset($envelope->getMessage());
             if (0 === --$this->depth) {
                 $this->quietScopes?->withdrawPostponed();
+                $this->storedMessages?->withdrawPostponed();
             }
             $this->scopes->sendCommitted();
         }
@@ -80,14 +85,11 @@ final class OutboxMiddleware implements MiddlewareInterface
     /** Queues the send of a message that a default scope has stored, where Messenger would have queued the message. */
     private function postpone(\Closure $send): void
     {
-        $sender = new class implements MiddlewareInterface {
-            public function handle(Envelope $envelope, StackInterface $stack): Envelope
-            {
-                $envelope->getMessage()();
+        $sender = ClosureMiddleware::create(static function (Envelope $envelope) use ($send): Envelope {
+            $send();
 
-                return $envelope;
-            }
-        };
+            return $envelope;
+        });
         $this->inner->handle(new Envelope($send, [new DispatchAfterCurrentBusStamp()]), new StackMiddleware($sender));
     }
 

@@ -27,7 +27,9 @@ final class OutboxSendersLocator implements SendersLocatorInterface
 
     public function getSenders(Envelope $envelope): iterable
     {
+        $capture = $envelope->last(CaptureStamp::class);
         if (
+            null === $capture &&
             !$this->scopes->isOpen() &&
             !$this->quietSenders?->isActive() &&
             !$this->legacySends->isWatching($envelope) &&
@@ -38,6 +40,9 @@ final class OutboxSendersLocator implements SendersLocatorInterface
         $senders = [];
         foreach ($this->outboxSenders->getSenders($envelope) as $name => $sender) {
             $senders[$name] = $sender;
+        }
+        if (null !== $capture) {
+            return $capture->replace($senders);
         }
         $brokers = array_filter(
             $senders,

@@ -109,7 +109,7 @@ final class QuietSenders
     }
 
     /** Deletes a message from `doctrine://`. A failure must not hide the error of the handler. */
-    private function takeBack(Envelope $envelope, object $transport): void
+    public function takeBack(Envelope $envelope, object $transport): void
     {
         $id = $envelope->last(TransportMessageIdStamp::class)?->getId();
         try {

@@ -37,10 +37,11 @@ final class QuietPublish
 
     /**
      * @param object[]                             $messages
-     * @param \Closure(object, array-key): ?string $store    returns the id of the outbox row, if it has made one
+     * @param \Closure(object, array-key): ?string $store    returns the id of the outbox row, if it has made one; null
+     *                                                       if the messages have been stored
      * @param (\Closure(object[]): mixed)|null     $send     null for `doctrine://`, where storing is sending
      */
-    public static function create(Scope $scope, array $messages, \Closure $store, ?\Closure $send): self
+    public static function create(Scope $scope, array $messages, ?\Closure $store, ?\Closure $send): self
     {
         return new self($scope, $messages, $store, $send);
     }

@@ -125,6 +125,36 @@ final class QuietScopes
         }
     }
 
+    /**
+     * Sends a message whose row Outbox::store() has written.
+     *
+     * @param bool $isMoved the code has gone on as if the message were sent
+     */
+    public function sendStored(QuietPublish $publish, bool $isMoved): void
+    {
+        $listing = null === $this->current() ? null : $this->scopes->findListing($publish->messages[0]);
+        if (null !== $listing) {
+            $publish->scope = $listing;
+            $this->publish($publish);
+
+            return;
+        }
+        $publish->allowRecovery();
+        if ($this->scopes->isOpen()) {
+            $this->scopes->sendWithOpenScope($publish);
+
+            return;
+        }
+        $publish->scope->level = $this->transactions->level();
+        $publish->scope->expectsTransaction = !self::isTest() || $this->isInDispatch;
+        $isLate = $isMoved && 0 === $publish->scope->level && $publish->isStored();
+        if ($isLate || $this->waitsForCommit($publish)) {
+            $this->scopes->sendAfterCommit($this->transactions, [$publish->defer($publish->send, true)], []);
+        } else {
+            $this->commitAndSend(fn() => $this->sendDue($publish, static fn() => ($publish->send)($publish->messages)));
+        }
+    }
+
     /** Commits what is held and sends what waits for that. Then it runs $call, which is not part of the work. */
     public function commitAndSend(?\Closure $call = null, string $reason = 'earlier-message'): mixed
     {
@@ -451,7 +481,7 @@ final class QuietScopes
     }
 
     /** Returns false if a row stays, or if a relay has sent it. */
-    private function withdraw(QuietPublish $publish): bool
+    public function withdraw(QuietPublish $publish): bool
     {
         if ([] === $publish->rowIds) {
             return true;

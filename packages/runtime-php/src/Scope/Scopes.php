@@ -303,6 +303,16 @@ final class Scopes
         $this->defer($toSend, $rowIds, $this->allowRecovery($port, $toSend, $rowIds, $call));
     }
 
+    public function sendWithOpenScope(QuietPublish $publish): void
+    {
+        $this->open[0]->sends[] = $publish->defer($publish->send, $this->open[0]->logsSendErrors);
+    }
+
+    public function hasRow(string $id): bool
+    {
+        return [] !== ($this->findExisting)([$id]);
+    }
+
     /**
      * @param list<DeferredSend> $sends     are left to sendCommitted()
      * @param list<DeferredSend> $fallbacks are left to sendUncommitted()

@@ -41,7 +41,13 @@ final class InMemoryOutbox implements OutboxInterface
             $this->relayTo?->dispatch($envelope);
         }
 
-        return $envelope;
+        return $alsoSends ? self::run([$envelope->getMessage()::class], static fn() => $envelope) : $envelope;
+    }
+
+    /** The dispatch that follows reaches the test's bus. */
+    public function storeForRelay(object $message, array $stamps = [], ?string $bus = null): Envelope
+    {
+        return $this->store($message, $stamps, $bus, true);
     }
 
     /** Takes the options of Outbox::scope(), which change nothing here. */

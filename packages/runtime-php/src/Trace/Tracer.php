@@ -109,6 +109,19 @@ final class Tracer
         }
     }
 
+    /** A store() has a record of its own, unless it is part of a scope. */
+    public function recordStore(string $event, bool $isOff, callable $store): void
+    {
+        if ([] === $this->open) {
+            $this->record([$event], $isOff, $store);
+
+            return;
+        }
+        $record = end($this->open);
+        $record->events = array_values(array_unique([...$record->events, $event]));
+        $store();
+    }
+
     public function untraced(callable $work): mixed
     {
         $before = [$this->open, $this->writes, $this->isFlushing];

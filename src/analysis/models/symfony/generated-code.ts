@@ -42,6 +42,7 @@ export function callGenerated(state: InterpreterState, frame: Frame, call: Call)
   const joinsHook = options?.joinsHook === true;
   switch (call.method) {
     case 'store':
+    case 'storeForRelay':
       return store(state, frame, call);
     case 'dualPublish':
     case 'storeOnly': {
@@ -86,8 +87,12 @@ function store(state: InterpreterState, frame: Frame, call: Call): Value {
   const event = spanKey(site.span);
   const envelope = wrap(call.args[0] ?? UNKNOWN, call.args.slice(1, 2), event);
   const classes = openEnvelopes(envelope).flatMap(({ message }) => messageClassesOf(state, frame.file, message));
+  const flag = call.args[call.fact.argumentNames?.indexOf('$alsoSends') ?? 3];
+  const alsoSends = flag?.kind === 'boolean' && flag.value;
+  const dispatch = call.method === 'storeForRelay' ? 'is-left-out' : alsoSends ? 'sends' : 'gets-id';
+  const ahead = call.fact.args[0]?.kind === 'new' ? undefined : ({ dispatch, home: frame.home.span } as const);
   for (const type of classes.length === 0 ? [null] : classes.map(({ name }) => shortName(name)))
-    frame.nodes.push({ kind: 'store', ...site, event, type, transaction: { kind: 'connection' } });
+    frame.nodes.push({ kind: 'store', ...site, event, type, ahead, transaction: { kind: 'connection' } });
   return envelope;
 }
 

@@ -215,9 +215,14 @@ function send(
     messageClasses: classes.map(({ name, ancestors }) => ({ name, ancestors: [...ancestors.keys()] })),
     route: { ...NO_ROUTE, client: bus },
     event: envelope.event,
+    makesMessage: call.fact.args[0]?.kind === 'new' && !isEnvelopeGiven(call),
     flushes: call.method === 'dispatch' && isTransactional(dispatch.settings, bus),
     joins: transport === 'same-database' ? { kind: 'connection' } : undefined,
   });
+}
+
+function isEnvelopeGiven({ args: [first = UNKNOWN] }: Call): boolean {
+  return openEnvelopes(first).length > 0;
 }
 
 /** Evaluates `send($envelope)` on a transport that was injected. */

@@ -22,6 +22,7 @@ export function publishingMethods(
     'dispatch',
     'dispatchMessage',
     'store',
+    'storeForRelay',
     'publishThrough',
     'publishWith',
     ...(imported.has(HANDLE_TRAIT) ? ['handle'] : []),

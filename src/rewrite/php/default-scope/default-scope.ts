@@ -246,24 +246,26 @@ export function toHandlerPlan(plan: Plan, handler: Located, findings: HandlerFin
   return { ...plan, region, findings, steps, isAlwaysInTransaction, isSubscriber: false };
 }
 
-/**
- * Lowers `all-writes` to `last-write` if the handler was too large to trace, and a write lies before the traced part.
- */
+/** Lowers `all-writes` to `last-write` if some writes were not traced. */
 function withUntracedWrites(
   plan: ScopePlan,
   handler: Located,
   messages: readonly MessageProtection[],
 ): readonly MessageProtection[] {
-  const [first] = plan.steps;
-  const start = (first && rootOf(first).frame.statements[0]?.start) ?? 0;
-  const isCut = plan.findings.some(({ writes }) =>
-    writes.some((write) => (anchorOf(plan.code, handler, write)?.start ?? start) < start),
-  );
-  if (!isCut || plan.isAlwaysInTransaction) return messages;
+  if (!hasUntracedWrites(plan, handler) || plan.isAlwaysInTransaction) return messages;
   return messages.map((each) =>
     each.protection === 'all-writes'
       ? { ...each, protection: 'last-write', places: listLastWrites(each.pairing.earlier, each.pairing.publish) }
       : each,
+  );
+}
+
+/** Whether the handler was too large to trace, and a write lies before the traced part. */
+export function hasUntracedWrites(plan: ScopePlan, handler: Located): boolean {
+  const [first] = plan.steps;
+  const start = (first && rootOf(first).frame.statements[0]?.start) ?? 0;
+  return plan.findings.some(({ writes }) =>
+    writes.some((write) => (anchorOf(plan.code, handler, write)?.start ?? start) < start),
   );
 }
 

@@ -4,7 +4,7 @@
  *   $em->wrapInTransaction(function () { $em->flush(); $bus->dispatch(new Placed()); });
  */
 import type { CodemodResult } from '../../../core/outcome.js';
-import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
+import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { findSymfonyObstacle } from '../../../outbox-code/common/php-application.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { refuse } from '../../engine/refusal.js';
@@ -16,6 +16,9 @@ import { checkFlushAfterScope, isAlwaysFlushed } from '../rules/late-flushes.js'
 import { hasDeferredDispatch, isToOwnDatabase, ONE_TRANSACTION, OWN_DATABASE } from '../rules/own-database.js';
 import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
 import { planCaptures, wrapRegion } from '../reading/source/closure.js';
+import { isBlock } from '../reading/source/flow.js';
+import { startsLine } from '../reading/source/layout.js';
+import { toRegion, type Region } from '../reading/source/region.js';
 import { Imports } from '../reading/source/imports.js';
 import {
   ancestorsOf,
@@ -33,8 +36,7 @@ import { findRegions } from '../reading/trace/regions.js';
 import { isWrite, rootOf, swallowersOf } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
 import { toScopePlan, checkScope } from '../transaction-rules/scope-checks.js';
-import { withPersists } from './dual-publish.js';
-import { guardFlushObserver } from './flush-observers.js';
+import { guardFlushObserver } from './surroundings.js';
 
 const MANAGER = 'Doctrine\\ORM\\EntityManagerInterface';
 
@@ -176,4 +178,17 @@ function findManager({ code, region, steps }: ScopePlan, handler: Located): stri
   const nonNullable = managers.find(({ node }) => !/\?|null/i.test(sourceOf(file, node)));
   if (flushed !== undefined) return flushed;
   return code.settings.entityManagers.length <= 1 ? nonNullable?.text : undefined;
+}
+
+/** Extends a region by the `persist` and `remove` calls directly before it, which read best inside the transaction. */
+function withPersists(region: Region, manager: string): Region {
+  const { file, fn, statements } = region;
+  const block = statements[0]?.parent;
+  if (block == null || !isBlock(block)) return region;
+  const isPersist = (statement: PhpNode): boolean =>
+    /^->(?:persist|remove)\(\$\w+\);$/.test(sourceOf(file, statement).replace(manager, '')) &&
+    startsLine(file.text, statement.start);
+  const earlier = block.children.slice(0, block.children.indexOf(statements[0] as PhpNode));
+  const persists = earlier.slice(earlier.findLastIndex((each) => !isPersist(each)) + 1);
+  return toRegion(file, fn, [...persists, ...statements]) ?? region;
 }

@@ -39,6 +39,14 @@ export function hasScopeDefaults(plan: Plan): boolean {
   return findImplementationWithout(plan, 'scope') === undefined && supports(workspace, service, 'phpScope');
 }
 
+/** Whether `store` knows its message again at the dispatch, without the envelope. */
+export function hasStoredInstances(plan: Pick<Plan, 'code'>): boolean {
+  const { workspace, service } = plan.code.context;
+  return (
+    findImplementationWithout(plan, 'storeForRelay') === undefined && supports(workspace, service, 'phpStoredInstances')
+  );
+}
+
 export function hasAfterCommit(plan: Plan): boolean {
   const { workspace, service } = plan.code.context;
   return findImplementationWithout(plan, 'afterCommit') === undefined && supports(workspace, service, 'phpAfterCommit');
@@ -96,7 +104,7 @@ export function requireFeature(plan: Plan, feature: Feature): void {
   if (!supports(workspace, service, feature)) refuseAsOutdated(plan);
 }
 
-function refuseAsOutdated({ code: { context }, verdict }: Plan): void {
+export function refuseAsOutdated({ code: { context }, verdict }: Plan): void {
   verdict.refuse(
     'no-outbox',
     context.advise('update', `The code in '${context.service.outbox}' lacks what this rewrite calls.`),

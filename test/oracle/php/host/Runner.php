@@ -40,7 +40,10 @@ final class Runner
             $this->connection->close();
         }
         $this->endTransactions();
+        for ($cause = $error; null !== $cause?->getPrevious(); $cause = $cause->getPrevious()) {
+        }
         $outcome = [
+            'cause' => null === $cause ? null : $cause::class.': '.strtok($cause->getMessage(), "\n"),
             'result' => json_encode($result),
             'error' => null === $error ? null : $error::class.': '.strtok($error->getMessage(), "\n"),
             'openTransactions' => $openTransactions,

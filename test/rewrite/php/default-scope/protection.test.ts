@@ -8,7 +8,7 @@ import { memoryWorkspace } from '../../../../src/workspace/workspace.js';
 import { outboxify } from '../../../cli/in-process.js';
 import { repetitions, skipRerun, withoutRerun } from '../../../repetitions.js';
 import { onMariadb } from '../../../symfony/accounts.js';
-import type { Shop } from '../../../symfony/rewrites.js';
+import { ownOutbox, type Shop } from '../../../symfony/rewrites.js';
 import { base, closing, edited, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from '../../../symfony/rules.js';
 
 const INSERT = "$this->db->insert('log', []);";
@@ -442,16 +442,12 @@ describe('the rewrites to redo', () => {
   it('include an explicit form under a catch that writes, which is no longer written', async () => {
     skipRerun();
     const work = `\n${FLUSH}\n${SEND}\n`;
-    // The explicit form is refused for a file that names a deferring stamp.
-    const plain = (body: string): Shop => {
-      const text = subject(body).read('Subject').replace('DispatchAfterCurrentBusStamp, ', '');
-      return subject(body, { 'src/Service/Subject.php': text });
-    };
-    const undoing = plain(`try {${work}} catch (\\RuntimeException) { ${INSERT} }`);
+    const undoing = subject(`try {${work}} catch (\\RuntimeException) { ${INSERT} }`);
     const refused = await undoing.rewrite('Subject.run', 'dual-publish', { form: 'explicit' });
     expect(refused.reasons).toMatchObject([{ message: expect.stringContaining('may undo or repeat the work') }]);
 
-    const shop = plain(work);
+    const shop = subject(work);
+    shop.write(Object.entries(ownOutbox).map(([file, after]) => ({ file, before: null, after })));
     expect((await shop.rewrite('Subject.run', 'dual-publish', { form: 'explicit' })).reasons).toEqual([]);
     expect(await findRewritesToRedo(inputOf(shop))).toEqual([]);
     const [[file = '', after = ''] = []] = Object.entries(

@@ -10,7 +10,7 @@ import { oncePerService, type PhpCode } from './code.js';
 
 const FLUSH_EVENTS = ['preFlush', 'onFlush', 'postFlush'] as const;
 
-type FlushEvent = (typeof FLUSH_EVENTS)[number];
+type FlushEvent = (typeof FLUSH_EVENTS)[number] | `${'pre' | 'post'}${'Persist' | 'Update' | 'Remove'}`;
 
 const listenersByEvent = oncePerService((code) => oncePerText((event) => findListeners(code, event)));
 

@@ -1,0 +1,120 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Outboxify\Bundle\Messenger;
+
+use Outboxify\Bundle\Scope\StoredMessage;
+use Outboxify\Bundle\Settings;
+use Psr\Container\ContainerInterface;
+use Symfony\Component\DependencyInjection\Attribute\Target;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\MessageBus;
+use Symfony\Component\Messenger\MessageBusInterface;
+use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
+use Symfony\Component\Messenger\Middleware\SendMessageMiddleware;
+use Symfony\Component\Messenger\Middleware\StackInterface;
+use Symfony\Component\Messenger\Stamp\BusNameStamp;
+use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
+
+/**
+ * @internal divides the middleware of a bus, so that each runs once. Doctrine's stay with the dispatch, since they
+ *           flush. All others run in store(), so the row has their stamps, and a message that they reject has no row.
+ */
+final class BusMiddleware
+{
+    public function __construct(#[Target('outboxBuses')] private ?ContainerInterface $outboxBuses = null) {}
+
+    /**
+     * Runs the share of store(), with $capture in place of the transports. `$stored->ranFor` stays null if the dispatch
+     * has to run all middleware: the bus is not Symfony's, or the message is not only sent.
+     */
+    public function runAhead(Envelope $envelope, StoredMessage $stored, \Closure $capture): void
+    {
+        $begin = static function (Envelope $envelope, StackInterface $stack) use ($stored): Envelope {
+            $stored->ranFor = self::describe($envelope);
+            $stored->isPostponed = null !== $envelope->last(DispatchAfterCurrentBusStamp::class);
+
+            return $stack->next()->handle($envelope->withoutAll(DispatchAfterCurrentBusStamp::class), $stack);
+        };
+        $handleHere = static function (Envelope $envelope) use ($stored): Envelope {
+            $stored->ranFor = null;
+
+            return $envelope;
+        };
+        [$ahead, $hasBegun] = [[], false];
+        foreach ($this->listMiddleware($envelope->last(BusNameStamp::class)?->getBusName()) as $middleware) {
+            if ($middleware instanceof OutboxMiddleware) {
+                [$ahead[], $hasBegun] = [ClosureMiddleware::create($begin), true];
+            } elseif ($middleware instanceof SendMessageMiddleware && $hasBegun) {
+                $send = static fn(Envelope $envelope, StackInterface $stack): Envelope => $middleware
+                    ->handle($envelope->with(CaptureStamp::create($capture)), $stack)
+                    ->withoutAll(CaptureStamp::class);
+                $ends = [ClosureMiddleware::create($send), ClosureMiddleware::create($handleHere)];
+                (new MessageBus([...$ahead, ...$ends]))->dispatch($envelope);
+
+                return;
+            } elseif (!self::isDoctrines($middleware)) {
+                $ahead[] = $middleware;
+            }
+        }
+    }
+
+    /** Runs the share of the dispatch, from the middleware that $stack has left. */
+    public static function runRest(Envelope $envelope, StackInterface $stack): Envelope
+    {
+        $rest = [];
+        while (!(($middleware = $stack->next()) instanceof StackInterface)) {
+            $rest[] = $middleware;
+        }
+
+        return (new MessageBus(array_values(array_filter($rest, [self::class, 'isDoctrines']))))->dispatch($envelope);
+    }
+
+    /** Returns the bus and the kinds of stamps. Where a dispatch differs from its store(), the middleware runs again. */
+    public static function describe(Envelope $envelope): array
+    {
+        $others = [BusNameStamp::class, DispatchAfterCurrentBusStamp::class, Settings::stampClass()];
+        $counts = array_map('count', array_diff_key($envelope->all(), array_flip($others)));
+        ksort($counts);
+
+        return [$envelope->last(BusNameStamp::class)?->getBusName(), $counts];
+    }
+
+    private static function isDoctrines(MiddlewareInterface $middleware): bool
+    {
+        return [] !==
+            preg_grep('/^Symfony\\\\Bridge\\\\Doctrine\\\\/', [
+                $middleware::class,
+                ...array_values(class_parents($middleware)),
+            ]);
+    }
+
+    /**
+     * Messenger has no accessor for them. A decorator, such as the profiler's, sees only the dispatch.
+     *
+     * @return iterable<MiddlewareInterface>
+     */
+    private function listMiddleware(?string $name): iterable
+    {
+        if (true !== $this->outboxBuses?->has('routable')) {
+            return [];
+        }
+        $bus =
+            null === $name
+                ? $this->outboxBuses->get('default')
+                : $this->outboxBuses->get('routable')->getMessageBus($name);
+        while (!($bus instanceof MessageBus)) {
+            $inner = array_filter(
+                get_mangled_object_vars($bus),
+                static fn($each) => $each instanceof MessageBusInterface,
+            );
+            if (1 !== \count($inner)) {
+                return [];
+            }
+            $bus = reset($inner);
+        }
+
+        return get_mangled_object_vars($bus)["\0" . MessageBus::class . "\0middlewareAggregate"] ?? [];
+    }
+}
