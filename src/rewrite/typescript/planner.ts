@@ -25,8 +25,11 @@ const NEED_NO_SNIPPET: ReadonlySet<string> = new Set([
 
 /** Plans a handler's rewrite. A scope of an earlier release is updated in place, although its stage stays the same. */
 export function planNodeRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
-  const isRewritten = to === 'dual-publish' && findings.every(({ stage }) => stage === to);
-  const released = isRewritten ? findReleasedScopes(findings, context) : [];
+  const hasScope =
+    to === 'dual-publish' &&
+    findings.every(({ stage }) => stage === to) &&
+    findings.some(({ event }) => event === undefined);
+  const released = hasScope ? findReleasedScopes(findings, context) : [];
   if (released.length > 0)
     return { codemod: dualPublishScope.id, result: guarded(() => planReleasedScopes(released, findings, context)) };
   if (to === 'dual-publish' && needsCompletion(findings)) return planExplicitForm(findings, context);
