@@ -73,6 +73,8 @@ test('a set-up whose commit a hook rejects ends the wizard, and can be finished'
   writeFileSync(path.join(bin, 'npm'), "#!/bin/sh\necho '{}' > package-lock.json\n", { mode: 0o755 });
   writeFileSync(path.join(cwd, '.git/hooks/commit-msg'), '#!/bin/sh\necho rejected >&2; exit 1\n', { mode: 0o755 });
   const wanted = ['set-up'];
+  // The project has no pool, so the wizard asks for it.
+  vi.spyOn(terminalAsker, 'text').mockResolvedValue('');
   vi.spyOn(terminalAsker, 'choose').mockImplementation(({ message, choices }) => {
     if (message === 'What next?') return Promise.resolve(wanted.shift() ?? 'finish');
     return Promise.resolve((choices.find(({ value }) => value === 'commit') ?? choices[0]).value);
