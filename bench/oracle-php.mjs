@@ -1,4 +1,4 @@
-// Generates PHP handlers, rewrites them, and compares old and new on Doctrine, Messenger and PostgreSQL. See "The oracle" in docs/contributing.md.
+// Generates PHP handlers, rewrites them, and compares old and new on Doctrine, Messenger and PostgreSQL. See "The oracle" in test/README.md.
 //   npm run build && node bench/oracle-php.mjs [--count 700] [--seed 1] [--by tool|hand] [--form default|closed|explicit] [--shape any|mail|early|released] [--symfony 5.4|6.4|7.4] [--shrink 1] [--out <folder>]
 // `--shrink` is per batch of 100. Each difference is written to a file in `--out`. Exits with 1 if there is one.
 import { mkdirSync, writeFileSync } from 'node:fs';

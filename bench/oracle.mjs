@@ -1,4 +1,4 @@
-// Generates handlers or subscribers, rewrites them, and compares old and new on real databases. See "The oracle" in docs/contributing.md.
+// Generates handlers or subscribers, rewrites them, and compares old and new on real databases. See "The oracle" in test/README.md.
 //   npm run build && node bench/oracle.mjs [--orms typeorm,knex] [--count 420] [--seed 1] [--workers 2] [--by tool|hand] [--subscribers] [--concurrent] [--enlist] [--close] [--plain] [--defaults] [--surroundings] [--shrink 2] [--out <folder>]
 // `--count` is per ORM. The pool is joined, unless `--enlist` has each query enlisted. Each difference is written to a file in `--out`. Exits with 1 if there is one.
 // `--shrink` is how many differences of each batch are shrunk.

@@ -40,6 +40,7 @@ function ormRow(orm) {
     'yes',
     rewrites,
     rewrites,
+    rewrites,
     relay,
     migrates ? 'yes' : 'your tool',
   ];
@@ -47,8 +48,10 @@ function ormRow(orm) {
 
 /** The relay sends a message in the way that the rewrite has stored it. */
 function busRow(buses, platform, way) {
+  // Its plain Producer reports no sends. See `reportsSend` in plan-recovery.ts.
+  const recovery = buses.includes('node-rdkafka') ? 'only with a callback' : way;
   const inbox = word(buses.every((bus) => hasInboxCodemod({ bus })));
-  return [buses.map((bus) => labels[bus] ?? bus).join(', '), platform, 'yes', way, inbox, way, '–'];
+  return [buses.map((bus) => labels[bus] ?? bus).join(', '), platform, 'yes', way, recovery, inbox, way, '–'];
 }
 
 const publishes = adapters
@@ -59,7 +62,7 @@ const others = buses.filter((bus) => !capturedBuses.has(bus));
 const subscribed = new Set(adapters.flatMap(({ subscribers = [] }) => subscribers.map(({ bus }) => bus)));
 
 /** SNS and EventBridge have no subscribers of their own: they deliver to a queue. */
-const withoutInbox = (row) => row.with(4, '–');
+const withoutInbox = (row) => row.with(5, '–');
 
 const untriedPackages = Object.keys(triedVersions).filter((name) => triedVersions[name].length === 0);
 const isUntried = (bus) => untriedPackages.some((name) => name.includes(bus));
@@ -76,13 +79,14 @@ function mergeRows(given) {
 }
 
 const rows = mergeRows([
-  ['ORM or bus', 'Platform', '`scan`', '`rewrite`', '`inbox`', '`relay`', '`migration`'],
-  Array(7).fill('---'),
+  ['ORM or bus', 'Platform', '`scan`', '`rewrite`', 'Recovery', '`inbox`', '`relay`', '`migration`'],
+  Array(8).fill('---'),
   ...ormIds.map(ormRow),
   [
     '[Other ORMs and databases](reference.md#libraries)',
     'Node',
     'yes',
+    'no',
     'no',
     'no',
     'no',

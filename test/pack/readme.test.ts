@@ -1,12 +1,9 @@
-import { cpSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { describe, expect, test } from 'vitest';
 import { createProgram } from '../../src/cli/program.js';
 import { questionKinds } from '../../src/rewrite/engine/questions/kinds.js';
-import { outboxify } from '../cli/in-process.js';
-import { unusedTarball } from '../cli/tarball.js';
-import { temporaryProject } from '../project.js';
 
 const read = (file: string): string => readFileSync(file, 'utf8').replaceAll('\r\n', '\n');
 const matches = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, match = '']) => match);
@@ -34,9 +31,29 @@ function codeOf(file: string): string[] {
 
 const linksOf = (file) => matches(proseOf(file), /\]\(([^)]+)\)/g);
 
-/** Returns the anchors that GitHub gives a page's headings. */
+/** Counts what has a letter or a digit between two spaces, outside comments. */
+const countWords = (text: string): number =>
+  text
+    .replace(/<!--.*?-->/g, '')
+    .split(/\s+/)
+    .filter((word) => /[\p{L}\p{N}]/u.test(word)).length;
+
+/** These pages only point to others, for the links that earlier releases have printed. */
+const POINTERS = ['docs/heuristics.md', 'docs/rewrites.md'];
+
+/** Each page and heading that a release has printed, or has named in a file that it generates or installs. */
+const RELEASED_LINKS = `heuristics.md hooks.md inboxes.md#the-id operations.md#cut-over operations.md#failed-messages
+  operations.md#sensitive-payloads prove.md#tests-with-stubs-and-rollbacks recovery.md#an-event-did-not-arrive reference.md
+  rewrites.md#protection runtime-api.md runtime.md#the-quiet-scope runtime.md#the-self-test scopes.md#measured-protection
+  stacks.md#buses symfony-bundle.md symfony-delivery.md symfony.md#a-failed-send symfony.md#clients-other-than-messenger
+  symfony.md#one-transaction symfony.md#recovery symfony.md#set-up symfony.md#stored-messages
+  tables.md#the-values-of-last_error troubleshooting.md#recovery-sends-nothing upgrading.md#reading-an-old-patch`.split(
+  /\s+/,
+);
+
+/** Returns the anchors that GitHub gives a page's headings, and those that the page sets itself. */
 function anchorsOf(file: string): string[] {
-  return matches(proseOf(file), /^#+ (.+)/gm).map((heading) =>
+  return matches(proseOf(file), /(?:^#+ |<a id=")([^"\n]+)/gm).map((heading) =>
     heading
       .toLowerCase()
       .replace(/[^\p{L}\p{N} _-]/gu, '')
@@ -49,28 +66,8 @@ describe('the README', () => {
     expect(statSync('README.md').size).toBeLessThanOrEqual(9_000);
   });
 
-  test('shows real output of a scan of the example', async () => {
-    const shown = /<!-- scan of fixtures\/apps\/tickets -->\n```\n([^]*?)\n```/.exec(read('README.md'))?.[1] ?? '';
-    const { stdout } = await outboxify(['scan', '--cwd', 'fixtures/apps/tickets']);
-    const withoutTime = (text: string): string => text.replace(/\d+\.\d s\./, '… s.');
-    const blocks = withoutTime(shown)
-      .split('\n\n')
-      .filter((block) => block !== '…');
-    expect(blocks.length).toBeGreaterThan(1);
-    for (const block of blocks) expect(withoutTime(stdout)).toContain(block);
-  });
-
-  test("shows the user's files of a patch, and says what else it adds", async () => {
-    const cwd = temporaryProject(unusedTarball);
-    cpSync('fixtures/apps/tickets', cwd, { recursive: true });
-    await outboxify(['init', '--runtime', 'package'], { cwd });
-    await outboxify(['migration', 'outbox', '--write'], { cwd });
-    const { stdout } = await outboxify(['rewrite', 'TicketService.open', '--to', 'dual-publish'], { cwd });
-    // The page leaves out git's extra headers, and the space of an empty context line.
-    const patch = stdout.replace(/^(?:diff --git|new file mode) .*\n| $/gm, '');
-    const [service, repository, events, entry, route, ...others] = patch.split(/^(?=--- )/m);
-    expect(matches(read('README.md'), /^```diff\n([^]*?)^```/gm)).toEqual([service + repository + events]);
-    expect([entry.match(/^\+export/gm).length, route.match(/^\+(?!\+)/gm).length, others]).toEqual([2, 15, []]);
+  test('has at most 900 words of prose', () => {
+    expect(countWords(proseOf('README.md'))).toBeLessThanOrEqual(900);
   });
 
   test("shows the tutorial's proof, which a long test runs", () => {
@@ -100,7 +97,22 @@ describe('the manual', () => {
 
   test('lists every page in its contents', () => {
     const listed = ['README.md', ...linksOf('docs/README.md')];
-    expect(manual.filter((file) => !listed.includes(path.basename(file)))).toEqual([]);
+    expect(manual.filter((file) => !listed.includes(path.basename(file)))).toEqual(POINTERS);
+  });
+
+  test('has at most 27,000 written words, code included, and an example for every 150', () => {
+    const exempt = ['docs/reference.md', 'docs/runtime-api.md', 'docs/upgrading.md'];
+    const written = ['README.md', ...manual.filter((file) => !exempt.includes(file))]
+      .map(read)
+      .join('\n')
+      .replace(/<!-- stacks: [^]*<!-- \/stacks -->/, '');
+    expect(countWords(written)).toBeLessThanOrEqual(27_000);
+    expect(countWords(written) / matches(written, FENCE).length).toBeLessThanOrEqual(150);
+  });
+
+  test.each(RELEASED_LINKS)('still has %s', (link) => {
+    const [page, anchor] = link.split('#');
+    expect(anchorsOf(`docs/${page}`)).toEqual(expect.arrayContaining(anchor === undefined ? [] : [anchor]));
   });
 
   test('has commands for the checks below to find', () => {

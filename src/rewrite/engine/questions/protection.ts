@@ -5,7 +5,7 @@
  * - 'conditional': also the event of a run that waits for an outside call, which not every run does.
  * - 'gap': the event, if the crash comes during an outside call between the last write and the publish.
  *
- * The user is asked whether to leave a gap. See docs/rewrites.md.
+ * The user is asked whether to leave a gap. See docs/guarantees.md.
  */
 import type { Edit } from '../../../core/edit.js';
 import { note } from '../../../core/note.js';
