@@ -111,7 +111,7 @@ function planForUser(findings: HandlerFindings, to: RewriteStage, context: Codem
 
 /** Returns a context for a scope if the explicit form, which nobody has asked for, has failed its verification. */
 function withScope(failed: Prepared, result: CodemodResult, context: CodemodContext): CodemodContext | null {
-  const isExplicit = result.kind === 'edits' && result.record?.form === 'outbox-event';
+  const isExplicit = result.kind === 'edits' && /^(?:outbox-event|explicit)$/.test(result.record?.form ?? '');
   return isExplicit && failed.failedVerification === true && context.form === null
     ? { ...context, form: 'captured' }
     : null;

@@ -47,17 +47,9 @@ return static function (ContainerConfigurator $container): void {
         ->tag('container.service_locator')
         ->args([['middleware' => service('messenger.middleware.deduplicate_middleware')->ignoreOnInvalid()]]);
 
-    // Lets store() run the middleware of a bus.
-    $services->set('outbox.buses', ServiceLocator::class)
-        ->autowire(false)
-        ->autoconfigure(false)
-        ->tag('container.service_locator')
-        ->args([['default' => service('messenger.default_bus'), 'routable' => service('messenger.routable_message_bus')->ignoreOnInvalid()]]);
-
     $services->alias(ServiceProviderInterface::class.' $outboxRoutes', 'outbox.routes');
     $services->alias(SendersLocatorInterface::class.' $outboxSenders', 'messenger.senders_locator');
     $services->alias(TransportFactoryInterface::class.' $outboxFactory', 'messenger.transport_factory');
     $services->alias(ContainerInterface::class.' $outboxReceivers', 'messenger.receiver_locator');
     $services->alias(ContainerInterface::class.' $outboxDeduplication', 'outbox.deduplication');
-    $services->alias(ContainerInterface::class.' $outboxBuses', 'outbox.buses');
 };

@@ -39,17 +39,8 @@ services:
         tags: [container.service_locator]
         arguments: [{ middleware: '@?messenger.middleware.deduplicate_middleware' }]
 
-    # Lets store() run the middleware of a bus.
-    outbox.buses:
-        class: Symfony\Component\DependencyInjection\ServiceLocator
-        autowire: false
-        autoconfigure: false
-        tags: [container.service_locator]
-        arguments: [{ default: '@messenger.default_bus', routable: '@?messenger.routable_message_bus' }]
-
     Symfony\Contracts\Service\ServiceProviderInterface $outboxRoutes: '@outbox.routes'
     Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface $outboxSenders: '@messenger.senders_locator'
     Symfony\Component\Messenger\Transport\TransportFactoryInterface $outboxFactory: '@messenger.transport_factory'
     Psr\Container\ContainerInterface $outboxReceivers: '@messenger.receiver_locator'
     Psr\Container\ContainerInterface $outboxDeduplication: '@outbox.deduplication'
-    Psr\Container\ContainerInterface $outboxBuses: '@outbox.buses'

@@ -187,7 +187,9 @@ class Clerk { public function __invoke(Placed $placed): void {} }
     });
     await shop.run('init');
     await shop.run('migration', 'outbox', '--write');
-    expect(await shop.run('rewrite', 'Till.place', '--to', 'dual-publish', '--write')).toMatchObject({ code: 0 });
+    expect(
+      await shop.run('rewrite', 'Till.place', '--to', 'dual-publish', '--form', 'captured', '--write'),
+    ).toMatchObject({ code: 0 });
     expect(shop.read('src/Till.php')).toContain(
       till(
         ['private OutboxInterface $outbox,'],

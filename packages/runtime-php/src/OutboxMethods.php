@@ -23,8 +23,8 @@ interface OutboxMethods
      * Stores a message in the open transaction. Never flushes.
      *
      * With $alsoSends, the caller dispatches the same instance after the commit, and it leaves with the id of its row.
-     * The bus's middleware runs here, and not again. What it throws is thrown by the dispatch, and nothing is stored. If
-     * the insert fails, or no transaction is open, that is logged and the message is only sent.
+     * The bus's middleware runs here, and not again. What it throws is thrown by the dispatch, and nothing is stored.
+     * If the insert fails, or no transaction is open, that is logged and the message is only sent.
      *
      * Without it, no middleware runs here, and those two failures are thrown. A dispatch still gets the id of the row.
      *

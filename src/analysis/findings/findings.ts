@@ -297,7 +297,7 @@ function toFinding(
   const writes = uniqueWrites(pairs, depth);
   const out = { ...toPublish(publish, [...effects], depth), transport: transportOf(publish.effect, decisive) };
   // In a transaction, the dispatch of a stored instance waits for the commit.
-  const isStoredAhead = publish.effect.isStoredAhead === true && isStored(entry.walk, publish, decisive);
+  const isStoredAhead = publish.effect.isStoredAhead === true && isStored(entry.walk, publish, pairs);
   const stage =
     isStoredAhead ||
     (isLost && isStored(entry.walk, publish, decisive)) ||
@@ -321,10 +321,8 @@ function toFinding(
     publish: out,
     writes,
     stage,
-    ...withSeparateWrites(
-      protection ?? (isStoredAhead && hasSeparateWrites ? 'last-write' : undefined),
-      hasSeparateWrites,
-    ),
+    ...withSeparateWrites(protection, hasSeparateWrites),
+    ...(isStoredAhead && protection === undefined && { protection: hasSeparateWrites ? 'last-write' : 'all-writes' }),
     ...(hasSeparateWrites && { hasSeparateWrites }),
     ...(isLost && decisive.some((pair) => isPendingInAnotherRun(pair, pairs)) && { mayBeUncommitted: true }),
     ...(event !== undefined && { event }),

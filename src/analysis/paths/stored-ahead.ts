@@ -40,6 +40,6 @@ export function withClassesOf(
   isSplit: boolean,
 ): readonly Store[] {
   const types = messageClasses.length === 0 ? [store.effect.type] : messageClasses.map(({ name }) => shortName(name));
-  const protection = isSplit ? 'last-write' : undefined;
+  const protection = isSplit ? 'last-write' : 'all-writes';
   return types.map((type) => ({ ...store, effect: { ...store.effect, type, protection } }));
 }

@@ -54,6 +54,7 @@ export function drawExplicit(seed: number): Program {
     ['plain', 'wrapped'],
     ['plain', 'compensating'],
     ['middleware'],
+    ['wrapped'],
     ['worker'],
     ['plain'],
   );

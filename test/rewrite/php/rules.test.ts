@@ -130,20 +130,6 @@ describe('dual-publish', () => {
     check({ name: event, body: FLUSH, files: listener(event, SEND), outcome }, `Listener.${event}`, 'dual-publish'),
   );
 
-  it.each([
-    [
-      'middleware of its own',
-      edited('config/packages/messenger.yaml', 'event.bus: ~', 'event.bus: { middleware: [validation] }'),
-    ],
-    ['a listener that the second flush would run', listener('onFlush', '')],
-  ])('refuses the explicit form for a handler with %s', async (_, files) => {
-    const shop = new Shop({ ...shopFiles(['Direct']), ...files });
-
-    expect(outcomeOf(await shop.rewrite('Direct.run', 'dual-publish', { form: 'explicit' }))).toMatch(
-      /^(?:publisher-does-more|hook)$/,
-    );
-  });
-
   it('refuses where no kernel loads the generated configuration', async () => {
     const moved = Object.entries(shopFiles(['Direct'])).map(
       ([file, text]) => [file.replace(/^config\//, 'apps/web/config/'), text] as const,

@@ -155,11 +155,7 @@ describe.each([
       const wishes = { integrationEvent: true, answers: {} };
       expect((await shop.rewrite('Till.wrapper', 'dual-publish', wishes)).reasons).toEqual([]);
       expect((await shop.rewrite('Till.wrapper', 'outbox-only')).reasons).toEqual([]);
-      await runOk(
-        shop.folder,
-        ['relay', '--repeat', '--force', 'the test reads the queue', '--write'],
-        env['DATABASE_URL'],
-      );
+      for (const step of ['update', 'relay']) await runOk(shop.folder, [step, '--write'], env['DATABASE_URL']);
       await run(['bin/console', 'cache:clear']);
       await call('wrapper');
       expect(await receive()).toEqual([]);

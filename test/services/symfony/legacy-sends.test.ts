@@ -76,7 +76,7 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
         await shop.run(`
         $this->send(new Reminder(0));
         $db = $this->em->getConnection();
-        $store = fn ($message) => $db->transactional(fn () => $this->outbox->store($message, alsoSends: true));
+        $store = fn ($message) => $db->transactional(fn () => $this->outbox->store($message, alsoSends: !$message instanceof Reminder));
         $envelopes = array_map($store, [new Reminder(1), ...array_map(fn ($id) => new OrderPlaced($id), range(1, 120))]);
         $db->beginTransaction();
         array_map(fn ($envelope) => $this->send($envelope), $envelopes);

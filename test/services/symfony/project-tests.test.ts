@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { loadPhpParser } from '../../../src/frontends/php/parse.js';
 import { runPhpunit } from '../../symfony/phpunit.js';
-import { fixtures, Shop, shopFiles } from '../../symfony/rewrites.js';
+import { fixtures, ownOutbox, Shop, shopFiles } from '../../symfony/rewrites.js';
 import { installVendor } from '../../symfony/vendor.js';
 import { service } from '../service.js';
 
@@ -52,7 +52,10 @@ describe.skipIf(!php.available)("a Symfony project's own tests", () => {
 
   it('still see the dispatch when the bus is gone, and lose their double with the undo', async () => {
     const usesDouble = { 'tests/doubles.php': '<?php return new Outboxify\\Bundle\\Testing\\InMemoryOutbox();' };
-    const [shop, file] = [new Shop({ ...shopFiles(['Direct']), ...usesDouble }), 'tests/ExplicitTest.php'];
+    const [shop, file] = [
+      new Shop({ ...shopFiles(['Direct']), ...usesDouble, ...ownOutbox }),
+      'tests/ExplicitTest.php',
+    ];
     installVendor(shop.folder);
     await shop.rewrite('Direct.run', 'dual-publish', { form: 'explicit' });
     shop.write([{ file, before: null, after: testOf('ExplicitTest') }]);

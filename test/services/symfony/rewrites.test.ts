@@ -28,7 +28,7 @@ $em = $kernel->getContainer()->get('doctrine')->getManager();
 $order = null;
 $calls = [
     'Direct' => function ($it) use (&$order) { $order = $it->run(); },
-    'NoConstructor' => fn ($it, $order) => $it->run($order, $em),
+    'NoConstructor' => fn ($it, $order) => $it->run($order, $em, (fn () => $this->bus)->call($get('Direct'))),
     'InheritedConstructor' => fn ($it) => $it->place(),
     'EachRound' => fn ($it, $order) => $it->run([$order, $order]),
     'BehindCommandBus' => fn ($it, $order) => $it->run($order->getId()),

@@ -7,7 +7,7 @@ namespace Outboxify\Bundle\Messenger;
 use Outboxify\Bundle\Scope\StoredMessage;
 use Outboxify\Bundle\Settings;
 use Psr\Container\ContainerInterface;
-use Symfony\Component\DependencyInjection\Attribute\Target;
+use Symfony\Component\DependencyInjection\Attribute\Autoconfigure;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\MessageBus;
 use Symfony\Component\Messenger\MessageBusInterface;
@@ -16,14 +16,26 @@ use Symfony\Component\Messenger\Middleware\SendMessageMiddleware;
 use Symfony\Component\Messenger\Middleware\StackInterface;
 use Symfony\Component\Messenger\Stamp\BusNameStamp;
 use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
+use Symfony\Contracts\Service\ServiceSubscriberInterface;
 
 /**
  * @internal divides the middleware of a bus, so that each runs once. Doctrine's stay with the dispatch, since they
  *           flush. All others run in store(), so the row has their stamps, and a message that they reject has no row.
  */
-final class BusMiddleware
+#[
+    Autoconfigure(
+        tags: [['container.service_subscriber' => ['key' => 'named', 'id' => 'messenger.routable_message_bus']]],
+    ),
+]
+final class BusMiddleware implements ServiceSubscriberInterface
 {
-    public function __construct(#[Target('outboxBuses')] private ?ContainerInterface $outboxBuses = null) {}
+    public function __construct(private ContainerInterface $buses) {}
+
+    /** They are loaded on demand, since a bus may depend on the outbox. */
+    public static function getSubscribedServices(): array
+    {
+        return ['default' => '?' . MessageBusInterface::class, 'named' => '?' . MessageBusInterface::class];
+    }
 
     /**
      * Runs the share of store(), with $capture in place of the transports. `$stored->ranFor` stays null if the dispatch
@@ -71,7 +83,7 @@ final class BusMiddleware
         return (new MessageBus(array_values(array_filter($rest, [self::class, 'isDoctrines']))))->dispatch($envelope);
     }
 
-    /** Returns the bus and the kinds of stamps. Where a dispatch differs from its store(), the middleware runs again. */
+    /** Returns the bus and the kinds of stamps. If a dispatch differs in these, the middleware runs again. */
     public static function describe(Envelope $envelope): array
     {
         $others = [BusNameStamp::class, DispatchAfterCurrentBusStamp::class, Settings::stampClass()];
@@ -97,13 +109,10 @@ final class BusMiddleware
      */
     private function listMiddleware(?string $name): iterable
     {
-        if (true !== $this->outboxBuses?->has('routable')) {
+        if (!$this->buses->has('named')) {
             return [];
         }
-        $bus =
-            null === $name
-                ? $this->outboxBuses->get('default')
-                : $this->outboxBuses->get('routable')->getMessageBus($name);
+        $bus = null === $name ? $this->buses->get('default') : $this->buses->get('named')->getMessageBus($name);
         while (!($bus instanceof MessageBus)) {
             $inner = array_filter(
                 get_mangled_object_vars($bus),

@@ -15,7 +15,7 @@ final class CaptureStamp implements NonSendableStampInterface
 {
     private function __construct(private \Closure $capture) {}
 
-    /** @param \Closure(Envelope, array<array-key, SenderInterface>): void $capture is called once, with all transports */
+    /** @param \Closure(Envelope, array<array-key, SenderInterface>): void $capture is called once */
     public static function create(\Closure $capture): self
     {
         return new self($capture);

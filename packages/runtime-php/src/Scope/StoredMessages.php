@@ -290,7 +290,7 @@ final class StoredMessages
         return null === $stored->error ? $envelope : throw $stored->error;
     }
 
-    /** The error keeps the code from dispatching the other messages of the transaction. If it goes on, they are only sent. */
+    /** The error keeps the code from dispatching the other messages. If it goes on, they are only sent. */
     private function withdrawRest(StoredMessage $failed): void
     {
         foreach ($this->awaited as $message => $all) {

@@ -50,7 +50,7 @@ import { enclose } from './enclose.js';
 import { findRuns, stepsIn, type Run } from './runs.js';
 import { splitRun, storeInPlace, type Writer } from './stores.js';
 
-const FOLLOWS_COMMIT = "The message now leaves after the bus's commit, and not at all after a rollback.";
+const FOLLOWS_COMMIT = 'The message now leaves after the commit, and not at all after a rollback.';
 const NO_CALLS = { portCalls: [], clientCalls: [] };
 
 /** Throws a refusal where only a scope keeps the behaviour. */
@@ -67,9 +67,13 @@ export function planExplicit(state: Plan, findings: HandlerFindings): CodemodRes
   const dispatches = [...groupBy(findings, ({ publish }) => anchorOf(code, handler, publish) ?? handler.node)]
     .map(([call, own]) => readDispatch(plan, call, own))
     .toSorted((a, b) => a.call.start - b.call.start);
-  const isUnderBus = guardTransactions(plan, handler, dispatches);
-  const hasOuter = isUnderBus || hasCallerWithTransaction(code, handler) || findOuterTransactions(plan).length > 0;
-  const runs = isUnderBus ? [] : findRuns(plan, dispatches);
+  guardTransactions(plan, handler, dispatches);
+  // If `doctrine_transaction` or each caller holds the whole handler, a store only has to stand beside its dispatch.
+  const isHeld = plan.isAlwaysInTransaction;
+  const sites = findings.flatMap(({ writes }) => writes.flatMap(transactionsOf));
+  const isUnderBus = isHeld && sites.every((site) => site?.style === 'ambient');
+  const hasOuter = isHeld || hasCallerWithTransaction(code, handler) || findOuterTransactions(plan).length > 0;
+  const runs = isHeld ? [] : findRuns(plan, dispatches);
   for (const run of runs) guardFlushed(plan, run);
 
   const owner = classAround(handler);
@@ -79,8 +83,8 @@ export function planExplicit(state: Plan, findings: HandlerFindings): CodemodRes
   const writer = toWriter(plan, handler, injector.use('Outbox'));
   if (writer.usesEnvelopes && !dispatches.every((each) => takesEnvelope(plan, each) && !hasOuter))
     refuseAsOutdated(plan);
-  const edits = isUnderBus
-    ? dispatches.flatMap((each) => storeInPlace(writer, each, !isMocked && mayGetStamp(each)))
+  const edits = isHeld
+    ? dispatches.flatMap((each) => storeInPlace(writer, each, isUnderBus && !isMocked && mayGetStamp(each)))
     : runs.flatMap((run) => enclose(plan, writer, run, splitRun(writer, run), isMocked));
 
   // A message for `doctrine://` needs no route: `store` queues it in the transaction.
@@ -91,7 +95,7 @@ export function planExplicit(state: Plan, findings: HandlerFindings): CodemodRes
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
   const notes = [
     ...new Set(stored.length === 0 ? [] : dispatches.map(({ outcome }) => outcome.note)),
-    ...(isUnderBus && stored.length > 0 && !dispatches.every(isPostponed) ? [FOLLOWS_COMMIT] : []),
+    ...(isHeld && stored.length > 0 && !dispatches.every(isPostponed) ? [FOLLOWS_COMMIT] : []),
     ...(hasOuter && !isUnderBus && stored.length > 0 ? [SENT_AFTER_CALLERS_TRANSACTION] : []),
     ...(stored.length < findings.length ? [OWN_DATABASE_NEEDS_NO_RELAY] : []),
     ...(stored.length > 0 ? [DEPLOY_FIRST] : []),
@@ -145,8 +149,8 @@ function mayGetStamp(dispatch: Dispatch): boolean {
   );
 }
 
-/** Returns whether `doctrine_transaction` holds the whole handler. Refuses a dispatch inside any other transaction. */
-function guardTransactions(plan: ScopePlan, handler: Located, dispatches: readonly Dispatch[]): boolean {
+/** Refuses a dispatch inside a transaction that the handler opens, or that is a flush's own. */
+function guardTransactions(plan: ScopePlan, handler: Located, dispatches: readonly Dispatch[]): void {
   const { region, findings, isAlwaysInTransaction } = plan;
   const [scope] = findOutboxCalls(handler, /^(?:dualPublish|storeOnly)$/);
   if (scope !== undefined) refuse('transaction-shape', `${describeSubject(plan)} has a scope already.`);
@@ -158,19 +162,12 @@ function guardTransactions(plan: ScopePlan, handler: Located, dispatches: readon
   );
   if (inside !== undefined)
     refuse('transaction-shape', `${describe(inside.publish)} stands inside a transaction. Move it behind the commit.`);
-  const sites = findings.flatMap(({ writes }) => writes.flatMap(transactionsOf));
-  if (isAlwaysInTransaction && !sites.some((site) => site?.style === 'ambient'))
-    refuse(
-      'transaction-handed-in',
-      `${describeSubject(plan)} runs in its caller's transaction, and sends before that ends.`,
-    );
   const early = dispatches.find((each) => isPostponed(each) && each.findings.some(needsOnlyTransaction));
   if (early !== undefined && !isAlwaysInTransaction)
     refuse(
       'publish-options',
       `A worker could take the message of ${describe(early.publish)} before the handler has ended.`,
     );
-  return isAlwaysInTransaction;
 }
 
 /** Refuses a run whose message may tell of a change that only a later flush saves. */

@@ -55,7 +55,8 @@ export function staysInProcess(code: PhpCode, step: TraceStep): boolean {
   return step.kind === 'change' || step.kind === 'throw' || step.kind === 'library';
 }
 
-const SYMFONYS_MIDDLEWARE = /^(?:messenger\.middleware\.)?(?:validation|router_context|doctrine_\w+)$|^Symfony\\/;
+const SYMFONYS_MIDDLEWARE =
+  /^(?:messenger\.middleware\.)?(?:validation|router_context|doctrine_\w+|(?:reject_redelivered_message|failed_message_processing|add_bus_name_stamp)_middleware)$|^Symfony\\/;
 const SEND_EVENT = 'SendMessageToTransportsEvent';
 
 /** Refuses a bus whose middleware cannot run inside `store`: it may stamp, check and reject a message, but no more. */
