@@ -99,6 +99,19 @@ describe('the explicit form', () => {
     expect(shop.read('Till')).toBe(original);
   });
 
+  it.each([true, false])('can be given an inbox, with a transaction: %s', async (transaction) => {
+    const shop = open({ name: '', outcome: '', body: PLAIN }, 'inbox');
+    const steps = [
+      await shop.rewrite('Subject.__invoke', 'dual-publish', anyForm),
+      await shop.rewrite('Subject.__invoke', 'inbox', { transaction }),
+      await shop.rewrite('Subject.__invoke', 'outbox-only'),
+    ];
+
+    expect(steps.flatMap(({ reasons }) => reasons)).toEqual([]);
+    expect(shop.read('Subject')).toMatch(/inbox->[^]*storeForRelay/);
+    expect(await listFaults(shop)).toEqual([]);
+  });
+
   it('passes the envelope on for a runtime that does not know the instance, and removes that dispatch at outbox-only', async () => {
     const shop = new Shop({ ...shopFiles(['Direct']), ...ownOutbox }, undefined, 'split');
 

@@ -16,13 +16,17 @@ import { isHere, target, type Target } from '../target.js';
 
 const [php, rabbitmq] = await Promise.all([service('php'), service('rabbitmq')]);
 
-/** Calls a method of the till. It is killed after its first commit, or that commit fails. */
+/** Calls a method of the till. It is killed after its first commit, that commit fails, or another connection takes a lock. */
 const CALL = `<?php
 require __DIR__.'/config/bootstrap.php';
 [, $method, $fault] = $argv + [2 => ''];
 $kernel = new App\\Kernel('prod', false);
 $kernel->boot();
 $container = $kernel->getContainer();
+if (str_contains($fault, 'LOCK')) {
+    $other = Doctrine\\DBAL\\DriverManager::getConnection($container->get('doctrine')->getConnection()->getParams());
+    $other->executeStatement($fault);
+}
 $GLOBALS['statementObserver'] = function (string $moment, string $sql) use ($fault): void {
     if ('COMMIT' === $sql && 'after' === $moment && 'kill' === $fault) {
         echo '{"error": "died"}';
@@ -118,6 +122,17 @@ describe.each([
         expect(await receiveIds()).toEqual(await rowIds());
       },
     );
+
+    it('keeps the write if the table is locked, or the transport cannot be built', async () => {
+      const locked = await call(
+        'plain',
+        dialect === 'postgresql' ? 'BEGIN; LOCK TABLE outbox' : 'LOCK TABLES outbox WRITE',
+      );
+      const unbuilt = await call('plain', '', { MESSENGER_TRANSPORT_DSN: 'unknown://' });
+
+      expect([locked.error, unbuilt.error]).toEqual([null, expect.stringContaining('InvalidArgumentException')]);
+      expect([await count('orders'), await count('outbox'), (await receive()).length]).toEqual([2, 0, 1]);
+    });
 
     if (hasListener) return;
 

@@ -8,11 +8,14 @@ use Doctrine\DBAL\Connection;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Events;
 use Doctrine\ORM\PersistentCollection;
+use Symfony\Component\Messenger\Bridge\Doctrine\Transport\Connection as Queue;
 use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineTransport;
 
 /** Transactions on the default entity manager's connection. Unlike wrapInTransaction(), they add no flush. */
 final class Transactions
 {
+    private const LOCK_TIMEOUT_IN_SECONDS = 2;
+
     private int $depth = 0;
     private int $writes = 0;
 
@@ -166,17 +169,70 @@ final class Transactions
         return $result;
     }
 
+    /** Runs $work inside undoOnError(), and lets it wait only briefly for a locked table. */
+    public function withLockTimeout(callable $work): mixed
+    {
+        [$connection, $sql] = [$this->entityManager->getConnection(), new Sql($this->entityManager)];
+        if ($sql->isPostgresql()) {
+            // The rollback to the savepoint restores the setting after a failure.
+            $before = $connection->fetchOne(
+                "SELECT kept, set_config('lock_timeout', ?, true)
+                FROM (SELECT current_setting('lock_timeout') AS kept OFFSET 0) AS settings",
+                [self::LOCK_TIMEOUT_IN_SECONDS . 's'],
+            );
+            $result = $work();
+            $connection->fetchOne("SELECT set_config('lock_timeout', ?, true)", [$before]);
+
+            return $result;
+        }
+        if (!$sql->isMysql()) {
+            return $work();
+        }
+        $connection->executeStatement(
+            'SET @outbox_lock_wait = @@lock_wait_timeout, SESSION lock_wait_timeout = ' . self::LOCK_TIMEOUT_IN_SECONDS,
+        );
+        try {
+            return $work();
+        } finally {
+            if ($connection->isTransactionActive()) {
+                $connection->executeStatement('SET SESSION lock_wait_timeout = @outbox_lock_wait');
+            }
+        }
+    }
+
     /** Whether a transport is `doctrine://` on this connection, so that what it sends commits with the data. */
     public function cover(object $transport): bool
     {
-        // Messenger has no accessor for either connection.
-        $queue =
-            $transport instanceof DoctrineTransport
-                ? get_mangled_object_vars($transport)["\0" . DoctrineTransport::class . "\0connection"] ?? null
-                : null;
+        $queue = self::findQueue($transport);
 
         return \is_object($queue) &&
             \in_array($this->entityManager->getConnection(), get_mangled_object_vars($queue), true);
+    }
+
+    /** Keeps a `doctrine://` transport from creating its table during $work. On MySQL that would commit. */
+    public static function withoutSetup(object $transport, callable $work): mixed
+    {
+        $queue = self::findQueue($transport);
+        $swap = function (bool $isOn): bool {
+            [$wasOn, $this->autoSetup] = [$this->autoSetup, $isOn];
+
+            return $wasOn;
+        };
+        $swap = \Closure::bind($swap, $queue, Queue::class);
+        $wasOn = $swap(false);
+        try {
+            return $work();
+        } finally {
+            $swap($wasOn);
+        }
+    }
+
+    /** Messenger has no accessor for it, nor for its connection. */
+    private static function findQueue(object $transport): ?object
+    {
+        return $transport instanceof DoctrineTransport
+            ? get_mangled_object_vars($transport)["\0" . DoctrineTransport::class . "\0connection"] ?? null
+            : null;
     }
 
     /** @internal counts the flushes that write */

@@ -53,7 +53,13 @@ final class StoredMessages
         $tracer = $this->scopes->tracer;
         $getsRow = !$isOff && $this->isInTransaction($message);
         $tracer->recordStore($message::class, $isOff, function () use ($envelope, $stored, $getsRow, $tracer): void {
-            if (!$this->transports->reachesBroker($envelope)) {
+            try {
+                $reachesBroker = $this->transports->reachesBroker($envelope);
+            } catch (\Throwable) {
+                // A transport cannot be built, or connects when it is. The dispatch will throw that, after the commit.
+                return;
+            }
+            if (!$reachesBroker) {
                 $tracer->noteDispatch($envelope, false);
             }
             if (
@@ -207,10 +213,8 @@ final class StoredMessages
     {
         [$tracer, $sender] = [$this->scopes->tracer, reset($stored->senders)];
         $this->trace($envelope, $stored, array_keys($stored->senders));
-        $queued = $this->tryToStore(
-            $envelope,
-            static fn() => $tracer->sendInTransaction(reset($stored->traced), $envelope, $sender),
-        );
+        $send = static fn() => $tracer->sendInTransaction(reset($stored->traced), $envelope, $sender);
+        $queued = $this->tryToStore($envelope, static fn() => Transactions::withoutSetup($sender, $send));
         $stored->isQueued = null !== $queued;
 
         return $queued ?? $envelope;
@@ -221,9 +225,12 @@ final class StoredMessages
     {
         [$level, $failure] = [$this->transactions->level(), null];
         try {
-            return $this->transactions->undoOnError(static function () use ($store, &$failure): Envelope {
+            return $this->transactions->undoOnError(function () use ($store, &$failure): Envelope {
                 try {
-                    return $store();
+                    // A default scope further out would take a setting for the end of its hold.
+                    return null === $this->scopes->held
+                        ? $this->scopes->tracer->untraced(fn() => $this->transactions->withLockTimeout($store))
+                        : $store();
                 } catch (\Throwable $failure) {
                     throw $failure;
                 }

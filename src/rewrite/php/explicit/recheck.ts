@@ -27,7 +27,7 @@ export function recheckExplicitForm(input: RewriteInput, { name, file: path }: U
   );
   if (transaction === undefined) return [];
   // The rewrite for `doctrine://` asks about the calls of the project's own listeners.
-  const stores = findOutboxCalls({ file, node: transaction }, /^store$/).length > 0;
+  const stores = findOutboxCalls({ file, node: transaction }, /^store(?:ForRelay)?$/).length > 0;
   const observer = findFlushObserver(code);
   const description = observer === null ? (stores ? describeListenersCall(code) : null) : `a listener of ${observer}`;
   if (description === null) return [];
