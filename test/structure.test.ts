@@ -171,9 +171,12 @@ test('no folder of the rewrite imports a kind of scope other than its own', () =
   const folderOf = (file) => /^src\/rewrite\/(?:typescript|php)\/([^/]+)\//.exec(file)?.[1];
   const intoKinds = ownImports.filter(({ target }) => kinds.includes(folderOf(target)));
   expect(new Set(intoKinds.map(({ target }) => folderOf(target)))).toEqual(new Set(kinds));
-  // Node's explicit form sends as a default scope does.
-  const kindOf = (file) => (folderOf(file) === 'outbox-event' ? 'default-scope' : folderOf(file));
-  expect(intoKinds.filter(({ file, target }) => ![undefined, folderOf(target)].includes(kindOf(file)))).toEqual([]);
+  // In both languages, the explicit form sends as a default scope does.
+  const isExplicitForm = (file) => /\/(?:typescript\/outbox-event|php\/explicit)\//.test(file);
+  const mayImport = ({ file, target }) =>
+    [undefined, folderOf(target)].includes(folderOf(file)) ||
+    (isExplicitForm(file) && folderOf(target) === 'default-scope');
+  expect(intoKinds.filter((each) => !mayImport(each))).toEqual([]);
 });
 
 test('the default scope applies no rule of one transaction or of a subscriber', () => {

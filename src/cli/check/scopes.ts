@@ -140,7 +140,7 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
     case 'observed-flush':
       return {
         rule: unsafeScope,
-        message: `${name} flushes inside a transaction, so ${call} tells others of the write before its commit.`,
+        message: `${name} flushes inside a transaction, so ${call} runs before the commit. Others may not find the write, and an error there undoes it.`,
         fix: 'Undo the rewrite, and run it again, which writes a scope.',
       };
     case 'store-outside':
@@ -148,6 +148,12 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
         rule: protectionUntrue,
         message: `In ${name}, ${call} is not in the transaction of the write, so a crash can leave one without the other.`,
         fix: "Put the flush and 'store' into one 'wrapInTransaction', and dispatch after it.",
+      };
+    case 'other-dispatch':
+      return {
+        rule: eventMisused,
+        message: `In ${name}, ${call} is not followed by a dispatch with the same conditions and stamps. After a crash, another message than today's would follow, or none.`,
+        fix: "Decide once, in the transaction, and give 'store' the stamps too. Dispatch exactly what was stored.",
       };
     case 'id-lost':
       return {

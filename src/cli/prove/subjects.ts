@@ -49,6 +49,7 @@ export function findSubjects(workspace: Workspace, { analysis: { result }, facts
         hasEvent,
         isExplicit:
           !hasEvent &&
+          !/\balsoSends\b/.test(text.slice(start, end)) &&
           /\bstore(?:All)?\(/.test(text.slice(start, end)) &&
           !OUTBOX_SCOPE_NAMES.some((each) => text.includes(each)),
       };

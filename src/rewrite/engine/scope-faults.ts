@@ -51,6 +51,8 @@ export type FaultCause =
   | 'store-outside'
   /** A dispatch follows a `store` of its class, but not with that instance. */
   | 'id-lost'
+  /** A `store` has no dispatch, or one under other conditions or with other stamps. */
+  | 'other-dispatch'
   /** The planning has failed. The culprit is the handler, and its description the reason. */
   | 'not-planned';
 

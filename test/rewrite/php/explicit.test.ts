@@ -12,7 +12,7 @@ const lines = (...all: string[]): string => all.join('\n        ');
 const service = (name: string, body: string, head = ''): Record<string, string> => ({
   [`src/Service/${name}.php`]: php(`class ${name} ${head}
 {
-    public function __construct(private MessageBusInterface $bus, private HttpClientInterface $http) {}
+    public function __construct(private MessageBusInterface $bus, private HttpClientInterface $http, private Connection $db) {}
     ${body}
 }`),
 });
@@ -44,6 +44,7 @@ describe('the explicit form', () => {
     ['middleware that rejects', '', PLAIN, { files: middleware('if (!$envelope) { throw new \\DomainException(); }') }],
     ['an outside call before the dispatch', 'transaction-shape', lines(FLUSH, HTTP, SEND)],
     ['a query for the message', 'transaction-shape', lines(FLUSH, "$this->bus->dispatch(new OrderPaid($this->db->fetchOne('SELECT 1')));")],
+    ['a message that can fail to be built', 'transaction-shape', lines(FLUSH, '$this->bus->dispatch(new OrderPaid($this->pick()));'), { members: 'private function pick() { return match (rand()) { 1 => 1 }; }' }],
     ['a change after the flush', 'transaction-shape', lines(FLUSH, '$order->pay();', SEND)],
     ['a change that the write does not flush', 'transaction-shape', lines('$order->pay();', "$this->db->insert('log', []);", SEND, FLUSH)],
     ['a dispatch before the flush', 'transaction-shape', lines('$order->pay();', SEND, FLUSH)],
@@ -99,6 +100,32 @@ describe('the explicit form', () => {
     expect(shop.read('Till')).toBe(original);
   });
 
+  it.each([
+    ['postFlush', "$this->db->fetchOne('SELECT 1');"],
+    ['onFlush', HTTP],
+  ])('fails the check once a %s listener runs %s', async (event, code) => {
+    const shop = open({ name: '', outcome: '', body: PLAIN }, 'dual-publish');
+    await shop.rewrite('Subject.run', 'dual-publish', anyForm);
+    const added = service('Hook', `public function ${event}(): void { ${code} }`);
+    shop.write(Object.entries(added).map(([file, after]) => ({ file, before: null, after })));
+
+    expect(await listFaults(shop)).toEqual(['unsafe-scope']);
+  });
+
+  it('leaves no postponed message to a scope if middleware would read its change too early', async () => {
+    const body = lines(
+      '$order->pay();',
+      '$this->bus->dispatch(new OrderPaid(1), [new DispatchAfterCurrentBusStamp()]);',
+      FLUSH,
+    );
+    const shop = open(
+      { name: '', outcome: '', body, files: middleware("$this->db->fetchOne('SELECT 1');") },
+      'dual-publish',
+    );
+
+    expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', anyForm))).toBe('publisher-does-more');
+  });
+
   it.each([true, false])('can be given an inbox, with a transaction: %s', async (transaction) => {
     const shop = open({ name: '', outcome: '', body: PLAIN }, 'inbox');
     const steps = [
@@ -144,6 +171,10 @@ describe('a patch by hand', () => {
     ['stores after the commit', lines(wrapped(FLUSH), STORE, DISPATCH), ['protection-untrue']],
     ['flushes before the transaction', lines(FLUSH, wrapped(STORE), DISPATCH), ['protection-untrue']],
     ['dispatches a new message', lines(wrapped(FLUSH, STORE), SEND), ['event-misused']],
+    ['stores under a condition', lines(wrapped(FLUSH, `if (rand()) { ${STORE} }`), DISPATCH), ['event-misused']],
+    ['dispatches under a condition', lines(wrapped(FLUSH, STORE), `if (rand()) { ${DISPATCH} }`), ['event-misused']],
+    ['delays only the dispatch', lines(wrapped(FLUSH, STORE), '$this->bus->dispatch($event, [new DelayStamp(1)]);'), ['event-misused']],
+    ['dispatches nothing', wrapped(FLUSH, STORE), ['event-misused']],
     ['dispatches a clone', lines(wrapped(FLUSH, STORE), '$this->bus->dispatch(clone $event);'), ['event-misused']],
     ['replaces the message', lines(wrapped(FLUSH, STORE), '$event = new OrderPaid(1);', DISPATCH), ['event-misused']],
     ['stores a new message', lines(wrapped(FLUSH, '$this->outbox->store(new OrderPaid(1), alsoSends: true);'), DISPATCH), ['event-misused']],

@@ -77,7 +77,7 @@ describe('an error in one rewrite', () => {
     // Only the verification reports progress.
     const prepared = await prepareRewrite({ ...intact, onProgress: fail }, [finding], 'dual-publish');
 
-    expect(prepared).toMatchObject({ changes: [], codemod: 'symfony-scoped', reasons: [{ code: 'internal-error' }] });
+    expect(prepared).toMatchObject({ changes: [], codemod: 'symfony-explicit', reasons: [{ code: 'internal-error' }] });
   });
 });
 

@@ -83,14 +83,16 @@ exports.grind = async function grind(id) {
       const { stdout } = await tool('status', '--db', database.url, '--format', 'json');
       return JSON.parse(/"measured": (\{[^[]*),\s*"earlyCommits"/.exec(stdout)?.[1]?.concat('}') ?? stdout);
     };
-    const prove = async (): Promise<string> => {
-      const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
+    const prove = async (more = {}): Promise<string> => {
+      const variables = Object.entries({ ...env, ...more }).map(([name, value]) => `${name}=${value}`);
       return (await tool('prove', '--format', 'json', '--', 'env', ...variables, process.execPath, 'requests.js'))
         .stdout;
     };
 
     expect(await measure()).toMatchObject({ rows: 2, withWrite: 2 });
     expect(await prove()).not.toContain('had written nothing');
+    // Under a test runner, the write is the first query of its process.
+    if (engine !== 'mongodb') expect(await prove({ NODE_TEST_CONTEXT: 'child' })).toContain('"verdict": "proved"');
 
     const file = path.join(cwd, 'src/grind.js');
     // The scan cannot see this fault.

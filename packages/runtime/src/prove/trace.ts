@@ -1,8 +1,8 @@
 /// <reference lib="es2020" />
 // With `OUTBOX_TRACE=<folder>`, each call of a scope writes a record there. `outboxify prove` compares them.
 import { AsyncLocalStorage } from 'async_hooks';
-import { randomBytes } from 'crypto';
-import { appendFileSync, mkdirSync } from 'fs';
+import { createHash, randomBytes } from 'crypto';
+import { appendFileSync, existsSync, mkdirSync } from 'fs';
 import { performance } from 'perf_hooks';
 import type { CapturedRoute } from '../message/delivery.js';
 import { log } from '../telemetry/logger.js';
@@ -86,6 +86,18 @@ export function findPreload(): Preload | undefined {
 
 /** A timer or socket keeps its context forever, so a trace takes only this much after its work has ended. */
 const lateLimits = { ms: 5_000, steps: 200 };
+
+/** Lets the first pass of `prove` tell the later ones that this call, known by its stack, connects to the database. */
+export function findFirstQuery(): { readonly wasNoted: boolean; note(): void } | null {
+  const folder = process.env['OUTBOX_TRACE'] ?? '';
+  if (folder === '') return null;
+  const name = `${createHash('sha256').update(String(new Error().stack)).digest('hex')}.connects`;
+  const note = (): void => {
+    mkdirSync(folder, { recursive: true });
+    appendFileSync(`${folder}/${name}`, '');
+  };
+  return { wasNoted: existsSync(`${folder}/../1-off/${name}`), note };
+}
 
 /** Reads `OUTBOX_TRACE` again. Each scope calls it once, when it opens. */
 export function isTraceOn(): boolean {

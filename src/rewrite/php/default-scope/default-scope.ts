@@ -48,7 +48,7 @@ import {
 } from '../rules/own-database.js';
 import { describeSubject, idOf, type Plan, type ScopePlan } from '../rules/plan-state.js';
 import { hasScopeDefaults, requireFeature, requireDefaultScope } from '../rules/runtime.js';
-import { checkLaterChange, checkResult } from '../rules/sends.js';
+import { checkEarlyMiddleware, checkLaterChange, checkResult } from '../rules/sends.js';
 import { checkGeneratedCode } from '../rules/service.js';
 import { checkMovable, planCaptures, wrapRegion } from '../reading/source/closure.js';
 import { Imports } from '../reading/source/imports.js';
@@ -325,6 +325,7 @@ function checkDefaultScope(survey: ScopePlan, handler: Located, commits: Commits
   }
   for (const pairing of pairings) {
     checkLaterChange(plan, pairing.publish);
+    if (!followsFlush(survey, pairing.publish)) checkEarlyMiddleware(plan, pairing.publish);
     if (pairing.position === 'ahead' || pairing.position === 'inside') checkResult(plan, pairing.publish);
   }
   const senders = taken.filter((step) =>
@@ -355,6 +356,12 @@ function checkDefaultScope(survey: ScopePlan, handler: Located, commits: Commits
     outcome: calls.method === 'dualPublish' && messages.length > 0 ? chooseOutcome(code, ways) : undefined,
     holds: commits.obstacle === undefined,
   };
+}
+
+/** Whether a flush precedes a publish, with no change in between or after it. */
+function followsFlush({ steps }: ScopePlan, publish: TraceStep): boolean {
+  const last = steps.findLast(({ kind }) => kind === 'flush' || kind === 'change');
+  return last === undefined || (last.kind === 'flush' && last.index < publish.index);
 }
 
 /** Whether a caller or a flush, and not only a bus's middleware, may have a transaction open. */

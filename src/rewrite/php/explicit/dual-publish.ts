@@ -6,6 +6,7 @@
  */
 import { transactionsOf } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
+import { note } from '../../../core/note.js';
 import type { CodemodResult, Protection } from '../../../core/outcome.js';
 import { weakestOf } from '../../../core/protection.js';
 import { recordMessage } from '../../../core/rewrite-record.js';
@@ -51,6 +52,10 @@ import { findRuns, stepsIn, type Run } from './runs.js';
 import { splitRun, storeInPlace, type Writer } from './stores.js';
 
 const FOLLOWS_COMMIT = 'The message now leaves after the commit, and not at all after a rollback.';
+const BUILT_INSIDE = note(
+  'limit',
+  'The message is now built before the commit, so an error in that, such as a TypeError, rolls the write back.',
+);
 const NO_CALLS = { portCalls: [], clientCalls: [] };
 
 /** Throws a refusal where only a scope keeps the behaviour. */
@@ -97,6 +102,7 @@ export function planExplicit(state: Plan, findings: HandlerFindings): CodemodRes
     ...new Set(stored.length === 0 ? [] : dispatches.map(({ outcome }) => outcome.note)),
     ...(isHeld && stored.length > 0 && !dispatches.every(isPostponed) ? [FOLLOWS_COMMIT] : []),
     ...(hasOuter && !isUnderBus && stored.length > 0 ? [SENT_AFTER_CALLERS_TRANSACTION] : []),
+    ...(isHeld ? [] : [BUILT_INSIDE]),
     ...(stored.length < findings.length ? [OWN_DATABASE_NEEDS_NO_RELAY] : []),
     ...(stored.length > 0 ? [DEPLOY_FIRST] : []),
   ];

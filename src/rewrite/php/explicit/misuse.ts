@@ -16,6 +16,7 @@ import {
   findAll,
   isCall,
   isClosure,
+  isLoop,
   nameOf,
   ofType,
   spanOf,
@@ -25,12 +26,12 @@ import { classAround, isTestFile } from '../reading/source/project.js';
 import { RUNS_TRANSACTION } from '../reading/trace/actions.js';
 import { PhpCode } from '../reading/trace/code.js';
 import { anchorOf } from '../reading/trace/regions.js';
-import { rootOf } from '../reading/trace/steps.js';
+import { publishesAmong, rootOf } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
 import { withoutEnvelope } from '../reading/trace/types.js';
 import { hasCallerWithTransaction, methodAround } from '../rules/callers.js';
 import { hasStoredInstances } from '../rules/runtime.js';
-import { dropsEnvelope, findStores } from './store-calls.js';
+import { dropsEnvelope, expectsDispatch, findStores } from './store-calls.js';
 
 const MAY_HANDLE_MESSAGES = /#\[[^\]]*AsMessageHandler|\bclass \w+[^{]*Handler/;
 
@@ -73,6 +74,9 @@ function judge(code: PhpCode, store: Located): readonly ScopeFault[] {
     return [
       ...(isApartFromWrite(code, store, method) ? fault('store-outside', store.node) : []),
       ...(dispatch === undefined ? [] : fault('id-lost', dispatch)),
+      ...(dispatch === undefined && differsFromDispatch(code, store, method)
+        ? fault('other-dispatch', store.node)
+        : []),
     ];
   } catch (error) {
     // There is too much code to trace.
@@ -165,4 +169,36 @@ function findDispatchWithoutId(
     isMade(each) && (each.type !== 'member_call_expression' || /^with/.test(nameOf(file, each)));
   const isKnown = hasStoredInstances({ code }) && !isFresh(messageOf(node));
   return isKnown && !dispatches.every(isOther) ? undefined : dispatches[0];
+}
+
+/** Whether nothing can dispatch a store that expects it, or its only dispatch has other conditions or further stamps. */
+function differsFromDispatch(code: PhpCode, store: Located, method: Located): boolean {
+  const { file, node } = store;
+  if (!expectsDispatch(store) || !dropsEnvelope(node)) return false;
+  const later = new Set(
+    publishesAmong(traceBody(code, method))
+      .map((step) => rootOf(step).node)
+      .filter(({ start }) => start >= node.end),
+  );
+  if (later.size === 0) {
+    const passesOn = (each: PhpNode): boolean =>
+      each.start >= node.end && (isCall(each) || (each.type === 'return_statement' && each.children.length > 0));
+    return findAll([method.node], passesOn).length === 0;
+  }
+  const message = sourceOf(file, argumentValues(node)[0]);
+  const isOfMessage = (call: PhpNode): boolean => sourceOf(file, argumentValues(call)[0]) === message;
+  const [dispatch, second] = [...later].filter(isOfMessage);
+  if (dispatch === undefined || second !== undefined || findStores(method).filter(isOfMessage).length > 1) return false;
+  const stampsOf = (call: PhpNode): string[] => sourceOf(file, call).match(/\w+Stamp\b/g) ?? [];
+  if (stampsOf(dispatch).some((each) => each !== 'DispatchAfterCurrentBusStamp' && !stampsOf(node).includes(each)))
+    return true;
+  const branchesAround = (call: PhpNode, other: PhpNode): readonly PhpNode[] =>
+    ancestorsOf(call, method.node).filter(
+      (each) => (isLoop(each) || each.type === 'if_statement') && !contains(each, other),
+    );
+  const [ofStore, ofDispatch] = [branchesAround(node, dispatch), branchesAround(dispatch, node)];
+  // A test of the variable asks what the transaction has decided.
+  const isOwn = (each: PhpNode): boolean =>
+    !isLoop(each) && !sourceOf(file, fieldOf(each, 'condition')).includes(message);
+  return ofStore.length > 0 ? ofDispatch.length === 0 : ofDispatch.some(isOwn);
 }

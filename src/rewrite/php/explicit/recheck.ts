@@ -1,4 +1,4 @@
-/** Checks the handlers that were rewritten to the explicit form against the project's `postFlush` listeners. */
+/** Checks the handlers that were rewritten to the explicit form against the project's flush listeners. */
 import type { Handler } from '../../../core/finding.js';
 import { lineOf } from '../../../frontends/php/syntax.js';
 import { contextFor, type RewriteInput } from '../../engine/context.js';
@@ -8,9 +8,10 @@ import { describe, findAll, isCall, nameOf, ofType, spanOf } from '../reading/so
 import { PhpCode } from '../reading/trace/code.js';
 import { flushListeners } from '../reading/trace/flush-listeners.js';
 import { findFlushObserver } from '../reading/trace/observing-bundles.js';
-import { outsideEffectOf } from '../reading/trace/outside-effects.js';
 import { findOutboxCalls } from '../reading/trace/regions.js';
+import type { TraceStep } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
+import { findEarlyListenersCall, staysInProcess } from './surroundings.js';
 
 /** Only its record tells that a transaction is the rewrite's, and that the flush committed at once before. */
 export function recheckExplicitForm(input: RewriteInput, { name, file: path }: UndoRecord): readonly ScopeFault[] {
@@ -39,8 +40,10 @@ export function recheckExplicitForm(input: RewriteInput, { name, file: path }: U
 }
 
 function describeListenersCall(code: PhpCode): string | null {
-  const call = flushListeners(code, 'postFlush')
+  const isNoticed = (step: TraceStep): boolean => /^(?:throw|read)$/.test(step.kind) || !staysInProcess(code, step);
+  const late = flushListeners(code, 'postFlush')
     .flatMap((listener) => traceBody(code, listener))
-    .find((step) => step.kind === 'publish' || (step.kind === 'external' && outsideEffectOf(code, step) !== 'none'));
+    .find(isNoticed);
+  const call = late ?? findEarlyListenersCall(code, false);
   return call === undefined ? null : describe(call);
 }

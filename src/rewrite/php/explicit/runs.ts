@@ -7,7 +7,19 @@ import { refuse } from '../../engine/refusal.js';
 import { findRowWrites } from '../default-scope/barriers.js';
 import { branchesOf, isBlock, leavesFunction, outcomesOf, statementsOf } from '../reading/source/flow.js';
 import { startsLine } from '../reading/source/layout.js';
-import { ancestorsOf, contains, describe, findAll, isFunction, isLoop, ofType } from '../reading/source/nodes.js';
+import {
+  ancestorsOf,
+  contains,
+  describe,
+  findAll,
+  isCall,
+  isFunction,
+  isLoop,
+  nameOf,
+  ofType,
+  type Located,
+} from '../reading/source/nodes.js';
+import type { PhpCode } from '../reading/trace/code.js';
 import { setsUnmappedProperty } from '../reading/trace/entity-changes.js';
 import { isWrite, rootOf, swallowersOf, type Level, type TraceStep } from '../reading/trace/steps.js';
 import type { ScopePlan } from '../rules/plan-state.js';
@@ -104,9 +116,24 @@ function findObstacle(
   );
   if (step !== undefined) return rootOf(step).node;
   if (findAll([statement], ofType('yield_expression', 'reference_assignment_expression')).length > 0) return statement;
+  if (bodies.length === 0 && mayFail(plan.code, { file: plan.region.file, node: dispatch?.message ?? statement }, 3))
+    return statement;
   if (bodies.length > 0) return bodies.flatMap((body) => inBlock(body, false) ?? [])[0];
   const fits = dispatch !== undefined || isLocalAssignment(statement) || (isTop && isLogging(plan, statement));
   return fits ? undefined : statement;
+}
+
+/** Whether code, or a function that it calls, has an expression that fails on ordinary values without a `throw`. */
+function mayFail(code: PhpCode, { file, node }: Located, depth: number): boolean {
+  const lacksDefault = (each: PhpNode): boolean =>
+    each.type === 'match_expression' && findAll([each], ofType('match_default_expression')).length === 0;
+  const fails = (call: PhpNode): boolean => {
+    const callee = code.resolved({ file, node: call })?.callee;
+    if (callee?.kind !== 'project') return call.type === 'scoped_call_expression' && nameOf(file, call) === 'from';
+    const functions = depth === 0 ? [] : callee.functions.flatMap(({ span }) => code.project.functionAt(span) ?? []);
+    return functions.some((each) => mayFail(code, each, depth - 1));
+  };
+  return findAll([node], (each) => lacksDefault(each) || (isCall(each) && fails(each))).length > 0;
 }
 
 function listBodies(statement: PhpNode): readonly (PhpNode | undefined)[] {

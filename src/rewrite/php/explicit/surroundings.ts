@@ -22,13 +22,17 @@ export function guardFlushObserver(code: PhpCode): void {
 
 /** Refuses a new transaction if a listener that runs ahead of a flush's own does more than read and change entities. */
 export function guardEarlyListeners(code: PhpCode, persists: boolean): void {
+  const step = findEarlyListenersCall(code, persists);
+  if (step !== undefined)
+    refuse('hook', `${describe(step)}, in a listener of Doctrine, would move into the transaction.`);
+}
+
+export function findEarlyListenersCall(code: PhpCode, persists: boolean): TraceStep | undefined {
   const events = ['preFlush', 'onFlush', ...(persists ? (['prePersist', 'preRemove'] as const) : [])] as const;
-  const step = events
+  return events
     .flatMap((event) => flushListeners(code, event))
     .flatMap((listener) => traceBody(code, listener))
     .find((each) => each.kind !== 'read' && !staysInProcess(code, each));
-  if (step !== undefined)
-    refuse('hook', `${describe(step)}, in a listener of Doctrine, would move into the transaction.`);
 }
 
 /** A flush reports a failed commit as an `OptimisticLockException`. A transaction around it throws the driver's error. */

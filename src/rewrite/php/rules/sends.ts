@@ -2,6 +2,9 @@
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { argumentValues, describe, findAll, isCall, type Located } from '../reading/source/nodes.js';
 import { levelsOf, type TraceStep } from '../reading/trace/steps.js';
+import { ownMiddleware } from '../reading/trace/middleware.js';
+import { traceBody } from '../reading/trace/traces.js';
+import { hasStamp } from './deferred-handlers.js';
 import { withoutEnvelope } from '../reading/trace/types.js';
 import type { ScopePlan } from './plan-state.js';
 
@@ -34,6 +37,20 @@ export function checkLaterChange({ verdict }: ScopePlan, step: TraceStep): void 
         `${describe({ file, node: change })} changes a message that Messenger has not sent yet, and the stored one would lack the change. Move it before the dispatch.`,
       );
   }
+}
+
+/** Messenger runs the middleware of a postponed message after the handler's commit. A scope does so at the dispatch. */
+export function checkEarlyMiddleware({ code, verdict }: ScopePlan, step: TraceStep): void {
+  if (!levelsOf(step).some(hasStamp)) return;
+  const read = ownMiddleware(code)
+    .filter(({ file }) => !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text))
+    .flatMap((handle) => traceBody(code, handle))
+    .find(({ kind }) => kind === 'read');
+  if (read !== undefined)
+    verdict.refuse(
+      'publisher-does-more',
+      `${describe(read)}, in a middleware, sees the commit before ${describe(step)} is sent. In a scope it would run before the flush. Flush before the dispatch.`,
+    );
 }
 
 /**

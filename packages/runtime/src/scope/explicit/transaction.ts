@@ -1,5 +1,6 @@
 // Opens a plain transaction of the service's own library, wherever that is safe.
 import { findMock, isTestRun } from '../../common/mocks.js';
+import { findFirstQuery } from '../../prove/trace.js';
 import type { Runner } from '../../store/run.js';
 import { logOnce, reportNoDatabase } from '../../telemetry/scope-reports.js';
 import { areAllSwitchedOff } from '../off-switch.js';
@@ -47,7 +48,12 @@ export async function transaction<Database, Result>(
   const run = async (handle: unknown): Promise<Result> => await work(handle as TransactionOf<Database>);
   const found = recognize(database);
   const runPlainly = (): Promise<Result> => run(withoutTransaction(database));
+  // A unit test must not be the first to connect. `prove` sees with the outbox off whether the work itself does so.
+  const firstQuery = isTestRun && found?.library.stateOf(database) === 'idle' ? findFirstQuery() : null;
+  if (areAllSwitchedOff() && firstQuery !== null)
+    return runPlainly().finally(() => found?.library.stateOf(database) === 'connected' && firstQuery.note());
   if (areAllSwitchedOff() || decidesCommit(openFrame(), null)) return runPlainly();
+  if (found !== null && firstQuery?.wasNoted === true) await connect(found, database);
   const obstacle = found === null ? 'it got no pool, client or data source' : await findObstacle(found, database);
   if (found === null || obstacle !== null) {
     if (obstacle === NO_DATABASE) reportNoDatabase();
@@ -72,6 +78,10 @@ export async function transaction<Database, Result>(
     if (isTestRun && !hasBegun) return runPlainly();
     throw error;
   }
+}
+
+async function connect({ library }: Recognized, database: unknown): Promise<void> {
+  await (library.borrow(database).handle as unknown as Runner).runStatement('SELECT 1', []);
 }
 
 function withoutTransaction(database: unknown): unknown {
