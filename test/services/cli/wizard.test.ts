@@ -35,6 +35,13 @@ const SERVICE = 'src/order.service.ts';
 const git = (cwd, ...args) => execFileSync('git', args, { cwd, encoding: 'utf8' }).trim();
 const read = (root, file) => readFileSync(path.join(root, file), 'utf8');
 
+/** The project makes no pool, so the set-up asks for it. */
+async function namesNoPool(terminal) {
+  await terminal.until('? Where does it get its pool');
+  terminal.type(keys.enter);
+  await terminal.until('✔ Where does it get its pool');
+}
+
 function committed(root) {
   createRepository(root);
   return root;
@@ -152,6 +159,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     const terminal = onTerminal([], root, env);
     await terminal.choose('What next?', 'Set up the project');
     await terminal.choose('Set it up?', 'Open a pull request');
+    await namesNoPool(terminal);
     await terminal.choose('What next?', 'Finish');
     expect(await terminal.done).toBe(0);
     expect(terminal.shown()).not.toContain('not pushed yet');
@@ -189,6 +197,8 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     const terminal = onTerminal([], root, env);
     await terminal.choose('What next?', 'Set up the project');
     await terminal.choose('Set it up?', 'Open a pull request');
+    await namesNoPool(terminal);
+    await namesNoPool(terminal);
     await terminal.until("run 'gh auth login'");
     await terminal.choose('No pull request was opened.', 'Go on');
     await terminal.until("run 'gh auth login'");
@@ -223,6 +233,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     await terminal.choose('Continue with uncommitted changes?', 'Continue');
     await terminal.choose('What next?', 'Set up the project');
     await terminal.choose('Set it up?', 'Commit to main');
+    await namesNoPool(terminal);
     await terminal.until('changes files that have uncommitted changes');
     await terminal.choose('What next?', 'Finish');
     expect(await terminal.done).toBe(0);
@@ -437,6 +448,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     await terminal.until('This is not a git repository');
     await terminal.choose('What next?', 'Set up the project');
     await terminal.choose('Set it up?', '');
+    await namesNoPool(terminal);
     await terminal.until('$ npx --no-install outboxify migration outbox --service orders --write --cwd .\n');
     await terminal.until('file-exists');
     await terminal.choose('What next?', 'Finish');
