@@ -199,10 +199,16 @@ export async function book() {
 }
 `,
       );
-    const root = temporaryProject({ ...project, 'src/order.service.ts': pausing, 'src/mail.controller.ts': own });
-    await run(root, ['migration', 'inbox', '--write']);
-    await run(root, ['plan']);
-    const plan = read(root, 'OUTBOX-MIGRATION.md');
+    const planFor = async (files: Record<string, string>): Promise<string> => {
+      const root = temporaryProject({ ...project, ...files });
+      await run(root, ['migration', 'inbox', '--write']);
+      await run(root, ['plan']);
+      return read(root, 'OUTBOX-MIGRATION.md');
+    };
+    // Without a pool, that would be the handler's first obstacle. With one, the subscriber would get a claim.
+    const plan =
+      (await planFor({ ...databaseModule, 'src/order.service.ts': pausing })) +
+      (await planFor({ 'src/mail.controller.ts': own }));
     expect(plan).toMatch(
       /- \[ \] dual-publish: by hand, because outboxify cannot verify a rewrite\n .*\(generator\)\n/,
     );

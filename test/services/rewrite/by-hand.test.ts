@@ -187,7 +187,8 @@ describe.skipIf([...Object.values(servers), redis, prisma].some(({ available }) 
       const { stdout } = await node(`await addItem('a'); ${PRINT_JOBS}`, { OUTBOX_TRACE: trace });
       expect(JSON.parse(stdout)).toMatchObject([{ id: 'a' }]);
       expect(await database.rows('outbox')).toHaveLength(1);
-      expect(readTrace(trace)).toMatchObject([{ store: libraries[name].engine === undefined ? 'written' : 'unknown' }]);
+      const isKnown = libraries[name].engine === undefined || name === 'mysql2';
+      expect(readTrace(trace)).toMatchObject([{ store: isKnown ? 'written' : 'unknown' }]);
     });
 
     it('from the snippet of a refusal survives a kill, and is seen by every command', async () => {
@@ -231,7 +232,8 @@ async function addItem(id) {
       const mistakes = [
         ["tx('items')", "db('items')", 'loses'],
         ['await capture(', 'await new Promise((go) => setTimeout(go, 20));\n  await capture(', 'loses'],
-        ['.insert({ id })', '.where({ id }).del()', 'not-proved'],
+        // Knex runs no statement for an empty list.
+        ['.insert({ id })', '.insert([])', 'not-proved'],
       ];
       for (const [from, to, verdict] of mistakes) {
         const undo = edit(from, to);

@@ -389,7 +389,6 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
     // A default scope has an answer to all others, at worst a gap.
     expect(Object.fromEntries(verdicts.filter(([, verdict]) => !/^(?:gap)?$/.test(verdict)))).toEqual({
       marksSent: 'order',
-      publishedByTimer: 'write-in-closure',
     });
   }
   closeGaps(cwd);
