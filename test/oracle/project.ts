@@ -228,10 +228,12 @@ function plan(input: Input, program: Program, answers: Readonly<Record<string, s
   // The only choice would be untrue of a loader that requests share.
   if (program.contentions?.includes('loader') && open.some(({ id }) => id.startsWith('loader:')))
     return { refusal: 'unanswered' };
+  // A project that registers no pool is told so first, ahead of the handler's own obstacle.
+  const own = reasons.find(({ code }) => code !== 'no-data-source') ?? reasons[0] ?? reason;
   if (open.length === 0 || reasons.length > 0)
     return {
-      refusal: (reasons[0] ?? reason)?.code ?? 'unanswered',
-      message: (reasons[0] ?? reason)?.message ?? questions[0]?.id,
+      refusal: own?.code ?? 'unanswered',
+      message: own?.message ?? questions[0]?.id,
     };
   return plan(input, program, {
     ...answers,

@@ -52,10 +52,7 @@ import { findRuns, stepsIn, type Run } from './runs.js';
 import { splitRun, storeInPlace, type Writer } from './stores.js';
 
 const FOLLOWS_COMMIT = 'The message now leaves after the commit, and not at all after a rollback.';
-const BUILT_INSIDE = note(
-  'limit',
-  'The message is now built before the commit, so an error in that, such as a TypeError, rolls the write back.',
-);
+const BUILT_INSIDE = note('limit', 'An error in building the message now rolls the write back.');
 const NO_CALLS = { portCalls: [], clientCalls: [] };
 
 /** Throws a refusal where only a scope keeps the behaviour. */
