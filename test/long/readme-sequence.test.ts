@@ -90,6 +90,10 @@ test.skipIf(!orders.available)(
     const commits = git('log', '--format=%s').split('\n');
     expect(commits).toHaveLength(lines.filter((line) => line.includes('--commit')).length + 1);
     expect(commits[0]).toBe('outbox: outbox-only OrdersService.place (order.placed)');
-    expect(calls().map((call) => valueOf(call, '--base'))).toEqual(Array(5).fill('main'));
+    // The scopes among them share one commit that joins the pool.
+    expect(calls().map((call) => valueOf(call, '--base'))).toEqual([
+      'main',
+      ...Array(5).fill('outboxify/prepare-dual-publish'),
+    ]);
   },
 );

@@ -46,7 +46,7 @@ export function planFurtherEvents(
   const stampedTransports = findings
     .flatMap(({ stage, publish }) => (stage === 'legacy' ? [] : (publish.messageClasses ?? [])))
     .flatMap((message) => listTransportNames(code, message));
-  const planned = planAfterEdits(removals.flat(), findings, { ...context, stampedTransports }, plan);
+  const planned = planAfterEdits(removals.flat(), findings, { ...context, form: 'captured', stampedTransports }, plan);
   if (planned?.result.kind !== 'edits') return planned;
   const text = planned.result.edits[0]?.text ?? '';
   const heads = scopes.map(({ node }) => file.text.slice(node.start, argumentValues(node).find(isClosure)?.start));

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { anyForm } from '../../../symfony/rewrites.js';
 import { edited, FLUSH, HTTP, open, outcomeOf, php, SEND } from '../../../symfony/rules.js';
 
 const file = 'src/Service/Subject.php';
@@ -33,6 +34,14 @@ it.each(Object.entries(bodies))(
     expect(grown.read('Subject')).toBe(fresh.read('Subject'));
   },
 );
+
+it('a scope that gains an event stays a scope where the explicit form would fit', async () => {
+  const shop = open({ name: '', outcome: '', body: lines(FLUSH, SEND) }, 'dual-publish');
+  await shop.rewrite('Subject.run', 'dual-publish');
+  edit(shop, SEND, `${SEND}\n            ${SECOND}`);
+
+  expect((await shop.rewrite('Subject.run', 'dual-publish', anyForm)).record?.form).toBe('default-scope');
+});
 
 it('a scope keeps an option that its owner has added, and so is not planned again', async () => {
   const shop = open({ name: '', outcome: '', body: bodies.plain, members }, 'dual-publish');
