@@ -14,7 +14,7 @@ import type { ScopePlan } from '../rules/plan-state.js';
 import { isSetting } from '../rules/tenants.js';
 import { argumentValues, nameOf } from '../reading/source/nodes.js';
 import { isUnknownCall, mayWriteUnseen } from '../reading/trace/external-calls.js';
-import { ownMiddleware } from '../reading/trace/middleware.js';
+import { actsAtDispatch, ownMiddleware } from '../reading/trace/middleware.js';
 import { outsideEffectOf } from '../reading/trace/outside-effects.js';
 import { isLockingRead } from '../reading/trace/row-changes.js';
 import {
@@ -230,9 +230,8 @@ function findMiddlewareCalls(plan: ScopePlan, publishes: readonly TraceStep[]): 
 /** Returns the outside calls that the project's middleware makes at a dispatch. */
 export function findCallsInMiddleware(plan: ScopePlan): readonly TraceStep[] {
   const { code } = plan;
-  // A middleware that looks for these stamps is taken to act only in a worker.
   return ownMiddleware(code)
-    .filter(({ file }) => !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text))
+    .filter(actsAtDispatch)
     .flatMap((handle) => traceBody(code, handle))
     .filter((step) => /^(?:external|lock|cache-read)$/.test(step.kind) && isBarrier(plan, step));
 }

@@ -4,7 +4,7 @@ import { describe, findAll, ofType, type Located } from '../reading/source/nodes
 import { classAround, isTestFile } from '../reading/source/project.js';
 import type { PhpCode } from '../reading/trace/code.js';
 import { flushListeners, hasFlushListeners } from '../reading/trace/flush-listeners.js';
-import { ownMiddleware } from '../reading/trace/middleware.js';
+import { actsAtDispatch, ownMiddleware } from '../reading/trace/middleware.js';
 import { findFlushObserver } from '../reading/trace/observing-bundles.js';
 import { outsideEffectOf } from '../reading/trace/outside-effects.js';
 import type { TraceStep } from '../reading/trace/steps.js';
@@ -89,8 +89,7 @@ export function guardBus(code: PhpCode, bus: string): void {
       const own = ownMiddleware(code).filter((each) => family.includes(classAround(each)?.name ?? ''));
       if (own.length === 0)
         refuse('publisher-does-more', `The middleware '${id}' is a package's, and may do anything.`);
-      // A middleware that looks for these stamps is taken to act only in a worker.
-      return own.filter(({ file }) => !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text));
+      return own.filter(actsAtDispatch);
     });
   const listeners = sourcesWith(SEND_EVENT).flatMap(({ file, node }) =>
     findAll([node], ofType('method_declaration')).map((method) => ({ file, node: method })),

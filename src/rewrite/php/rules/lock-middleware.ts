@@ -3,7 +3,7 @@
  * whose handler writes, the middleware would release its lock before that write commits, and the next process would get
  * the lock and not see the write.
  */
-import { ownMiddleware } from '../reading/trace/middleware.js';
+import { actsAtDispatch, ownMiddleware } from '../reading/trace/middleware.js';
 import { isWrite, levelsOf, type Level, type TraceStep } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
 import type { ScopePlan } from './plan-state.js';
@@ -20,9 +20,8 @@ export function findMiddlewareRelease({ code, steps }: ScopePlan): TraceStep | u
   const isDispatchedWrite = (step: TraceStep): boolean =>
     isWrite(step) && step.transactions.every(isDispatch) && levelsOf(step).some(isDispatch);
   if (!steps.some(isDispatchedWrite)) return undefined;
-  // A middleware that looks for these stamps is taken to act only in a worker.
   return ownMiddleware(code)
-    .filter(({ file }) => !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text))
+    .filter(actsAtDispatch)
     .flatMap((handle) => traceBody(code, handle))
     .find(({ kind }) => kind === 'lock' || kind === 'unlock');
 }

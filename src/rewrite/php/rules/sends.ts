@@ -2,7 +2,7 @@
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { argumentValues, describe, findAll, isCall, type Located } from '../reading/source/nodes.js';
 import { levelsOf, type TraceStep } from '../reading/trace/steps.js';
-import { ownMiddleware } from '../reading/trace/middleware.js';
+import { actsAtDispatch, ownMiddleware } from '../reading/trace/middleware.js';
 import { traceBody } from '../reading/trace/traces.js';
 import { hasStamp } from './deferred-handlers.js';
 import { withoutEnvelope } from '../reading/trace/types.js';
@@ -43,7 +43,7 @@ export function checkLaterChange({ verdict }: ScopePlan, step: TraceStep): void 
 export function checkEarlyMiddleware({ code, verdict }: ScopePlan, step: TraceStep): void {
   if (!levelsOf(step).some(hasStamp)) return;
   const read = ownMiddleware(code)
-    .filter(({ file }) => !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text))
+    .filter(actsAtDispatch)
     .flatMap((handle) => traceBody(code, handle))
     .find(({ kind }) => kind === 'read');
   if (read !== undefined)

@@ -28,6 +28,11 @@ export const ownMiddleware = oncePerService((code: PhpCode): readonly Located[] 
   );
 });
 
+/** A middleware that looks for a worker's stamps is taken to act only there. */
+export function actsAtDispatch({ file }: Located): boolean {
+  return !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text);
+}
+
 function isMiddleware(owner: PhpClass): boolean {
   return namesIn(owner, 'class_interface_clause').some((name) =>
     name.endsWith('\\Messenger\\Middleware\\MiddlewareInterface'),
