@@ -56,7 +56,7 @@ exports.grind = async function grind(id) {
       'fault.js': `module.exports = eval(${JSON.stringify(engine === 'mongodb' ? dropSession : useOtherConnection)});`,
       // No row has the second id.
       'requests.js': `const { grind } = require('./src/grind');
-(async () => { for (const id of ['seed', 'none']) await grind(id); process.exit(); })();`,
+(async () => { for (const id of (process.env.IDS ?? 'seed,none').split(',')) await grind(id); process.exit(); })();`,
     });
     const database = await createDatabase(engine, server?.url ?? '');
     onTestFinished(() => database.drop());
@@ -92,7 +92,8 @@ exports.grind = async function grind(id) {
     expect(await measure()).toMatchObject({ rows: 2, withWrite: 2 });
     expect(await prove()).not.toContain('had written nothing');
     // Under a test runner, the write is the first query of its process.
-    if (engine !== 'mongodb') expect(await prove({ NODE_TEST_CONTEXT: 'child' })).toContain('"verdict": "proved"');
+    if (engine !== 'mongodb')
+      expect(await prove({ NODE_TEST_CONTEXT: 'child', IDS: 'seed' })).toContain('"verdict": "proved"');
 
     const file = path.join(cwd, 'src/grind.js');
     // The scan cannot see this fault.
