@@ -46,12 +46,12 @@ const sharedLayers = {
   ],
 };
 
-/** The kinds of scope, and the explicit form. Only the files beside these folders choose among them. */
-const kinds = ['default-scope', 'one-transaction', 'inbox', 'explicit'];
+/** The kinds of scope, the explicit form, and frozen code. Only the files beside these folders choose among them. */
+const kinds = ['scope', 'one-transaction', 'inbox', 'explicit', 'frozen'];
 
 /** The folders of the rewrite in each language. Each imports only from those before it; the files beside them may import all. */
 const rewriteLayers = Object.entries(sharedLayers).map(([language, shared]) => {
-  const folders = [...shared, ...kinds, 'outbox-event', 'unused-bus', 'integration', 'undo', ''];
+  const folders = [...shared, ...kinds, 'unused-bus', 'integration', 'undo', ''];
   return ['src/rewrite/engine/', ...folders.map((folder) => path.posix.join('src/rewrite', language, folder, '/'))];
 });
 
@@ -172,16 +172,15 @@ test('no folder of the rewrite imports a kind of scope other than its own', () =
   const intoKinds = ownImports.filter(({ target }) => kinds.includes(folderOf(target)));
   expect(new Set(intoKinds.map(({ target }) => folderOf(target)))).toEqual(new Set(kinds));
   // In both languages, the explicit form sends as a default scope does.
-  const isExplicitForm = (file) => /\/(?:typescript\/outbox-event|php\/explicit)\//.test(file);
   const mayImport = ({ file, target }) =>
     [undefined, folderOf(target)].includes(folderOf(file)) ||
-    (isExplicitForm(file) && folderOf(target) === 'default-scope');
+    (folderOf(file) === 'explicit' && folderOf(target) === 'scope');
   expect(intoKinds.filter((each) => !mayImport(each))).toEqual([]);
 });
 
 test('the default scope applies no rule of one transaction or of a subscriber', () => {
   const isForbidden = ({ file, target }) =>
-    /^src\/rewrite\/\w+\/default-scope\//.test(file) && /\/(?:transaction|subscriber)-rules\//.test(target);
+    /^src\/rewrite\/\w+\/scope\//.test(file) && /\/(?:transaction|subscriber)-rules\//.test(target);
   expect(ownImports.filter(isForbidden)).toEqual([]);
 });
 

@@ -1,4 +1,4 @@
-import { inboxAmqpConsume } from '../../src/rewrite/typescript/explicit/inbox-amqp-consume.js';
+import { inboxAmqpConsume } from '../../src/rewrite/typescript/frozen/inbox-amqp-consume.js';
 import { standalone } from '../../src/rewrite/jscodeshift.js';
 
 export { inboxAmqpConsume };

@@ -1,4 +1,4 @@
-import { inboxEventPattern } from '../../src/rewrite/typescript/explicit/inbox-event-pattern.js';
+import { inboxEventPattern } from '../../src/rewrite/typescript/frozen/inbox-event-pattern.js';
 import { standalone } from '../../src/rewrite/jscodeshift.js';
 
 export { inboxEventPattern };

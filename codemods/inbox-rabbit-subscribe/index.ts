@@ -1,4 +1,4 @@
-import { inboxRabbitSubscribe } from '../../src/rewrite/typescript/explicit/inbox-rabbit-subscribe.js';
+import { inboxRabbitSubscribe } from '../../src/rewrite/typescript/frozen/inbox-rabbit-subscribe.js';
 import { standalone } from '../../src/rewrite/jscodeshift.js';
 
 export { inboxRabbitSubscribe };

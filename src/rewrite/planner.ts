@@ -12,11 +12,11 @@ import { planAfterMove } from './engine/publish-first.js';
 import { withIntegrationEvents } from './php/integration/publish.js';
 import { withMove } from './php/integration/subscribe.js';
 import { planPhpInbox, planPhpRewrite } from './php/planner.js';
-import { planFurtherEvents } from './php/default-scope/further-events.js';
-import { findPhpScopesWithoutOutcome } from './php/default-scope/released-scopes.js';
+import { planFurtherEvents } from './php/scope/further-events.js';
+import { findPhpScopesWithoutOutcome } from './php/scope/released-scopes.js';
 import { planNodeInbox } from './typescript/inbox-planner.js';
 import { planNodeRewrite } from './typescript/planner.js';
-import { findReleasedScopes } from './typescript/default-scope/released-scopes.js';
+import { findReleasedScopes } from './typescript/scope/released-scopes.js';
 
 /**
  * Returns all findings of a finding's handler, since they are rewritten together. If the outbox can store any of them,

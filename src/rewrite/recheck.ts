@@ -24,11 +24,11 @@ export async function findScopeFaults(input: RewriteInput): Promise<readonly Sco
   );
   const faults: ScopeFault[] = [];
   if (onNode.length > 0) {
-    const { recheckNodeHandler } = await import('./typescript/default-scope/recheck.js');
+    const { recheckNodeHandler } = await import('./typescript/scope/recheck.js');
     faults.push(...recheckEach(input, onNode, recheckNodeHandler));
   }
   if (phpFiles.length > 0) {
-    const { recheckPhpScopes } = await import('./php/default-scope/recheck.js');
+    const { recheckPhpScopes } = await import('./php/scope/recheck.js');
     faults.push(...recheckPhpScopes(input, phpFiles));
   }
   const explicit = [...analysis.facts.keys()].some(isPhp) ? undoRecords(workspace).filter(addsPhpTransaction) : [];

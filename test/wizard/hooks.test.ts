@@ -5,7 +5,7 @@ import { terminalAsker } from '../../dist/src/wizard/ask.js';
 import { outboxify } from '../cli/in-process.js';
 import { createRepository } from '../cli/repository.js';
 import { pretendSlowTerminal, restoreTerminal } from '../cli/slow-terminal.js';
-import { queue, setUp } from '../rewrite/typescript/outbox-event/kit.js';
+import { queue, setUp } from '../rewrite/typescript/explicit/kit.js';
 
 afterEach(restoreTerminal);
 

@@ -16,31 +16,20 @@ import { supports } from '../../outbox-code/api-level.js';
 import type { HandlerFindings } from '../engine/codemod.js';
 import { refuse } from '../engine/refusal.js';
 import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
-import { planDefaultScope } from './default-scope/default-scope.js';
+import { planDefaultScope } from './scope/scope.js';
+import { dropAlsoSends } from './writing/edits/also-sends.js';
 import { isThroughPort } from './writing/capture/ports.js';
 import { blocked, readFunction } from './writing/capture/scope.js';
 import { describeSubject, type Plan } from './rules/plan-state.js';
-import { dropsEnvelope, findStores } from './explicit/store-calls.js';
+import { dropsEnvelope, findStores } from './reading/trace/store-calls.js';
 import { canHoldCommits, hasStoredInstances } from './rules/runtime.js';
-import { isBlock, statementsOf } from './reading/source/flow.js';
+import { removeDispatch } from './frozen/stored-envelopes.js';
 import { dropImport } from './reading/source/imports.js';
-import { deleteStatement, lineStart, replace, startsLine } from './reading/source/layout.js';
-import {
-  argumentsOf,
-  argumentValues,
-  closest,
-  contains,
-  describe,
-  enclosingFunction,
-  findAll,
-  findOwn,
-  nameOf,
-  type Located,
-} from './reading/source/nodes.js';
+import { replace } from './reading/source/layout.js';
+import { argumentValues, contains, describe, findAll, nameOf, type Located } from './reading/source/nodes.js';
 import { classAround, isTestFile } from './reading/source/project.js';
 import { anchorOf, findOutboxCalls } from './reading/trace/regions.js';
-import { hasOwnMiddleware, isAlsoSynchronous } from './reading/trace/routing.js';
-import { assignedValues, ENVELOPE } from './reading/trace/types.js';
+import { ENVELOPE } from './reading/trace/types.js';
 import { removeBus } from './unused-bus/remove-bus.js';
 
 const ONLY_THE_RELAY =
@@ -121,150 +110,6 @@ function storesOnly({ code }: Plan, scope: Located, findings: HandlerFindings): 
   return findAll(argumentValues(node).slice(0, 1), ({ type }) => type === 'class_constant_access_expression').every(
     ({ children: [name] }) => name !== undefined && ownClasses.includes(classNameOf(file, name)),
   );
-}
-
-/** Returns the edits that remove `dispatch($envelope)`, or null if the call does not send a stored envelope. */
-function removeDispatch(plan: Plan, dispatch: Located, finding: Finding): readonly Edit[] | null {
-  const { file, node } = dispatch;
-  const [argument, stamps] = argumentValues(node);
-  if (nameOf(file, node) !== 'dispatch' || argument === undefined || finding.publish.path.length > 0) return null;
-  const isStore = (each: PhpNode): boolean =>
-    each.type === 'member_call_expression' && nameOf(file, each) === 'store' && !dropsEnvelope(each);
-  const loop = findEnvelopeLoop(dispatch);
-  const variable = loop?.children[0] ?? argument;
-  const values = variable.type === 'variable_name' ? assignedValues({ file, node: variable }) : [argument];
-  // The closure has a list of the same name.
-  const [value, second] = values.filter((each) => !loop || enclosingFunction(each) === enclosingFunction(loop));
-  if (value === undefined || second !== undefined || findAll([value], isStore).length === 0) return null;
-  const statement = node.parent;
-  if (statement?.type !== 'expression_statement' || statement.parent === null || !isBlock(statement.parent))
-    refuse('publish-result-used', `The result of ${describe(dispatch)} is used. Remove the dispatch by hand.`);
-  if (
-    stamps !== undefined &&
-    !/^\[\s*new [\w\\]*DispatchAfterCurrentBusStamp(?:\(\))?,?\s*\]$/.test(sourceOf(file, stamps))
-  )
-    refuse('publish-options', `${describe(dispatch)} adds stamps that the stored message lacks. Give them to 'store'.`);
-  guardBus(plan, dispatch, finding);
-  const flags = findAll([value], isStore).flatMap((store) => dropAlsoSends({ file, node: store }));
-  // `dispatch($outbox->store(…))` keeps its argument.
-  if (value === argument)
-    return [
-      ...flags,
-      replace(file, { start: node.start, end: value.start }, ''),
-      replace(file, { start: value.end, end: node.end }, ''),
-    ];
-  const unused =
-    loop === undefined
-      ? dropEnvelope({ file, node: value }, variable, isStore)
-      : dropEnvelopes({ file, node: value }, variable);
-  return [...flags, deleteStatement(file, loop ?? statement), ...unused];
-}
-
-/** Returns the `foreach ($envelopes as $envelope)` that consists of a dispatch of its variable. */
-function findEnvelopeLoop({ file, node }: Located): PhpNode | undefined {
-  const body = node.parent?.parent;
-  const loop = body?.parent;
-  if (!body || loop?.type !== 'foreach_statement' || statementsOf(body).length > 1) return undefined;
-  const [list, item] = loop.children;
-  const isOfItem = list?.type === 'variable_name' && sourceOf(file, item) === sourceOf(file, argumentValues(node)[0]);
-  return isOfItem ? loop : undefined;
-}
-
-/** Removes the list of envelopes, if it is as the rewrite wrote it: set, filled, returned, assigned and dispatched. */
-function dropEnvelopes({ file, node: value }: Located, variable: PhpNode): readonly Edit[] {
-  const name = sourceOf(file, variable);
-  const mentions = findAll(
-    [enclosingFunction(variable) ?? variable],
-    (each) => each.type === 'variable_name' && sourceOf(file, each) === name,
-  );
-  const [assigned, emptied, filled, returned] = mentions.map((each) => closest(each, isStatement) ?? each);
-  const type = fieldOf(argumentValues(value)[0] ?? value, 'return_type');
-  if (mentions.length !== 5 || !assigned || !emptied || !filled || !returned || !type) return [];
-  const fill = `${name}[] = `;
-  const isAsWritten =
-    sourceOf(file, emptied) === `${name} = [];` &&
-    sourceOf(file, filled).startsWith(fill) &&
-    sourceOf(file, returned) === `return ${name};`;
-  if (!isAsWritten) return [];
-  return [
-    replace(file, { start: assigned.start, end: value.start }, ''),
-    replace(file, type, 'void'),
-    deleteStatement(file, emptied),
-    replace(file, { start: filled.start, end: filled.start + fill.length }, ''),
-    deleteStatement(file, returned),
-  ];
-}
-
-function isStatement({ type }: PhpNode): boolean {
-  return type.endsWith('_statement');
-}
-
-/** Removes the argument `alsoSends` of a call of `store`. */
-function dropAlsoSends({ file, node }: Located): readonly Edit[] {
-  const given = argumentsOf(node);
-  const at = given.findIndex((each) => /^alsoSends\s*:/.test(sourceOf(file, each)));
-  const [previous, flag] = [given[at - 1], given[at]];
-  if (previous === undefined || flag === undefined) return [];
-  return [replace(file, { start: previous.end, end: flag.end }, '')];
-}
-
-/**
- * Refuses to remove a dispatch that does more than send: it runs a synchronous handler or middleware, or deduplicates.
- */
-function guardBus({ code }: Plan, dispatch: Located, { publish }: Finding): void {
-  const synchronous = publish.messageClasses?.find((name) => isAlsoSynchronous(code, name));
-  if (synchronous !== undefined)
-    refuse(
-      'publisher-does-more',
-      `${describe(dispatch)} also handles '${shortName(synchronous)}' at once, which would end. Use a 'storeOnly' scope instead of 'store'.`,
-    );
-  if (
-    /\bnew [\w\\]*DeduplicateStamp\b/.test(sourceOf(dispatch.file, enclosingFunction(dispatch.node) ?? dispatch.node))
-  )
-    refuse(
-      'publisher-does-more',
-      `${describe(dispatch)} drops duplicates by a 'DeduplicateStamp', which 'store' ignores. Use a 'storeOnly' scope instead of 'store'.`,
-    );
-  if (hasOwnMiddleware(code, publish.route.client ?? code.settings.messenger.defaultBus))
-    refuse(
-      'publisher-does-more',
-      `The bus of ${describe(dispatch)} has middleware that the stored message does not pass. Use a 'storeOnly' scope instead of 'store'.`,
-    );
-}
-
-/** Removes `$envelope =` and the closure's `return`, if only the dispatch used them. */
-function dropEnvelope(
-  { file, node: value }: Located,
-  variable: PhpNode,
-  isStore: (node: PhpNode) => boolean,
-): readonly Edit[] {
-  const assignment = value.parent;
-  const fn = enclosingFunction(variable);
-  const mentions = findAll(
-    fn === undefined ? [] : [fn],
-    (each) => each.type === 'variable_name' && sourceOf(file, each) === sourceOf(file, variable),
-  );
-  // The two mentions are the assignment and the dispatch.
-  if (assignment?.parent?.type !== 'expression_statement' || mentions.length !== 2) return [];
-  const unassigned = replace(file, { start: assignment.start, end: value.start }, '');
-  const [closure] = argumentValues(value);
-  const body = closure?.type === 'anonymous_function' ? fieldOf(closure, 'body') : undefined;
-  const [onlyReturn, more] = findOwn(body === undefined ? [] : [body], ({ type }) => type === 'return_statement');
-  const [store] = onlyReturn?.children ?? [];
-  if (closure === undefined || onlyReturn === undefined || store === undefined) return [unassigned];
-  if (more !== undefined) return [unassigned];
-  if (!isStore(store) || body?.children.at(-1) !== onlyReturn) return [unassigned];
-  const type = fieldOf(closure, 'return_type');
-  const line = lineStart(file.text, onlyReturn.start);
-  const startsOwnLine = startsLine(file.text, onlyReturn.start);
-  // The blank line above the `return` goes with it.
-  const blank = startsOwnLine ? (/\n(\r?\n)$/.exec(file.text.slice(0, line))?.[1] ?? '') : '';
-  return [
-    unassigned,
-    ...(type === undefined ? [] : [replace(file, type, 'void')]),
-    replace(file, { start: line - blank.length, end: line }, ''),
-    replace(file, { start: onlyReturn.start, end: store.start }, ''),
-  ];
 }
 
 /** Returns a note that lists the tests which may expect the send, or no note if there are none. */

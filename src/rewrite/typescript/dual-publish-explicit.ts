@@ -1,5 +1,5 @@
 /**
- * The codemods that take a handler to dual-publish in the explicit form (`outbox-event/`). They share one planner, and
+ * The codemods that take a handler to dual-publish in the explicit form (`explicit/`). They share one planner, and
  * differ only in the transaction that it finds for the event.
  */
 import type { CodemodResult } from '../../core/outcome.js';
@@ -11,11 +11,11 @@ import { hasDatabase } from '../../workspace/joins.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings, Planned } from '../engine/codemod.js';
 import { guarded, refuse } from '../engine/refusal.js';
 import { questionId } from '../engine/verdict.js';
-import { guardAbsentWrites } from './default-scope/absent-writes.js';
-import { planWithStoredCalls } from './default-scope/stored-calls.js';
-import { completeHandPatch, needsCompletion } from './outbox-event/hand-patch.js';
-import { planOutboxEvents } from './outbox-event/outbox-event.js';
-import type { Placement } from './outbox-event/placement.js';
+import { guardAbsentWrites } from './scope/absent-writes.js';
+import { planWithStoredCalls } from './scope/stored-calls.js';
+import { completeHandPatch, needsCompletion } from './explicit/hand-patch.js';
+import { planOutboxEvents } from './explicit/dual-publish.js';
+import type { Placement } from './explicit/placement.js';
 import { Code } from './reading/code/code.js';
 import { checkPublishCount } from './reading/code/limits.js';
 

@@ -1,7 +1,7 @@
 /**
  * The codemod that takes a handler to dual-publish by wrapping its code in `withOutbox(…)`. This file only chooses
  * between the two kinds of scope:
- * - A default scope (`default-scope/`) is the default. It holds only the last write, and rolls nothing back.
+ * - A default scope (`scope/`) is the default. It holds only the last write, and rolls nothing back.
  * - One transaction (`one-transaction/`) holds all writes. It is used if the service's pool is not joined or its
  *   runtime is too old, if the message precedes every write, or if the user has asked for it with an answer such as
  *   `gap=close`.
@@ -17,14 +17,14 @@ import { guarded } from '../engine/refusal.js';
 import { countProtected, isRefused } from '../engine/results.js';
 import { questionId } from '../engine/verdict.js';
 import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
-import { guardAbsentWrites } from './default-scope/absent-writes.js';
-import { withCallbacksAhead } from './default-scope/after-commit.js';
-import { findCatchWithEffects } from './default-scope/compensation.js';
-import { getBudget } from './default-scope/draft.js';
-import { askForOrder, isEarlyPublish, leaveEarlyPublishes, toEarlyPublish } from './default-scope/early-publishes.js';
-import { planDefaultScope } from './default-scope/default-scope.js';
-import { toList } from './default-scope/regions.js';
-import { planWithStoredCalls } from './default-scope/stored-calls.js';
+import { guardAbsentWrites } from './scope/absent-writes.js';
+import { withCallbacksAhead } from './scope/after-commit.js';
+import { findCatchWithEffects } from './scope/compensation.js';
+import { getBudget } from './scope/draft.js';
+import { askForOrder, isEarlyPublish, leaveEarlyPublishes, toEarlyPublish } from './scope/early-publishes.js';
+import { planDefaultScope } from './scope/scope.js';
+import { toList } from './scope/regions.js';
+import { planWithStoredCalls } from './scope/stored-calls.js';
 import { Code } from './reading/code/code.js';
 import { checkPublishCount } from './reading/code/limits.js';
 import { anchorsOf } from './reading/region/region.js';

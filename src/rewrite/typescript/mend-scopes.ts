@@ -1,4 +1,4 @@
-/** Turns the mends of a service's scopes (see default-scope/mends.ts) into changes of its code and of its undo records. */
+/** Turns the mends of a service's scopes (see scope/mends.ts) into changes of its code and of its undo records. */
 import type { ServiceConfig } from '../../core/config.js';
 import type { Finding } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
@@ -12,8 +12,8 @@ import type { Change } from '../../workspace/sink.js';
 import { contextFor, type RewriteInput } from '../engine/context.js';
 import { Verdict } from '../engine/verdict.js';
 import { toChanges } from '../engine/verification.js';
-import { planMend, withoutHold, writeMends, type Mend } from './default-scope/mends.js';
-import { findWrittenScopes } from './default-scope/written-scopes.js';
+import { planMend, withoutHold, writeMends, type Mend } from './scope/mends.js';
+import { findWrittenScopes } from './scope/written-scopes.js';
 import { Code } from './reading/code/code.js';
 import { findScopeDecorator, findScopeOption } from './reading/code/scope-syntax.js';
 import { describe, fileOf, isWrite } from './reading/code/steps.js';

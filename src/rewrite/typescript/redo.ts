@@ -8,7 +8,7 @@ import type { Place } from '../../core/place.js';
 import { ts } from '../../core/typescript.js';
 import { callsIn, enclosingFunction, lineOf, type FunctionNode } from '../../editing/ast.js';
 import { contextFor, type RewriteInput } from '../engine/context.js';
-import { findCatchWithEffects } from './default-scope/compensation.js';
+import { findCatchWithEffects } from './scope/compensation.js';
 import { Code } from './reading/code/code.js';
 import { findScopeDecorator, isDefaultScope } from './reading/code/scope-syntax.js';
 import { describe, fileOf } from './reading/code/steps.js';

@@ -1,14 +1,14 @@
 /**
  * Finds the default scopes that lose protection when their runtime begins to hold output. They await an outside call while
- * they hold a write, and were written before such a call got a marker (see default-scope/markers.ts).
+ * they hold a write, and were written before such a call got a marker (see scope/markers.ts).
  */
 import type { Place } from '../../core/place.js';
 import { ts } from '../../core/typescript.js';
 import { lineOf, type FunctionNode } from '../../editing/ast.js';
 import { contextFor, type RewriteInput } from '../engine/context.js';
 import { Verdict } from '../engine/verdict.js';
-import { findCallsToMark } from './default-scope/markers.js';
-import { isObservable } from './default-scope/outside.js';
+import { findCallsToMark } from './scope/markers.js';
+import { isObservable } from './scope/outside.js';
 import { Code } from './reading/code/code.js';
 import { findScopeDecorator, findScopeOption, isDefaultScope } from './reading/code/scope-syntax.js';
 import { describe, fileOf, isPublish, isWrite, type ExternalStep } from './reading/code/steps.js';

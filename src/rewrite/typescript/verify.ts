@@ -11,7 +11,7 @@ import { analyseState } from '../../analysis/recent.js';
 import { oncePerFileText } from '../../core/memo.js';
 import { parse } from '../../editing/edits.js';
 import type { RefusalCode } from '../engine/reasons.js';
-import { unjoinedCall } from './explicit/inbox/verify-inbox.js';
+import { unjoinedCall } from './frozen/inbox/verify-inbox.js';
 import { checkTypes, syntaxErrors } from '../../editing/types-check.js';
 import { changed, type Promised, type Verification, type VerificationInput } from '../engine/verification.js';
 import { adviseOnDifference, compareRewrite, subscriptionsOf, type Scans } from '../engine/scan-comparison.js';

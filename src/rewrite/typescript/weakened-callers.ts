@@ -3,7 +3,7 @@ import type { Reason } from '../../core/outcome.js';
 import type { RewriteRecord } from '../../core/rewrite-record.js';
 import type { RewriteInput } from '../engine/context.js';
 import { recheckEach, type ScopeFault } from '../engine/scope-faults.js';
-import { recheckNodeHandler } from './default-scope/recheck.js';
+import { recheckNodeHandler } from './scope/recheck.js';
 
 /** Returns a refusal if `check` would newly report another handler. Only a scope that commits by itself can cause that. */
 export function checkCallersProtection(

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { verifyTypescript } from '../../../src/rewrite/typescript/verify.js';
 import { openProject } from '../../codemods/harness.js';
-import { openPlanner, queue, setUp } from './outbox-event/kit.js';
+import { openPlanner, queue, setUp } from './explicit/kit.js';
 
 const firstWrite = "await db('loans').delete();";
 

@@ -7,7 +7,7 @@ import { shortName } from '../../../ir/php.js';
 import { resolveServices } from '../../../workspace/services.js';
 import { contextFor, type RewriteInput } from '../../engine/context.js';
 import type { FaultCause, ScopeFault } from '../../engine/scope-faults.js';
-import { findRowWrites } from '../default-scope/barriers.js';
+import { findRowWrites } from '../scope/barriers.js';
 import {
   ancestorsOf,
   argumentValues,
@@ -31,7 +31,7 @@ import { traceBody } from '../reading/trace/traces.js';
 import { withoutEnvelope } from '../reading/trace/types.js';
 import { hasCallerWithTransaction, methodAround } from '../rules/callers.js';
 import { hasStoredInstances } from '../rules/runtime.js';
-import { dropsEnvelope, expectsDispatch, findStores } from './store-calls.js';
+import { dropsEnvelope, expectsDispatch, findStores } from '../reading/trace/store-calls.js';
 
 const MAY_HANDLE_MESSAGES = /#\[[^\]]*AsMessageHandler|\bclass \w+[^{]*Handler/;
 

@@ -2,7 +2,7 @@ import path from 'node:path';
 import { expect, it } from 'vitest';
 import { outboxify } from '../../../cli/in-process.js';
 import { fixtures, readTree } from '../../../codemods/harness.js';
-import { setUp } from '../outbox-event/kit.js';
+import { setUp } from '../explicit/kit.js';
 
 const subscriber = 'OrderEventsController.onOrderPaid';
 const base = readTree(path.join(fixtures, '_base'));

@@ -5,7 +5,7 @@
 import { ts } from '../../../core/typescript.js';
 import { isInside, isInTry, isStatementList, unwrap } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
-import { catchesAt, passesOn } from '../default-scope/catches.js';
+import { catchesAt, passesOn } from '../scope/catches.js';
 import { describe, fileOf, rangeOf } from '../reading/code/steps.js';
 import { seesOtherValues } from '../rules/changed-values.js';
 import { makeAsync } from '../writing/edits/wrap.js';

@@ -7,9 +7,9 @@
  *
  * A service that uses the explicit form falls back to the captured one. There is no fallback in the other direction.
  */
-import type { CodemodResult } from '../../core/outcome.js';
-import { hasDatabase } from '../../workspace/joins.js';
-import type { CodemodContext, Planned } from '../engine/codemod.js';
+import type { CodemodResult } from '../../../core/outcome.js';
+import { hasDatabase } from '../../../workspace/joins.js';
+import type { CodemodContext, Planned } from '../../engine/codemod.js';
 
 /** The plan of one form. */
 export interface Attempt extends Planned {

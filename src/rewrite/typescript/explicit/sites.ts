@@ -6,7 +6,7 @@ import { getOrMake } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isAsync, isInside, statementOf } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
-import type { Send } from '../default-scope/sends.js';
+import type { Send } from '../scope/sends.js';
 import {
   describe,
   fileOf,

@@ -1,7 +1,7 @@
 /** Reads the calls of `store` and `storeForRelay` that stand in the code. */
-import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { argumentsOf, nameOf, type Located } from '../reading/source/nodes.js';
-import { findOutboxCalls } from '../reading/trace/regions.js';
+import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { argumentsOf, nameOf, type Located } from '../source/nodes.js';
+import { findOutboxCalls } from './regions.js';
 
 export function findStores({ file, node }: Located): readonly PhpNode[] {
   return findOutboxCalls({ file, node }, /^store(?:ForRelay)?$/).filter((each) =>

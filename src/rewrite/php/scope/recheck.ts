@@ -32,7 +32,7 @@ import { isIn, toOpenWriteTest, type Commits } from './commits.js';
 import { findHook, withHeldFlush } from './hooks.js';
 import { findPairings, listClasses, sendsInPlace, toWaiting, type Pairing } from './pairings.js';
 import { findProtections } from './protection.js';
-import { toHandlerPlan } from './default-scope.js';
+import { toHandlerPlan } from './scope.js';
 import { findWrittenScopes, withoutScopes, type WrittenScope } from './written-scopes.js';
 
 type PlannedScope = WrittenScope & Commits;
