@@ -6,7 +6,6 @@
  * - The scope of a caller or of an inbox stores its messages: it gets a `storeOnly` scope of its own.
  */
 import type { Edit } from '../../core/edit.js';
-import type { Finding } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import { recordOutboxOnly } from '../../core/rewrite-record.js';
 import { classNameOf } from '../../frontends/php/names.js';
