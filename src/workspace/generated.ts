@@ -13,7 +13,7 @@ import type { Workspace } from './workspace.js';
 import { isPackageSource } from './runtime-package.js';
 
 /** The API level of this version's runtime. Raise it when rewrites come to rely on something new in it. */
-export const API_LEVEL = 11;
+export const API_LEVEL = 12;
 
 /** What a service was given as whole files. A newer template is merged with what the service has made of them since. */
 export interface GeneratedCode {

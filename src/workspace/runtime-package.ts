@@ -35,8 +35,8 @@ export function readPackageLevel(
     ...folders.map((folder) => read(folder, `node_modules/${packageName}/package.json`)['version']),
     ...folders.map((folder) => toObject(read(folder, 'package.json')['dependencies'])[packageName]),
   ].find((each) => typeof each === 'string');
-  // Releases 0.4 to 0.10 have the levels 4 to 10.
-  return Number(/(?<![\d.])0\.([4-9]|10)\.\d/.exec(version ?? '')?.[1] ?? Infinity);
+  // Releases 0.4 to 0.11 have the levels 4 to 11.
+  return Number(/(?<![\d.])0\.([4-9]|1[01])\.\d/.exec(version ?? '')?.[1] ?? Infinity);
 }
 
 export function isPackageSource(file: string): boolean {
