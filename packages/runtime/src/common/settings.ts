@@ -14,6 +14,11 @@ export interface RuntimeSettings {
   readonly columns: Readonly<Record<'aggregateType' | 'aggregateId' | 'messageType', string>>;
   /** True if the outbox has the column `traceparent`. */
   readonly traceparent: boolean;
+  /**
+   * In a transaction that `transaction` has opened, `store` only remembers, and one insert precedes the commit. Leave it out
+   * if such a transaction reads its own outbox rows, or rolls back to a savepoint across a `store`.
+   */
+  readonly insertsAtCommit?: boolean;
 }
 
 export const settings: RuntimeSettings = {

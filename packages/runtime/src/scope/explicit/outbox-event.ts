@@ -17,7 +17,7 @@ import { StoredPublish } from './stored-publish.js';
 import type { Pending, State } from './stored-publish.js';
 
 export { transaction } from './transaction.js';
-export type { TransactionOf } from './transaction.js';
+export type { TransactionOf, WorkOptions } from './transaction.js';
 
 /** The options of `outboxEvent`. */
 export interface EventOptions {
@@ -52,9 +52,9 @@ export interface OutboxEvent<Result = unknown> {
   store(transaction: unknown, publish: () => PromiseLike<Result> | Result, options?: StoreOptions): Promise<void>;
   /**
    * Call it right after the commit. It lets each publisher go on, in order, and returns the result of the last or throws the
-   * first error. It sends nothing that was rolled back, and does nothing if `store` was not reached.
+   * first error. It sends nothing that was rolled back. If no `store` was reached, it calls `publish`, or else does nothing.
    */
-  send(): Promise<Result>;
+  send(publish?: () => PromiseLike<Result> | Result): Promise<Result>;
 }
 
 /** The publisher gets a placeholder at once, and `send` throws no error of the client. */
@@ -135,7 +135,8 @@ class Event<Result> implements OutboxEvent<Result> {
     this.pending.push({ attempt: [attempt], findState: () => 'unknown', send });
   }
 
-  async send(): Promise<Result> {
+  async send(publish?: () => unknown): Promise<Result> {
+    if (this.pending.length === 0 && publish !== undefined) await this.store(null, publish);
     const stores = this.pending.splice(0);
     // A caller's scope may have delayed the commit.
     const outer = this.isLeftToScope || stores.length === 0 ? null : findQuiet(openFrame()?.scope);

@@ -36,6 +36,12 @@ export type TransactionOf<Database> = Database extends { readonly $transaction: 
             : never
           : Database;
 
+/** The options of `transaction`. */
+export interface WorkOptions {
+  /** States that `work` makes one statement, only through its handle, and can run again. */
+  readonly singleStatement?: boolean;
+}
+
 /**
  * Runs `work` in a transaction, which commits if it resolves and rolls back if it rejects. It joins one that is open already.
  * On MongoDB, `work` runs again after a transient error. No transaction is opened if the outbox is switched off or has no
@@ -44,6 +50,7 @@ export type TransactionOf<Database> = Database extends { readonly $transaction: 
 export async function transaction<Database, Result>(
   database: Database,
   work: (transaction: TransactionOf<Database>) => PromiseLike<Result> | Result,
+  _options: WorkOptions = {},
 ): Promise<Result> {
   const run = async (handle: unknown): Promise<Result> => await work(handle as TransactionOf<Database>);
   const found = recognize(database);
