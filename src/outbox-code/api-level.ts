@@ -41,6 +41,9 @@ const FEATURES = {
   explicitForm: 11,
   phpStoredInstances: 11,
   unheldBranches: 11,
+  batchedStores: 12,
+  publisherAtSend: 12,
+  singleStatement: 12,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

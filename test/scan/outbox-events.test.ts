@@ -170,6 +170,14 @@ async function deliver(event) { await event.send(); }`;
     ['in one that is ended by hand', `const tx = await db.transaction(); ${WRITE} ${STORE} await tx.commit(); ${SEND}`],
     ["in a helper's transaction", `await within(async (tx) => { ${WRITE} ${STORE} }); ${SEND}`],
     ['stored by a callback', `await save(id, (tx) => lent.store(tx, () => announce(id))); ${SEND}`],
+    [
+      'whose send has the publisher too',
+      'await save(id, (tx) => lent.store(tx, () => announce(id))); await lent.send(() => announce(id));',
+    ],
+    [
+      'in a transaction with options',
+      `await transaction(db, async (tx) => { ${WRITE} ${STORE} }, { singleStatement: true }); ${SEND}`,
+    ],
     ['with an optional handle', inTransaction(`await insert(id, tx); ${STORE}`)],
     ['with a default handle', inTransaction(`await insertOn(id, tx); ${STORE}`)],
     ['with a field as the default', inTransaction(`await loans.add(id, tx); ${STORE}`)],

@@ -3,7 +3,6 @@
  * differ only in the transaction that it finds for the event.
  */
 import type { CodemodResult } from '../../core/outcome.js';
-import { supports } from '../../outbox-code/api-level.js';
 import { adviseRegistration } from '../../outbox-code/node/join.js';
 import { hasTableCode } from '../../outbox-code/node/table-code.js';
 import { isExported } from '../../workspace/entry.js';
@@ -16,6 +15,7 @@ import { planWithStoredCalls } from './scope/stored-calls.js';
 import { completeHandPatch, needsCompletion } from './explicit/hand-patch.js';
 import { planOutboxEvents } from './explicit/dual-publish.js';
 import type { Placement } from './explicit/placement.js';
+import { checkRuntimeLevel } from './explicit/runtime-level.js';
 import { Code } from './reading/code/code.js';
 import { checkPublishCount } from './reading/code/limits.js';
 
@@ -53,9 +53,9 @@ export function planExplicitForm(findings: HandlerFindings, context: CodemodCont
   return { codemod: CODEMODS[kind].id, result };
 }
 
-function checkRuntime({ context: { workspace, service, advise } }: Code, hasPool: boolean): void {
-  if (!supports(workspace, service, 'explicitForm'))
-    refuse('no-outbox', advise('update', `The code in '${service.outbox}' is too old for 'outboxEvent'.`));
+function checkRuntime(code: Code, hasPool: boolean): void {
+  const { workspace, service, advise } = code.context;
+  checkRuntimeLevel(code, 'explicitForm', "'outboxEvent'");
   if (hasPool) return;
   const cause = `'${service.name}' has not registered its database.`;
   if (!hasTableCode(workspace, service, 'outbox')) refuse('no-outbox', advise('outbox', cause));

@@ -61,7 +61,7 @@ export function createOutboxEvent(state: InterpreterState, frame: Frame, { fact,
 /** Evaluates `outboxEvent` and `transaction` in a patch by hand that has no imports yet. Such an event has no route. */
 export function callUnimported(state: InterpreterState, frame: Frame, fact: CallFact): Value | null {
   const name = fact.callee.kind === 'name' ? fact.callee.name : '';
-  const isOfForm = name === 'outboxEvent' || (name === 'transaction' && fact.args.length === 2);
+  const isOfForm = name === 'outboxEvent' || (name === 'transaction' && [2, 3].includes(fact.args.length));
   if (!isOfForm || nameValue(state, frame, name).kind !== 'unknown') return null;
   if (!callsOutboxEvent(state.program.facts(frame.file))) return null;
   const call = { fact, args: fact.args.map((arg) => evaluate(state, frame, arg)), receiver: null, method: null };

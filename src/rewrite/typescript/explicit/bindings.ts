@@ -12,7 +12,7 @@ import { useOf } from '../reading/code/uses.js';
 import { isModel } from '../reading/queries/models.js';
 import { keyOf } from '../reading/values/origins.js';
 import { isOnWrapper } from '../rules/handle-rules.js';
-import { addArgument, findGivenArgument, findOmittedParameter } from './parameters.js';
+import { addArgument, checkNotWrapped, findGivenArgument, findOmittedParameter } from './parameters.js';
 import { hasMockingTests } from './project-tests.js';
 import type { FormState } from './sites.js';
 
@@ -93,8 +93,10 @@ function bindRoot(
 ): Binding {
   const { code, edits } = state;
   const given = frame === host ? null : findGivenArgument(frame, root);
-  if (given !== null && frame.parent !== null && typeorm === null)
+  if (given !== null && frame.parent !== null && typeorm === null) {
+    checkNotWrapped(code, frame.site ?? given, frame.fn);
     return bindRoot(state, host, { frame: frame.parent, root: given }, null);
+  }
   const optional = frame === host ? null : readOptionalRoot(frame, root);
   const bind = (handle: string, isOptional: boolean): void => {
     const text = root.getText();

@@ -34,6 +34,8 @@ import { reachDatabase } from './database-access.js';
 import { findCallAfter, findLastingChange, isComputation } from './inert-code.js';
 import { addArgument, addParameter, checkNewParameter, findOmittedParameter, readPlainCall } from './parameters.js';
 import { checkArgumentTests } from './project-tests.js';
+import { checkRuntimeLevel } from './runtime-level.js';
+import { findSequelizeRetry, isSingleStatement, needsSingleStatement } from './single-statement.js';
 import type { FormState } from './sites.js';
 import { chooseName } from './statements.js';
 
@@ -67,8 +69,7 @@ export function checkWriteStatement(state: FormState, statement: Level): readonl
   if (call !== undefined)
     refuse('external-await', `${describe(call.node)} would run in the transaction of ${describe(first.node)}.`);
   for (const write of writes) checkWrite(state, statement, write);
-  const isMongodb = state.code.context.service.database === 'mongodb';
-  const change = isMongodb
+  const change = mayRunAgain(state, first)
     ? findLastingChange(state.code, findIn(statement.node, ts.isAwaitExpression) ?? statement.node)
     : undefined;
   if (change !== undefined)
@@ -76,7 +77,32 @@ export function checkWriteStatement(state: FormState, statement: Level): readonl
   return [first, ...rest];
 }
 
+/** True if the runtime runs the work of a new transaction again after some errors. */
+function mayRunAgain({ code }: FormState, { orm }: QueryStep): boolean {
+  return code.context.service.database === 'mongodb' || needsSingleStatement(code, orm.id);
+}
+
+function checkStatement({ code }: FormState, write: QueryStep): void {
+  const { node, orm } = write;
+  const retry = orm.id === 'sequelize' ? findSequelizeRetry(code, node) : null;
+  if (retry !== null)
+    refuse(
+      'query-unsupported',
+      `'${retry}' sets Sequelize's 'retry', which cannot repeat ${describe(node)} in a transaction.`,
+    );
+  if (!needsSingleStatement(code, orm.id)) return;
+  if (!isSingleStatement(code, write))
+    refuse(
+      'query-unsupported',
+      orm.id === 'mikro-orm'
+        ? `${describe(node)} uses the entity manager's unit of work, which parallel calls share.`
+        : `${describe(node)} is not one statement that can run again if its transaction loses a deadlock.`,
+    );
+  checkRuntimeLevel(code, 'singleStatement', "the option 'singleStatement'");
+}
+
 function checkWrite(state: FormState, statement: Level, write: QueryStep): void {
+  checkStatement(state, write);
   const { positionOf } = indexOf(state.steps);
   for (const level of levelsOf(write).filter((each) => isUnder(each, statement))) {
     const use = useOf(level.node);
@@ -87,7 +113,7 @@ function checkWrite(state: FormState, statement: Level, write: QueryStep): void 
     if (!isAwaited || (use.isStarted && !isUnpacked) || (!isInHelper && !isInside(use.node, statement.node)))
       refuse('write-not-awaited', `${describe(level.node)} is not awaited directly.`);
     if (!isInHelper) continue;
-    const handler = catchesAt(level).find((each) => !passesOtherErrorsOn(state, each));
+    const handler = catchesAt(level).find((each) => !passesOtherErrorsOn(each, mayRunAgain(state, write)));
     if (handler !== undefined)
       refuse('catch-in-span', `The 'catch' of ${describe(handler.node)} would not get the error of the commit.`);
     if (loopsAround(level).some(({ frame }) => frame === level.frame))
@@ -112,15 +138,15 @@ function checkWrite(state: FormState, statement: Level, write: QueryStep): void 
   checkHooks(state, write);
 }
 
-/** True for a `catch` that translates some errors of a statement. MongoDB's retry needs to see them all. */
-function passesOtherErrorsOn({ code }: FormState, handler: Catch): boolean {
+/** True for a `catch` that translates some errors of a statement. A runtime that `retries` needs to see them all. */
+function passesOtherErrorsOn(handler: Catch, retries: boolean): boolean {
   const statements = statementsOf(handler);
   const last = statements.at(-1);
   const rethrows =
     last !== undefined && ts.isThrowStatement(last) && last.expression.getText() === findErrorName(handler);
   const translates = statements.slice(0, -1).some((each) => findIn(each, ts.isThrowStatement) !== undefined);
   const isFailing = ts.isBlock(handler.body) && alwaysFails(handler.body);
-  return rethrows && isFailing && !(translates && code.context.service.database === 'mongodb');
+  return rethrows && isFailing && !(translates && retries);
 }
 
 function checkHooks(state: FormState, write: QueryStep): void {
@@ -131,6 +157,7 @@ function checkHooks(state: FormState, write: QueryStep): void {
   const isUnfit = (hook: FunctionNode): boolean =>
     orm.id === 'mongoose' ||
     orm.id === 'prisma' ||
+    (mayRunAgain(state, write) && findLastingChange(code, hook) !== undefined) ||
     stepsOf(code, hook).some((step) => followsWrite(hook) || (step.kind !== 'await' && !isComputation(state, step)));
   // No hook that fits makes a query, so none can lead to the hooks of another operation.
   const hook = listWriteHooks(state, write).find((each) => mayTrigger(code, write, each) && isUnfit(each));

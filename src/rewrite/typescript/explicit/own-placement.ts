@@ -4,15 +4,26 @@ import { isInside, statementOf, unwrap, type FunctionNode } from '../../../editi
 import { bindingNames, declaredNames, findVariable, referencedNames, takenNames } from '../../../editing/scope.js';
 import { isJavaScript } from '../../engine/languages.js';
 import { refuse } from '../../engine/refusal.js';
-import { describe, fileOf, type TraceFrame } from '../reading/code/steps.js';
+import { describe, fileOf, levelsOf, type TraceFrame } from '../reading/code/steps.js';
 import { findExits } from '../reading/values/exits.js';
 import { makeAsync, toBlock } from '../writing/edits/wrap.js';
 import { checkNarrowing } from './inert-code.js';
+import { checkLoops } from './loops.js';
+import { findMockingTest } from './mocks.js';
 import { checkOwner, isResultOf, type OwnTransaction } from './own-transactions.js';
 import { addArgument, addParameter, checkNewParameter, readPlainCall } from './parameters.js';
+import { checkRuntimeLevel } from './runtime-level.js';
 import type { FormState } from './sites.js';
 import { chooseName, indentOf, readAwaiting, renderAt, replaceNode } from './statements.js';
-import { checkNames, listDeclarations, listMoved, listNeeded, moveTail, staysBehind } from './stores.js';
+import {
+  checkNames,
+  hasLonePublish,
+  listDeclarations,
+  listMoved,
+  listNeeded,
+  moveTail,
+  staysBehind,
+} from './stores.js';
 import { listUses, type Tail } from './tail.js';
 
 /** The handler's statement that commits, and the code after it. */
@@ -29,6 +40,7 @@ const CALLBACK = 'beforeCommit';
 
 export function placeInOwnTransaction(state: FormState, ending: Ending, own: OwnTransaction): Write {
   const { frame, statement, tail } = ending;
+  checkLoops(tail);
   const isBeforeCommit = own.commit?.frame === frame;
   const staying = listDeclarations(tail).find(
     (each) =>
@@ -40,7 +52,7 @@ export function placeInOwnTransaction(state: FormState, ending: Ending, own: Own
     checkNames(tail, statement, []);
     checkNarrowing(state.code, listMoved(tail), []);
     return (event) => {
-      const [stores = []] = moveTail(state, tail, { event, handle: own.handle }, [indentOf(statement)]);
+      const [stores = []] = moveTail(state, tail, { event, handle: own.handle }, [indentOf(statement)], 'handler');
       insertBefore(state, statement, stores);
     };
   }
@@ -52,6 +64,8 @@ export function placeInOwnTransaction(state: FormState, ending: Ending, own: Own
   const needed = listNeeded(tail, target === null ? [] : bindingNames(target));
   const result = needed.length === 0 ? null : target;
   checkNarrowing(state.code, listMoved(tail), needed);
+  checkMocks(state, frame, own);
+  if (own.opener.frame !== frame && own.wrapper === null) return placeInCallback(state, ending, own, result);
   const isUnused =
     ts.isVariableStatement(statement) &&
     result !== null &&
@@ -62,7 +76,6 @@ export function placeInOwnTransaction(state: FormState, ending: Ending, own: Own
       { start: statement.getStart(), end: awaiting.value.parent.getStart() },
       '',
     );
-  if (own.opener.frame !== frame && own.wrapper === null) return placeInCallback(state, ending, own, result);
   if (own.wrapper !== null) {
     const returned = checkOwner(state, own);
     const passesResult = isResultOf(returned, own.commit === null ? own.opener.node : own.body.site);
@@ -75,7 +88,19 @@ export function placeInOwnTransaction(state: FormState, ending: Ending, own: Own
     .flatMap(declaredNames)
     .find((name) => referencedNames(own.body.fn).has(name));
   if (taken !== undefined) refuse('name-taken', `'${taken}' means something else in ${describe(own.opener.node)}.`);
-  return (event) => end.write(() => moveTail(state, tail, { event, handle: own.handle }, [end.indent])[0] ?? []);
+  return (event) =>
+    end.write(() => moveTail(state, tail, { event, handle: own.handle }, [end.indent], 'handler')[0] ?? []);
+}
+
+function checkMocks({ code }: FormState, frame: TraceFrame, { opener, commit }: OwnTransaction): void {
+  const levels = levelsOf(opener);
+  const calls = levels.slice(commit === null ? 0 : 1, levels.findIndex((each) => each.frame === frame) + 1);
+  const test = findMockingTest(code, fileOf(frame.fn), calls.map(({ node }) => node).filter(ts.isCallExpression));
+  if (test !== undefined)
+    refuse(
+      'transaction-shape',
+      `'${test}' may mock ${describe((calls.at(-1) ?? opener).node)}, and would then never reach a 'store' in it.`,
+    );
 }
 
 function insertBefore({ edits }: FormState, statement: ts.Node, lines: readonly string[]): void {
@@ -180,11 +205,18 @@ function placeInCallback(
       'helper-own-transaction',
       `The message needs the result of ${describe(call)}, which has no name or type in its transaction.`,
     );
+  if (!hasLonePublish(tail))
+    refuse(
+      'helper-own-transaction',
+      `${describe(call)} owns the transaction, and the callback for it takes only one publish, outside any loop or 'if'.`,
+    );
+  checkRuntimeLevel(code, 'publisherAtSend', `a callback for the transaction of ${describe(call)}`);
+  checkNarrowing(code, listMoved(tail), []);
   checkNames(tail, statement, []);
   const handle = chooseName(state.host, 'tx', 'trx');
   return (event) => {
     const indent = indentOf(statement);
-    const [stores = []] = moveTail(state, tail, { event, handle }, [indent]);
+    const [stores = []] = moveTail(state, tail, { event, handle }, [indent], 'helper');
     const { style } = edits.set.open(fileOf(call));
     const parameters = [handle, ...(wanted === null ? [] : [wanted.getText()])].join(', ');
     addArgument(

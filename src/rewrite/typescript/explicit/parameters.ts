@@ -10,6 +10,7 @@ import { findInSources, importsOf } from '../reading/code/sources.js';
 import { describe, fileOf, type TraceFrame } from '../reading/code/steps.js';
 import { calleeFunctions } from '../reading/values/origins.js';
 import { checkArgumentTests } from './project-tests.js';
+import { findWrapper } from './wrappers.js';
 
 /** Returns the call that runs a frame's function, and refuses unless it can take a further argument. */
 export function readPlainCall(code: Code, { site, fn, kind }: TraceFrame): ts.CallExpression {
@@ -22,8 +23,19 @@ export function readPlainCall(code: Code, { site, fn, kind }: TraceFrame): ts.Ca
     );
   const [decorator] = decoratorsOf(fn);
   if (decorator !== undefined) refuse('helper-decorated', `${describe(decorator)} would run inside the transaction.`);
+  checkNotWrapped(code, site, fn);
   checkArgumentTests(code, fileOf(site), /[\w$]*$/.exec(site.expression.getText())?.[0] ?? '');
   return site;
+}
+
+/** Refuses a call that may reach its function through a wrapper. */
+export function checkNotWrapped(code: Code, call: ts.Node, fn: FunctionNode): void {
+  const wrapper = findWrapper(code, call, fn);
+  if (wrapper !== null)
+    refuse(
+      'helper-not-plain',
+      `${describe(wrapper)} may wrap ${describe(call)}, and drop the transaction that it is given.`,
+    );
 }
 
 function findParameter({ fn }: TraceFrame, value: ts.Expression): ts.ParameterDeclaration | null {

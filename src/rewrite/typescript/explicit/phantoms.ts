@@ -6,6 +6,7 @@ import { ts } from '../../../core/typescript.js';
 import { isInside, isInTry, isStatementList, unwrap } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
 import { catchesAt, passesOn } from '../scope/catches.js';
+import { loopsAround } from '../scope/order.js';
 import { describe, fileOf, rangeOf } from '../reading/code/steps.js';
 import { seesOtherValues } from '../rules/changed-values.js';
 import { makeAsync } from '../writing/edits/wrap.js';
@@ -82,6 +83,9 @@ function checkPhantom(
       'publish-result-used',
       `The transaction goes on by the outcome of ${describe(expression)}, or does not wait for it.`,
     );
+  const loop = loopsAround(level).find(({ frame, node }) => frame === body && isInTransaction(node));
+  if (loop !== undefined)
+    refuse('publish-in-loop', `${describe(expression)} runs in a loop, whose stores would prolong your transaction.`);
   if (goesOn)
     refuse('publisher-does-more', `What ${describe(expression)} does after its send would leave the transaction.`);
   if (commit !== null && !isInside(statement, commit.parent))

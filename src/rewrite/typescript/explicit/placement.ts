@@ -17,6 +17,7 @@ import { placeInOwnTransaction } from './own-placement.js';
 import { checkOwnTransaction, findOwnTransaction, listQueriesIn, type OwnTransaction } from './own-transactions.js';
 import { placePhantoms } from './phantoms.js';
 import type { Publication } from './publishers.js';
+import { needsSingleStatement } from './single-statement.js';
 import { endsWork, listLastStatements, type FormState, type Site } from './sites.js';
 import { chooseName, indentOf, readAwaiting, renderAt, replaceNode, type AwaitingStatement } from './statements.js';
 import { checkNames, listDeclarations, listMoved, moveTail, staysBehind } from './stores.js';
@@ -119,7 +120,7 @@ function placeInNewTransaction(state: FormState, site: Site, statements: readonl
   );
   const wraps = lasts.map((last) => planWrap(state, site, { last, tail, handle }));
   const write = (event: string): void => {
-    const stores = moveTail(state, tail, { event, handle }, statements.map(indentOf));
+    const stores = moveTail(state, tail, { event, handle }, statements.map(indentOf), 'patch');
     wraps.forEach((wrap, at) => wrap(stores[at] ?? []));
   };
   return {
@@ -177,7 +178,8 @@ function planWrap(
       ...(result.length === 0 ? [] : [`return ${returned}${style.semicolon}`]),
     ];
     const block = toBlock(lines.join(`${style.eol}${indent}`), indent, style);
-    const call = `await transaction(${database}, async (${handle}) => ${block})${style.semicolon}`;
+    const options = needsSingleStatement(state.code, writes[0].orm.id) ? ', { singleStatement: true }' : '';
+    const call = `await transaction(${database}, async (${handle}) => ${block}${options})${style.semicolon}`;
     replaceNode(edits.set, statement, (result.length === 0 ? '' : receiver) + call);
   };
 }

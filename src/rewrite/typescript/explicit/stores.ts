@@ -8,10 +8,11 @@ import { refuse } from '../../engine/refusal.js';
 import { describe, fileOf, isUnder } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
 import { toBlock } from '../writing/edits/wrap.js';
+import { startTogether } from './loops.js';
 import type { Publication } from './publishers.js';
 import type { FormState } from './sites.js';
 import { indentOf, listComments, removeStatement, renderAt, replaceNode } from './statements.js';
-import type { Guard, Tail } from './tail.js';
+import { listLoops, type Guard, type Tail } from './tail.js';
 
 /** The names of a site's `outboxEvent` and of its transaction's handle. */
 export interface Names {
@@ -19,10 +20,18 @@ export interface Names {
   readonly handle: string;
 }
 
-export function listMoved({ prefix, enclosed, statements, publications }: Tail): readonly ts.Node[] {
-  const [{ statement, expression }] = publications;
-  const publishing = statement === statements[0] && statements.length === 1 ? [expression] : statements;
+/** Who opens the transaction: the patch, the handler, or a function below it that gets the stores in a callback. */
+type Opener = 'patch' | 'handler' | 'helper';
+
+export function listMoved(tail: Tail): readonly ts.Node[] {
+  const { prefix, enclosed, statements, publications } = tail;
+  const publishing = hasLonePublish(tail) ? [publications[0].expression] : statements;
   return [...prefix.map((each) => ('condition' in each ? each.condition : each)), ...enclosed, ...publishing];
+}
+
+/** True if a tail has one publish, which stands in no loop or condition that moves. */
+export function hasLonePublish({ publications: [{ statement }], statements }: Tail): boolean {
+  return statement === statements[0] && statements.length === 1;
 }
 
 /** True for code that stays behind the transaction. A guard is copied, so it does, like some declarations. */
@@ -69,7 +78,19 @@ export function renderStore(
   indent: string,
   enclosed: Tail['enclosed'] = [],
 ): string {
-  const { code, edits } = state;
+  const { id } = state.code.context.aggregate;
+  const publisher = renderPublisher(state, publication, indent, enclosed);
+  return `${event}.store(${handle}, ${publisher}${id === null ? '' : `, { aggregateId: ${id} }`})`;
+}
+
+/** Returns `() => publish(…)`, with the `enclosed` declarations before the publish. */
+function renderPublisher(
+  state: FormState,
+  publication: Publication,
+  indent: string,
+  enclosed: Tail['enclosed'],
+): string {
+  const { edits } = state;
   const { expression } = publication;
   const { style } = edits.set.open(fileOf(expression));
   const mode = findMode(publication);
@@ -80,9 +101,7 @@ export function renderStore(
     ...enclosed.flatMap((each) => renderStatement(state, each, indent)),
     `return ${publish}${style.semicolon}`,
   ];
-  const body = enclosed.length === 0 ? publish : toBlock(lines.join(`${style.eol}${indent}`), indent, style);
-  const { id } = code.context.aggregate;
-  return `${event}.store(${handle}, () => ${body}${id === null ? '' : `, { aggregateId: ${id} }`})`;
+  return `() => ${enclosed.length === 0 ? publish : toBlock(lines.join(`${style.eol}${indent}`), indent, style)}`;
 }
 
 /** A client that returns at once is called at `send`, which must not throw an error that the code never got. */
@@ -106,20 +125,24 @@ export function moveTail(
   tail: Tail,
   names: Names,
   indents: readonly string[],
+  opener: Opener,
 ): readonly (readonly string[])[] {
   const { edits } = state;
   const { publications, statements, enclosed } = tail;
   const [first, ...others] = statements;
   const { style } = edits.set.open(fileOf(first));
   const [only] = publications;
-  const isAlone = only.statement === first && others.length === 0;
-  if (!isAlone)
-    for (const each of publications)
-      replaceNode(
-        edits.set,
-        each.statement,
-        `await ${renderStore(state, each, names, indentOf(each.statement))}${style.semicolon}`,
-      );
+  const isAlone = hasLonePublish(tail);
+  for (const each of isAlone ? [] : publications) {
+    const [loop] = opener === 'patch' ? [] : listLoops(tail, each);
+    const store = (at: ts.Node): string => renderStore(state, each, names, indentOf(at));
+    const [inPlace, inLoop] = [store(each.statement), store(loop ?? each.statement)];
+    replaceNode(edits.set, each.statement, `await ${inPlace}${style.semicolon}`);
+    if (loop !== undefined) startTogether(state, loop, each, inLoop);
+  }
+  // A mock or a wrapper of the helper may never call back, and then only `send` has the publisher.
+  const declared = [...listDeclarations(tail), ...enclosed];
+  const publisher = opener === 'helper' ? renderPublisher(state, only, indentOf(first), declared) : '';
   const rendered = indents.map((indent) => {
     const stores = isAlone
       ? [`await ${renderStore(state, only, names, indent, enclosed)}${style.semicolon}`]
@@ -130,7 +153,7 @@ export function moveTail(
     }, stores);
   });
   for (const each of [...listDeclarations(tail), ...enclosed, ...others]) removeStatement(edits.set, each);
-  const send = `${names.event}.send()`;
+  const send = `${names.event}.send(${publisher})`;
   if (isAlone && only.timing !== 'synchronous')
     replaceNode(edits.set, only.expression, needsVoid(only) ? `void ${send}` : send);
   else replaceNode(edits.set, first, `await ${send}${style.semicolon}`);

@@ -16,6 +16,7 @@ import { describe } from '../reading/code/steps.js';
 import { alwaysExits } from '../reading/values/exits.js';
 import { canThrow, findLastingChange, isLogStatement, isPresent, isPure, isStable } from './inert-code.js';
 import { readPublication, type Publication } from './publishers.js';
+import { checkRuntimeLevel } from './runtime-level.js';
 import type { FormState, Site } from './sites.js';
 
 /** A condition that stays in its place, and is copied around the stores. */
@@ -57,7 +58,10 @@ export function readTail(state: FormState, site: Site, results: readonly string[
   const following = isStatementList(parent) ? parent.statements.filter(({ pos }) => pos >= site.head.end) : [];
   const { prefix, statements } = descend(reading, following);
   checkTiming(reading, statements);
-  return { publications, statements, ...placeDeclarations(reading, prefix, statements) };
+  const tail = { publications, statements, ...placeDeclarations(reading, prefix, statements) };
+  if (publications.some((each) => listLoops(tail, each).length > 0))
+    checkRuntimeLevel(state.code, 'batchedStores', 'the stores of a loop');
+  return tail;
 }
 
 /** Goes down through the blocks that hold all publishes, and collects what precedes them. */
@@ -197,6 +201,14 @@ function placeDeclarations(
   const declarations = prefix.flatMap((each) => ('condition' in each ? [] : each));
   const isUsedLater = declarations.some((each) => isUsedOutside(each, [...declarations, ...statements, ...enclosed]));
   return { prefix, enclosed, copied: isNested && isUsedLater && declarations.every(isRepeatable) ? declarations : [] };
+}
+
+/** Returns the loops of a tail around a publish, innermost first. */
+export function listLoops({ statements }: Tail, { statement }: Publication): readonly ts.ForOfStatement[] {
+  const loops: ts.ForOfStatement[] = [];
+  for (let node = statement.parent; statements.some((each) => isInside(node, each)); node = node.parent)
+    if (ts.isForOfStatement(node)) loops.push(node);
+  return loops;
 }
 
 function isRepeatable({ declarationList }: ts.VariableStatement): boolean {

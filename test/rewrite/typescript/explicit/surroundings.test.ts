@@ -1,0 +1,235 @@
+// What the explicit form needs of the code around a handler: its database, its wrappers and its tests.
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { outboxify } from '../../../cli/in-process.js';
+import { openPlanner, queue, setUp } from './kit.js';
+
+const send = "await queue.add('lent', { id });";
+const explicit = { form: 'explicit' };
+const FITS = /^[\w-]+ all-writes$/;
+
+function toHandler(name: string, head: string, body: string): [string, string] {
+  const imports = `${head}\nconst { queue } = require('./queue');`;
+  return [`src/${name}.js`, `${imports}\nexports.${name} = async function ${name}(id, flag) {\n${body}\n};\n`];
+}
+
+describe('a new transaction', () => {
+  const [AGAIN, ONCE, UNFIT] = ['runs again', 'runs once', 'query-unsupported'];
+  const sequelize = (options: string) => `const { Sequelize } = require('sequelize');
+const db = new Sequelize({ ${options} });
+exports.Loan = db.define('Loan', {});`;
+  const mikroOrm = `const { MikroORM } = require('@mikro-orm/postgresql');
+exports.Loan = class Loan {};
+exports.orm = MikroORM.initSync({});`;
+  const services = [
+    {
+      title: 'Knex on MySQL',
+      packages: ['knex', 'mysql2'],
+      database: "exports.db = require('knex')({ client: 'mysql2' });",
+      head: "const { db } = require('./db');\nlet count = 0;\nconst next = () => (count += 1);",
+      writes: {
+        inserts: [AGAIN, "await db('loans').insert({ id });"],
+        takesFromList: ['reassigned-variable', "await db('loans').insert({ id: flag.pop() });"],
+        counts: ['reassigned-variable', "await db('loans').insert({ id: next() });"],
+      },
+    },
+    {
+      title: 'Knex on PostgreSQL',
+      packages: ['knex', 'pg'],
+      database: "exports.db = require('knex')({ client: 'pg' });",
+      head: "const { db } = require('./db');",
+      writes: { takesFromList: [ONCE, "await db('loans').insert({ id: flag.pop() });"] },
+    },
+    {
+      title: 'TypeORM on MariaDB',
+      packages: ['typeorm', 'mysql2'],
+      database: `const { DataSource } = require('typeorm');
+exports.Loan = class Loan {};
+exports.db = new DataSource({ type: 'mariadb' });`,
+      head: "const { db, Loan } = require('./db');",
+      writes: {
+        updates: [AGAIN, 'await db.getRepository(Loan).update(id, { flag });'],
+        saves: [UNFIT, 'await db.getRepository(Loan).save({ id });'],
+      },
+    },
+    {
+      title: 'Sequelize on MySQL',
+      packages: ['sequelize', 'mysql2'],
+      database: sequelize("dialect: 'mysql'"),
+      head: "const { Loan } = require('./db');",
+      writes: {
+        creates: [AGAIN, 'await Loan.create({ id });'],
+        updatesRow: [UNFIT, 'const loan = await Loan.findByPk(id);\nawait loan.update({ flag });'],
+        loadsRows: [UNFIT, 'await Loan.destroy({ where: { id }, individualHooks: true });'],
+        retries: [UNFIT, 'await Loan.create({ id }, { retry: flag });'],
+      },
+    },
+    {
+      title: "Sequelize's retry on PostgreSQL",
+      packages: ['sequelize', 'pg'],
+      database: sequelize("dialect: 'postgres', retry: { max: 3 }"),
+      head: "const { Loan } = require('./db');",
+      writes: { creates: [UNFIT, 'await Loan.create({ id });'] },
+    },
+    {
+      title: 'Prisma on MySQL',
+      packages: ['@prisma/client'],
+      database: "const { PrismaClient } = require('@prisma/client');\nexports.db = new PrismaClient();",
+      files: { 'prisma/schema.prisma': 'datasource db {\n  provider = "mysql"\n}\nmodel Loan {\n  id Int @id\n}\n' },
+      head: "const { db } = require('./db');",
+      writes: {
+        upserts: [AGAIN, 'await db.loan.upsert({ where: { id }, create: { id }, update: { flag } });'],
+        nests: [UNFIT, 'await db.loan.create({ data: { id, fees: { create: [{ id }] } } });'],
+      },
+    },
+    {
+      title: 'MikroORM',
+      packages: ['@mikro-orm/core', '@mikro-orm/postgresql'],
+      database: mikroOrm,
+      version: '^6.6.0',
+      head: "const { orm, Loan } = require('./db');",
+      writes: {
+        inserts: [AGAIN, 'await orm.em.insert(Loan, { id });'],
+        insertsEntity: [UNFIT, 'await orm.em.insert(Loan, flag);'],
+        upserts: [UNFIT, 'await orm.em.upsert(Loan, { id });'],
+        flushes: [UNFIT, 'orm.em.create(Loan, { id });\nawait orm.em.flush();'],
+      },
+    },
+  ];
+
+  it.each(services)('with $title', async ({ packages, database, head, writes, files, version = '*' }) => {
+    const handlers = Object.entries(writes).map(([name, [, write]]) => toHandler(name, head, `${write}\n${send}`));
+    const sources = { ...Object.fromEntries(handlers), 'src/db.js': database, 'src/queue.js': queue, ...files };
+    const dependencies = { bullmq: '*', ...Object.fromEntries(packages.map((name) => [name, version])) };
+    const manifest = JSON.stringify({ name: 'library', dependencies });
+    const planner = openPlanner(await setUp({ ...sources, 'package.json': manifest }, []));
+    for (const [name, [expected]] of Object.entries(writes)) {
+      const outcome = planner.outcome(name, explicit);
+      const { changes, reasons } = await planner.verify(name);
+      const runs = changes.some(({ after }) => after?.includes('{ singleStatement: true }')) ? AGAIN : ONCE;
+      expect([name, FITS.test(outcome) ? runs : outcome, reasons]).toEqual([name, expected, []]);
+      expect(planner.outcome(name)).toMatch(FITS);
+    }
+  });
+});
+
+const knex = { 'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n", 'src/queue.js': queue };
+const inTransaction = (rest = '') =>
+  `await db.transaction(async (trx) => {\nawait trx('loans').insert({ id });\n${rest}\n});`;
+const shelf = `const { db } = require('./db');
+class Shelf {
+  async put(id) {
+    await db('loans').insert({ id });
+  }
+  async swap(id) {
+    ${inTransaction()}
+  }
+}
+module.exports = { Shelf, shelf: new Shelf() };
+`;
+const head = "const { db } = require('./db');\nconst { shelf } = require('./shelf');";
+const loop = (body: string) => `for (const each of ids) ${body}`;
+const sendEach = "await queue.add('lent', { each });";
+const ids = 'const ids = new Set([id, flag]);';
+
+describe('in a transaction that the code opens', () => {
+  const handlers = {
+    loops: [FITS, `${ids}\n${inTransaction()}\n${loop(sendEach)}`],
+    filters: [FITS, `${ids}\n${inTransaction()}\n${loop(`{\nif (each) ${sendEach}\n}`)}`],
+    sendsTwice: [/publish-in-loop/, `${ids}\n${inTransaction()}\n${loop(`{\n${sendEach}\n${send}\n}`)}`],
+    nestsLoops: [/publish-in-loop/, `${ids}\n${inTransaction()}\n${loop(`for (const other of ids) ${sendEach}`)}`],
+    loopsInside: [/publish-in-loop/, `${ids}\n${inTransaction(loop(sendEach))}`],
+    owns: [FITS, `await shelf.swap(id);\n${send}`],
+    ownsAndBuilds: [FITS, `await shelf.swap(id);\nconst job = { id };\nawait queue.add('lent', job);`],
+    ownsAndSendsTwice: [/helper-own-transaction/, `await shelf.swap(id);\n${send}\nawait queue.add('due', { id });`],
+  } as const;
+  const files = Object.fromEntries(Object.entries(handlers).map(([name, [, body]]) => toHandler(name, head, body)));
+  const open = () => setUp({ ...knex, ...files, 'src/shelf.js': shelf }, ['knex', 'pg']);
+
+  it.each(Object.entries(handlers))('%s', async (name, [outcome]) => {
+    const planner = openPlanner(await open());
+    expect(planner.outcome(name, explicit)).toMatch(outcome);
+    expect(planner.outcome(name)).toMatch(FITS);
+  });
+
+  it.each([
+    ['loops', /Promise\.all\(/],
+    ['filters', /Promise\.all\(/],
+    ['owns', /\.send\(\(\) =>/],
+    ['ownsAndBuilds', /\.send\(\(\) =>/],
+  ])('scan, check, the last stage and undo read the patch of %s', async (name, shape) => {
+    const cwd = await open();
+    const run = async (line: string) => {
+      const { code, stdout } = await outboxify([...line.split(' '), '--format', 'json'], { cwd });
+      return { code, ...JSON.parse(stdout) };
+    };
+    const read = () => readFileSync(path.join(cwd, `src/${name}.js`), 'utf8');
+    const scan = async () => (await run('scan')).findings.filter(({ handler }) => handler.name === name);
+    expect(await run(`rewrite ${name} --to dual-publish --write`)).toMatchObject({ code: 0 });
+    expect(read()).toMatch(shape);
+    expect(await scan()).toMatchObject([{ stage: 'dual-publish', rewrite: { protection: 'all-writes' } }]);
+    const { problems } = await run('check');
+    expect(problems.filter(({ file }) => file === `src/${name}.js`)).toEqual([]);
+    expect(await run(`rewrite ${name} --to outbox-only --force test --write`)).toMatchObject({ code: 0 });
+    expect(await scan()).toEqual([]);
+    await run(`rewrite ${name} --undo --write`);
+    await run(`rewrite ${name} --undo --write`);
+    expect(read()).toBe(files[`src/${name}.js`]);
+  });
+});
+
+describe('beside other code', () => {
+  const files = Object.fromEntries([
+    toHandler('passes', head, `await shelf.put(id);\n${send}`),
+    toHandler('owns', head, `await shelf.swap(id);\n${send}`),
+    toHandler('opens', head, `${inTransaction()}\n${send}`),
+  ]);
+  async function listUnfit(others: Readonly<Record<string, string>>): Promise<string> {
+    const cwd = await setUp({ ...knex, ...files, 'src/shelf.js': shelf }, ['knex', 'pg']);
+    mkdirSync(path.join(cwd, 'test'));
+    for (const [file, text] of Object.entries(others)) writeFileSync(path.join(cwd, file), text);
+    const { outcome } = openPlanner(cwd);
+    return ['passes', 'owns', 'opens'].filter((name) => !FITS.test(outcome(name, explicit))).join(' ');
+  }
+
+  const timing = `function time(target, names) {
+  for (const name of names) {
+    const plain = target[name].bind(target);
+    target[name] = (input) => plain(input);
+  }
+}`;
+  it.each([
+    ['passes owns', `${timing}\ntime(shelf, ['put', 'swap']);`],
+    ['passes owns', `${timing}\nfor (const each of Object.values(require('./shelf'))) time(each, []);`],
+    ['passes owns', "require('shimmer').massWrap([Shelf.prototype], names, wrapper);"],
+    ['passes owns', 'exports.traced = new Proxy(shelf, handler);'],
+    ['passes owns', 'Object.assign(Shelf.prototype, mixin);'],
+    ['passes', 'const { put } = Shelf.prototype;\nShelf.prototype.put = function (id) { return put.call(this, id); };'],
+    ['owns', "Object.defineProperty(shelf, 'swap', { value: (id) => id });"],
+    ['', `${timing}\ntime(console, ['log']);\ntime({ put() {} }, ['put']);`],
+    [
+      '',
+      'exports.put = (id) => shelf.put(id);\nclass Desk { constructor(given) { this.put = given; } }\nnew Desk(shelf);',
+    ],
+    ['', 'exports.trim = (row) => { for (const key in row) row[key] = String(row[key]); };'],
+    ['', 'for (const name of names) shelf[name] = shelf[name].bind(shelf);'],
+    ['', "require('awilix').asClass(Shelf);"],
+  ])('no handle or callback goes through a wrapper: [%s] for %s', async (unfit, code) => {
+    expect(await listUnfit({ 'src/main.js': `const { Shelf, shelf } = require('./shelf');\n${code}\n` })).toBe(unfit);
+  });
+
+  const loadAll = "require('../src/app');";
+  it.each([
+    ['owns opens', `jest.mock('../src/db');\n${loadAll}`],
+    ['owns opens', `${loadAll}\nsinon.stub(db, 'transaction').resolves();`],
+    ['owns opens', `${loadAll}\nconst db = { transaction: vi.fn() };`],
+    ['owns', `${loadAll}\nshelf.swap.mockResolvedValue();`],
+    ['owns', `jest.mock('../src/shelf');\n${loadAll}`],
+    ['opens', "require('../src/opens');\njest.spyOn(db, 'transaction');"],
+    ['', `jest.mock('../src/queue');\n${loadAll}\nawait db.transaction(seed);`],
+  ])('no store stands in a callback that a test mocks: [%s] for %s', async (unfit, test) => {
+    const app = "require('./passes');\nrequire('./owns');\nrequire('./opens');\n";
+    expect(await listUnfit({ 'src/app.js': app, 'test/app.test.js': test })).toBe(unfit);
+  });
+});
