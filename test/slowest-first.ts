@@ -12,6 +12,8 @@ const SLOWEST = [
   'services/prove/stubs',
   'services/outbox-code/compiles',
   'services/oracle/php',
+  'services/oracle/surrounded',
+  'services/oracle/newest-libraries',
   'pack/pack',
   'scan/robustness',
   'services/brokers/publisher-kafka',

@@ -39,7 +39,7 @@ export const everyChange = [
   'test/services/cli/demo.test.ts',
   'test/services/inbox/claims.test.ts',
   'test/services/migrations/tables.test.ts',
-  'test/services/oracle/{committed,explicit}.test.ts',
+  'test/services/oracle/{committed,explicit,surrounded}.test.ts',
   'test/services/recovery/recovery.test.ts',
   'test/services/relay/relay.test.ts',
   'test/services/rewrite/without-hooks.test.ts',

@@ -16,7 +16,8 @@ import { findKafkaJavascript } from './kafka-javascript.mjs';
 import { startMongodb } from './mongodb.mjs';
 import { startMysql, startMysql57 } from './mysql.mjs';
 import { sharedNats, startNats } from './nats.mjs';
-import { startBinlogMariadb, startMariadb } from './mariadb.mjs';
+import { findNewestLibraries } from './newest-libraries.mjs';
+import { startBinlogMariadb, startMariadb, startSnapshotMariadb } from './mariadb.mjs';
 import { startPgbouncer } from './pgbouncer.mjs';
 import { findNode, findOldestNode, findStrippingNode } from './node.mjs';
 import { findChromium } from './chromium.mjs';
@@ -56,12 +57,14 @@ export async function keep({ attached, onAddress }) {
     'POST /postgres-embedded': async () => ({ url: (await once('postgres-embedded', startEmbeddedPostgres)).url }),
     'POST /postgres-logical': async () => ({ url: (await once('postgres-logical', startLogicalPostgres)).url }),
     'POST /mariadb-binlog': async () => ({ url: (await once('mariadb-binlog', startBinlogMariadb)).url }),
+    'POST /mariadb-snapshot': async () => ({ url: (await once('mariadb-snapshot', () => startSnapshotMariadb(scratch))).url }),
     'POST /mariadb': async () => ({ url: (await once('mariadb', () => startMariadb(scratch))).url }),
     'POST /mysql': async () => ({ url: (await once('mysql', () => startMysql(scratch))).url }),
     'POST /mysql-5.7': async () => ({ url: (await once('mysql-5.7', () => startMysql57(scratch))).url }),
     'POST /mongodb': async () => ({ url: (await once('mongodb', startMongodb)).url }),
     'POST /kafka-javascript': async () => ({ url: (await once('kafka-javascript', findKafkaJavascript)).url }),
     'POST /data-layers': async () => ({ url: (await once('data-layers', findDataLayers)).url }),
+    'POST /newest-libraries': async () => ({ url: (await once('newest-libraries', findNewestLibraries)).url }),
     'POST /prisma': async () => ({ url: (await once('prisma', findPrisma)).url }),
     'POST /stripping-node': async () => ({ url: (await once('stripping-node', findStrippingNode)).url }),
     'POST /node-12': async () => ({ url: (await once('node-12', () => findNode('12.22'))).url }),

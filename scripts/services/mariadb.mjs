@@ -13,10 +13,19 @@ export async function startMariadb(directory, flags) {
 
 /** One that writes a binary log of rows, for those who follow it. */
 export async function startBinlogMariadb(directory) {
-  const own = path.join(directory, 'binlog');
+  return startOwn(createFolder(directory, 'binlog'), ['--log-bin=binlog', '--binlog-format=ROW', '--binlog-row-image=FULL', '--server-id=1']);
+}
+
+/** One with snapshot isolation, which is the default from 11.6.2 on. A wait for a lock lasts longer than any test. */
+export async function startSnapshotMariadb(directory) {
+  return startOwn(createFolder(directory, 'snapshot'), ['--innodb-snapshot-isolation=ON', '--innodb-lock-wait-timeout=3600']);
+}
+
+function createFolder(directory, name) {
+  const own = path.join(directory, name);
   mkdirSync(own);
   chmodSync(own, 0o755);
-  return startOwn(own, ['--log-bin=binlog', '--binlog-format=ROW', '--binlog-row-image=FULL', '--server-id=1']);
+  return own;
 }
 
 async function startOwn(directory, flags = []) {

@@ -1,0 +1,453 @@
+// Draws what surrounds a handler. A `play` returns what it observes, which has to be the same with every form.
+import { setTimeout as pause } from 'node:timers/promises';
+import { createRandom } from '../grammar.js';
+import { listShapes } from './service.js';
+import { stacks } from './stacks.js';
+
+const times = (count, make) => Array.from({ length: count }, (_, at) => make(at));
+const inserts = (count, prefix = 'item') => times(count, (at) => [`${prefix}${at}`, at]);
+const isOn =
+  (...engines) =>
+  ({ engine }) =>
+    engines.includes(engine);
+const [isPostgres, isMariadb, isSql] = [isOn('postgresql'), isOn('mariadb'), isOn('postgresql', 'mariadb')];
+const inOwnTransaction = ['ownTransaction', 'helperOwnsTransaction', 'publishBeforeRelease'];
+const inNewTransaction = ['plain', 'helperWrites', 'publisherReads'];
+const publishAfterCommit = [...inNewTransaction, ...inOwnTransaction];
+/** Recovery polls every five seconds. */
+const waitForPoll = () => pause(6_500);
+
+const crowd = async ({ start }, { poolSize }) => (await start()).request(...inserts(4 * poolSize));
+const restart = ({ killAndRestart }) => killAndRestart(['later', 0]);
+
+function addTrigger({ query }, trigger, body) {
+  return query(`CREATE FUNCTION react() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${body} RETURN NULL; END $$;
+    CREATE ${trigger} EXECUTE FUNCTION react()`);
+}
+
+/** Resolves when an update of MariaDB has begun, and so waits for the rival's lock. */
+function waitForUpdate({ database, until }) {
+  const updates = "SELECT 1 FROM information_schema.processlist WHERE db = DATABASE() AND info LIKE 'update%'";
+  return until(async () => (await database.query(updates)).length > 0);
+}
+
+/** An update locks its row and then a part. The rival locks them in the other order, and wins since it has written more. */
+async function loseDeadlock(world, host) {
+  await world.database.query(`INSERT INTO parts (id) VALUES ('shared');
+    CREATE TRIGGER touch AFTER UPDATE ON items FOR EACH ROW UPDATE parts SET item_id = NEW.id WHERE id = 'shared'`);
+  const rival = await world.connectRival();
+  await rival(
+    `BEGIN; UPDATE parts SET item_id = 'rival'; INSERT INTO parts (id) VALUES ${times(20, (at) => `(${at})`)}`,
+  );
+  const asking = host.request(['seed', 2]);
+  const touches = "SELECT 1 FROM information_schema.processlist WHERE db = DATABASE() AND info LIKE 'UPDATE parts%'";
+  await world.until(async () => (await world.database.query(touches)).length > 0);
+  await rival("SELECT * FROM items WHERE id = 'seed' FOR UPDATE; ROLLBACK");
+  return asking;
+}
+
+/** The calls have to end while the operator's transaction is still open. */
+const whileOperator = (statement) => async (world) => {
+  const host = await world.start();
+  const before = await host.request(['before', 0]);
+  await world.until(async () => (await world.countUnsent()) === 0);
+  const operator = await world.connectRival();
+  await operator(statement);
+  return [before, await host.request(...inserts(2))];
+};
+
+/** A middleware's transaction, in which two calls of the handler run beside other writes. */
+const inAmbientTransaction = (lacksOutbox) => ({
+  first: 'sequelize',
+  fits: (stack) => stack.ambient,
+  shapes: inNewTransaction,
+  draw: (pick, { ambient }) => ({
+    mayLackRows: lacksOutbox,
+    caller: `const select = ${ambient.select};
+      async function note(id) {
+        for (let step = 0; step < 8; step += 1) await select(\`INSERT INTO parts (id) VALUES ('\${id}.\${step}') RETURNING id\`);
+      }
+      const serve = (id) => ${ambient.begin}(async () => [
+        await Promise.all([handle(id, 0), note(id), select('SELECT 1').then(() => handle(id + 'b', 1))]),
+        await select("SELECT current_setting('lock_timeout') AS lock_timeout"),
+      ]);`,
+    async play({ start, dropOutbox }) {
+      if (lacksOutbox) await dropOutbox();
+      return (await start()).requestInLists([inserts(4)]);
+    },
+  }),
+});
+
+/** Replaces a module's exports before the handler is loaded, as `jest.mock` does. */
+const mockModule = (file, exports) =>
+  `require.cache[require.resolve('${file}')] = { loaded: true, exports: ${exports} };`;
+const unitTest = {
+  mayLackRows: true,
+  play: async ({ start }) => (await start({ NODE_ENV: 'test', HAS_PORT: '' })).request(...inserts(2)),
+};
+const resolves = 'const resolves = async () => ({ rows: [] });';
+const mockMethod = (owner, name) =>
+  `${resolves}\nObject.defineProperty(${owner}, '${name}', { value: resolves });\nconst serve = handle;`;
+
+/**
+ * For each kind of surroundings: the stacks that it `fits`, its handlers' `shapes`, and how to `draw` the rest. The first
+ * round of seeds takes the stack in `first`, and the first of all other choices.
+ * With `mayLackRows`, the manual lets a message go without a row. With `isRace`, the order of the calls decides the rows.
+ */
+const surroundings = {
+  'caller: parallel calls in one request': {
+    first: 'mikro-orm 6',
+    draw: (pick, stack) => ({
+      isCallerKnown: pick(false, true),
+      poolSize: pick(5, 2),
+      writes: [pick('insert', stack.flush ? 'flush' : 'insert')],
+      caller: 'const serve = (...ids) => Promise.all(ids.map((id) => handle(id, 0)));',
+      play: async ({ start }) =>
+        (await start()).requestInLists([times(3, (request) => times(3, (call) => `item${request}${call}`))]),
+    }),
+  },
+  'caller: an ambient transaction with parallel branches': inAmbientTransaction(false),
+  'caller: an ambient transaction with parallel branches, and no outbox': inAmbientTransaction(true),
+  'caller: a retry after a failed commit': {
+    first: 'knex',
+    fits: isPostgres,
+    shapes: ['ownTransaction', 'helperOwnsTransaction', ...inNewTransaction],
+    draw: (pick) => ({
+      isCallerKnown: pick(false, true),
+      caller: `async function serve(id) {
+        for (let attempt = 1; ; attempt += 1) {
+          try {
+            return await inRequest(() => handle(id, attempt));
+          } catch (error) {
+            if (attempt === 3) throw error;
+          }
+        }
+      }`,
+      async play({ database, start }) {
+        await database.query('CREATE SEQUENCE commits');
+        const atCommit = 'CONSTRAINT TRIGGER react AFTER INSERT ON items INITIALLY DEFERRED FOR EACH ROW';
+        await addTrigger(database, atCommit, "IF nextval('commits') % 2 = 1 THEN RAISE serialization_failure; END IF;");
+        return (await start()).requestInLists([inserts(3)]);
+      },
+    }),
+  },
+  'caller: a wrapper that passes on fewer arguments': {
+    first: 'knex',
+    shapes: ['helperOwnsTransaction', 'helperWrites'],
+    draw: (pick) => ({
+      isCallerKnown: pick(true, false),
+      mayLackRows: true,
+      caller: `function countCalls(target, name) {
+          const method = target[name].bind(target);
+          target[name] = async (first, second) => ((target.calls += 1), method(first, second));
+        }
+        countCalls(repository, 'save');
+        const serve = handle;`,
+      play: crowd,
+    }),
+  },
+
+  'size: a loop of many events': {
+    first: 'pg',
+    fits: isPostgres,
+    shapes: ['plain', 'ownTransaction', 'helperWrites', 'publishInTransaction'],
+    draw: (pick) => ({
+      hasLoop: true,
+      count: pick(1_000, 300, 2_000),
+      async play({ database, start }, { count }) {
+        await database.query('CREATE TABLE held (locks bigint)');
+        const countLocks = 'INSERT INTO held SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid();';
+        await addTrigger(database, 'TRIGGER react AFTER INSERT ON outbox', countLocks);
+        const results = await (await start()).request(['item', count]);
+        return { results, tooManyLocks: await database.query('SELECT max(locks) FROM held HAVING max(locks) > 50') };
+      },
+    }),
+  },
+  "size: a loop and the time limit of Prisma's transaction": {
+    first: 'prisma',
+    fits: ({ name }) => name === 'prisma',
+    shapes: ['ownTransaction', 'helperOwnsTransaction', 'plain'],
+    draw: () => ({
+      hasLoop: true,
+      options: '{ transactionOptions: { maxWait: 20000, timeout: 20000 } }',
+      async play({ database, start }) {
+        // Stands for a slow network: one insert for each event would take longer than the limit on any machine.
+        const delay = 'IF EXISTS (SELECT FROM items WHERE tx = txid_current()) THEN PERFORM pg_sleep(0.05); END IF;';
+        await addTrigger(database, 'TRIGGER react AFTER INSERT ON outbox', delay);
+        return (await start()).request(['item', 500]);
+      },
+    }),
+  },
+
+  'contention: updates of one row on a busy pool': {
+    first: 'knex',
+    fits: isPostgres,
+    shapes: ['ownTransaction', 'helperOwnsTransaction', 'plain', 'helperWrites'],
+    draw: (pick) => ({
+      writes: ['update'],
+      poolSize: pick(5, 3),
+      isRace: true,
+      async play({ database, start, readSent }) {
+        await database.query('CREATE TABLE commits (position serial, amount integer)');
+        // An update goes on only after the one before it was answered, so that the service learns of them in their order.
+        const others = `SELECT FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()
+          AND state = 'active' AND backend_xid IS NULL AND query ~* 'commit|update' AND wait_event_type IS DISTINCT FROM 'Lock'`;
+        const inTurn = `INSERT INTO commits (amount) VALUES (NEW.amount);
+          LOOP PERFORM pg_sleep(0.05), pg_stat_clear_snapshot(); EXIT WHEN NOT EXISTS (${others}); END LOOP;`;
+        await addTrigger(database, 'TRIGGER react AFTER UPDATE ON items FOR EACH ROW', inTurn);
+        const results = await (await start()).request(...times(15, (at) => ['seed', at + 2]));
+        const commits = await database.query('SELECT amount FROM commits ORDER BY position');
+        const outOfOrder = readSent().filter((message, at) => message !== `seed ${commits[at]?.amount}`);
+        return { results, sent: readSent().length, outOfOrder };
+      },
+    }),
+  },
+  'contention: inserts and deletes of a few keys': {
+    first: 'mysql2',
+    fits: isMariadb,
+    shapes: ['plain', 'helperWrites'],
+    draw: () => ({
+      writes: ['insert', 'remove'],
+      poolSize: 8,
+      isRace: true,
+      caller: 'const serve = (id, step) => (step % 2 === 0 ? insert : remove)(id, step);',
+      async play({ start, readSent }) {
+        const lists = times(8, (client) => times(30, (step) => [`key${(client + (step >> 1)) % 2}`, step]));
+        const results = [await (await start()).requestInLists(lists)].flat();
+        const failures = results.filter((result) => !result.startsWith('key'));
+        const unexpected = failures.filter((failure) => !failure.includes('ER_DUP_ENTRY'));
+        return { unannounced: results.length - failures.length - readSent().length, rare: unexpected };
+      },
+    }),
+  },
+  'contention: a row that changes under snapshot isolation': {
+    first: 'typeorm on MariaDB',
+    fits: isMariadb,
+    shapes: inNewTransaction,
+    draw: () => ({
+      writes: ['update'],
+      async play(world) {
+        const [host, rival] = [await world.start(), await world.connectRival()];
+        await rival('BEGIN; UPDATE items SET amount = 5');
+        const asking = host.request(['seed', 2]);
+        await waitForUpdate(world);
+        await rival('COMMIT');
+        return asking;
+      },
+    }),
+  },
+  'contention: a deadlock and the next call': {
+    first: 'mysql2',
+    fits: isMariadb,
+    shapes: publishAfterCommit,
+    draw: () => ({
+      writes: ['update'],
+      poolSize: 1,
+      isRace: true,
+      async play(world) {
+        const host = await world.start();
+        const [victim] = await loseDeadlock(world, host);
+        const [[{ amount }], sent] = [await world.database.rows('items'), world.readSent().length];
+        // A transaction that the tool adds may run its statement again.
+        const isWhole = ['seed 2 1', 'failed: ER_LOCK_DEADLOCK 1 0'].includes(`${victim} ${amount} ${sent}`);
+        const next = await host.request(['seed', 3]);
+        return { victim: isWhole || [victim, amount, sent], next, sent: world.readSent().slice(sent) };
+      },
+    }),
+  },
+  'contention: a full pool': {
+    first: 'pg',
+    shapes: ['publisherReads', 'publishInTransaction', ...publishAfterCommit],
+    draw: (pick) => ({ poolSize: pick(1, 2), play: crowd }),
+  },
+
+  'options: another shape of results': {
+    first: 'sequelize',
+    shapes: publishAfterCommit,
+    draw: (pick, { resultOptions }) => ({ options: pick(...resultOptions), play: restart }),
+  },
+  "options: Sequelize's retry": {
+    first: 'sequelize on MariaDB',
+    fits: ({ name }) => name === 'sequelize on MariaDB',
+    shapes: inNewTransaction,
+    draw: () => ({
+      writes: ['update'],
+      options: '{ retry: { match: [/Deadlock/i], max: 3 } }',
+      play: async (world) => loseDeadlock(world, await world.start()),
+    }),
+  },
+  'options: a time limit for statements, and a locked outbox': {
+    first: 'pg',
+    fits: isPostgres,
+    draw: (pick) => ({
+      mayLackRows: true,
+      limit: pick('statement_timeout', 'lock_timeout'),
+      async play(world, { limit }) {
+        await world.database.query(
+          `ALTER DATABASE ${new URL(world.database.url).pathname.slice(1)} SET ${limit} = 1800`,
+        );
+        return whileOperator('BEGIN; LOCK outbox')(world);
+      },
+    }),
+  },
+
+  'versions: the newest major version': {
+    first: 'drizzle on Postgres.js',
+    fits: ({ from }) => from === undefined,
+    shapes: publishAfterCommit,
+    draw: () => ({ play: restart }),
+  },
+
+  'process: a worker without a port': {
+    first: 'pg',
+    shapes: ['publishBeforeRelease', ...publishAfterCommit],
+    draw: () => ({
+      mayLeaveUnsent: true,
+      async play({ start }, { poolSize }) {
+        const worker = await start({ HAS_PORT: '', STOPS_CLOCK: 'yes' });
+        // The first message of a process may wait for recovery's first poll.
+        const first = await worker.request(['first', 0]);
+        return [first, await worker.requestInLists(times(2 * poolSize, (at) => inserts(3, `item${at}`)))];
+      },
+    }),
+  },
+  'process: a script': {
+    first: 'knex',
+    draw: (pick) => ({
+      count: pick(3, 1, 10),
+      mayLeaveUnsent: true,
+      async play({ start, countUnsent }, { count }) {
+        const script = await start({ HAS_PORT: '' });
+        const results = await script.requestInLists([inserts(count)]);
+        return {
+          results,
+          closed: await script.closeDatabase(),
+          end: await script.leave(),
+          copies: await countUnsent(),
+        };
+      },
+    }),
+  },
+  'process: a script that never uses its pool': {
+    first: 'mysql2',
+    fits: ({ names }) => !names.includes('ready'),
+    draw: () => ({
+      async play({ start }) {
+        const script = await start({ HAS_PORT: '' });
+        await waitForPoll();
+        return script.leave();
+      },
+    }),
+  },
+  'process: an idle replica whose library connects lazily': {
+    first: 'mikro-orm 6',
+    shapes: publishAfterCommit,
+    draw: () => ({ play: ({ killAndRestart }) => killAndRestart() }),
+  },
+  'process: a shutdown that closes the client': {
+    first: 'prisma',
+    fits: isSql,
+    draw: (pick) => ({
+      mayLeaveUnsent: true,
+      closesPortFirst: pick(false, true),
+      async play({ database, start, until }, { stack, closesPortFirst }) {
+        const host = await start();
+        // A duplicate key connects the client. Recovery would poll less often if its first poll had to do that.
+        const results = [await host.request(['seed', 0]), await host.request(...inserts(3))];
+        if (closesPortFirst) await host.closePort();
+        await host.closeDatabase();
+        const others = isPostgres(stack)
+          ? "pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend' AND pid <> pg_backend_pid()"
+          : 'information_schema.processlist WHERE db = DATABASE() AND id <> CONNECTION_ID()';
+        const isClosed = async () => (await database.query(`SELECT 1 FROM ${others}`)).length === 0;
+        const staysClosed = (await until(isClosed)) && (await waitForPoll().then(isClosed));
+        return { results, staysClosed, end: await host.leave() };
+      },
+    }),
+  },
+
+  'operator: a missing table': {
+    first: 'prisma',
+    fits: isSql,
+    draw: () => ({
+      mayLackRows: true,
+      play: (world, scenario) => world.dropOutbox().then(() => crowd(world, scenario)),
+    }),
+  },
+  'operator: a locked table': {
+    first: 'sequelize',
+    fits: isSql,
+    draw: (pick, stack) => ({
+      mayLackRows: true,
+      play: whileOperator(isPostgres(stack) ? 'BEGIN; LOCK outbox' : 'LOCK TABLES outbox WRITE'),
+    }),
+  },
+  'operator: an open statement on all rows of the outbox': {
+    first: 'mysql2',
+    fits: isSql,
+    draw: (pick) => {
+      const copy =
+        'CREATE TABLE archive AS SELECT * FROM outbox LIMIT 0; BEGIN; INSERT INTO archive SELECT * FROM outbox';
+      return { mayLackRows: true, play: whileOperator(pick('BEGIN; DELETE FROM outbox', copy)) };
+    },
+  },
+  'operator: a time series collection': {
+    first: 'mongoose',
+    fits: isOn('mongodb'),
+    shapes: inNewTransaction,
+    draw: () => ({
+      mayLackRows: true,
+      async play(world, scenario) {
+        const items = world.database.collection('items');
+        await items.drop();
+        await items.db.createCollection('items', { timeseries: { timeField: 'at' } });
+        return crowd(world, scenario);
+      },
+    }),
+  },
+
+  'tests: a mock of the transaction': {
+    first: 'knex',
+    fits: (stack) => stack.transaction,
+    shapes: ['ownTransaction', 'helperOwnsTransaction'],
+    draw: (pick, { transaction }) => ({ ...unitTest, caller: mockMethod(...transaction.split('.')) }),
+  },
+  'tests: a mock of the repository': {
+    first: 'pg',
+    shapes: ['helperOwnsTransaction', 'helperWrites'],
+    draw: () => ({ ...unitTest, caller: mockMethod('repository', 'save') }),
+  },
+  'tests: a mock of the client': {
+    first: 'prisma',
+    fits: (stack) => stack.mock,
+    shapes: ['plain', 'helperWrites', 'publishInTransaction', ...inOwnTransaction],
+    draw: (pick, { mock }) => ({ ...unitTest, prelude: `${resolves}\n${mockModule('./db', mock)}` }),
+  },
+};
+
+const names = Object.keys(surroundings);
+
+/** The number of seeds after which each kind of surroundings has had its turn. */
+export const ROUND = names.length;
+
+export function drawScenario(seed) {
+  const name = names[seed % ROUND];
+  const random = createRandom(seed);
+  const pick = (...choices) => choices[seed < ROUND ? 0 : Math.floor(random() * choices.length)];
+  const { first, fits = () => true, shapes, draw } = surroundings[name];
+  const stack = pick(...stacks.filter((each) => (seed < ROUND ? each.name === first : fits(each))));
+  const shape = pick(...(shapes ?? listShapes(stack)).filter((each) => listShapes(stack).includes(each)));
+  return { seed, name, stack, shape, writes: ['insert'], poolSize: pick(2, 3, 5), ...draw(pick, stack) };
+}
+
+/** A new transaction and the code's own one, on a stack whose handlers have to get each form. */
+export const listNewestScenarios = (stack) =>
+  ['plain', 'ownTransaction'].map((shape, seed) => ({
+    seed,
+    name: 'a kill behind the commit',
+    stack,
+    shape,
+    writes: ['insert'],
+    poolSize: 2,
+    play: restart,
+  }));

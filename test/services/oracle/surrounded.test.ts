@@ -1,0 +1,21 @@
+import { expect } from 'vitest';
+import { drawScenario, ROUND } from '../../oracle/surrounded/scenarios.js';
+import { describeScenarios } from '../../oracle/surrounded/suite.js';
+import { isLong } from '../../repetitions.js';
+
+const ranges = process.env['OUTBOXIFY_TEST_SEEDS'] ?? (isLong() ? `${ROUND}-${5 * ROUND}` : `0-${ROUND}`);
+const scenarios = ranges.split(',').flatMap((range) => {
+  const [first, end = first + 1] = range.split('-').map(Number);
+  return Array.from({ length: end - first }, (_, at) => drawScenario(first + at));
+});
+
+await describeScenarios('a service in its surroundings', scenarios, ({ explicit, captured }) => {
+  const count = (kinds, kind) => kinds.filter((each) => each === kind).length;
+  const tally = (kinds) => ['explicit', 'scope', 'none'].map((kind) => `${count(kinds, kind)} ${kind}`).join(', ');
+  process.stderr.write(`By default: ${tally(explicit)}. With --form captured: ${tally(captured)}.\n`);
+  // A few chosen seeds may all be of a shape that the explicit form does not fit.
+  const share = scenarios.length < ROUND ? 0 : scenarios.length;
+  expect(count(explicit, 'explicit')).toBeGreaterThanOrEqual(0.6 * share);
+  expect(count(captured, 'scope')).toBeGreaterThanOrEqual(0.9 * share);
+  expect(count(explicit, 'none')).toBeLessThanOrEqual(count(captured, 'none'));
+});
