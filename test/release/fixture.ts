@@ -58,6 +58,14 @@ export const tenthSymfonyRelease: Release = {
   base: eighthSymfonyRelease,
 };
 export const tenthPackageRelease: Release = { version: '0.10.0', folder: path.join(tenthRelease.folder, 'package') };
+export const eleventhRelease: Release = { version: '0.11.0', folder: inRelease('0.11.0'), base: eighthRelease };
+export const eleventhSymfonyRelease: Release = {
+  version: '0.11.0',
+  folder: path.join(eleventhRelease.folder, 'symfony'),
+  base: eighthSymfonyRelease,
+};
+export const eleventhPackageRelease: Release = { version: '0.11.0', folder: inRelease('0.11.0', 'package') };
+export const eleventhCopyRelease: Release = { version: '0.11.0', folder: inRelease('0.11.0', 'copy') };
 
 /** The releases of the Node project. Each also has `surface/`. */
 export const releases = [
@@ -71,6 +79,7 @@ export const releases = [
   eighthRelease,
   ninthRelease,
   tenthRelease,
+  eleventhRelease,
 ];
 export const symfonyReleases = [
   symfonyRelease,

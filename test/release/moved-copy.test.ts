@@ -14,6 +14,7 @@ import {
   copyProject,
   editFile,
   eighthRelease,
+  eleventhRelease,
   movedRelease,
   ninthRelease,
   tenthRelease,
@@ -56,9 +57,14 @@ test('update moves a copy of 0.6.0 into folders, and its old paths keep their ex
 });
 
 test.each([
-  ...repetitions(['0.7.0 wrote', seventhRelease], ['0.8.0 wrote', eighthRelease], ['0.9.0 updated', ninthRelease]),
+  ...repetitions(
+    ['0.7.0 wrote', seventhRelease],
+    ['0.8.0 wrote', eighthRelease],
+    ['0.9.0 updated', ninthRelease],
+    ['0.10.0 updated', tenthRelease],
+  ),
   ['0.7.0 moved, with its forwarders', movedRelease],
-  ['0.10.0 updated', tenthRelease],
+  ['0.11.0 updated', eleventhRelease],
 ])('update keeps the paths and exports of a copy that %s', async (_, release) => {
   const project = copyProject({ release });
   const runtime = path.join(project, 'src/outbox/runtime');
@@ -71,7 +77,7 @@ test.each([
   const kept = new Set(listExports());
   expect(released.length).toBeGreaterThan(300);
   expect(released.filter((each) => !kept.has(each))).toEqual([]);
-  if (release === tenthRelease) compileAndLoad(project);
+  if (release === eleventhRelease) compileAndLoad(project);
 });
 
 test("files that a rewrite adds to a copy of 0.6.0 before its update use that copy's scope", async () => {

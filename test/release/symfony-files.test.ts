@@ -8,6 +8,7 @@ import {
   copyProject,
   editFile,
   eighthSymfonyRelease,
+  eleventhSymfonyRelease,
   fifthSymfonyRelease,
   fourthSymfonyRelease,
   ninthSymfonyRelease,
@@ -34,6 +35,7 @@ describe.each([
   ['0.8.0', 'as it is', eighthSymfonyRelease],
   ['0.9.0', 'as it is', ninthSymfonyRelease],
   ['0.10.0', 'as it is', tenthSymfonyRelease],
+  ['0.11.0', 'as it is', eleventhSymfonyRelease],
 ])('the Symfony project of %s, %s,', (_, state, release) => {
   async function open(): Promise<string> {
     const project = copyProject({ release });
@@ -49,7 +51,8 @@ describe.each([
       'GuestController.register dual-publish',
       'RoomService.close dual-publish',
     ]);
-    const isOutdated = state === 'as it is';
+    // The bundle has not changed since 0.11.0.
+    const isOutdated = state === 'as it is' && release !== eleventhSymfonyRelease;
     expect(await runOk(project, ['check'])).toMatchObject({
       problems: isOutdated ? [{ rule: 'runtime-outdated', severity: 'warning' }] : [],
     });
@@ -80,14 +83,17 @@ it.each([
   expect(await runOk(project, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
 });
 
-it('keeps a scope of 0.10.0 with afterFlush through an update, and takes it back', async () => {
-  const project = copyProject({ release: tenthSymfonyRelease, isRewritten: true });
+it.each([
+  ['a scope of 0.10.0 with afterFlush', tenthSymfonyRelease, 'scope(afterFlush: true)'],
+  ['the explicit form of 0.11.0', eleventhSymfonyRelease, 'store($roomClosed, alsoSends: true)'],
+])('keeps %s through an update, and takes it back', async (_, release, call) => {
+  const project = copyProject({ release, isRewritten: true });
   const file = 'src/Service/Renovation.php';
   await runOk(project, ['update', '--write']);
-  expect(readText(project, file)).toContain('scope(afterFlush: true)');
+  expect(readText(project, file)).toContain(call);
   expect(await runOk(project, ['check'])).toMatchObject({ problems: [] });
   await runOk(project, ['rewrite', 'Renovation.begin', '--undo', '--write']);
-  expect(readText(project, file)).toBe(readText(tenthSymfonyRelease.folder, `originals/${file}`));
+  expect(readText(project, file)).toBe(readText(release.folder, `originals/${file}`));
 });
 
 it('gives the inboxes of 0.8.0 their fingerprints by an update, which starts no purge', async () => {

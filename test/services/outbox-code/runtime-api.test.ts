@@ -10,6 +10,7 @@ import { temporaryProject } from '../../project.js';
 import { exportedNames } from '../../release/exported-names.js';
 import {
   eighthPackageRelease,
+  eleventhPackageRelease,
   ninthPackageRelease,
   tenthPackageRelease,
   readJson,
@@ -23,8 +24,8 @@ import { repetitions } from '../../repetitions.js';
 
 const releases = [
   sixthPackageRelease,
-  ...repetitions(seventhPackageRelease, eighthPackageRelease, ninthPackageRelease),
-  tenthPackageRelease,
+  ...repetitions(seventhPackageRelease, eighthPackageRelease, ninthPackageRelease, tenthPackageRelease),
+  eleventhPackageRelease,
 ];
 const root = temporaryProject({});
 const installed = (name) => path.join(root, name, 'node_modules/@outboxify/runtime');

@@ -14,6 +14,7 @@ import {
   hasIdsInHeaders,
   ninthRelease,
   tenthRelease,
+  eleventhRelease,
   query,
   readCutOver,
   restoreDatabase,
@@ -47,8 +48,17 @@ async function start(release: Release, folder: string): Promise<RunningService> 
 }
 
 const releases = [
-  ...repetitions(thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease),
-  ...withoutRerun(tenthRelease),
+  ...repetitions(
+    thirdRelease,
+    fourthRelease,
+    fifthRelease,
+    sixthRelease,
+    seventhRelease,
+    eighthRelease,
+    ninthRelease,
+    tenthRelease,
+  ),
+  ...withoutRerun(eleventhRelease),
 ];
 
 for (const release of releases) describeJsonOutput(release, database);

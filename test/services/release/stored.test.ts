@@ -4,6 +4,7 @@ import {
   fourthRelease,
   ninthRelease,
   tenthRelease,
+  eleventhRelease,
   secondRelease,
   seventhRelease,
   sixthRelease,
@@ -26,8 +27,9 @@ for (const release of [
     seventhRelease,
     eighthRelease,
     ninthRelease,
+    tenthRelease,
   ),
-  ...withoutRerun(tenthRelease),
+  ...withoutRerun(eleventhRelease),
 ]) {
   describeStoredFiles(release);
   describeStoredRows(release, database, {

@@ -20,6 +20,7 @@ import {
   fourthSymfonyRelease,
   ninthSymfonyRelease,
   tenthSymfonyRelease,
+  eleventhSymfonyRelease,
   query,
   readCutOver,
   restoreDatabase,
@@ -112,8 +113,9 @@ describe
       seventhSymfonyRelease,
       eighthSymfonyRelease,
       ninthSymfonyRelease,
+      tenthSymfonyRelease,
     ),
-    ...withoutRerun(tenthSymfonyRelease),
+    ...withoutRerun(eleventhSymfonyRelease),
   ])('the Symfony project of $version', (release) => {
   /** From 0.8.0 on, a relay repeats only the messages on its list, which a further rewrite does not join. */
   const hasRepeatList = (release.base ?? release) === eighthSymfonyRelease;
