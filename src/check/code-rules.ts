@@ -50,10 +50,10 @@ export const callInHold: CodeRule = {
 
 export const unsafeScope: CodeRule = {
   id: 'unsafe-scope',
-  title: 'A scope can do harm that the original code could not',
+  title: 'A patch can do harm that the original code could not',
   severity: 'error',
   problem:
-    'On Node, the scope stores a message before its write or beside its transaction, enters a limiter that other requests share, or delays a message for which its transaction waits. On Symfony, a message waits for an unrelated flush, or the explicit form commits after a flush listener has called another system.',
+    'On Node, the scope stores a message before its write or beside its transaction, enters a limiter that other requests share, or delays a message for which its transaction waits. Or the explicit form was written where it does not fit, as beside a mock or a wrapper. On Symfony, a message waits for an unrelated flush, or the explicit form commits after a flush listener has called another system.',
   solution: 'Undo the rewrite and run it again. Or accept it with `outboxify check --update-baseline`.',
 };
 
@@ -62,7 +62,7 @@ export const eventMisused: CodeRule = {
   title: 'An outbox event is stored or sent in the wrong way',
   severity: 'error',
   problem:
-    'Its `store` is not awaited, its `send` is missing or inside the transaction, its publish is not captured, or a query after the write does not use the handle of the transaction. In PHP, a dispatch gets another instance than `store` did.',
+    'Its `store` is not awaited, its `send` is missing or inside the transaction, its publish is not captured, or a query after the write does not use the handle of the transaction. Or it needs its row before the commit, and the service has `insertsAtCommit`. In PHP, a dispatch gets another instance than `store` did.',
   solution: 'Follow the message. Or accept it with `outboxify check --update-baseline`.',
 };
 

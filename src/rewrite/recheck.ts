@@ -1,28 +1,29 @@
 /**
- * Plans the default scopes of each rewritten handler again, for `check`. A scope was right for the code on the day of its
+ * Checks each rewritten handler again, for `check`. A patch was right for the code on the day of its
  * rewrite, and a later edit to the handler or to anything that it calls can change that.
  */
+import { listAllFindings } from '../core/finding.js';
 import { groupBy } from '../core/group.js';
+import { readCodeFile } from '../outbox-code/common/language.js';
+import { insertsAtCommit } from '../outbox-code/node/settings.js';
 import type { Workspace } from '../workspace/workspace.js';
-import type { RewriteInput } from './engine/context.js';
+import { contextFor, type RewriteInput } from './engine/context.js';
 import { isPhp } from './engine/languages.js';
 import { recheckEach, type ScopeFault } from './engine/scope-faults.js';
 import { outcomeStage, undoRecords, type UndoRecord } from './engine/undo-records.js';
 
+const NODE_EVENT = /\boutboxEvent[(<]/;
 const PHP_SCOPE = /outbox\w*\s*->\s*(?:scope|quiet)\(/i;
 const PHP_TRANSACTION = /(?:->wrapInTransaction|getConnection\(\)->transactional)\(/;
 
-/** Returns the faults of all default scopes. A language's planner is loaded only if the project has a scope in it. */
+/** Returns the faults of all patches. A language's planner is loaded only if the project has a patch in it. */
 export async function findScopeFaults(input: RewriteInput): Promise<readonly ScopeFault[]> {
   const { workspace, analysis } = input;
-  const { findings, safe } = analysis.result;
-  const onNode = [...findings, ...safe.flatMap(({ finding }) => finding ?? [])].filter(
-    ({ statedProtection }) => statedProtection !== undefined,
-  );
+  const onNode = listAllFindings(analysis.result).filter(({ statedProtection }) => statedProtection !== undefined);
   const phpFiles = [...analysis.facts.keys()].filter(
     (file) => isPhp(file) && PHP_SCOPE.test(workspace.read(file) ?? ''),
   );
-  const faults: ScopeFault[] = [];
+  const faults: ScopeFault[] = [...(await findUnfitPatches(input)), ...(await findLateInserts(input))];
   if (onNode.length > 0) {
     const { recheckNodeHandler } = await import('./typescript/scope/recheck.js');
     faults.push(...recheckEach(input, onNode, recheckNodeHandler));
@@ -50,11 +51,37 @@ export async function findScopeFaults(input: RewriteInput): Promise<readonly Sco
   return [...byLine.values()].flatMap((same) => same.slice(0, 1)).filter((fault) => !isFromUpgrade(workspace, fault));
 }
 
+/** Checks the explicit form on Node. Only a record tells that a patch is a rewrite's, and not one by hand. */
+export async function findUnfitPatches(input: RewriteInput): Promise<readonly ScopeFault[]> {
+  const stored = listAllFindings(input.analysis.result).filter(({ event }) => event !== undefined);
+  if (stored.length === 0) return [];
+  const records = undoRecords(input.workspace).filter((record) => adds(record, NODE_EVENT));
+  const rewritten = stored.filter(({ handler }) =>
+    records.some(({ file, name }) => file === handler.file && name === handler.name),
+  );
+  const { recheckExplicitForm } = await import('./typescript/explicit/recheck.js');
+  return recheckEach(input, rewritten, recheckExplicitForm);
+}
+
+/** Finds the patches by hand that need their rows sooner than the service's settings insert them. */
+async function findLateInserts(input: RewriteInput): Promise<readonly ScopeFault[]> {
+  if (listAllFindings(input.analysis.result).every(({ event }) => event === undefined)) return [];
+  const { findEarlyInserts } = await import('./typescript/explicit/early-inserts.js');
+  return findEarlyInserts(input).filter(({ handler }) => {
+    const { service } = contextFor(input, handler.file, {});
+    return insertsAtCommit(readCodeFile(input.workspace, service, 'runtime-settings') ?? '');
+  });
+}
+
+function addsPhpTransaction(record: UndoRecord): boolean {
+  return isPhp(record.file) && adds(record, PHP_TRANSACTION);
+}
+
 /** The patch of a record leads back, so it removes what the rewrite has added. */
-function addsPhpTransaction({ file, stage, files }: UndoRecord): boolean {
+function adds({ stage, files }: UndoRecord, call: RegExp): boolean {
   const count = (patch: string, sign: string): number =>
-    patch.split('\n').filter((line) => line.startsWith(sign) && PHP_TRANSACTION.test(line)).length;
-  return isPhp(file) && stage === 'dual-publish' && files.some(({ patch }) => count(patch, '-') > count(patch, '+'));
+    patch.split('\n').filter((line) => line.startsWith(sign) && call.test(line)).length;
+  return stage === 'dual-publish' && files.some(({ patch }) => count(patch, '-') > count(patch, '+'));
 }
 
 /** A scope of release 0.5 held several writes, and its upgrade leaves the stated protection as it is. */

@@ -9,7 +9,7 @@ import {
 import type { KeyedProblem } from '../../plan/ratchet.js';
 import type { RewriteInput } from '../../rewrite/engine/context.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
-import type { ScopeFault } from '../../rewrite/engine/scope-faults.js';
+import { describeRedo, type ScopeFault } from '../../rewrite/engine/scope-faults.js';
 import { findScopeFaults } from '../../rewrite/recheck.js';
 
 interface Wording {
@@ -20,7 +20,7 @@ interface Wording {
 
 const ACCEPT = "'outboxify check --update-baseline' accepts it.";
 
-/** Reports the default scopes that later edits have made wrong, each at the call or the write that does so. */
+/** Reports the patches that later edits have made wrong, each at the call or the write that does so. */
 export async function findScopeProblems(input: RewriteInput): Promise<readonly KeyedProblem[]> {
   return (await findScopeFaults(input)).map((fault) => {
     const { handler, cause, culprit } = fault;
@@ -160,6 +160,18 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
         rule: eventMisused,
         message: `In ${name}, ${call} does not get the event id of the stored row. Subscribers would get the message twice, under two ids.`,
         fix: "Keep the message in a variable, and pass that same instance to 'store' and to the dispatch. A runtime before 0.11 needs the envelope that 'store' returns.",
+      };
+    case 'unfit-patch':
+      return {
+        rule: unsafeScope,
+        message: `The patch of ${name} has to be redone. ${call}`,
+        fix: `With an updated runtime, ${describeRedo(handler)}.`,
+      };
+    case 'early-insert':
+      return {
+        rule: eventMisused,
+        message: `In ${name}, ${call}. But with 'insertsAtCommit', the row is inserted only at the commit.`,
+        fix: "Read the row after the commit, and call 'store' outside the savepoint. Or set insertsAtCommit: false in the outbox's 'runtime-settings'.",
       };
     case 'unknown-wait':
       return {

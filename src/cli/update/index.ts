@@ -22,6 +22,7 @@ import { withJoin, withRegistration } from './join.js';
 import { findWaitingHandlers } from '../../set-up/update/held-output.js';
 import { generatedLibraries } from '../../set-up/update/libraries.js';
 import { nameLossyInboxes } from '../../set-up/update/lossy-inboxes.js';
+import { nameUnfitPatches } from '../../set-up/update/explicit-patches.js';
 import { mendPatches } from '../../set-up/update/mend-patches.js';
 import { findUnsafeSymfonyPatches } from '../../set-up/update/symfony-patches.js';
 import { findMove, offerMove, planMove } from './move.js';
@@ -115,6 +116,10 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       ...(upgraded.includes(plan) ? [] : findPackageUpgrade(plan.changes)),
     ]),
     ...mended.reasons,
+    ...(await nameUnfitPatches(
+      context,
+      services.map(({ service }) => service),
+    )),
     ...(await nameLossyInboxes(
       context,
       services.map(({ service }) => service),

@@ -28,6 +28,7 @@ export function renderSettings(service: ServiceConfig, tables: TablesConfig, sty
     aggregateId: '${withOwnColumns('aggregate_id', tables)}',
     messageType: '${withOwnColumns('message_type', tables)}',
   },
+  insertsAtCommit: true,
   traceparent: ${tables.traceparent === true},`;
   if (!usesPackage(service))
     return `${comment}
@@ -67,6 +68,16 @@ export function withSettings(text: string, values: Readonly<Record<string, strin
   return text.replace(/\b(\w+): (['"])[^'"]*\2/g, (setting, key: string, quote: string) =>
     Object.hasOwn(values, key) ? `${key}: ${quote}${values[key]}${quote}` : setting,
   );
+}
+
+const INSERTS_AT_COMMIT = /^([ \t]*insertsAtCommit:\s*)true\b/m;
+
+export function insertsAtCommit(settings: string): boolean {
+  return INSERTS_AT_COMMIT.test(settings);
+}
+
+export function withoutInsertsAtCommit(settings: string): string {
+  return settings.replace(INSERTS_AT_COMMIT, '$1false');
 }
 
 /** Returns the MongoDB database of a service's collections, if it is not that of the connection string. */

@@ -1,6 +1,7 @@
-/** What `check` finds when it plans a default scope again, in either language. */
+/** What `check` finds when it plans a rewritten handler again, in either language. */
 import type { Finding, Handler } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
+import { invocation, shellWord } from '../../core/invocation.js';
 import type { Protection } from '../../core/outcome.js';
 import type { Place } from '../../core/place.js';
 import { Refusal } from '../../editing/refusal.js';
@@ -53,6 +54,10 @@ export type FaultCause =
   | 'id-lost'
   /** A `store` has no dispatch, or one under other conditions or with other stamps. */
   | 'other-dispatch'
+  /** A rewrite has written the explicit form where it does not fit. The culprit's description says why. */
+  | 'unfit-patch'
+  /** A patch by hand needs its row before the commit, and the service has `insertsAtCommit`. */
+  | 'early-insert'
   /** The planning has failed. The culprit is the handler, and its description the reason. */
   | 'not-planned';
 
@@ -62,6 +67,12 @@ export interface ScopeFault {
   /** The protection that the scope states, if the fault concerns that. */
   readonly stated?: Protection | undefined;
   readonly culprit: Culprit;
+}
+
+/** Names the commands that redo a rewrite, as the rest of a sentence. */
+export function describeRedo({ name }: Handler): string {
+  const rewrite = `${invocation} rewrite ${shellWord(name)}`;
+  return `run '${rewrite} --undo --write', and then '${rewrite} --to dual-publish --write'`;
 }
 
 /** Checks each handler of some findings. An error in one becomes its fault `not-planned`, so that the others go on. */

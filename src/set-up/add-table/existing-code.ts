@@ -6,6 +6,7 @@ import type { Change } from '../../workspace/sink.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import type { Project } from '../project.js';
 import { findWaitingHandlers } from '../update/held-output.js';
+import { nameUnfitPatches } from '../update/explicit-patches.js';
 import { mendPatches } from '../update/mend-patches.js';
 import { planUpdate, type UpdatePlan } from '../update/plan.js';
 import type { MigrationRequest } from './plan.js';
@@ -63,9 +64,14 @@ async function planMendedUpdate(
 ): Promise<UpdatePlan> {
   const sharers = sharersOf(workspace, config.services, service);
   const mended = await mendPatches({ workspace, config }, [service, ...sharers]);
+  const unfit = await nameUnfitPatches({ workspace, config }, [service, ...sharers]);
   const first = [...mended.changes, ...mended.undoRecords];
   const update = await planUpdate({ workspace: withChanges(workspace, first), config }, service, generated);
-  return { ...update, changes: chain(first, update.changes), reasons: [...update.reasons, ...mended.reasons] };
+  return {
+    ...update,
+    changes: chain(first, update.changes),
+    reasons: [...update.reasons, ...mended.reasons, ...unfit],
+  };
 }
 
 /** True if a new file would use names that the files beside it lack, because they are below today's API level. */

@@ -1,7 +1,6 @@
 import type { ServiceConfig } from '../../core/config.js';
-import { invocation, shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
-import type { FaultCause, ScopeFault } from '../../rewrite/engine/scope-faults.js';
+import { describeRedo, type FaultCause, type ScopeFault } from '../../rewrite/engine/scope-faults.js';
 import type { MendedScopes } from '../../rewrite/typescript/mend-scopes.js';
 import { supports } from '../../outbox-code/api-level.js';
 import { chain, withChanges } from '../../workspace/changes.js';
@@ -73,10 +72,9 @@ const UNSAFE: Partial<Record<FaultCause, string>> = {
 function describeUnsafe({ cause, handler, culprit }: ScopeFault): Reason | [] {
   const fault = UNSAFE[cause];
   if (fault === undefined) return [];
-  const rewrite = `${invocation} rewrite ${shellWord(handler.name)}`;
   return {
     code: cause === 'weak-spot' ? 'protection-untrue' : 'unsafe-scope',
-    message: `'${handler.name}' (${handler.file}:${handler.line}) ${fault}: ${culprit.description.replace(/\.$/, '')}. After the update, run '${rewrite} --undo --write', and then '${rewrite} --to dual-publish --write'.`,
+    message: `'${handler.name}' (${handler.file}:${handler.line}) ${fault}: ${culprit.description.replace(/\.$/, '')}. After the update, ${describeRedo(handler)}.`,
   };
 }
 

@@ -21,6 +21,7 @@ import { toLintedText } from '../../workspace/eslint.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { Project } from '../project.js';
+import { keepEarlyInserts } from './explicit-patches.js';
 import { withOwnValues } from './own-values.js';
 import { renderAgain } from './render.js';
 import { sharersOf } from '../../outbox-code/node/runtime-kind.js';
@@ -85,6 +86,7 @@ export async function planUpdate(
     { readonly file: string; readonly note: FileUpdate['note'] }[],
   ] = [[], new Map(), []];
   const conflicts: Reason[] = [];
+  const earlyInserts: Reason[] = [];
   const sharers = sharersOf(workspace, context.config.services, service).map((other) => ({
     other,
     record: readGenerated(workspace, other),
@@ -111,10 +113,15 @@ export async function planUpdate(
       isRuntimeFile(service, file) && !isSettingsFile(file)
         ? replace(states, overwrite)
         : await bringUp(workspace, states);
-    const after =
+    let after =
       database !== undefined && isSettingsFile(file)
         ? withSettings(step.after ?? states.yours ?? '', { database })
         : step.after;
+    if (isSettingsFile(file) && after != null) {
+      const kept = await keepEarlyInserts(context, { file, before: before ?? '', after });
+      after = kept.text;
+      earlyInserts.push(...kept.reasons);
+    }
     if (after !== undefined)
       changes.push({ file, before, after: after === null ? null : withLineEndsOf(before, after) });
     if (base !== undefined) files.set(path.posix.relative(service.outbox, file), base);
@@ -146,6 +153,7 @@ export async function planUpdate(
     reasons: [
       ...conflicts,
       ...toReasons(notes),
+      ...earlyInserts,
       ...wiring.problems,
       ...missingPublishers(workspace, service),
       ...olderPackage(workspace, service),

@@ -1,7 +1,6 @@
 import type { ServiceConfig } from '../../core/config.js';
-import { invocation, shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
-import type { FaultCause } from '../../rewrite/engine/scope-faults.js';
+import { describeRedo, type FaultCause } from '../../rewrite/engine/scope-faults.js';
 import { readApiLevel } from '../../workspace/generated.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import type { Project } from '../project.js';
@@ -32,10 +31,9 @@ export async function findUnsafeSymfonyPatches(
   return faults.flatMap(({ cause, handler, culprit }) => {
     const fault = FAULTS[cause];
     if (fault === undefined || !older.some(({ name }) => name === serviceOf(all, handler.file)?.name)) return [];
-    const rewrite = `${invocation} rewrite ${shellWord(handler.name)}`;
     return {
       code: 'unsafe-scope',
-      message: `'${handler.name}' (${handler.file}:${handler.line}) ${fault}: ${culprit.description}. After the update, run '${rewrite} --undo --write', and then '${rewrite} --to dual-publish --write'.`,
+      message: `'${handler.name}' (${handler.file}:${handler.line}) ${fault}: ${culprit.description}. After the update, ${describeRedo(handler)}.`,
     };
   });
 }

@@ -36,7 +36,7 @@ interface Ending {
 type Write = (event: string) => void;
 
 /** The parameter through which a function lets its caller store in its transaction. */
-const CALLBACK = 'beforeCommit';
+export const CALLBACK = 'beforeCommit';
 
 export function placeInOwnTransaction(state: FormState, ending: Ending, own: OwnTransaction): Write {
   const { frame, statement, tail } = ending;

@@ -1,0 +1,104 @@
+/** Checks a patch that a rewrite has written against today's rules, for `check` and `update`. */
+import { ts } from '../../../core/typescript.js';
+import { callsIn, enclosingFunction, isFunctionNode, isInside, lineOf } from '../../../editing/ast.js';
+import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
+import type { ScopeFault } from '../../engine/scope-faults.js';
+import { Code } from '../reading/code/code.js';
+import { findEventOf } from '../reading/code/event-syntax.js';
+import { methodOf } from '../reading/code/method-name.js';
+import { describe, fileOf } from '../reading/code/steps.js';
+import { calleeFunctions } from '../reading/values/origins.js';
+import { findMockingTest } from './mocks.js';
+import { CALLBACK } from './own-placement.js';
+import { findSequelizeRetry, needsSingleStatement } from './single-statement.js';
+import { findWrapper } from './wrappers.js';
+
+/** One call of `store`, with what stands around it. */
+interface WrittenStore {
+  readonly code: Code;
+  readonly store: ts.CallExpression;
+  readonly event: ts.CallExpression;
+  /** The call whose callback has the store. Null if the handler commits by hand. */
+  readonly opener: ts.CallExpression | null;
+}
+
+export function recheckExplicitForm(findings: HandlerFindings, context: CodemodContext): readonly ScopeFault[] {
+  const code = new Code(context, true);
+  const [{ handler }] = findings;
+  const fn = code.functionAt(handler.span);
+  const orms = findings.flatMap(({ writes }) => writes.map(({ orm }) => orm));
+  // One fault is enough, since the same command mends them all.
+  for (const store of fn === null ? [] : callsIn(fn)) {
+    const event = findEventOf(store, 'store');
+    if (event === null) continue;
+    const written = { code, store, event, opener: findOpener(store, event) };
+    const { opener } = written;
+    const isAdded = opener !== null && code.generatedName(opener) === 'transaction';
+    const description = isAdded ? checkAddedTransaction(code, opener, orms) : checkOwnTransaction(written);
+    if (description !== null)
+      return [{ cause: 'unfit-patch', handler, culprit: { file: fileOf(store), line: lineOf(store), description } }];
+  }
+  return [];
+}
+
+function findOpener(store: ts.Node, event: ts.Node): ts.CallExpression | null {
+  for (let fn = enclosingFunction(store); fn !== null && !isInside(event, fn); fn = enclosingFunction(fn))
+    if (ts.isCallExpression(fn.parent) && methodOf(fn.parent) !== 'map') return fn.parent;
+  return null;
+}
+
+function checkAddedTransaction(code: Code, call: ts.CallExpression, orms: readonly string[]): string | null {
+  const [, work = call, options] = call.arguments;
+  const retry = orms.includes('sequelize') ? findSequelizeRetry(code, work) : null;
+  if (retry !== null) return `Sequelize's 'retry' (${retry}) cannot repeat its write in the transaction.`;
+  if (options === undefined && orms.some((orm) => needsSingleStatement(code, orm)))
+    return orms.includes('mikro-orm')
+      ? 'Its transaction is on an entity manager that parallel calls share.'
+      : 'Its transaction can lose a deadlock or a snapshot conflict, and does not run again.';
+  const handle = isFunctionNode(work) ? work.parameters[0] : undefined;
+  return handle === undefined ? null : findWrappedCall(code, handle, new Set());
+}
+
+/** Follows a handle down the calls that pass it on. */
+function findWrappedCall(code: Code, handle: ts.ParameterDeclaration, seen: Set<ts.Node>): string | null {
+  if (seen.has(handle)) return null;
+  seen.add(handle);
+  for (const call of callsIn(handle.parent)) {
+    const at = call.arguments.findIndex((each) => each.getText() === handle.name.getText());
+    for (const fn of at < 0 ? [] : calleeFunctions(code, call).filter(isFunctionNode)) {
+      const next = fn.parameters[at];
+      const fault = describeWrapper(code, call, fn) ?? (next && findWrappedCall(code, next, seen));
+      if (fault != null) return fault;
+    }
+  }
+  return null;
+}
+
+function describeWrapper(code: Code, call: ts.CallExpression, fn: ts.Node): string | null {
+  const wrapper = isFunctionNode(fn) ? findWrapper(code, call, fn) : null;
+  return wrapper && `${describe(wrapper)} may wrap ${describe(call.expression)}, and drop its added argument.`;
+}
+
+function checkOwnTransaction({ code, store, event, opener }: WrittenStore): string | null {
+  const loop = ts.findAncestor(store, (node) => ts.isIterationStatement(node, false));
+  if (loop !== undefined && !isInside(event, loop) && (opener === null || isInside(loop, opener)))
+    return "It stores a loop's messages one by one, which prolongs your transaction.";
+  // A publish that stood inside the transaction depended on its callback before.
+  if (opener === null || /\binTransaction\b/.test(event.getText())) return null;
+  const owners = calleeFunctions(code, opener).filter(isFunctionNode);
+  const owner = owners.find(({ parameters }) => parameters.some(({ name }) => name.getText() === CALLBACK));
+  const hasPublisher = callsIn(enclosingFunction(event) ?? event).some(
+    (call) => findEventOf(call, 'send') === event && call.arguments.length > 0,
+  );
+  if (owner !== undefined && !hasPublisher)
+    return `It sends nothing if a mock or a wrapper of ${describe(opener.expression)} drops the callback.`;
+  const inner = owners.flatMap(callsIn).filter((call) => opensWithCallback(code, call));
+  const test = findMockingTest(code, fileOf(store), [opener, ...inner]);
+  if (test !== undefined) return `'${test}' may mock ${describe(opener.expression)}, and then reaches no 'store'.`;
+  return owner === undefined ? null : describeWrapper(code, opener, owner);
+}
+
+function opensWithCallback(code: Code, call: ts.CallExpression): boolean {
+  const { callee, effects } = code.resolved(call) ?? {};
+  return callee?.kind === 'external' && effects?.transaction === true && call.arguments.some(isFunctionNode);
+}
