@@ -43,7 +43,7 @@ export const callInHold: CodeRule = {
   title: 'An outside call runs while a write is uncommitted',
   severity: 'error',
   problem:
-    'A default scope holds a write, and this call does not wait for the commit. Whoever learns of the write from it may not find the row. On Node, that applies to calls and queries that nothing awaits, and to locks, files and child processes; in PHP, to every outside call.',
+    'A scope holds a write, and this call does not wait for the commit. Whoever learns of the write from it may not find the row. On Node, that applies to calls and queries that nothing awaits, and to locks, files and child processes; in PHP, to every outside call.',
   solution:
     'Move the call out of the scope, or call `commitSoFar()` before it. Or accept it with `outboxify check --update-baseline`.',
 };

@@ -11,10 +11,11 @@ export const refusalDetails: Readonly<Record<string, readonly string[]>> = {
     'In the explicit form, only logs, pure declarations and exits that test local variables may stand between the write and the publish, since `send` has to follow the commit directly. A new transaction takes no read, second write or outside call, not even in a hook: it would hold the locks of the write, or wait for them. A publisher that waits before its send fits only as a stored call.',
   ],
   'helper-not-plain': [
-    'The function implements an interface, or the tests may compare its arguments. Without `--form explicit`, the handler gets a scope, which changes no signature.',
+    'The function implements an interface, other code may wrap it, or the tests may compare its arguments. Without `--form explicit`, the handler gets a scope, which changes no signature.',
   ],
   'query-unsupported': [
     "In Node, this covers TRUNCATE, a session setting with Prisma or without a joined pool, and a write to a capped or time series collection. Without a joined pool, or before `update`, it also covers mysql2's `prepare`, MongoDB's bulk builders, `client.bulkWrite` and `sql.file`. If the publish follows the handler's own MongoDB transaction, move it into that transaction.",
+    "The explicit form opens no transaction around MikroORM's `flush`, beside Sequelize's `retry`, or on MySQL around more than one statement that can run again.",
     'In PHP, it covers TRUNCATE, `LOCK TABLES`, a `RESET` that a rollback would undo, and a `SET LOCAL` that would reach later queries.',
   ],
   'database-unsupported': [
@@ -29,7 +30,7 @@ export const refusalDetails: Readonly<Record<string, readonly string[]>> = {
     'Without a joined pool, this covers a hook that publishes, a hook or validator that queries, and a Prisma extension that opens its own transaction. In PHP, it covers a hook whose message cannot join the flush that a bundle makes outside it, as when another listener or an outside call lies between the two.',
   ],
   'not-async': [
-    'A function need not be async if it is a callback of `then` in a default scope, returns a promise chain, starts one that ends in a `catch`, or, with a joined pool, takes an error-first callback. The last kind has to write through `pool.query(sql, callback)` of pg or mysql2, or through `util.callbackify` in the same file. It has to begin each callback with `if (error) return callback(error)`, and call its own callback once on every path.',
+    'A function need not be async if it is a callback of `then` in a scope of one write, returns a promise chain, starts one that ends in a `catch`, or, with a joined pool, takes an error-first callback. The last kind has to write through `pool.query(sql, callback)` of pg or mysql2, or through `util.callbackify` in the same file. It has to begin each callback with `if (error) return callback(error)`, and call its own callback once on every path.',
   ],
   'mixed-transactions': [
     "For example, a write bypasses a caller's or a subscriber's transaction, or one that has locked rows of its table.",
@@ -38,7 +39,7 @@ export const refusalDetails: Readonly<Record<string, readonly string[]>> = {
     'In Node, a subscriber runs in an ambient transaction. Without a joined pool, it also applies if only some callers pass a transaction in, or the explicit form cannot join an ambient one. In PHP, the handler leaves its flush to a caller, a middleware or a listener that has no transaction.',
   ],
   'transaction-shape': [
-    'In Node, for example, the publish follows a transaction with an isolation level, and the explicit form does not apply. In PHP, a transaction begins or ends elsewhere or is left open, or the code closes the connection or inspects its transaction.',
+    'In Node, for example, the publish follows a transaction with an isolation level, and the explicit form does not apply. Nor does it if a test mocks that transaction. In PHP, a transaction begins or ends elsewhere or is left open, or the code closes the connection or inspects its transaction.',
   ],
   'several-data-sources': ["Kysely's `withSchema` beside another Kysely object counts too."],
   'catch-in-span': [
@@ -46,10 +47,10 @@ export const refusalDetails: Readonly<Record<string, readonly string[]>> = {
   ],
   'publish-in-catch': [
     'It is refused where `keep` cannot commit it, as in Node without a joined pool.',
-    'In PHP, a default scope also refuses a dispatch that comes before a throw or a rollback of its transaction. Dispatch it outside the transaction.',
+    'In PHP, a scope of one write also refuses a dispatch that comes before a throw or a rollback of its transaction. Dispatch it outside the transaction.',
   ],
   'publish-in-finally': [
-    'In PHP, a default scope refuses it if a transaction is open around the `try`. With one transaction, it is refused where `keep` cannot commit it.',
+    'In PHP, a scope of one write refuses it if a transaction is open around the `try`. With one transaction, it is refused where `keep` cannot commit it.',
   ],
   'publish-in-closure': [
     'In PHP, the message waits in a list until the request ends, or is dispatched by the handler of an event that is deferred past the scope.',

@@ -44,7 +44,7 @@ export const refusalReasons = {
   'publish-in-closure': 'The publish is in a callback, and the source does not show when or how often that runs.',
   'write-in-closure': 'A database call is in a callback, and the source does not show when that runs.',
   'publish-in-loop': explicitOnly(
-    'The publish is in a loop that does not contain the write, or would have to leave its loop to follow the commit.',
+    'The publish is in a loop that does not contain the write, or would have to leave its loop to follow the commit, or its stores cannot start together.',
   ),
   'publish-in-catch':
     'The publish announces a failure, as in a `catch`, and would be rolled back with its transaction.',
