@@ -260,6 +260,21 @@ const surroundings = {
     shapes: ['publisherReads', 'publishInTransaction', ...publishAfterCommit],
     draw: (pick) => ({ poolSize: pick(1, 2), play: crowd }),
   },
+  "contention: a connection that breaks while others wait for MongoDB's pool": {
+    first: 'mongoose',
+    fits: isOn('mongodb'),
+    shapes: inNewTransaction,
+    draw: () => ({
+      poolSize: 1,
+      async play({ start, openProxy }) {
+        const proxy = await openProxy();
+        const host = await start({ DATABASE_URL: proxy.url });
+        const first = await host.request(['first', 0]);
+        proxy.start({ statement: 'insert 1', loses: 'request' });
+        return [first, await host.request(...inserts(4))];
+      },
+    }),
+  },
 
   'options: another shape of results': {
     first: 'sequelize',

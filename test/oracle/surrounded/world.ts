@@ -5,6 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect, createDatabase } from '../../drivers/server.js';
+import { createProxy } from '../proxy.js';
 
 /** Only a fault takes this long. */
 const PATIENCE_MS = 60_000;
@@ -43,6 +44,7 @@ export async function play(scenario, { cwd, readPatch }, servers) {
   const database = await createDatabase(engine, servers[engine]);
   const sentFile = path.join(cwd, `sent${seed}.txt`);
   const [hosts, rivals, log, killed] = [[], [], [], []];
+  let proxy;
   const readSent = () => readFileSync(sentFile, 'utf8').split('\n').slice(0, -1);
   let hasOutbox = true;
   const readOutbox = async () => (hasOutbox ? database.rows('outbox') : []);
@@ -76,6 +78,7 @@ export async function play(scenario, { cwd, readPatch }, servers) {
       rivals.push(await connect(engine, database.url));
       return rivals.at(-1).query;
     },
+    openProxy: async () => (proxy = await createProxy(database)),
     async dropOutbox() {
       hasOutbox = false;
       await database.query('DROP TABLE outbox');
@@ -115,6 +118,7 @@ export async function play(scenario, { cwd, readPatch }, servers) {
     };
   } finally {
     await Promise.all([...hosts.map((host) => host.kill()), ...rivals.map(({ end }) => end())]);
+    proxy?.close();
     await database.drop();
   }
 }
