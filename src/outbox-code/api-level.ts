@@ -1,6 +1,7 @@
 import { readApiLevel } from '../workspace/generated.js';
-import { readPackageLevel } from '../workspace/runtime-package.js';
+import { readPackageLevel, usesPackage } from '../workspace/runtime-package.js';
 import type { Workspace } from '../workspace/workspace.js';
+import { findCodeFile } from './common/language.js';
 import { detectApiLevel, type CodeOwner } from './older-layouts/api-level.js';
 
 /** The API level from which a runtime has each feature. */
@@ -52,5 +53,9 @@ export type Feature = keyof typeof FEATURES;
 export function supports(workspace: Pick<Workspace, 'read'>, owner: CodeOwner, feature: Feature): boolean {
   // `update` cannot replace a package, and an older one would ignore the options that it does not know.
   if (FEATURES[feature] > readPackageLevel(workspace, owner)) return false;
-  return (readApiLevel(workspace, owner) ?? detectApiLevel(workspace, owner)) >= FEATURES[feature];
+  const level = readApiLevel(workspace, owner) ?? detectApiLevel(workspace, owner);
+  // Today's files of that form do not fit into a copy of 0.11 that lacks them.
+  if (feature === 'explicitForm' && level === FEATURES.explicitForm && !usesPackage(owner))
+    return findCodeFile(workspace, owner, 'outbox-event') !== null;
+  return level >= FEATURES[feature];
 }

@@ -18,6 +18,9 @@ const sourcesByName = (): ReadonlyMap<string, string> => readTable('module-names
 type MovedExports = ReadonlyMap<string, Readonly<Record<string, readonly string[]>>>;
 const movedExports = (): MovedExports => readTable('moved-exports') as MovedExports;
 
+/** By source: where the copies of 0.7 to 0.11 have that file. */
+const formerSources = (): ReadonlyMap<string, string> => readTable('former-sources') as ReadonlyMap<string, string>;
+
 let namesBySource: ReadonlyMap<string, string> | undefined;
 
 function withStem(file: string, replace: (stem: string) => string | undefined): string {
@@ -30,9 +33,23 @@ export function toSourcePath(name: string): string {
   return withStem(name, (stem) => sourcesByName().get(stem));
 }
 
-/** The reverse of `toSourcePath`. A default variant has the name of its module. */
+/** Returns the paths that a module has, or has had in some release: its name, its source, and a former source. */
+export function listModulePaths(name: string): readonly string[] {
+  return [...new Set([name, toSourcePath(name), toFormerSource(toSourcePath(name))])];
+}
+
+/** Returns where a source was before it moved, or else its argument. */
+export function toFormerSource(source: string): string {
+  return withStem(source, (stem) => formerSources().get(stem));
+}
+
+/** The reverse of `toSourcePath`, also for a former source. A default variant has the name of its module. */
 export function toModuleName(source: string): string {
-  namesBySource ??= new Map([...sourcesByName()].map(([name, each]) => [each, name.replace(/\.default$/, '')]));
+  namesBySource ??= new Map(
+    [...sourcesByName()].flatMap(([name, each]) =>
+      [each, toFormerSource(each)].map((stem) => [stem, name.replace(/\.default$/, '')] as const),
+    ),
+  );
   return withStem(source, (stem) => namesBySource?.get(stem));
 }
 
@@ -50,14 +67,14 @@ export function findEntryPoint(name: string): string | null {
 /** Whether a file's path ends like that of one of these modules, in any layout. */
 export function endsLikeModule(file: string, ...names: readonly string[]): boolean {
   const stem = /^(.*)\.[jt]s$/.exec(`/${file}`)?.[1] ?? '';
-  return names.some((name) => stem.endsWith(`/${name}`) || stem.endsWith(`/${toSourcePath(name)}`));
+  return names.flatMap(listModulePaths).some((each) => stem.endsWith(`/${each}`));
 }
 
 /** True if the runtime has a file of this name or source path, such as `relay/rows.js`, in either language. */
 export function isInLibrary(file: string): boolean {
   // A relay with a driver of its own has a second copy of `database`.
-  const source = toSourcePath(file.replace('relay/database.', 'database.').replace(/\.js$/, '.ts'));
-  return hasPackageFile(`${runtimeSources}/${source}`);
+  const given = file.replace('relay/database.', 'database.').replace(/\.js$/, '.ts');
+  return [given, toModuleName(given)].some((name) => hasPackageFile(`${runtimeSources}/${toSourcePath(name)}`));
 }
 
 /**

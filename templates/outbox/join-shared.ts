@@ -1,9 +1,9 @@
-import { capture, captureCall } from './scope/capture/capture.js';
+import { capture, captureCall } from './core/capture/capture.js';
 import { joinPool as joinHere } from './orms/join.js';
 import { registry } from './pool-registry.js';
-import { frames } from './scope/state/frames.js';
-import { joins } from './scope/state/join-link.js';
-import { runtime } from './scope/state/shared-functions.js';
+import { frames } from './core/state/frames.js';
+import { joins } from './core/state/join-link.js';
+import { runtime } from './core/state/shared-functions.js';
 
 // Loading this file joins a pool that several packages use, so each file with a scope imports it.
 

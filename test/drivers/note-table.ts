@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { Bus } from '../../packages/runtime/src/scope/capture/capture.js';
+import type { Bus } from '../../packages/runtime/src/core/capture/capture.js';
 import type * as LegacySend from '../../packages/runtime/src/brokers/direct-publish.js';
 import type { Kit } from './inbox-table.js';
 

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Bus } from '../../packages/runtime/src/scope/capture/capture.js';
+import type { Bus } from '../../packages/runtime/src/core/capture/capture.js';
 import type { ScopeOptions } from '../../packages/runtime/src/scope/api.js';
 import { describeClaims } from './claim-table.js';
 import { describeInbox, type Kit } from './inbox-table.js';

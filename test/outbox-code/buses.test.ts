@@ -13,7 +13,7 @@ import { nestBus } from '../../packages/runtime/src/brokers/nest/bus.js';
 import { rdkafkaBus } from '../../packages/runtime/src/brokers/kafka/rdkafka-bus.js';
 import { pubSubBus } from '../../packages/runtime/src/brokers/google-pubsub/bus.js';
 import { redisPubSubBus, redisStreamBus } from '../../packages/runtime/src/brokers/redis/bus.js';
-import { capture, captureCall, type Bus, type ClientCall } from '../../packages/runtime/src/scope/capture/capture.js';
+import { capture, captureCall, type Bus, type ClientCall } from '../../packages/runtime/src/core/capture/capture.js';
 import { integrationEvent } from '../../packages/runtime/src/message/integration-event.js';
 import { messageIdOf } from '../../packages/runtime/src/inbox/message-id.js';
 import { withOutbox, type ScopeOptions } from '../../packages/runtime/src/scope/api.js';

@@ -1,4 +1,4 @@
-import { openFrame } from '../../packages/runtime/src/scope/state/frames.js';
+import { openFrame } from '../../packages/runtime/src/core/state/frames.js';
 
 /** Has the running scope send its messages with their ids, which in a test it does only after a write. */
 export function countWrite(): void {

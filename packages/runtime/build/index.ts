@@ -34,7 +34,7 @@ let current: Configuration | undefined;
 
 /** Call this before any other module of the package is loaded. A further call must give the same settings. */
 export function configure(given: Configuration): void {
-  const { minVersion = version, ...settings } = given;
+  const { minVersion = version, insertsAtCommit = false, ...settings } = given;
   if (version.localeCompare(minVersion, 'en', { numeric: true }) < 0)
     fail(`version ${version} is installed, but this project needs ${minVersion} or later. Update the dependency.`);
   for (const kind of ['dataLayer', 'dialect'] as const)
@@ -50,7 +50,8 @@ export function configure(given: Configuration): void {
       `this process has two configurations, which differ in '${differing.join("', '")}'. Run each service in a process of its own.`,
     );
   Reflect.set(globalThis, firstSettings, first);
-  current = given;
+  // Services in one process may be updated one by one.
+  current = { ...given, insertsAtCommit: insertsAtCommit && current?.insertsAtCommit !== false };
 }
 
 /** Returns what `configure` was given. */

@@ -148,6 +148,10 @@ writeSelector('relay/database', 'database');
 for (const module of Object.keys({ ...sources, ...movedExports }))
   if (sources[module] !== module) writeForwarder(module);
 for (const adapter of listAdapters(variantsByModule)) writeAdapter(adapter);
-write('common/settings.js', "exports.settings = { ...require('../index.js').configuration(), name: 'package' };");
+write(
+  'common/settings.js',
+  "const { configuration } = require('../index.js');",
+  "exports.settings = { ...configuration(), name: 'package', get insertsAtCommit() { return configuration().insertsAtCommit; } };",
+);
 // The sources are ES modules, and the build is not.
 write('package.json', '{ "type": "commonjs" }');

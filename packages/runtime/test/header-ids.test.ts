@@ -9,7 +9,7 @@ import { rdkafkaBus } from '../src/brokers/kafka/rdkafka-bus.js';
 import { pubSubBus } from '../src/brokers/google-pubsub/bus.js';
 import { redisPubSubBus } from '../src/brokers/redis/bus.js';
 import { serviceBusBus } from '../src/brokers/service-bus/bus.js';
-import { capture, type Bus, type ClientCall } from '../src/scope/capture/capture.js';
+import { capture, type Bus, type ClientCall } from '../src/core/capture/capture.js';
 import { integrationEvent } from '../src/message/integration-event.js';
 import { identify, messageIdOf } from '../src/inbox/message-id.js';
 import { withOutbox, type ScopeOptions } from '../src/scope/api.js';

@@ -47,6 +47,16 @@ test('each file is in a folder of the README, and imports only from the folders 
   expect(folders.filter((folder) => exports[`./${folder}*`] !== null)).toEqual([]);
 });
 
+test('the explicit form imports nothing of the scope, whichever library a service has', () => {
+  const reached = new Set(
+    ['outbox-event', 'register-database', 'capture', 'recovery/start'].map((name) => sources[name]),
+  );
+  for (const stem of reached)
+    for (const { from, to } of [...imports, ...selections]) if (from === stem) reached.add(to);
+  expect(reached).toContain('orms/mongoose/library');
+  expect([...reached].filter((stem) => /^(?:scope|frozen|output)\//.test(stem))).toEqual([]);
+});
+
 // In a cycle, a CommonJS copy and the package's selectors would see exports that are still empty.
 test('no files import each other, whichever variants a service has', () => {
   const reExports = Object.entries(movedExports).flatMap(([module, moved]) =>

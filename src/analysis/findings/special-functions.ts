@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import type { Config, WrapperConfig } from '../../core/config.js';
 import { getOrMake } from '../../core/memo.js';
 import { packageName } from '../../ir/modules.js';
-import { toModuleName, toSourcePath } from '../../workspace/runtime-modules.js';
+import { listModulePaths, toModuleName } from '../../workspace/runtime-modules.js';
 import { functionRef, type InterpreterState, type SpecialFunction } from '../interpreter/state.js';
 import type { Program } from '../symbols/program.js';
 import { wrappedFunctions } from '../symbols/wrappers.js';
@@ -65,7 +65,7 @@ export function specialFunctions({
   const inFile = (file: string): Map<string, SpecialFunction> => getOrMake(byFile, file, () => new Map());
   for (const outbox of outboxes) {
     for (const { file, name, kind } of GENERATED)
-      for (const each of [file, toSourcePath(file)].flatMap(inBothLanguages))
+      for (const each of listModulePaths(file).flatMap(inBothLanguages))
         inFile(posix.join(outbox, each)).set(name, { kind });
   }
   const byModule = new Map<string, SpecialFunction>();
@@ -89,7 +89,9 @@ export function specialFunctions({
   // A folder of the project's own may have the outbox's name, and some of its file names.
   const withScopes = outboxes.filter((outbox) =>
     ['enlist', 'scope-transaction', 'join-shared'].some((name) =>
-      [name, toSourcePath(name)].flatMap(inBothLanguages).some((file) => program.files.has(posix.join(outbox, file))),
+      listModulePaths(name)
+        .flatMap(inBothLanguages)
+        .some((file) => program.files.has(posix.join(outbox, file))),
     ),
   );
   return {

@@ -21,6 +21,8 @@ import { renderSettings, settingsLink } from './settings.js';
 import { layoutOf } from '../older-layouts/layouts.js';
 import { renderFlatRoutes } from '../older-layouts/flat-code.js';
 
+const TYPE_IMPORT = /^(?:import|export) type \{[^}]*\} from .*$/gm;
+
 /** Where a shipped template file goes, relative to the outbox directory of the service. */
 export interface TemplateFile {
   /** As `readTemplate` takes it. */
@@ -75,7 +77,10 @@ export function placeWithImports(surroundings: Surroundings, names: readonly str
       target,
     });
     files.push(placed);
-    for (const name of importsOf(target, placed.content)) targets.add(name);
+    // JavaScript needs no file for the sake of its types.
+    const code =
+      (surroundings.style.language ?? 'ts') === 'ts' ? placed.content : placed.content.replace(TYPE_IMPORT, '');
+    for (const name of importsOf(target, code)) targets.add(name);
   }
   return files;
 }

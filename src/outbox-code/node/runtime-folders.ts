@@ -4,7 +4,14 @@ import { isRelative, replaceSpecifiers } from '../../core/import-specifiers.js';
 import type { NewFile } from '../../core/outcome.js';
 import { pathInCopy, type Layout } from '../../workspace/layout.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
-import { isEntryPoint, isInLibrary, toModuleName, toSpecifier } from '../../workspace/runtime-modules.js';
+import {
+  isEntryPoint,
+  isInLibrary,
+  listModulePaths,
+  toModuleName,
+  toSourcePath,
+  toSpecifier,
+} from '../../workspace/runtime-modules.js';
 import type { CodeStyle } from './code-style.js';
 import { oncePerText } from '../../core/memo.js';
 
@@ -25,19 +32,21 @@ export function inFolders(service: Layout, files: readonly NewFile[], style: Cod
   return [...moved, ...renderForwarders(service, moved, style).filter(isEntry)];
 }
 
-/** Returns a forwarder for each of these files whose name is not its path. */
+/** Returns a forwarder for each other path that the module of one of these files has had. */
 export function renderForwarders(service: Layout, files: readonly NewFile[], style: CodeStyle): NewFile[] {
   return files.flatMap(({ file: target }) => {
     const source = findInRuntime(service, target);
-    if (source === null || toModuleName(source) === source) return [];
-    const name = toModuleName(source);
-    const specifier = toSpecifier(name, source).replace(/\.[jt]s$/, style.importExtension);
-    const comment = isEntryPoint(name)
-      ? '// An entry point of the runtime.'
-      : '// Earlier releases had this path. You can delete this file if your code does not import it.';
-    const code =
-      style.language === 'cjs' ? `module.exports = { ...require('${specifier}') };` : `export * from '${specifier}';`;
-    return { file: joinPath(service.runtime ?? '', name), content: `${comment}\n${code}\n` };
+    if (source === null || toSourcePath(toModuleName(source)) !== source) return [];
+    const others = listModulePaths(toModuleName(source)).filter((name) => name !== source);
+    return others.map((name) => {
+      const specifier = toSpecifier(name, source).replace(/\.[jt]s$/, style.importExtension);
+      const comment = isEntryPoint(name)
+        ? '// An entry point of the runtime.'
+        : '// Earlier releases had this path. You can delete this file if your code does not import it.';
+      const code =
+        style.language === 'cjs' ? `module.exports = { ...require('${specifier}') };` : `export * from '${specifier}';`;
+      return { file: joinPath(service.runtime ?? '', name), content: `${comment}\n${code}\n` };
+    });
   });
 }
 

@@ -1,7 +1,8 @@
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
+import { isRelative, replaceSpecifiers } from '../../core/import-specifiers.js';
 import type { NewFile } from '../../core/outcome.js';
 import { joinPath } from '../../workspace/paths.js';
-import { toModuleName } from '../../workspace/runtime-modules.js';
+import { toFormerSource, toModuleName, toSpecifier } from '../../workspace/runtime-modules.js';
 import { sharedPoolOf } from '../../workspace/shared-pools.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
@@ -24,14 +25,28 @@ export function renderSupportFiles(
 ): NewFile[] {
   const style = codeStyleOf(workspace, service);
   const place = style.hasOlderCopy === true ? pathInLayout : pathInCopy;
+  const exists = (file: string): boolean =>
+    workspace.read(withoutExtension(file) + extensionOf(style.language)) !== null;
+  // Until its update, a copy has some sources where an earlier release had them.
+  const locate = (file: string): string => {
+    if (!isRuntimeFile(service, file) || exists(file)) return file;
+    const former = pathInLayout(service, toFormerSource(nameInLayout(service, file)));
+    return exists(former) ? former : file;
+  };
   const has = (name: string): boolean =>
-    isPackageSource(pathInLayout(service, name)) ||
-    workspace.read(place(service, withoutExtension(name) + extensionOf(style.language))) !== null;
+    isPackageSource(pathInLayout(service, name)) || exists(locate(place(service, name)));
+  const relink = ({ file, content }: NewFile): NewFile => ({
+    file,
+    content: replaceSpecifiers(content, (specifier) => {
+      const target = joinPath(file, '..', specifier);
+      return isRelative(specifier) && locate(target) !== target ? toSpecifier(file, locate(target)) : specifier;
+    }),
+  });
   const hasUnsplit = (module: string, source: string): boolean => has(module) && !has(source);
   // In a shared copy that was updated for another service, an older file may still have a forwarder's place.
-  return renderWithImports({ service, tables, style, has, hasUnsplit }, templates).filter(
-    ({ file }) => workspace.read(file) === null,
-  );
+  return renderWithImports({ service, tables, style, has, hasUnsplit }, templates)
+    .filter(({ file }) => workspace.read(file) === null)
+    .map(relink);
 }
 
 /** Returns an empty `routes.ts` for a service whose set-up has left it out. */

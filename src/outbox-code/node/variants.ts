@@ -63,6 +63,7 @@ export function variantOf(name: string, stack: Stack): string {
       return `note-${byDatabase[database ?? 'postgresql']}`;
     case 'claim-rows.ts':
       return database === 'sqlite' ? name : `claim-${byDatabase[database ?? 'postgresql']}`;
+    case 'insert-guard.ts':
     case 'read-back.ts':
     case 'stored-events.ts':
       return database === 'sqlite' ? name : byDatabase[database ?? 'postgresql'].replace('rows', name.slice(0, -3));

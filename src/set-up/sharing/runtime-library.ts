@@ -164,7 +164,7 @@ function builtFolder(workspace: Workspace, root: string, runtime: string, servic
   const theirs = findTsconfig(workspace, service.root)?.options ?? {};
   const { outDir, rootDir, declaration, composite } = options;
   if (typeof outDir !== 'string' || typeof rootDir !== 'string' || (declaration ?? composite) !== true) return null;
-  const probe = joinPath(runtime, 'scope/connection/pool.ts');
+  const probe = joinPath(runtime, 'core/connection/pool.ts');
   const isBuilt =
     isInFolder(joinPath(root, String(manifestIn(workspace, root)['main'])), outDir) &&
     globs.include?.some((glob) => isInFolder(probe, glob) || matchesGlob(probe, glob)) === true &&

@@ -105,7 +105,8 @@ const toOutcome = (running) =>
 
 let recoverOnce;
 const commands = {
-  async run({ programs, isExplicit, patienceMs = 20_000 }) {
+  async run({ programs, isExplicit, patienceMs = 20_000, insertsAtCommit = true }) {
+    load('./runtime-settings.js').settings.insertsAtCommit = insertsAtCommit;
     limits.patienceMs = patienceMs;
     library.forget?.();
     const outcomes = await Promise.all(programs.map((each) => toOutcome(runProgram(each, isExplicit))));
@@ -138,7 +139,7 @@ void (async () => {
   library = await libraries[given.library]({ ...given, load });
   load('./register-database.js').registerDatabase(library.root ?? library.db);
   // A busy machine must not end the wait for a row.
-  load('./scope/explicit/attempts.js').probeLimits.waitMs = 60_000;
+  load('./explicit/look-up.js').lookUpLimits.waitMs = 60_000;
   recoverOnce = load('./recovery/start.js').startRecovery({ relay: 'none' });
   recoverRoute(routes[0], { client: 'test', resender: { send: (_, { payload }) => deliver(JSON.parse(payload)[0]) } });
   recoverRoute(routes[1], { client: 'call', resender: callResender });

@@ -7,7 +7,7 @@ import { channelWrapperBus } from '../../../packages/runtime/src/brokers/amqp/co
 import { amqpBus } from '../../../packages/runtime/src/brokers/amqp/amqplib-bus.js';
 import { golevelupBus } from '../../../packages/runtime/src/brokers/amqp/golevelup-bus.js';
 import { nestBus } from '../../../packages/runtime/src/brokers/nest/bus.js';
-import { capture } from '../../../packages/runtime/src/scope/capture/capture.js';
+import { capture } from '../../../packages/runtime/src/core/capture/capture.js';
 import { amqpResender } from '../../../packages/runtime/src/brokers/amqp/resend.js';
 import { nestResender } from '../../../packages/runtime/src/brokers/nest/resend.js';
 import { AmqpPublisher } from '../../../packages/runtime/src/brokers/amqp/publisher.js';

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import pg from 'pg';
 import { afterAll, expect } from 'vitest';
-import { capture, type Bus } from '../../../packages/runtime/src/scope/capture/capture.js';
+import { capture, type Bus } from '../../../packages/runtime/src/core/capture/capture.js';
 import type { CapturedRoute, Delivery } from '../../../packages/runtime/src/message/delivery.js';
 import { integrationEvent } from '../../../packages/runtime/src/message/integration-event.js';
 import type { Resender } from '../../../packages/runtime/src/brokers/shared/resender.js';
@@ -10,7 +10,7 @@ import {
   type CapturedOutboxMessage,
   type Publisher,
 } from '../../../packages/runtime/src/brokers/shared/publisher.js';
-import { openFrame } from '../../../packages/runtime/src/scope/state/frames.js';
+import { openFrame } from '../../../packages/runtime/src/core/state/frames.js';
 import { withOutbox } from '../../../packages/runtime/src/scope/api.js';
 import type { OutboxRow } from '../../../packages/runtime/src/store/shared/types.js';
 import { countWrite } from '../../outbox-code/count-write.js';

@@ -2,7 +2,7 @@
 import { ClientMqtt, ClientNats, ClientRedis, ClientRMQ, NatsContext } from '@nestjs/microservices';
 import { describe, expect, it } from 'vitest';
 import { nestBus } from '../../../packages/runtime/src/brokers/nest/bus.js';
-import '../../../packages/runtime/src/scope/capture/capture.js';
+import '../../../packages/runtime/src/core/capture/capture.js';
 import { integrationEvent } from '../../../packages/runtime/src/message/integration-event.js';
 import { messageIdOf } from '../../../packages/runtime/src/inbox/message-id.js';
 import { withOutbox } from '../../../packages/runtime/src/scope/api.js';

@@ -8,7 +8,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { bullBus } from '../../../packages/runtime/src/brokers/bull/bull-bus.js';
 import { bullmqBus } from '../../../packages/runtime/src/brokers/bull/bullmq-bus.js';
 import { nestBus } from '../../../packages/runtime/src/brokers/nest/bus.js';
-import type { Bus, ClientCall } from '../../../packages/runtime/src/scope/capture/capture.js';
+import type { Bus, ClientCall } from '../../../packages/runtime/src/core/capture/capture.js';
 import { integrationEvent } from '../../../packages/runtime/src/message/integration-event.js';
 import { messageIdOf } from '../../../packages/runtime/src/inbox/message-id.js';
 import { withOutbox } from '../../../packages/runtime/src/scope/api.js';

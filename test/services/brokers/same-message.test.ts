@@ -35,7 +35,7 @@ import { kafkaBus } from '../../../packages/runtime/src/brokers/kafka/kafkajs-bu
 import { kafkaResender } from '../../../packages/runtime/src/brokers/kafka/resend.js';
 import { nestBus } from '../../../packages/runtime/src/brokers/nest/bus.js';
 import { findDestinations } from '../../../packages/runtime/src/dispatch/engine/destinations.js';
-import { readRows } from '../../../packages/runtime/src/scope/capture/read-rows.js';
+import { readRows } from '../../../packages/runtime/src/core/capture/read-rows.js';
 import { isLong, repetitions } from '../../repetitions.js';
 import { temporaryProject } from '../../project.js';
 import { startFakePubSub } from './fake-pubsub.js';

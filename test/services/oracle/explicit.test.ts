@@ -97,9 +97,9 @@ describe.for(stacks.map((stack) => [nameOf(stack), stack]))('the explicit form: 
       outcome = await pause(100).then(() => host.ask({ command: 'recover' }));
     expect(outcome).toEqual({ result: expect.any(Number) });
   }
-  async function observe(programs, isExplicit, under = (run) => run(), patienceMs = undefined) {
+  async function observe(programs, isExplicit, under = (run) => run(), settings = {}) {
     await reset();
-    const outcomes = await under(() => host.ask({ command: 'run', programs, isExplicit, patienceMs }));
+    const outcomes = await under(() => host.ask({ command: 'run', programs, isExplicit, ...settings }));
     if (isExplicit) await recover();
     const saved = await items();
     return programs.map(({ id }, at) => ({
@@ -135,8 +135,10 @@ describe.for(stacks.map((stack) => [nameOf(stack), stack]))('the explicit form: 
       const withoutResult = (each, at) =>
         'result' in each && programs[at].messages.includes('outage') ? { ...each, result: 'any' } : each;
       const label = (each, at) => ({ program: programs[at], ...withoutResult(each, at) });
-      expect((await observe(programs, true)).map(label)).toEqual(original.map(label));
-      expect((await database.rows('outbox')).filter(({ status }) => status !== 'sent')).toEqual([]);
+      for (const insertsAtCommit of [true, false]) {
+        expect((await observe(programs, true, undefined, { insertsAtCommit })).map(label)).toEqual(original.map(label));
+        expect((await database.rows('outbox')).filter(({ status }) => status !== 'sent')).toEqual([]);
+      }
     }
   });
 
@@ -156,6 +158,15 @@ describe.for(stacks.map((stack) => [nameOf(stack), stack]))('the explicit form: 
               .query('ALTER TABLE outbox RENAME TO away')
               .then(run)
               .finally(() => database.query('ALTER TABLE away RENAME TO outbox')),
+          ...(engine !== 'postgresql' && {
+            // The handlers have to end while an operator's statement still locks the gaps of the table.
+            async 'has locked rows'(run) {
+              const other = await connect(engine, database.url);
+              await other.query('START TRANSACTION');
+              await other.query('DELETE FROM outbox');
+              return run().finally(other.end);
+            },
+          }),
           async 'is locked'(run) {
             const other = await connect(engine, database.url);
             await other.query(engine === 'postgresql' ? 'BEGIN; LOCK TABLE outbox' : 'LOCK TABLES outbox WRITE');
@@ -167,10 +178,10 @@ describe.for(stacks.map((stack) => [nameOf(stack), stack]))('the explicit form: 
   test.for(Object.keys(faults))('loses neither write nor send if the outbox %s', async (fault) => {
     const programs = ['new', 'own'].flatMap((form) => [
       plainProgram(`${form}1`, { form, messages: ['plain', 'stored-call'] }),
-      plainProgram(`${form}2`, { form, messages: ['outage'], withdraw: fault === 'is locked' }),
+      plainProgram(`${form}2`, { form, messages: ['outage'], withdraw: fault.includes('locked') }),
     ]);
     programs.push(plainProgram('retried', { ending: 'retry' }), plainProgram('caught', { ending: 'caught' }));
-    expect(await observe(programs, true, faults[fault], 50)).toEqual(await observe(programs, false));
+    expect(await observe(programs, true, faults[fault], { patienceMs: 50 })).toEqual(await observe(programs, false));
     expect(host.log()).toContain('could not be stored');
   });
 

@@ -2,10 +2,10 @@
 
 import { systemClock } from '../common/clock.js';
 import { isTestRun } from '../common/mocks.js';
-import type { Pool } from '../scope/connection/pool.js';
-import { endsInTime, findProcessPool, runAlone } from '../scope/connection/separate-connection.js';
-import { frames, outside } from '../scope/state/frames.js';
-import { findPools, isPoolJoined } from '../scope/state/join-link.js';
+import type { Pool } from '../core/connection/pool.js';
+import { endsInTime, findProcessPool, runAlone } from '../core/connection/separate-connection.js';
+import { frames, outside } from '../core/state/frames.js';
+import { findPools, isPoolJoined } from '../core/state/join-link.js';
 import type { Handle } from '../store/run.js';
 import { isConflict, repeat } from '../store/shared/database-errors.js';
 

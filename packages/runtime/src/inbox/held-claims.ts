@@ -1,11 +1,11 @@
 // Renews the claims of this process while their work runs, and ends them afterwards.
 
 import { systemClock } from '../common/clock.js';
-import { ignore } from '../scope/connection/pool.js';
-import type { Pool } from '../scope/connection/pool.js';
-import { endsInTime, runUrgently } from '../scope/connection/separate-connection.js';
-import { outside } from '../scope/state/frames.js';
-import { findPools } from '../scope/state/join-link.js';
+import { ignore } from '../core/connection/pool.js';
+import type { Pool } from '../core/connection/pool.js';
+import { endsInTime, runUrgently } from '../core/connection/separate-connection.js';
+import { outside } from '../core/state/frames.js';
+import { findPools } from '../core/state/join-link.js';
 import { claimStore } from '../store/claims.js';
 import type { Handle } from '../store/run.js';
 import type { NotedKey } from '../store/shared/claim-store.js';

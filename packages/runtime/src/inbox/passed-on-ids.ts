@@ -1,9 +1,9 @@
 // Work that dispatches its message again often copies its headers or options, and with them the event id. The inbox
 // would take the new message for a duplicate. This file keeps the id from being passed on.
 
-import { claimed } from '../scope/state/frames.js';
-import { createEventIds } from '../scope/state/scope.js';
-import { runWithSharedFunctions } from '../scope/state/shared-functions.js';
+import { claimed } from '../core/state/frames.js';
+import { createEventIds } from '../core/state/scope.js';
+import { runWithSharedFunctions } from '../core/state/shared-functions.js';
 import type { MessageIds } from './message-id.js';
 
 const ownFields = ['eventId', 'eventHash', 'eventFor'];

@@ -1,10 +1,10 @@
 // Implements `skipDuplicates`, which claims a message before the subscriber's work and marks it as done afterwards.
 
 import { hasMethod } from '../common/reflection.js';
-import { ignore } from '../scope/connection/pool.js';
-import { openDelivery } from '../scope/state/deliveries.js';
-import { openFrame } from '../scope/state/frames.js';
-import { findQuiet } from '../scope/state/scope.js';
+import { ignore } from '../core/connection/pool.js';
+import { openDelivery } from '../core/state/deliveries.js';
+import { openFrame } from '../core/state/frames.js';
+import { findQuiet } from '../core/state/scope.js';
 import { log } from '../telemetry/logger.js';
 import { batches, joinBatch } from './batches.js';
 import { isUnitTest } from './claim-database.js';

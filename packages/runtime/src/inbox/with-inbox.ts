@@ -1,16 +1,16 @@
 // Implements `withInbox`, which records a message's id in the subscriber's transaction and skips duplicates.
 
 import { afterCommit } from '../scope/api.js';
-import { inOwnTurn } from '../scope/enlist/turns.js';
+import { inOwnTurn } from '../frozen/enlist/turns.js';
 import { runScope } from '../scope/one-transaction/run.js';
 import { leaveQuiet, openScope } from '../scope/open.js';
 import { driver } from '../scope/orm-transaction/driver.js';
 import { ScopeTransaction } from '../scope/orm-transaction/transaction.js';
-import { openDelivery } from '../scope/state/deliveries.js';
-import { frames, openFrame } from '../scope/state/frames.js';
-import type { LevelOptions } from '../scope/state/options.js';
-import type { RecordedDelivery } from '../scope/state/scope.js';
-import { findSharedFunction } from '../scope/state/shared-functions.js';
+import { openDelivery } from '../core/state/deliveries.js';
+import { frames, openFrame } from '../core/state/frames.js';
+import type { LevelOptions } from '../core/state/options.js';
+import type { RecordedDelivery } from '../core/state/scope.js';
+import { findSharedFunction } from '../core/state/shared-functions.js';
 import * as rows from '../store/rows.js';
 import { isCopyAtOnce, repeat } from '../store/shared/database-errors.js';
 import type { Transaction } from '../store/shared/database.js';

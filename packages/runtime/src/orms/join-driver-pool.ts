@@ -1,4 +1,4 @@
-import { poolBelow } from '../scope/connection/pool.js';
+import { poolBelow } from '../core/connection/pool.js';
 import { tryDriverPool } from '../scope/join/join-check.js';
 import { joinReplicas } from './drizzle/replicas.js';
 import { joinDriverPool } from './sql-client.js';

@@ -1,5 +1,5 @@
 // Once a service has a scope, its entry loads this module. `registerDatabase` then joins its pool, as `joinPool` does.
-import { joinWhenRegistered } from '../scope/explicit/register.js';
+import { joinWhenRegistered } from '../explicit/register.js';
 import { joinPool } from './join.js';
 
 joinWhenRegistered(joinPool);

@@ -5,10 +5,10 @@ import type { Origin } from '../prove/trace-text.js';
 import { inTrace, isTraceOn } from '../prove/trace.js';
 import { commitScope } from './one-transaction/run.js';
 import { openScope } from './open.js';
-import { keepOpen } from './quiet/levels.js';
-import { openFrame, outside } from './state/frames.js';
-import { quietOf } from './state/join-link.js';
-import { toScopeOptions } from './state/options.js';
+import { keepOpen } from '../core/state/levels.js';
+import { openFrame, outside } from '../core/state/frames.js';
+import { quietOf } from '../core/state/join-link.js';
+import { toScopeOptions } from '../core/state/options.js';
 import type {
   HandlerOptions,
   IfDeclared,
@@ -18,9 +18,9 @@ import type {
   ScopeOptions,
   SendMode,
   TransactionScopeOptions,
-} from './state/options.js';
-import { findQuiet, isQuiet, track } from './state/scope.js';
-import { shareFunctions } from './state/shared-functions.js';
+} from '../core/state/options.js';
+import { findQuiet, isQuiet, track } from '../core/state/scope.js';
+import { shareFunctions } from '../core/state/shared-functions.js';
 
 export type { HandlerOptions, QuietScopeOptions, Routes, ScopeOptions, SendMode, TransactionScopeOptions };
 

@@ -2,7 +2,7 @@
 
 import { findOrigin } from '../prove/trace-text.js';
 import { withOutbox } from './api.js';
-import { toScopeOptions } from './state/options.js';
+import { toScopeOptions } from '../core/state/options.js';
 import type {
   HandlerOptions,
   IfDeclared,
@@ -10,7 +10,7 @@ import type {
   Routes,
   ScopeOptions,
   TransactionScopeOptions,
-} from './state/options.js';
+} from '../core/state/options.js';
 
 /** The options of `@WithOutbox`: those of `withOutbox`, with a function for `events`. */
 export interface DecoratorOptions extends Omit<ScopeOptions, 'events'> {

@@ -1,5 +1,5 @@
 import { hasMethod } from '../common/reflection.js';
-import { openFrame, runIn } from './state/frames.js';
+import { openFrame, runIn } from '../core/state/frames.js';
 
 /**
  * Lets the output of a call leave while the scope holds a write, so that waiting for the call does not commit that

@@ -1,12 +1,18 @@
 // Opens a scope of the kind that its options ask for, or joins the one around it.
 import { repeat } from '../store/shared/database-errors.js';
+import { registerScopes } from '../core/capture/scope-link.js';
+import type { CallerScope } from '../core/capture/scope-link.js';
+import { openFrame } from '../core/state/frames.js';
 import { enterScope } from './enter.js';
+import { defer } from './one-transaction/defer.js';
+import { applyOuterLevels } from './outer-levels.js';
+import { decidesCommit } from './outer-scope.js';
 import { abandoned, commitScope, join, joinedOptions, runOutermost } from './one-transaction/run.js';
 import { ScopeTransaction } from './orm-transaction/transaction.js';
-import type { LevelOptions } from './state/options.js';
-import { createScope } from './state/scope.js';
-import type { Frame, Scope } from './state/scope.js';
-import { shareFunctions } from './state/shared-functions.js';
+import type { LevelOptions } from '../core/state/options.js';
+import { createScope } from '../core/state/scope.js';
+import type { Frame, Scope } from '../core/state/scope.js';
+import { shareFunctions } from '../core/state/shared-functions.js';
 
 export { leaveQuiet } from './enter.js';
 
@@ -23,4 +29,10 @@ function openTransaction<T>(outer: Frame | null, options: LevelOptions, work: ()
   return options.retry === true ? repeat(attempt, () => abandoned.has(scope)) : attempt();
 }
 
+function findCaller(routes: LevelOptions['events'] | null): CallerScope | null {
+  const frame = openFrame();
+  return frame && { decidesCommit: decidesCommit(frame, routes), takeOver: enterScope };
+}
+
 shareFunctions({ openTransaction, commitScope });
+registerScopes({ findCaller, defer, applyOuterLevels });

@@ -3,8 +3,8 @@ import type { AsyncLocalStorage } from 'async_hooks';
 import { storedCalls } from '../brokers/call/running-call.js';
 import { hasMethod } from '../common/reflection.js';
 import { output } from '../output/state.js';
-import { bindToScope, claimed, outside, switchedOff } from './state/frames.js';
-import { runWithSharedFunctions, shareFunctions } from './state/shared-functions.js';
+import { bindToScope, claimed, outside, switchedOff } from '../core/state/frames.js';
+import { runWithSharedFunctions, shareFunctions } from '../core/state/shared-functions.js';
 
 type Run = (call: () => unknown) => unknown;
 type Callable = (...args: unknown[]) => unknown;

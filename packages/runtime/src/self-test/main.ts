@@ -4,8 +4,9 @@ import { describeError } from '../common/error-text.js';
 import { find } from '../common/optional-imports.js';
 import type { Join } from '../orms/shared/open-database.js';
 import { driver } from '../scope/orm-transaction/driver.js';
-import { openFrame } from '../scope/state/frames.js';
-import { ormTransactionOf } from '../scope/state/scope.js';
+import { openFrame } from '../core/state/frames.js';
+import type { ScopeTransaction } from '../scope/orm-transaction/transaction.js';
+import { ormTransactionOf } from '../core/state/scope.js';
 import type { Transaction } from '../store/shared/database.js';
 import type { Checks, Context } from './kit.js';
 import { openDatabase } from './open.js';
@@ -43,7 +44,9 @@ async function findChecks(asked: readonly string[], context: Pick<Context, 'url'
 async function scopeTransaction(target: object): Promise<Transaction | undefined> {
   const owner = driver.poolOf?.(target) ?? driver.ownerOf({ target, steps: [] }) ?? target;
   const scope = openFrame()?.scope;
-  return scope && (await ormTransactionOf(scope).open(owner)).handle;
+  if (scope === undefined) return undefined;
+  const transaction: ScopeTransaction = ormTransactionOf(scope);
+  return (await transaction.open(owner)).handle;
 }
 
 async function main(url = process.env['OUTBOX_TEST_DATABASE_URL']): Promise<number> {

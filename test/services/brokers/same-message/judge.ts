@@ -16,9 +16,9 @@ import { findDestinations } from '../../../../packages/runtime/src/dispatch/engi
 import { ClientPublisher } from '../../../../packages/runtime/src/dispatch/recovery/clients.js';
 import { recoverWith } from '../../../../packages/runtime/src/dispatch/recovery/recover-with.js';
 import { withOutbox } from '../../../../packages/runtime/src/scope/api.js';
-import '../../../../packages/runtime/src/scope/capture/capture.js';
-import { readRows } from '../../../../packages/runtime/src/scope/capture/read-rows.js';
-import { insertCompleted } from '../../../../packages/runtime/src/scope/state/incomplete-rows.js';
+import '../../../../packages/runtime/src/core/capture/capture.js';
+import { readRows } from '../../../../packages/runtime/src/core/capture/read-rows.js';
+import { insertCompleted } from '../../../../packages/runtime/src/core/state/incomplete-rows.js';
 import { freshDatabase } from '../../service.js';
 import { allow, toComparable, withoutIds, withParsedBody, type Difference } from './differences.js';
 import { createDraw, type Draw } from './draw.js';

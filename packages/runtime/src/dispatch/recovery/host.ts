@@ -1,9 +1,9 @@
 // What recovery needs of the process that it runs in. A simulation supplies its own.
 import { systemClock } from '../../common/clock.js';
 import type { Clock } from '../../common/clock.js';
-import type { Pool } from '../../scope/connection/pool.js';
-import { heldRows, holdRows } from '../../scope/sends/recovery-link.js';
-import { findPools } from '../../scope/state/join-link.js';
+import type { Pool } from '../../core/connection/pool.js';
+import { heldRows, holdRows } from '../../core/sends/recovery-link.js';
+import { findPools } from '../../core/state/join-link.js';
 import type { RecoveryStore } from '../../store/shared/recovery-store.js';
 import { log } from '../../telemetry/logger.js';
 import type { Logger } from '../../telemetry/logger.js';
@@ -29,6 +29,8 @@ export interface Host {
   reportLacks(routes: readonly RecoveredRoute[]): void;
   /** False if the rows are left to other processes. */
   isOn(): boolean;
+  /** False while a poll would open a pool that the process has not used, and may never close. */
+  mayPoll?(): boolean;
   hasServer(): boolean;
   hasConnection(): boolean;
   /** Whether something besides the database keeps the process running. */
@@ -49,6 +51,7 @@ export const processHost: Host = {
   },
   reportLacks,
   isOn: () => !isSwitchedOff(),
+  mayPoll: () => (findPools() as readonly Pool[]).every((pool) => pool.mayPoll?.() !== false),
   hasServer,
   hasConnection,
   hasOtherWork,

@@ -141,6 +141,7 @@ export class RecoveryLoop implements LaneOwner {
     const routes = this.findTypes().length > 0 ? all.filter(({ route }) => this.usedTypes.has(route.type)) : all;
     if (this.isService) host.reportLacks(routes);
     else if (host.hasOtherWork()) host.reportLacks(routes.filter(({ way }) => 'publisher' in way));
+    if (host.mayPoll?.() === false) return;
     const backOffMs = Math.min(this.failedPolls, maxBackOffTicks) * this.settings.tickMs;
     const pauseMs = Math.max(backOffMs, this.pollMs / pollShare, host.hasOtherWork() ? 0 : sparsePollMs);
     if (host.clock.now() - this.polledAt >= pauseMs) await this.poll();

@@ -1,7 +1,7 @@
 // Runs recovery's queries on a connection from the service's pool.
-import { checkPool } from '../../scope/connection/pool-check.js';
-import type { Pool } from '../../scope/connection/pool.js';
-import { runAlone, runUrgently } from '../../scope/connection/separate-connection.js';
+import { checkPool } from '../../core/connection/pool-check.js';
+import type { Pool } from '../../core/connection/pool.js';
+import { runAlone, runUrgently } from '../../core/connection/separate-connection.js';
 import * as rows from '../../store/recovery-rows.js';
 import type { Handle } from '../../store/run.js';
 import type { ListedRow, RecoveryStore, Search } from '../../store/shared/recovery-store.js';
@@ -14,7 +14,9 @@ export function openStore(pool: Pool, findPatience: () => number | null = (): nu
     const results: T[] = [];
     const keep = async (handle: Handle): Promise<void> => void results.push(await work(handle));
     const waitMs = findPatience();
-    await (waitMs === null ? runAlone(pool, keep, isOneStatement) : runUrgently(pool, keep, waitMs));
+    const start = (): Promise<void> =>
+      waitMs === null ? runAlone(pool, keep, isOneStatement) : runUrgently(pool, keep, waitMs);
+    await (pool.visit?.(start) ?? start());
     return results[results.length - 1] as T;
   };
   return {

@@ -1,6 +1,6 @@
-// Plain transactions with Drizzle. The outbox's statements run on its driver. `scope/explicit/library-types` describes each method.
+// Plain transactions with Drizzle. The outbox's statements run on its driver. `explicit/library-types` describes each method.
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import type { Body, Library } from '../../scope/explicit/library-types.js';
+import type { Body, Library } from '../../explicit/library-types.js';
 import { mysql } from '../mysql/library.js';
 import { isPgPool, pg, withClient } from '../pg/library.js';
 import { postgresJs, stopIfLost } from '../pg/postgres-js-library.js';

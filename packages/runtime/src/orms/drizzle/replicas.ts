@@ -1,5 +1,5 @@
 import { propertyOf } from '../../common/reflection.js';
-import { joined } from '../../scope/connection/pool.js';
+import { joined } from '../../core/connection/pool.js';
 import { isWriting } from '../../scope/join/current-scope.js';
 
 const reads = ['select', 'selectDistinct', 'selectDistinctOn', '$count', 'with', '$with', 'query', '_query', 'execute'];

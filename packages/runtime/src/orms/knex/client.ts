@@ -2,11 +2,11 @@
 // MikroORM.
 
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { ignore, isJoinable, joined, requireMember } from '../../scope/connection/pool.js';
+import { ignore, isJoinable, joined, requireMember } from '../../core/connection/pool.js';
 import { enableAsyncHooks } from '../../scope/join/bluebird.js';
 import { settleBefore } from '../../scope/join/closing.js';
 import { tryBeforeFirstScope } from '../../scope/join/join-check.js';
-import { outside } from '../../scope/state/frames.js';
+import { outside } from '../../core/state/frames.js';
 import { belowOverrides, checkEarlierWrapper } from '../shared/checkout.js';
 import { fromFactory } from '../shared/extra-connection.js';
 import { noteTimeout, releaseStandIn, SqlPool } from '../shared/sql-pool.js';

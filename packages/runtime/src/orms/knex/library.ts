@@ -1,13 +1,17 @@
-// Plain transactions with Knex and Objection. `scope/explicit/library-types` describes each method.
+// Plain transactions with Knex and Objection. `explicit/library-types` describes each method.
 import type { Knex } from 'knex';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { toDialect } from '../../scope/explicit/library-types.js';
-import type { Library } from '../../scope/explicit/library-types.js';
+import { toDialect } from '../../explicit/library-types.js';
+import type { Library } from '../../explicit/library-types.js';
 import { throughOrm } from '../shared/orm-handle.js';
 
 interface Pool {
   numFree(): number;
   numUsed(): number;
+  min: number;
+  idleTimeoutMillis: number;
+  /** Closes the connections beyond `min` that have been idle for that long. */
+  check(): void;
 }
 
 const used = new WeakSet<object>();
@@ -25,7 +29,17 @@ const knex: Library<Knex> = {
   transact: (database, body) =>
     database.isTransaction === true ? body(database, false) : database.transaction((each) => body(each, true)),
   withoutTransaction: (database) => database,
-  enter: (given) => (given.isTransaction === true ? { handle: throughOrm(given), attempt: given } : null),
+  enter(given) {
+    const findState = (): 'open' | null =>
+      (given as Partial<Knex.Transaction>).isCompleted?.() === false ? 'open' : null;
+    return given.isTransaction === true ? { handle: throughOrm(given), attempt: given, findState } : null;
+  },
+  closeIdle(database) {
+    const pool = propertyOf(database.client, 'pool') as Pool;
+    const { min, idleTimeoutMillis } = pool;
+    Object.assign(pool, { min: 0, idleTimeoutMillis: -1 }).check();
+    Object.assign(pool, { min, idleTimeoutMillis });
+  },
   borrow: (database) => ({ handle: throughOrm(database) }),
 };
 

@@ -1,9 +1,9 @@
-// Plain transactions with Kysely. `scope/explicit/library-types` describes each method.
+// Plain transactions with Kysely. `explicit/library-types` describes each method.
 import type { Kysely } from 'kysely';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { ignore } from '../../scope/connection/pool.js';
-import type { Dialect, Library } from '../../scope/explicit/library-types.js';
-import { findPools } from '../../scope/state/join-link.js';
+import { ignore } from '../../core/connection/pool.js';
+import type { Dialect, Library } from '../../explicit/library-types.js';
+import { findPools } from '../../core/state/join-link.js';
 import { mysql } from '../mysql/library.js';
 import { isPgPool, pg } from '../pg/library.js';
 import { postgresJs } from '../pg/postgres-js-library.js';

@@ -1,9 +1,9 @@
 // `joinPool` for MikroORM. It joins the Knex pool that MikroORM uses.
 
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { isJoinable, joined } from '../../scope/connection/pool.js';
+import { isJoinable, joined } from '../../core/connection/pool.js';
 import { isWriting } from '../../scope/join/current-scope.js';
-import { openFrame } from '../../scope/state/frames.js';
+import { openFrame } from '../../core/state/frames.js';
 import { log } from '../../telemetry/logger.js';
 import { joinKnex } from '../knex/client.js';
 import { client } from '../sql-client.js';

@@ -1,11 +1,17 @@
-// Plain transactions with MikroORM. `scope/explicit/library-types` describes each method.
+// Plain transactions with MikroORM. `explicit/library-types` describes each method.
+import { AsyncLocalStorage } from 'async_hooks';
 import { TransactionEventBroadcaster } from '@mikro-orm/core';
 import type { EntityManager } from '@mikro-orm/core';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { ignore } from '../../scope/connection/pool.js';
-import { toDialect } from '../../scope/explicit/library-types.js';
-import type { Library } from '../../scope/explicit/library-types.js';
+import { ignore, resolved } from '../../core/connection/pool.js';
+import { toDialect } from '../../explicit/library-types.js';
+import type { Body, Library } from '../../explicit/library-types.js';
 import { throughOrm } from '../shared/orm-handle.js';
+
+const used = new WeakSet<object>();
+/** An entity manager has one transaction at a time, so parallel calls take turns. A call inside the callback joins. */
+const turns = new WeakMap<object, Promise<unknown>>();
+const inside = new AsyncLocalStorage<object>();
 
 /** It takes the main object, an entity manager or a repository. */
 const mikroOrm: Library<object> = {
@@ -22,33 +28,28 @@ const mikroOrm: Library<object> = {
   },
   stateOf(database) {
     const connection = managerOf(database).getConnection('write');
-    return propertyOf(connection, 'connected') === false && hasMethod(connection, 'getKnex') ? 'closed' : 'connected';
+    if (propertyOf(connection, 'connected') === false) return used.has(connection) ? 'closed' : 'idle';
+    used.add(connection);
+    return 'connected';
   },
   findObstacle: (database) =>
     propertyOf(managerOf(database), 'global') === true ? 'other requests share its global entity manager' : null,
-  // `transactional` would work on a fork, and both it and `commit` would flush what the code has not.
-  async transact(database, body) {
+  isolate(database) {
     const manager = managerOf(database);
-    if (manager.isInTransaction()) return body(manager, false);
-    await manager.begin();
-    // With `disableTransactions`, that has done nothing.
-    if (!manager.isInTransaction()) return body(manager, false);
-    try {
-      await body(manager, true);
-      const broadcaster = new TransactionEventBroadcaster(manager);
-      await manager.getConnection('write').commit(manager.getTransactionContext(), broadcaster);
-    } catch (error) {
-      await manager.rollback().catch(ignore);
-      throw error;
-    } finally {
-      manager.resetTransactionContext();
-    }
+    return manager.isInTransaction() ? manager : manager.fork();
+  },
+  transact(database, body) {
+    const manager = managerOf(database);
+    if (inside.getStore() === manager && manager.isInTransaction()) return body(manager, false);
+    const running = (turns.get(manager) ?? resolved).then(() => inside.run(manager, () => transact(manager, body)));
+    turns.set(manager, running.catch(ignore));
+    return running;
   },
   withoutTransaction: (database) => propertyOf(database, 'em') ?? database,
   enter(given) {
     const manager = managerOf(given);
     return manager.isInTransaction()
-      ? { handle: throughOrm(manager), attempt: manager.getTransactionContext<object>(), takesOneStatement: true }
+      ? { handle: throughOrm(manager), attempt: manager.getTransactionContext<object>() }
       : null;
   },
   borrow(database) {
@@ -56,6 +57,24 @@ const mikroOrm: Library<object> = {
     return { handle: throughOrm({ getConnection: () => connection, getTransactionContext: ignore }) };
   },
 };
+
+/** `transactional` would work on a fork, and both it and `commit` would flush what the code has not. */
+async function transact(manager: EntityManager, body: Body): Promise<void> {
+  if (manager.isInTransaction()) return body(manager, false);
+  await manager.begin();
+  // With `disableTransactions`, that has done nothing.
+  if (!manager.isInTransaction()) return body(manager, false);
+  try {
+    await body(manager, true);
+    const broadcaster = new TransactionEventBroadcaster(manager);
+    await manager.getConnection('write').commit(manager.getTransactionContext(), broadcaster);
+  } catch (error) {
+    await manager.rollback().catch(ignore);
+    throw error;
+  } finally {
+    manager.resetTransactionContext();
+  }
+}
 
 /** Returns the entity manager of the current request. */
 function managerOf(given: object): EntityManager {

@@ -4,9 +4,9 @@
 
 import { now } from '../../common/real-timers.js';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { ignore } from '../../scope/connection/pool.js';
-import type { Connection } from '../../scope/connection/pool.js';
-import type { Work } from '../../scope/connection/separate-connection.js';
+import { ignore } from '../../core/connection/pool.js';
+import type { Connection } from '../../core/connection/pool.js';
+import type { Work } from '../../core/connection/separate-connection.js';
 import { isTransient, repeat } from '../../store/shared/database-errors.js';
 
 interface HeldWrite {

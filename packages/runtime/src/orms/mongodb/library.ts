@@ -1,6 +1,6 @@
-// Plain transactions with MongoDB's driver. `scope/explicit/library-types` describes each method.
+// Plain transactions with MongoDB's driver. `explicit/library-types` describes each method.
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import type { Body, Library } from '../../scope/explicit/library-types.js';
+import type { Body, Library } from '../../explicit/library-types.js';
 import type { Handle } from '../../store/run.js';
 import { findOlderClient, isVersion3, olderClients } from './versions.js';
 

@@ -3,7 +3,7 @@
 import { processWide } from '../../common/process-wide.js';
 import { propertyOf } from '../../common/reflection.js';
 import type { PoolScope } from '../../scope/connection/pool-scope.js';
-import type { Connection } from '../../scope/connection/pool.js';
+import type { Connection } from '../../core/connection/pool.js';
 import { currentScope } from '../../scope/join/current-scope.js';
 import type { Transaction } from './database.js';
 

@@ -1,7 +1,7 @@
 // Makes a command wait for the holds on its collection before the driver gets it.
 import { hasMethod } from '../../common/reflection.js';
 import { findTableWait, withoutWaiting } from '../../scope/connection/table-waits.js';
-import { outside } from '../../scope/state/frames.js';
+import { outside } from '../../core/state/frames.js';
 
 type Method = (...args: unknown[]) => unknown;
 

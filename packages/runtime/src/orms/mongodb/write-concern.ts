@@ -2,7 +2,7 @@
 // the commit.
 
 import { propertyOf } from '../../common/reflection.js';
-import { ignore } from '../../scope/connection/pool.js';
+import { ignore } from '../../core/connection/pool.js';
 import type { Transaction } from './database.js';
 import { olderClients } from './versions.js';
 

@@ -1,5 +1,5 @@
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { isJoinable, requireMember } from '../../scope/connection/pool.js';
+import { isJoinable, requireMember } from '../../core/connection/pool.js';
 import { joinClients } from '../mongodb/client.js';
 
 /**

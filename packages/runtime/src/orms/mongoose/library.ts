@@ -1,6 +1,6 @@
-// Plain transactions with Mongoose. `scope/explicit/library-types` describes each method.
+// Plain transactions with Mongoose. `explicit/library-types` describes each method.
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import type { Body, Library } from '../../scope/explicit/library-types.js';
+import type { Body, Library } from '../../explicit/library-types.js';
 import { repeat } from '../../store/shared/database-errors.js';
 import { createLibrary, isSession, transactionOptions } from '../mongodb/library.js';
 import type { Session } from '../mongodb/library.js';

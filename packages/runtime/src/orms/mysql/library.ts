@@ -1,7 +1,7 @@
-// Plain transactions with mysql2, mysql and mariadb. `scope/explicit/library-types` describes each method.
+// Plain transactions with mysql2, mysql and mariadb. `explicit/library-types` describes each method.
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { beyondSize, toHandle } from '../../scope/explicit/library-types.js';
-import type { Body, Library } from '../../scope/explicit/library-types.js';
+import { beyondSize, toHandle } from '../../explicit/library-types.js';
+import type { Body, Library } from '../../explicit/library-types.js';
 import type { Handle } from '../../store/run.js';
 import { isOfMariadb, queryMariadb } from './mariadb.js';
 
@@ -38,6 +38,12 @@ export const mysql: Library<Client> = {
   withoutTransaction: (database) => database,
   enter: (connection) => (isPool(connection) ? null : { handle: handleOf(connection), attempt: connection }),
   borrow: (database) => ({ handle: handleOf(database) }),
+  async closeIdle(database) {
+    const pool = coreOf(database) as Client;
+    const countFree = (): number => Number(propertyOf(propertyOf(pool, '_freeConnections'), 'length'));
+    for (let left = countFree(); left > 0 && countFree() > 0; left -= 1)
+      ((await call(pool, 'getConnection')) as Client)['destroy']?.();
+  },
   openExtra(database) {
     const pool = coreOf(database) as Client;
     const count = (list: string): unknown => propertyOf(propertyOf(pool, list), 'length');

@@ -1,8 +1,8 @@
-// Lets a default scope send the outbox's INSERT and the COMMIT in one round trip with pg.
+// Sends the outbox's INSERT and the COMMIT in one round trip with pg.
 
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { ignore } from '../../scope/connection/pool.js';
-import type { Batched } from '../../scope/connection/pool.js';
+import { ignore } from '../../core/connection/pool.js';
+import type { Batched } from '../../core/connection/pool.js';
 import { asRuntimeValues } from './reset-errors.js';
 
 /** The part of pg's protocol that pg-cursor uses, too. */

@@ -3,9 +3,9 @@
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { inTrace } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';
-import { ignore, isAnswer, isJoinable, joined } from '../../scope/connection/pool.js';
+import { ignore, isAnswer, isJoinable, joined } from '../../core/connection/pool.js';
 import { settleBefore } from '../../scope/join/closing.js';
-import { bindToScope, outside } from '../../scope/state/frames.js';
+import { bindToScope, outside } from '../../core/state/frames.js';
 import { log } from '../../telemetry/logger.js';
 import { belowOverrides, checkEarlierWrapper } from '../shared/checkout.js';
 import { beyondLimit } from '../shared/extra-connection.js';

@@ -1,5 +1,5 @@
 // The libraries of a service that writes its own SQL for PostgreSQL.
-import type { Library } from '../../scope/explicit/library-types.js';
+import type { Library } from '../../explicit/library-types.js';
 import { postgresJs } from './postgres-js-library.js';
 import { pg } from './library.js';
 

@@ -1,8 +1,9 @@
-// Plain transactions with node-postgres. `scope/explicit/library-types` describes each method.
+// Plain transactions with node-postgres. `explicit/library-types` describes each method.
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { ignore } from '../../scope/connection/pool.js';
-import { beyondSize, toHandle } from '../../scope/explicit/library-types.js';
-import type { Body, Library } from '../../scope/explicit/library-types.js';
+import { ignore } from '../../core/connection/pool.js';
+import { beyondSize, toHandle } from '../../explicit/library-types.js';
+import type { Body, CommitWith, Library } from '../../explicit/library-types.js';
+import { sendBatch, takesBatches } from './batch-commit.js';
 import type { Handle } from '../../store/run.js';
 
 interface Queryable extends Pick<NodeJS.EventEmitter, 'on' | 'removeListener'> {
@@ -34,7 +35,15 @@ export const pg: Library<Queryable> = {
   transact: (database, body) =>
     isPgPool(database) ? withClient(database, (client) => transact(client, body)) : transact(database, body),
   withoutTransaction: (database) => database,
-  enter: (client) => (isPgPool(client) ? null : { handle: handleOf(client), attempt: client }),
+  enter(client) {
+    const timeoutMs = Number(propertyOf(propertyOf(client, 'connectionParameters'), 'query_timeout')) || undefined;
+    return isPgPool(client) ? null : { handle: handleOf(client), attempt: client, timeoutMs };
+  },
+  async closeIdle(pool) {
+    if (!isPgPool(pool)) return;
+    for (let left = pool.idleCount; left > 0 && pool.idleCount > 0; left -= 1)
+      (await checkOut(pool, ignore)).release(true);
+  },
   borrow: (database) => ({ handle: handleOf(database) }),
   openExtra(pool) {
     if (!isPgPool(pool) || pool.idleCount > 0 || pool.totalCount < pool.options.max) return null;
@@ -91,8 +100,14 @@ async function transact(client: Queryable, body: Body): Promise<void> {
     throw error;
   }
   if (!isNew) return body(client, false);
+  let isCommitted = false;
+  const commitWith: CommitWith = async (statements) => {
+    await sendBatch(client as never, [...statements, { text: 'COMMIT', values: [] }]);
+    isCommitted = true;
+  };
   try {
-    await body(client, true);
+    await body(client, true, takesBatches(client) ? commitWith : undefined);
+    if (isCommitted) return;
     const { command } = await client.query('COMMIT');
     if (command === 'ROLLBACK')
       throw new Error('The transaction was rolled back, because a statement in it had failed.');

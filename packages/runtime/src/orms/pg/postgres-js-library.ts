@@ -1,48 +1,35 @@
-// Plain transactions with Postgres.js. `scope/explicit/library-types` describes each method.
+// Plain transactions with Postgres.js. `explicit/library-types` describes each method.
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { toHandle } from '../../scope/explicit/library-types.js';
-import type { Library } from '../../scope/explicit/library-types.js';
+import { toHandle } from '../../explicit/library-types.js';
+import type { Library } from '../../explicit/library-types.js';
 import type { Handle } from '../../store/run.js';
 import { hasCode } from '../../store/shared/database-errors.js';
 
 interface Sql {
   unsafe(text: string, values: unknown[]): PromiseLike<unknown[] & { count?: number }>;
-  /** Only the pool has it. */
-  begin?(work: (sql: Sql) => Promise<void>): Promise<unknown>;
-  /** Only the argument of `begin` has it. */
-  savepoint?: (work: (sql: Sql) => Promise<void>) => Promise<unknown>;
+  begin(work: (sql: Sql) => Promise<void>): Promise<unknown>;
 }
 
 export const postgresJs: Library<Sql> = {
   dialectOf: (given) => (typeof given === 'function' && hasMethod(given, 'unsafe') ? 'postgresql' : null),
-  // It does not tell.
-  stateOf: () => 'connected',
+  // The server's parameters arrive with the first connection.
+  stateOf: (sql) =>
+    isPool(sql) && Object.keys(Object(propertyOf(sql, 'parameters')) as object).length === 0 ? 'idle' : 'connected',
   transact: (sql, body) =>
-    sql.begin === undefined
-      ? body(sql, false)
-      : stopIfLost(
-          (work) => sql.begin?.(work),
-          (each) => body(each, true),
-        ),
+    isPool(sql)
+      ? stopIfLost(
+          (work) => sql.begin(work),
+          (each: Sql) => body(each, true),
+        )
+      : body(sql, false),
   withoutTransaction: (sql) => sql,
-  enter(sql) {
-    if (hasMethod(sql, 'begin')) return null;
-    const { savepoint } = sql;
-    const inSavepoint = savepoint && ((work: Work) => runInSavepoint(savepoint, work));
-    return { handle: handleOf(sql), attempt: sql, inSavepoint };
-  },
+  enter: (sql) => (isPool(sql) ? null : { handle: handleOf(sql), attempt: sql }),
   borrow: (sql) => ({ handle: handleOf(sql) }),
 };
 
-type Work = (handle: Handle) => Promise<void>;
-
-async function runInSavepoint(savepoint: NonNullable<Sql['savepoint']>, work: Work): Promise<void> {
-  let failure: unknown;
-  const run = (sql: Sql): Promise<void> =>
-    work(handleOf(sql)).catch((error: Error) => Promise.reject((failure = error)));
-  await stopIfLost(savepoint, run).catch((error: unknown) => {
-    if (error !== failure || isLost(error)) throw error;
-  });
+/** From version 4 on, a transaction has a `begin` too. */
+function isPool(sql: Sql): boolean {
+  return hasMethod(sql, 'end');
 }
 
 function handleOf(sql: Sql): Handle {

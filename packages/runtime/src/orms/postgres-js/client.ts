@@ -6,12 +6,12 @@ import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { isHolding } from '../../output/state.js';
 import { currentTrace, noteStatement } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';
-import { ignore, isAnswer, requireMember } from '../../scope/connection/pool.js';
-import type { Statement } from '../../scope/connection/pool.js';
+import { ignore, isAnswer, requireMember } from '../../core/connection/pool.js';
+import type { Statement } from '../../core/connection/pool.js';
 import { findTableWait } from '../../scope/connection/table-waits.js';
 import { settleBefore } from '../../scope/join/closing.js';
 import { currentScope } from '../../scope/join/current-scope.js';
-import { outside } from '../../scope/state/frames.js';
+import { outside } from '../../core/state/frames.js';
 import { SqlPool } from '../shared/sql-pool.js';
 import type { Client, Route, Watch } from '../shared/sql-pool.js';
 

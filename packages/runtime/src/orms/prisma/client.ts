@@ -2,8 +2,8 @@
 
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { classify } from '../../scope/connection/classify-statement.js';
-import { isJoinable, requireMember } from '../../scope/connection/pool.js';
-import type { Statement } from '../../scope/connection/pool.js';
+import { isJoinable, requireMember } from '../../core/connection/pool.js';
+import type { Statement } from '../../core/connection/pool.js';
 import { hasCode } from '../../store/shared/database-errors.js';
 
 /** Identifies the transaction of a request. The runtime creates only interactive ones (`itx`). */

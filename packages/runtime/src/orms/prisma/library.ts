@@ -1,7 +1,8 @@
-// Plain transactions with Prisma. `scope/explicit/library-types` describes each method.
+// Plain transactions with Prisma. `explicit/library-types` describes each method.
+import { isTestRun } from '../../common/mocks.js';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { toDialect } from '../../scope/explicit/library-types.js';
-import type { Library } from '../../scope/explicit/library-types.js';
+import { toDialect } from '../../explicit/library-types.js';
+import type { Library } from '../../explicit/library-types.js';
 import { throughOrm } from '../shared/orm-handle.js';
 
 interface Client {
@@ -10,20 +11,49 @@ interface Client {
   $primary?(): Client;
 }
 
+interface Engine {
+  /** Only the native engine has it. */
+  readonly libraryStarted?: boolean;
+  /** Each client has its own. */
+  readonly tracingHelper?: { runInChildSpan?(name: unknown, ...rest: unknown[]): unknown };
+}
+
 /** The longest delay of a timer. */
 const unlimitedMs = 2 ** 31 - 1;
 
 const prisma: Library<Client> = {
   dialectOf: (given) => (hasMethod(given, '$queryRawUnsafe') ? toDialect(propertyOf(given, '_activeProvider')) : null),
-  // Only its native engine tells. That counts as idle after `$disconnect` too, since it keeps no process running.
-  stateOf: (client) => (propertyOf(propertyOf(client, '_engine'), 'libraryStarted') === false ? 'idle' : 'connected'),
+  stateOf,
   transact: (client, body) =>
     isTransaction(client) ? body(client, false) : client.$transaction((each) => body(each, true), optionsOf(client)),
   withoutTransaction: (client) => client,
-  enter: (given) =>
-    isTransaction(given) ? { handle: throughOrm(given), attempt: given, takesOneStatement: true } : null,
+  enter(given) {
+    const engine = Object(propertyOf(given, '_engine')) as object;
+    if (states.get(engine) === 'idle') states.set(engine, 'connected');
+    return isTransaction(given) ? { handle: throughOrm(given), attempt: given } : null;
+  },
   borrow: (client) => ({ handle: throughOrm(client.$primary?.() ?? client) }),
 };
+
+const states = new WeakMap<object, ReturnType<Library['stateOf']>>();
+
+/** Any query would connect a closed client again. Only the spans that its engine reports tell that it is closed. */
+function stateOf(client: Client): ReturnType<Library['stateOf']> {
+  const engine = Object(propertyOf(client, '_engine')) as Engine;
+  const tracer = engine.tracingHelper;
+  if (tracer !== undefined && !states.has(engine)) {
+    // It may have connected earlier, and a test that has not connected gets no transaction.
+    states.set(engine, (engine.libraryStarted ?? isTestRun) ? 'connected' : 'idle');
+    const runInChildSpan = tracer.runInChildSpan?.bind(tracer);
+    if (runInChildSpan !== undefined)
+      tracer.runInChildSpan = (name, ...rest): unknown => {
+        if (name === 'connect' || name === 'disconnect')
+          states.set(engine, name === 'connect' ? 'connected' : 'closed');
+        return runInChildSpan(name, ...rest);
+      };
+  }
+  return states.get(engine) ?? 'connected';
+}
 
 function isTransaction(client: Client): boolean {
   return propertyOf(client, '$connect') === undefined;

@@ -1,7 +1,7 @@
 // Keeps a scope's reads away from Prisma's read replicas, which cannot see its uncommitted write. `join` calls it.
 
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { joined } from '../../scope/connection/pool.js';
+import { joined } from '../../core/connection/pool.js';
 import { isWriting } from '../../scope/join/current-scope.js';
 
 interface Operation {

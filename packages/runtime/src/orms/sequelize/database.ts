@@ -13,6 +13,9 @@ export type Transaction = SequelizeTransaction;
 /** What every transaction of Sequelize has, and its types leave out. */
 type Inside = { readonly sequelize: Sequelize; readonly finished?: string };
 
+/** The service's own defaults for queries must neither change the shape of a result, nor add a statement. */
+const plainResult: object = { type: 'RAW', nest: false, plain: false, supportsSearchPath: false };
+
 /** Whether the handle has an open transaction. Without one, each statement would commit by itself. */
 export function isActive(transaction: Transaction): Promise<boolean> {
   return Promise.resolve(
@@ -31,7 +34,8 @@ export async function run<Row>(
   let count = 0;
   // Sequelize numbers its parameters for every database.
   const numbered = statement.includes('$1') ? statement : statement.replace(/\?/g, () => `$${(count += 1)}`);
-  const [answer, metadata]: [unknown, unknown] = await sequelize.query(numbered, { bind: [...values], transaction });
+  const options = { ...plainResult, bind: [...values], transaction };
+  const [answer, metadata]: [unknown, unknown] = await sequelize.query(numbered, options);
   // The driver 'mariadb' has the count in its answer.
   const { rowCount, affectedRows } = (metadata ?? answer ?? {}) as {
     readonly rowCount?: number;

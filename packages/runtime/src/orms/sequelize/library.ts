@@ -1,8 +1,8 @@
-// Plain transactions with Sequelize. `scope/explicit/library-types` describes each method.
+// Plain transactions with Sequelize. `explicit/library-types` describes each method.
 import type { Sequelize, TransactionOptions } from 'sequelize';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { toDialect } from '../../scope/explicit/library-types.js';
-import type { Library } from '../../scope/explicit/library-types.js';
+import { toDialect } from '../../explicit/library-types.js';
+import type { Library } from '../../explicit/library-types.js';
 import { throughOrm } from '../shared/orm-handle.js';
 
 const used = new WeakSet<object>();
@@ -30,7 +30,16 @@ const sequelize: Library<object> = {
     return main.transaction(options as TransactionOptions, (each) => body(each, true));
   },
   withoutTransaction: (): undefined => undefined,
-  enter: (given) => (isOpen(given) ? { handle: throughOrm(given), attempt: given } : null),
+  enter(given) {
+    // After a deadlock on MySQL, Sequelize rolls back by itself.
+    const findState = (): 'open' | 'gone' | null =>
+      isOpen(given) ? 'open' : propertyOf(given, 'finished') === 'rollback' ? 'gone' : null;
+    return isOpen(given) ? { handle: throughOrm(given), attempt: given, findState } : null;
+  },
+  closeIdle(database) {
+    const pool = propertyOf(mainOf(database).connectionManager, 'pool');
+    return (pool as { destroyAllNow?(): unknown }).destroyAllNow?.();
+  },
   borrow(database) {
     const main = mainOf(database);
     // By default it prints each statement, and recovery polls.

@@ -1,7 +1,7 @@
 // Connections beyond the size of a pool. The pool itself makes them, so that its settings and hooks apply.
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { ignore } from '../../scope/connection/pool.js';
-import { beyondSize } from '../../scope/explicit/library-types.js';
+import { ignore } from '../../core/connection/pool.js';
+import { beyondSize } from '../../explicit/library-types.js';
 import type { Source } from './sql-pool.js';
 
 /** For the pools of pg and mysql2. */

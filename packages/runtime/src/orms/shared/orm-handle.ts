@@ -1,5 +1,5 @@
 // Runs the outbox's SQL through the service's ORM.
-import { toHandle } from '../../scope/explicit/library-types.js';
+import { toHandle } from '../../explicit/library-types.js';
 import type { Handle } from '../../store/run.js';
 import { run } from '../../store/shared/database.js';
 import type { Transaction } from '../../store/shared/database.js';

@@ -5,12 +5,12 @@ import { currentTrace, inTrace, traceStatement } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';
 import { OuterTransaction } from '../../scope/connection/outer-transaction.js';
 import type { Loan } from '../../scope/connection/pool-scope.js';
-import type { Answer, Batched, Connection, Pool, Send, Statement } from '../../scope/connection/pool.js';
-import { notePool } from '../../scope/connection/separate-connection.js';
+import type { Answer, Batched, Connection, Pool, Send, Statement } from '../../core/connection/pool.js';
+import { notePool } from '../../core/connection/separate-connection.js';
 import { findTableWait, readsHeldTable, withoutWaiting } from '../../scope/connection/table-waits.js';
 import { activate } from '../../scope/join/activate.js';
 import { currentScope } from '../../scope/join/current-scope.js';
-import { bindToScope, openFrame, outside } from '../../scope/state/frames.js';
+import { bindToScope, openFrame, outside } from '../../core/state/frames.js';
 import type { Runner } from '../../store/run.js';
 
 /** A driver's connection, with the statements of a scope. */

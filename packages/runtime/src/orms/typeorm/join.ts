@@ -1,12 +1,12 @@
 // `joinPool` for TypeORM. It joins the pool of the database driver that TypeORM uses.
 
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { isJoinable, joined, requireMember } from '../../scope/connection/pool.js';
-import { lateJoins } from '../../scope/connection/separate-connection.js';
+import { isJoinable, joined, requireMember } from '../../core/connection/pool.js';
+import { lateJoins } from '../../core/connection/separate-connection.js';
 import { activate } from '../../scope/join/activate.js';
 import { isWriting } from '../../scope/join/current-scope.js';
 import { tryBeforeFirstScope } from '../../scope/join/join-check.js';
-import { onStore } from '../../scope/state/join-link.js';
+import { onStore } from '../../core/state/join-link.js';
 import { client, joinDriverPool } from '../sql-client.js';
 import { joinSaves } from './saves.js';
 

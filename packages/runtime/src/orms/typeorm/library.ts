@@ -1,8 +1,8 @@
-// Plain transactions with TypeORM. `scope/explicit/library-types` describes each method.
+// Plain transactions with TypeORM. `explicit/library-types` describes each method.
 import type { DataSource, EntityManager } from 'typeorm';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { toDialect, toHandle, usualLevel } from '../../scope/explicit/library-types.js';
-import type { Library, Runs } from '../../scope/explicit/library-types.js';
+import { toDialect, toHandle, usualLevel } from '../../explicit/library-types.js';
+import type { Library, Runs } from '../../explicit/library-types.js';
 import { run } from '../../store/shared/database.js';
 import { throughOrm } from '../shared/orm-handle.js';
 

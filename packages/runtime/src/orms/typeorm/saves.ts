@@ -1,8 +1,8 @@
 // On MySQL, skips the transaction that TypeORM opens for a single-row `save` in a default scope. `join` calls it.
 
 import { propertyOf } from '../../common/reflection.js';
-import { joined } from '../../scope/connection/pool.js';
-import { openFrame } from '../../scope/state/frames.js';
+import { joined } from '../../core/connection/pool.js';
+import { openFrame } from '../../core/state/frames.js';
 
 interface Relation {
   readonly isWithJoinColumn: boolean;

@@ -4,7 +4,7 @@
 import { maskIds } from '../../prove/trace-text.js';
 import { currentTrace } from '../../prove/trace.js';
 import { findMysqlSettings, findPostgresSettings } from './parse-settings.js';
-import type { Statement } from './pool.js';
+import type { Statement } from '../../core/connection/pool.js';
 
 type Dialect = 'postgresql' | 'mysql';
 

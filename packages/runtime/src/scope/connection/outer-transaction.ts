@@ -7,10 +7,10 @@ import { findTracedRow, isTracing } from '../../prove/trace.js';
 import type { Handle } from '../../store/run.js';
 import { isConflict } from '../../store/shared/database-errors.js';
 import { log } from '../../telemetry/logger.js';
-import { outside } from '../state/frames.js';
-import type { Deferred, Scope } from '../state/scope.js';
-import { limits } from './pool.js';
-import type { Pool, Statement } from './pool.js';
+import { outside } from '../../core/state/frames.js';
+import type { Deferred, Scope } from '../../core/state/scope.js';
+import { limits } from '../../core/connection/pool.js';
+import type { Pool, Statement } from '../../core/connection/pool.js';
 import { SavepointLog } from './savepoint-log.js';
 
 /** The callbacks that a scope registers on a transaction of the application. */

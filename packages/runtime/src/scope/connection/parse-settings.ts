@@ -1,6 +1,6 @@
 // Finds the session settings that a SQL statement changes, for `classify-statement`.
 
-import type { Statement } from './pool.js';
+import type { Statement } from '../../core/connection/pool.js';
 
 type Changes = NonNullable<Statement['changes']>;
 

@@ -1,8 +1,8 @@
 // Reads and caches the PostgreSQL settings that decide how a default scope can delay a commit.
 
 import { performance } from 'perf_hooks';
-import { limits } from './pool.js';
-import type { Connection, Pool } from './pool.js';
+import { limits } from '../../core/connection/pool.js';
+import type { Connection, Pool } from '../../core/connection/pool.js';
 
 /** What a default scope has to know of a PostgreSQL database before it holds a write. */
 export interface Traits {

@@ -3,7 +3,7 @@
 import { performance } from 'perf_hooks';
 import { propertyOf } from '../../common/reflection.js';
 import type { Runner } from '../../store/run.js';
-import type { Connection, Pool, Sql, Statement } from './pool.js';
+import type { Connection, Pool, Sql, Statement } from '../../core/connection/pool.js';
 
 type Values = Map<string, unknown>;
 

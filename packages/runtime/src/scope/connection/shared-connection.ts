@@ -5,11 +5,11 @@ import { propertyOf } from '../../common/reflection.js';
 import { traceTransaction } from '../../prove/trace.js';
 import type { Handle } from '../../store/run.js';
 import { isConflict, repeat } from '../../store/shared/database-errors.js';
-import { outside } from '../state/frames.js';
-import { countWrite, fail } from '../state/scope.js';
-import type { Deferred, Scope } from '../state/scope.js';
-import { ignore } from './pool.js';
-import type { Connection, Pool, Send, Statement } from './pool.js';
+import { outside } from '../../core/state/frames.js';
+import { countWrite, fail } from '../../core/state/scope.js';
+import type { Deferred, Scope } from '../../core/state/scope.js';
+import { ignore } from '../../core/connection/pool.js';
+import type { Connection, Pool, Send, Statement } from '../../core/connection/pool.js';
 import { BorrowerSettings, Session } from './session.js';
 
 /** A transaction that the work has opened on the shared connection. */

@@ -2,7 +2,7 @@
 // memory, as by releasing a mutex or clearing a cache, and that request has to find the row.
 import { findOwnHold, isHolding, output } from '../../output/state.js';
 import type { OpenHold } from '../../output/state.js';
-import type { Pool, Statement } from './pool.js';
+import type { Pool, Statement } from '../../core/connection/pool.js';
 
 /** How many waiting queries have a connection of each pool. */
 const waiters = new WeakMap<Pool, number>();

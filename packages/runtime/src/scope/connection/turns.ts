@@ -2,7 +2,7 @@
 
 import { performance } from 'perf_hooks';
 import { clearTimeout, setTimeout } from 'timers';
-import { outside } from '../state/frames.js';
+import { outside } from '../../core/state/frames.js';
 
 interface Turn {
   /** Returns how many milliseconds it still has to wait. */

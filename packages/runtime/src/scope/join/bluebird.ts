@@ -2,7 +2,7 @@
 import { AsyncResource } from 'async_hooks';
 import * as nodeModule from 'module';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { outside } from '../state/frames.js';
+import { outside } from '../../core/state/frames.js';
 
 const mainFile = /[\\/]bluebird[\\/]js[\\/]release[\\/]bluebird\.js$/;
 

@@ -2,11 +2,11 @@
 import { setTimeout } from 'timers';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { isTestRun } from '../../common/mocks.js';
-import type { Pool } from '../connection/pool.js';
-import { endsInTime, notePool } from '../connection/separate-connection.js';
-import { flushSendNotes, hasNotes } from '../sends/mark-sent.js';
-import { heldRows } from '../sends/recovery-link.js';
-import { hasOpenDeliveries, waitForRecords } from '../state/deliveries.js';
+import type { Pool } from '../../core/connection/pool.js';
+import { endsInTime, notePool } from '../../core/connection/separate-connection.js';
+import { flushSendNotes, hasNotes } from '../../core/sends/mark-sent.js';
+import { heldRows } from '../../core/sends/recovery-link.js';
+import { hasOpenDeliveries, waitForRecords } from '../../core/state/deliveries.js';
 
 const pollMs = 5;
 

@@ -1,9 +1,9 @@
 // Chooses the kind of scope that a statement on a joined pool takes part in.
 import type { PoolScope } from '../connection/pool-scope.js';
 import { OneTransactionScope } from '../one-transaction/one-transaction-scope.js';
-import { openFrame } from '../state/frames.js';
-import { quietOf } from '../state/join-link.js';
-import { hasOrmTransaction } from '../state/scope.js';
+import { openFrame } from '../../core/state/frames.js';
+import { quietOf } from '../../core/state/join-link.js';
+import { hasOrmTransaction } from '../../core/state/scope.js';
 
 /** Returns the caller's scope, or null if there is none that a joined pool serves. */
 export function currentScope(): PoolScope | null {

@@ -7,14 +7,14 @@ import { isTestRun } from '../../common/mocks.js';
 import { isTraceOn } from '../../prove/trace.js';
 import { log } from '../../telemetry/logger.js';
 import type { Borrowed, PoolScope } from '../connection/pool-scope.js';
-import { ignore, joined } from '../connection/pool.js';
-import type { Connection, Pool } from '../connection/pool.js';
-import { endsInTime } from '../connection/separate-connection.js';
+import { ignore, joined } from '../../core/connection/pool.js';
+import type { Connection, Pool } from '../../core/connection/pool.js';
+import { endsInTime } from '../../core/connection/separate-connection.js';
 import { ScopeTransaction } from '../orm-transaction/transaction.js';
-import { outside, runIn } from '../state/frames.js';
-import { markJoinBroken, scheduleJoinCheck } from '../state/join-link.js';
-import { createScope } from '../state/scope.js';
-import type { Frame, Joined } from '../state/scope.js';
+import { outside, runIn } from '../../core/state/frames.js';
+import { markJoinBroken, scheduleJoinCheck } from '../../core/state/join-link.js';
+import { createScope } from '../../core/state/scope.js';
+import type { Frame, Joined } from '../../core/state/scope.js';
 import { enableAllAsyncHooks } from './bluebird.js';
 
 /** Starts a read as the service would. Returns null if the client has not connected yet. */

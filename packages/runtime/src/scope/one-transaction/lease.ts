@@ -3,13 +3,13 @@
 
 import { performance } from 'perf_hooks';
 import type { EarlyReason } from '../../telemetry/scope-reports.js';
-import { Answer, ignore, limits } from '../connection/pool.js';
-import type { Connection, Send, Statement } from '../connection/pool.js';
+import { Answer, ignore, limits } from '../../core/connection/pool.js';
+import type { Connection, Send, Statement } from '../../core/connection/pool.js';
 import { BorrowerSettings } from '../connection/session.js';
 import type { SharedConnection } from '../connection/shared-connection.js';
 import type { Turns } from '../connection/turns.js';
-import { frames, outside } from '../state/frames.js';
-import { fail, track } from '../state/scope.js';
+import { frames, outside } from '../../core/state/frames.js';
+import { fail, track } from '../../core/state/scope.js';
 import { NestedTransaction } from './nested-transaction.js';
 
 /** What a lease needs of its scope. */

@@ -1,12 +1,12 @@
 // Emulates, with a savepoint, a transaction that the handler opens inside a scope of one transaction. `lease` calls it.
 
 import { performance } from 'perf_hooks';
-import { limits } from '../connection/pool.js';
-import type { Connection, Send, Statement } from '../connection/pool.js';
+import { limits } from '../../core/connection/pool.js';
+import type { Connection, Send, Statement } from '../../core/connection/pool.js';
 import { SavepointLog } from '../connection/savepoint-log.js';
 import type { OpenTransaction, SharedConnection } from '../connection/shared-connection.js';
-import { fail } from '../state/scope.js';
-import type { Deferred } from '../state/scope.js';
+import { fail } from '../../core/state/scope.js';
+import type { Deferred } from '../../core/state/scope.js';
 
 /** `foreign` is a write of another borrower. */
 type Entry = Deferred | 'write' | 'foreign';

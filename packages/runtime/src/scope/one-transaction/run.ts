@@ -2,12 +2,12 @@
 import { isConflict } from '../../store/shared/database-errors.js';
 import { log } from '../../telemetry/logger.js';
 import type { ScopeTransaction } from '../orm-transaction/transaction.js';
-import { storeAll } from '../state/deferred.js';
-import { outside, runIn } from '../state/frames.js';
-import { findJoin, isPoolJoined } from '../state/join-link.js';
-import type { LevelOptions } from '../state/options.js';
-import { createScope, discard, fail, hasOrmTransaction, ormTransactionOf, track } from '../state/scope.js';
-import type { Frame, Scope } from '../state/scope.js';
+import { storeAll } from '../../core/state/deferred.js';
+import { outside, runIn } from '../../core/state/frames.js';
+import { findJoin, isPoolJoined } from '../../core/state/join-link.js';
+import type { LevelOptions } from '../../core/state/options.js';
+import { createScope, discard, fail, hasOrmTransaction, ormTransactionOf, track } from '../../core/state/scope.js';
+import type { Frame, Scope } from '../../core/state/scope.js';
 import { sendAll } from './sends.js';
 
 /** Scopes whose work has to run again. They stay open and failed: a parallel branch that is still running must not write or send. */
@@ -20,7 +20,7 @@ export function runScope<T>(options: LevelOptions, work: () => Promise<T>, trans
 
 export async function runOutermost<T>(scope: Scope, work: () => Promise<T>): Promise<T> {
   const { options } = scope;
-  const transaction = ormTransactionOf(scope);
+  const transaction: ScopeTransaction = ormTransactionOf(scope);
   let result: T;
   try {
     try {

@@ -2,17 +2,17 @@
 import { isTracing } from '../../prove/trace.js';
 import { log } from '../../telemetry/logger.js';
 import { reportUnstored } from '../../telemetry/scope-reports.js';
-import { mayBeFrozen, waitForMarks } from '../sends/frozen.js';
-import { yieldToNotes } from '../sends/mark-sent.js';
-import { findRecoveredSends, findWaiting, withdrawRows } from '../sends/recovered-send.js';
-import { holdRows } from '../sends/recovery-link.js';
-import { DelayedSend, withdraw } from '../sends/delete-rows.js';
-import type { Recipient } from '../sends/delete-rows.js';
-import { isNoted, traceCommit, watchOutcome } from '../state/deferred.js';
-import type { NoteSent } from '../state/deferred.js';
-import { announceStore } from '../state/join-link.js';
-import { nameOf } from '../state/scope.js';
-import type { Deferred, Scope } from '../state/scope.js';
+import { mayBeFrozen, waitForMarks } from '../../core/sends/serverless.js';
+import { yieldToNotes } from '../../core/sends/mark-sent.js';
+import { findRecoveredSends, findWaiting, withdrawRows } from '../../core/sends/recovered-send.js';
+import { holdRows } from '../../core/sends/recovery-link.js';
+import { DelayedSend, withdraw } from '../../core/sends/delete-rows.js';
+import type { Recipient } from '../../core/sends/delete-rows.js';
+import { isNoted, traceCommit, watchOutcome } from '../../core/state/deferred.js';
+import type { NoteSent } from '../../core/state/deferred.js';
+import { announceStore } from '../../core/state/join-link.js';
+import { nameOf } from '../../core/state/scope.js';
+import type { Deferred, Scope } from '../../core/state/scope.js';
 
 /** Runs what has waited for the commit. `noteSent` is null if the messages were not stored: then they are sent at either stage. */
 export async function sendAll(scope: Scope, deferred: readonly Deferred[], noteSent: NoteSent | null): Promise<void> {

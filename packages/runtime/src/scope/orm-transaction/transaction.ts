@@ -3,7 +3,7 @@
 import { propertyOf } from '../../common/reflection.js';
 import type { Transaction } from '../../store/shared/database.js';
 import { log } from '../../telemetry/logger.js';
-import { noteSent } from '../sends/mark-sent.js';
+import { noteSent } from '../../core/sends/mark-sent.js';
 import { driver } from './driver.js';
 
 const rollBack = new Error('The scope is rolled back.');

@@ -18,6 +18,16 @@ export async function readBack(handle: Handle, id: string): Promise<readonly str
   return rows.flatMap((row) => Object.values(row).map((bytes) => Buffer.from(bytes).toString()));
 }
 
+/** Returns those of the ids whose rows have committed. */
+export async function findVisible(handle: Handle, ids: readonly string[]): Promise<readonly string[]> {
+  const toHex = (id: string): string => id.replace(/-/g, '').toUpperCase();
+  const find = `SELECT HEX(id) AS id FROM ${names.outbox} WHERE id IN (${ids.map(() => 'UNHEX(?)').join()})`;
+  const found = new Set(
+    (await run<{ readonly id: unknown }>(handle, find, ids.map(toHex))).rows.map(({ id }) => String(id)),
+  );
+  return ids.filter((id) => found.has(toHex(id)));
+}
+
 /** An uncommitted row is locked. MySQL 5.7 lacks NOWAIT, so there this rejects unless the row has committed. */
 export async function findRowState(handle: Handle, { id }: StoredRow): Promise<RowState> {
   const find = `SELECT 1 AS found FROM ${names.outbox} WHERE id = UNHEX(REPLACE(?, '-', ''))`;

@@ -14,6 +14,12 @@ export async function readBack(handle: Handle, id: string): Promise<readonly str
   return rows.flatMap((row) => Object.values(row));
 }
 
+/** Returns those of the ids whose rows have committed. */
+export async function findVisible(handle: Handle, ids: readonly string[]): Promise<readonly string[]> {
+  const find = `SELECT id::text AS id FROM ${names.outbox} WHERE id = ANY (string_to_array($1::text, ',')::uuid[])`;
+  return (await run<{ readonly id: string }>(handle, find, [ids.join()])).rows.map(({ id }) => id);
+}
+
 /** `transactionId` is that of the insert, which a savepoint may have undone. With an empty `id`, its status alone counts. */
 export async function findRowState(handle: Handle, { id, transactionId }: StoredRow): Promise<RowState> {
   const find = `SELECT 1 AS found FROM ${names.outbox} WHERE id = $1::text::uuid`;

@@ -1,0 +1,114 @@
+// A locked outbox must neither hold a handler up nor fill the pool, so the insert of its rows waits only briefly.
+
+import { now } from '../../common/real-timers.js';
+import { hasMethod } from '../../common/reflection.js';
+import type { Handle, Runner } from '../../store/run.js';
+import { limits } from './pool.js';
+import type { Pool } from './pool.js';
+import { runAloneInTime } from './separate-connection.js';
+import type { Work } from './separate-connection.js';
+
+/** For PostgreSQL. No statement of the code follows in this transaction. */
+export function lockTimeout(ms = limits.patienceMs): string {
+  return `SET LOCAL lock_timeout = ${ms}`;
+}
+
+/**
+ * For MariaDB, which reads the first comment, and MySQL 8, which reads the second. Neither changes the session. MySQL's
+ * comment does not cover InnoDB's row locks.
+ * @public Earlier releases export it.
+ */
+export function withLockTimeout(handle: Handle, ms = limits.patienceMs): Handle {
+  if (!hasMethod(handle, 'runStatement')) return handle;
+  const setting = (least: number): string => `lock_wait_timeout = ${Math.max(least, Math.floor(ms / 1_000))}`;
+  const insert = `/*M! SET STATEMENT ${setting(0)}, ${rowLockTimeout(ms)} FOR */ INSERT /*+ SET_VAR(${setting(1)}) */`;
+  const runner: unknown = {
+    runStatement: (statement: string, values: readonly unknown[]): Promise<unknown> =>
+      (handle as unknown as Runner).runStatement(statement.replace(/^INSERT/, insert), values),
+  };
+  return runner as Handle;
+}
+
+/** Where a timeout rolls the whole transaction back, waiting is the lesser harm. */
+function rowLockTimeout(ms: number): string {
+  const seconds = Math.max(1, Math.floor(ms / 1_000));
+  return `innodb_lock_wait_timeout = IF(@@innodb_rollback_on_timeout, @@innodb_lock_wait_timeout, ${seconds})`;
+}
+
+/** By pool: whether its server is MySQL, which limits row locks only for a whole session. */
+const needsSetting = new WeakMap<Pool, boolean>();
+
+function withRowLockTimeout(pool: Pool, handle: Handle, ms: number): Handle {
+  if (!hasMethod(handle, 'runStatement') || needsSetting.get(pool) === false) return handle;
+  const runner = handle as unknown as Runner;
+  const set = `SET @outbox_lock_wait = @@innodb_lock_wait_timeout, ${rowLockTimeout(ms)}`;
+  const runStatement = async (statement: string, values: readonly unknown[]): Promise<unknown> => {
+    if (!statement.includes('INSERT')) return runner.runStatement(statement, values);
+    if (!needsSetting.has(pool)) {
+      const { rows } = await runner.runStatement(
+        "SELECT 1 AS found FROM DUAL WHERE VERSION() NOT LIKE '%MariaDB%'",
+        [],
+      );
+      needsSetting.set(pool, rows.length > 0);
+    }
+    // A server that only speaks MySQL's protocol may lack these variables.
+    const isSet = needsSetting.get(pool) === true && (await runner.runStatement(set, []).then(Boolean, () => false));
+    const inserting = runner.runStatement(statement, values);
+    return isSet
+      ? inserting.finally(() => runner.runStatement('SET innodb_lock_wait_timeout = @outbox_lock_wait', []))
+      : inserting;
+  };
+  return { runStatement } as unknown as Handle;
+}
+
+/** The inserts under way in each pool. */
+const running = new WeakMap<Pool, Set<LockLimit>>();
+
+/** How long one insert may wait for a lock. Only a third of the pool gets the full time. Call `end` afterwards. */
+export class LockLimit {
+  readonly isShortened: boolean;
+  readonly ms: number;
+  private readonly beganAt = now();
+  private readonly pool: Pool;
+
+  constructor(pool: Pool, maxMs = Infinity) {
+    const others = running.get(pool) ?? new Set<LockLimit>();
+    this.pool = pool;
+    this.isShortened = pool.dialect !== 'mongodb' && others.size >= Math.max(1, Math.floor((pool.size ?? 10) / 3));
+    const briefMs = limits.patienceMs / 10;
+    const seemsLocked = this.isShortened && Array.from(others).some(({ beganAt }) => this.beganAt - beganAt > briefMs);
+    const shortMs = seemsLocked ? briefMs / 20 : briefMs;
+    this.ms = Math.max(1, Math.ceil(Math.min(maxMs, this.isShortened ? shortMs : limits.patienceMs)));
+    running.set(pool, others.add(this));
+  }
+
+  addTo(handle: Handle): Handle {
+    const { pool, ms } = this;
+    return pool.dialect === 'mysql' ? withLockTimeout(withRowLockTimeout(pool, handle, ms), ms) : handle;
+  }
+
+  end(): void {
+    running.get(this.pool)?.delete(this);
+  }
+}
+
+/** Stores rows on a connection of their own. On PostgreSQL a limit costs a transaction, so only a shortened one is set. */
+export function storeApart(pool: Pool, work: Work): Promise<void> {
+  return runAloneInTime(pool, async (handle, connection) => {
+    const limit = new LockLimit(pool);
+    const needsTransaction =
+      pool.dialect === 'postgresql' && limit.isShortened && connection.resumeTransaction?.() !== true;
+    try {
+      if (!needsTransaction) return await work(limit.addTo(handle));
+      await connection.begin(false);
+      await connection.sql?.control([lockTimeout(limit.ms)]);
+      await work(handle);
+      await connection.commit();
+    } catch (error) {
+      if (needsTransaction) await connection.rollBack();
+      throw error;
+    } finally {
+      limit.end();
+    }
+  });
+}

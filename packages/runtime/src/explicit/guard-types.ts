@@ -1,0 +1,43 @@
+// What the explicit form needs of a database. The files in `guards/` implement it.
+import type { LockLimit } from '../core/connection/lock-timeout.js';
+import type { Work } from '../core/connection/separate-connection.js';
+import type { CommitWith, Entered } from './library-types.js';
+
+/** Whether a transaction has written before its `store`. No hook sees the application's statements, so the database is asked. */
+export type WriteState = 'written' | 'empty' | 'unknown';
+
+/** `transactionId` is missing except on PostgreSQL. */
+export type Insertion =
+  | { readonly kind: 'stored'; readonly transactionId?: string; readonly written?: WriteState }
+  | { readonly kind: 'failed'; readonly transactionId?: string; readonly error: unknown }
+  /** Nothing is inserted, because no transaction is open, or because that has written nothing. */
+  | { readonly kind: 'no-transaction' | 'empty'; readonly transactionId?: string };
+
+/** What an event remembers across its stores, and the attempts of its transaction. */
+export interface Refusal {
+  /** When an insert first failed for another reason than its data. */
+  since?: number;
+  /** Set once a further attempt is not to insert. */
+  failure?: { readonly error: unknown };
+  /** The attempt that had written nothing. The rows of its first store must not count as a write for the next. */
+  emptyAttempt?: unknown;
+}
+
+export interface Conditions {
+  readonly limit: LockLimit;
+  readonly refusal: Refusal;
+  /** Asks for `empty` if the transaction has written nothing. Only PostgreSQL can tell at that point. */
+  readonly needsWrite: boolean;
+}
+
+export interface Guard {
+  /** Runs one insert. Rejects only if the transaction cannot commit any more. */
+  insert(entered: Entered, insert: Work, conditions: Conditions): Promise<Insertion>;
+  /** Inserts and commits in one round trip. If only the insert fails, it is undone, and this resolves to its error. */
+  commit?(entered: Entered, insert: Work, commitWith: CommitWith, limit: LockLimit): Promise<{ error: unknown } | null>;
+  /** Called at the start of a transaction that runs `work`. Neither function rejects. */
+  watchWrites?(entered: Entered, work: unknown): Promise<(() => Promise<WriteState>) | undefined>;
+  findWriteState?(entered: Entered): WriteState;
+  /** By this id, the outcome of a transaction without a row can be looked up. Rejects if that is aborted. */
+  readTransactionId?(entered: Entered): Promise<string>;
+}

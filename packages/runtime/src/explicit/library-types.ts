@@ -1,0 +1,88 @@
+// What the explicit form needs of a database library. The folders in `orms/` implement it, and replace nothing in it.
+import type { Handle } from '../store/run.js';
+import type { Result } from '../store/shared/types.js';
+import type { Batched, Pool } from '../core/connection/pool.js';
+
+export type Dialect = Pool['dialect'];
+
+/** Runs statements and commits, in one round trip. After an error, the rest is skipped. */
+export type CommitWith = (statements: readonly Batched[]) => Promise<void>;
+
+/** `isNew` is false if the transaction was open already, so that somebody else ends it. */
+export type Body = (transaction: unknown, isNew: boolean, commitWith?: CommitWith) => Promise<void>;
+
+/** A transaction of the application, as the outbox's statements need it. */
+export interface Entered {
+  readonly handle: Handle;
+  /** The same value for all stores in one attempt of the transaction, and if possible for no other. */
+  readonly attempt: unknown;
+  /** For a library that can tell: whether this attempt is still running, or was aborted. Otherwise it returns null. */
+  readonly findState?: () => 'open' | 'gone' | null;
+  /** After this long, the client gives a statement or the transaction up. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** A connection outside any transaction of the application. */
+export interface Borrowed {
+  readonly handle: Handle;
+  release?(): void;
+}
+
+/** `Given` is a pool, a client or a transaction of the library. */
+export interface Library<Given = unknown> {
+  /** Returns null for anything else, such as a mock, and for a database that has no outbox, such as SQLite. */
+  dialectOf(given: unknown): Dialect | null;
+  /** An `idle` one has no connection now, and opens one when it is used. A `closed` one must be left alone. */
+  stateOf(database: Given): 'connected' | 'idle' | 'closed';
+  /** Resolves to the reason if no transaction can be opened on it. */
+  findObstacle?(database: Given): Promise<string | null> | string | null;
+  /** Commits when `body` resolves, and rolls back when it rejects. Only on MongoDB is `body` called again. */
+  transact(database: Given, body: Body): PromiseLike<unknown>;
+  /** For a library whose parallel callers would share a transaction: returns an object that nobody else uses. */
+  isolate?(database: Given): unknown;
+  /** Returns what a write gets in place of a transaction. */
+  withoutTransaction(database: Given): unknown;
+  /** Returns null if it is known to have no open transaction. */
+  enter(transaction: Given): Entered | null;
+  borrow(database: Given): Borrowed;
+  /** Closes the connections that nobody is using. The pool stays usable. */
+  closeIdle?(database: Given): unknown;
+  /** Opens a connection beyond the size of a pool. Returns null if that has room. */
+  openExtra?(database: Given): Promise<{ readonly client: unknown; readonly close: () => void }> | null;
+}
+
+export interface Recognized {
+  readonly library: Library;
+  readonly dialect: Dialect;
+}
+
+export type Runs = (statement: string, values: readonly unknown[]) => Promise<Result<unknown>>;
+
+/** Returns a handle on which the outbox's SQL runs through this function. */
+export function toHandle(run: Runs): Handle {
+  const runner: unknown = { runStatement: run };
+  return runner as Handle;
+}
+
+/** Returns the dialect for a library's own name of it. */
+export function toDialect(name: unknown): Dialect | null {
+  if (typeof name !== 'string') return null;
+  if (/postgres|cockroach/i.test(name)) return 'postgresql';
+  return /mysql|mariadb/i.test(name) ? 'mysql' : null;
+}
+
+/** A library's default level must not apply to a write that had no transaction, so it gets the database's usual one. */
+export function usualLevel(dialect: Dialect | null): 'READ COMMITTED' | 'REPEATABLE READ' {
+  return dialect === 'mysql' ? 'REPEATABLE READ' : 'READ COMMITTED';
+}
+
+/** For the pools of pg and mysql2, which compare their size with a setting as soon as they are asked. */
+export function beyondSize<T>(settings: object, limit: string, acquire: () => T): T {
+  const size: unknown = Reflect.get(settings, limit);
+  Reflect.set(settings, limit, Infinity);
+  try {
+    return acquire();
+  } finally {
+    Reflect.set(settings, limit, size);
+  }
+}

@@ -1,0 +1,192 @@
+// One call of `store`: a publisher that is paused at its `capture`, with its rows in a transaction of the application.
+import { isTestRun } from '../common/mocks.js';
+import { setImmediate } from '../common/real-timers.js';
+import type { Stored } from '../core/capture/ordered-sends.js';
+import { ignore } from '../core/connection/pool.js';
+import type { Pool } from '../core/connection/pool.js';
+import { holdRows, releaseRows } from '../core/sends/recovery-link.js';
+import type { Separation } from '../core/state/commit-note.js';
+import { outside } from '../core/state/frames.js';
+import type { LevelOptions } from '../core/state/options.js';
+import { runInLevel, runTraced } from '../core/state/run.js';
+import { createQuietScope } from '../core/state/scope.js';
+import type { QuietMessage } from '../core/state/scope.js';
+import { currentTrace } from '../prove/trace.js';
+import type { Trace } from '../prove/trace.js';
+import type { RowState, StoredRow } from '../store/shared/row-state.js';
+import type { OutboxRow } from '../store/shared/types.js';
+import { noteWriteSeen, reportNoWrite, reportStoreFailure } from '../telemetry/scope-reports.js';
+import type { Insertion, Refusal, WriteState } from './guard-types.js';
+import type { Entered } from './library-types.js';
+import { watchEnd } from './look-up.js';
+import { storedIn, toRows, UnjoinedScope } from './unjoined-scope.js';
+
+export type State = RowState | 'unknown';
+
+/** What has become of a transaction that `transaction` has opened. It stays `unknown` if that may have ended in either way. */
+export interface Outcome {
+  state: State;
+}
+
+/** A publisher that waits for `send`. */
+export interface Pending {
+  /** Both are equal for the stores of one attempt of a transaction, where they are known. */
+  readonly identity: readonly [attempt: unknown, transactionId?: string];
+  /** Returns the state of its transaction, or else the row by which the database can tell. */
+  findState(): State | StoredRow;
+  /** Resolves to the publisher's result. */
+  send(state: State): Promise<unknown>;
+  /** Leaves its rows to recovery. With `deletes`, it deletes them. Never rejects. */
+  drop?(deletes: boolean): Promise<void> | undefined;
+}
+
+/** Where a publisher's rows go. */
+export interface Destination {
+  readonly pool: Pool;
+  readonly entered: Entered;
+  /** Missing for a transaction of the application's own. */
+  readonly attempt: Outcome | undefined;
+  readonly refusal: Refusal;
+}
+
+/** Runs a publisher in a context of its own, in which `capture` passes its messages to `messages`. */
+export function runPublisher(
+  pool: Pool | null,
+  given: LevelOptions,
+  publish: (messages: UnjoinedScope) => Promise<unknown>,
+): Promise<unknown> {
+  const options = { ...given, isUnjoined: true };
+  const scope = createQuietScope(options);
+  const messages = (scope.quiet.transaction = new UnjoinedScope(scope, pool));
+  return outside(() =>
+    runTraced(
+      options,
+      (work) => runInLevel(scope, null, options, work),
+      () => publish(messages),
+    ),
+  );
+}
+
+export class StoredPublish implements Pending {
+  readonly pool: Pool;
+  readonly attempt: Outcome | undefined;
+  readonly refusal: Refusal;
+  /** Resolves when the publisher has reached its `capture` or has ended, or else waits for something. */
+  readonly paused: Promise<void>;
+  /** Set if the publisher has failed up to there, and `store` is to throw that. */
+  isThrown = false;
+  error: unknown;
+  private readonly entered: Entered;
+  private readonly site: string;
+  private trace: Trace | undefined;
+  private quiet: UnjoinedScope | undefined;
+  private result: Promise<unknown> = Promise.resolve();
+  private messages: readonly QuietMessage[] = [];
+  /** Those that were inserted. */
+  private rows: readonly OutboxRow[] = [];
+  private kind: Insertion['kind'] = 'failed';
+  private row: StoredRow = { id: '', transactionId: '' };
+
+  constructor(destination: Destination, options: LevelOptions, publish: () => unknown, rollsBack: boolean) {
+    ({ pool: this.pool, entered: this.entered, attempt: this.attempt, refusal: this.refusal } = destination);
+    this.site = options.origin?.site ?? '';
+    let hasFailed = false;
+    this.paused = new Promise<void>((resolve) => {
+      this.result = runPublisher(this.pool, options, async (quiet) => {
+        this.quiet = quiet;
+        this.trace = currentTrace();
+        quiet.pause(resolve);
+        try {
+          const result = publish();
+          if (!quiet.isUncommitted) setImmediate(resolve);
+          return await result;
+        } catch (error) {
+          [hasFailed, this.error] = [true, error];
+          throw error;
+        } finally {
+          resolve();
+        }
+      });
+      this.result.catch(ignore);
+    }).then(() => {
+      this.isThrown = rollsBack && hasFailed;
+      this.messages = this.quiet?.takeWaiting() ?? [];
+    });
+  }
+
+  get identity(): Pending['identity'] {
+    return [this.attempt ?? this.entered.attempt, this.attempt ? '' : this.row.transactionId];
+  }
+
+  toRows(separation: Separation | null): readonly OutboxRow[] {
+    return toRows(this.messages, separation);
+  }
+
+  /** `insertions` has the outcome for the id of each row. */
+  noteInsert(insertions: ReadonlyMap<string, Insertion>, transactionId: string, written: WriteState): void {
+    const all = this.messages.flatMap(({ rows }) => rows);
+    const type = all[0]?.type ?? '';
+    const refused = all.map(({ id }) => insertions.get(id)).find((each) => each?.kind !== 'stored');
+    this.kind = refused?.kind ?? (all.length === 0 ? 'failed' : 'stored');
+    this.rows = refused === undefined ? all : all.filter(({ id }) => insertions.get(id)?.kind === 'stored');
+    this.row = { id: this.rows[0]?.id ?? '', transactionId };
+    holdRows(this.rows);
+    if (refused?.kind === 'no-transaction') return;
+    if (refused?.kind === 'failed') reportStoreFailure(type, all.length, refused.error);
+    this.trace?.noteStore(this.messages.length === 0 ? 'late' : written);
+    if (written !== 'empty') noteWriteSeen(this.site);
+    else if (all.length > 0)
+      reportNoWrite(type, this.site, "does not use the transaction that 'store' gets, or follows 'store'");
+  }
+
+  findState(): State | StoredRow {
+    const { attempt, row } = this;
+    if (attempt !== undefined && attempt.state !== 'unknown') return attempt.state;
+    if (attempt !== undefined && row.id === '') return 'committed';
+    return this.entered.findState?.() ?? (row.id === '' && row.transactionId === '' ? 'unknown' : row);
+  }
+
+  send(state: State): Promise<unknown> {
+    const { kind, messages, quiet, rows } = this;
+    releaseRows(rows);
+    const stored = rows.length === 0 ? null : this.toStored(state);
+    // The whole message is sent without a row, so recovery must not send a part of it again.
+    if (kind !== 'stored') void stored?.remove(rows.map(({ id }) => id));
+    if (kind === 'no-transaction') quiet?.resume(messages);
+    else quiet?.resume(messages, kind === 'stored' ? stored : null);
+    return this.result;
+  }
+
+  drop(deletes: boolean): Promise<void> | undefined {
+    const { pool, rows } = this;
+    if (!deletes || rows.length === 0) return void releaseRows(rows);
+    return storedIn(pool)
+      .remove(rows.map(({ id }) => id))
+      .then(() => releaseRows(rows));
+  }
+
+  /**
+   * In a transaction that nobody expected, no other connection sees the rows. So marking and deleting them wait for its end.
+   * If it is not known to be open, they are tried at once as well.
+   */
+  private toStored(state: State): Stored {
+    const { pool, row, rows } = this;
+    const stored = storedIn(pool);
+    if (state === 'committed') return stored;
+    const afterCommit = (act: () => unknown): void => {
+      // A test rolls back, and must leave no timer behind.
+      if (!isTestRun) watchEnd(pool, row, (isCommitted) => (isCommitted ? act() : releaseRows(rows)));
+      else if (state === 'open') releaseRows(rows);
+    };
+    const atOnce = state === 'open' ? null : stored;
+    const note = (ids: readonly string[]): void => {
+      afterCommit(() => stored.note(ids));
+      atOnce?.note(ids);
+    };
+    const remove = async (ids: readonly string[]): Promise<void> => {
+      afterCommit(() => stored.remove(ids));
+      await atOnce?.remove(ids);
+    };
+    return { ...atOnce, note: Object.assign(note, atOnce?.note), remove };
+  }
+}

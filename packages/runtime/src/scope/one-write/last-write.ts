@@ -1,0 +1,43 @@
+import type { Pool, Statement } from '../../core/connection/pool.js';
+import { isWrite } from './transaction.js';
+
+interface Failure {
+  readonly error: unknown;
+}
+
+/** What a default scope knows of its last write, also after the commit: its pool, and whether the database has kept it. */
+export class LastWrite {
+  /** Where messages are stored. Before the first write, it is the pool of the last read. */
+  pool: Pool | null = null;
+  /** Set in the state "in doubt": the connection broke during the code's own BEGIN or COMMIT, and the library may have hidden that. */
+  doubt: Failure | null = null;
+  /** Set in the state "lost", which is final. */
+  loss: Failure | null = null;
+  /** Whether any write of the scope may have committed. */
+  hasCommitted = false;
+  private exists = false;
+
+  notePool(statement: Statement, pool: Pool): void {
+    if (isWrite(statement) || !this.exists) this.pool = pool;
+    this.exists ||= isWrite(statement);
+  }
+
+  /** Throws the error of a loss, even if the code has had it before. */
+  throwLoss(): void {
+    if (this.loss !== null) throw this.loss.error;
+  }
+
+  /** Fails a statement that follows a loss. Whoever has caught that error, the code may still take the write for saved. */
+  refuseAfterLoss(statement: Statement): void {
+    if (!mayCleanUp(statement)) this.throwLoss();
+  }
+}
+
+/** True for a statement that a `finally` may need: it ends a transaction, releases a lock or resets the session. */
+function mayCleanUp({ kind, reason, changes, isOfListener }: Statement): boolean {
+  if (kind === 'apart') return reason === 'lock' || reason === 'session' || reason === 'setting';
+  return (
+    /^(?:commit|rollBack|rollBackTo|cancel)$/.test(kind) ||
+    (kind === 'read' && (changes !== undefined || isOfListener === true))
+  );
+}

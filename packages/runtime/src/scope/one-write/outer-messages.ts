@@ -1,0 +1,84 @@
+// The messages of a default scope in a transaction that is not on its connection, such as that of the handler's caller.
+import type { Runner } from '../../store/run.js';
+import { isTransient } from '../../store/shared/database-errors.js';
+import { endsTransaction } from '../connection/outer-transaction.js';
+import type { OuterTransaction } from '../connection/outer-transaction.js';
+import { ignore, resolved } from '../../core/connection/pool.js';
+import type { Statement } from '../../core/connection/pool.js';
+import { notesIn } from '../../core/connection/separate-connection.js';
+import type { Work } from '../../core/connection/separate-connection.js';
+import type { Stored } from '../../core/capture/ordered-sends.js';
+
+/**
+ * The sessions of MongoDB whose transaction a refused row has aborted. The driver runs the code's callback again, and would do
+ * so until it gives up.
+ */
+const refusing = new WeakSet<object>();
+
+export class QuietOuter {
+  /** Resolves when the statements of the outbox have ended. Those of the code must not come between. */
+  idle: Promise<unknown> = resolved;
+  private written: OuterTransaction | null = null;
+  /** Whether the work has begun each transaction itself. */
+  private readonly isOwn = new WeakMap<OuterTransaction, boolean>();
+  private begun = 0;
+
+  /** The open transaction of the last write. */
+  get current(): OuterTransaction | null {
+    return this.written?.isOpen === true ? this.written : null;
+  }
+
+  /** The transaction of the last write, also after its end, unless the work has begun it. */
+  get ofCaller(): OuterTransaction | null {
+    return this.written !== null && this.isOwn.get(this.written) !== true ? this.written : null;
+  }
+
+  get isCurrentOwn(): boolean {
+    return this.current !== null && this.isOwn.get(this.current) === true;
+  }
+
+  /**
+   * Tracks which transactions the handler has begun. A BEGIN has no transaction object yet, so it is matched with the
+   * next new one.
+   */
+  note({ kind }: Statement, outer: OuterTransaction | null, isWrite: boolean): void {
+    if (kind === 'begin') this.begun += 1;
+    if (isWrite) this.written = outer;
+    if (outer === null || this.isOwn.has(outer)) return;
+    this.isOwn.set(outer, this.begun > 0);
+    this.begun = Math.max(0, this.begun - 1);
+  }
+
+  /** On PostgreSQL it takes a savepoint, so that a failure leaves the transaction usable. */
+  run(outer: OuterTransaction, work: Work): Promise<void> {
+    const control = async (statement: string): Promise<unknown> =>
+      outer.pool.dialect === 'postgresql' && (outer.handle as unknown as Runner).runStatement(statement, []);
+    const running = this.idle.then(async () => {
+      if (refusing.has(outer.handle))
+        throw new Error('MongoDB has refused a row in an earlier attempt of this transaction.');
+      await control('SAVEPOINT outbox_store');
+      try {
+        await work(outer.handle);
+      } catch (error) {
+        if (outer.pool.dialect === 'mongodb' && !isTransient(error)) refusing.add(outer.handle);
+        await control('ROLLBACK TO SAVEPOINT outbox_store').catch(ignore);
+        throw error;
+      }
+      await control('RELEASE SAVEPOINT outbox_store');
+    });
+    this.idle = running.catch(ignore);
+    const throwIfEnded = (error: unknown): void => {
+      if (endsTransaction(outer.pool, error)) throw error;
+    };
+    outer.follow({ beforeCommit: () => running.catch(throwIfEnded) });
+    return running;
+  }
+
+  /** No other connection sees the rows before the commit. */
+  notesIn(outer: OuterTransaction): Stored['note'] {
+    const note = notesIn(outer.pool, true);
+    const noteLater = (ids: readonly string[]): void =>
+      outer.isOpen ? outer.follow({ afterCommit: () => Promise.resolve(note(ids)) }) : note(ids);
+    return Object.assign(noteLater, { runAlone: (work: Work) => this.run(outer, work) });
+  }
+}
