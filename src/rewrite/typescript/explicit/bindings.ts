@@ -15,6 +15,7 @@ import { isOnWrapper } from '../rules/handle-rules.js';
 import { addArgument, checkNotWrapped, findGivenArgument, findOmittedParameter } from './parameters.js';
 import { hasMockingTests } from './project-tests.js';
 import type { FormState } from './sites.js';
+import { findWrapper } from './wrappers.js';
 
 export interface Binding {
   /** The function that is edited. */
@@ -94,7 +95,8 @@ function bindRoot(
   const { code, edits } = state;
   const given = frame === host ? null : findGivenArgument(frame, root);
   if (given !== null && frame.parent !== null && typeorm === null) {
-    checkNotWrapped(code, frame.site ?? given, frame.fn);
+    const call = frame.site ?? given;
+    checkNotWrapped(call, findWrapper(code, call, frame.fn));
     return bindRoot(state, host, { frame: frame.parent, root: given }, null);
   }
   const optional = frame === host ? null : readOptionalRoot(frame, root);

@@ -4,6 +4,7 @@
  */
 import { ts } from '../../../core/typescript.js';
 import { baseOf, decoratorNames, findPropertyValue, isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
+import { assignedTo } from '../../../editing/outline.js';
 import { isRequire } from '../../../editing/requires.js';
 import { findVariable } from '../../../editing/scope.js';
 import type { Code } from '../reading/code/code.js';
@@ -37,19 +38,23 @@ function toMatch(isHolder: boolean): Match {
 
 export class Holder {
   private readonly owner: ts.ClassLikeDeclaration | undefined;
+  private readonly values: readonly ts.Node[];
 
+  /** `fn` is a function of the project, or else an expression for the holder itself, such as a model. */
   constructor(
     private readonly code: Code,
-    private readonly fn: FunctionNode,
+    private readonly fn: ts.Node,
   ) {
     const member = ts.isPropertyDeclaration(fn.parent) ? fn.parent : fn;
     this.owner = ts.isClassLike(member.parent) ? member.parent : undefined;
+    this.values = isFunctionNode(fn) ? [] : endsOf(code, fn);
   }
 
   match(value: ts.Node, depth = 0): Match {
     if (depth > MAX_DEPTH) return 'unknown';
     const node = bare(value);
     const follow = (each: ts.Node): Match => this.match(each, depth + 1);
+    if (this.values.includes(node)) return 'yes';
     if (/^(?:module\.)?exports$/.test(node.getText())) return this.matchModule(fileOf(node));
     if (ts.isPropertyAccessExpression(node) && /^(?:prototype|constructor|__proto__)$/.test(node.name.text))
       return follow(node.expression);
@@ -71,7 +76,9 @@ export class Holder {
   private matchReference(node: ts.Node, follow: (each: ts.Node) => Match): Match {
     const { code } = this;
     const module = this.findModule(node);
-    if (module !== null && this.matchModule(module) === 'yes') return 'yes';
+    const source = module === null ? null : code.project.source(module);
+    const whole = source === null ? [] : assignedTo(source, 'module.exports');
+    if (module !== null && combine([this.matchModule(module), ...whole.map(follow)]) === 'yes') return 'yes';
     const list = iteratedBy(node);
     if (list !== null) return follow(list);
     const variable = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
@@ -111,7 +118,7 @@ export class Holder {
   }
 
   private matchModule(file: string): Match {
-    return toMatch(file === fileOf(this.fn) && this.owner === undefined);
+    return toMatch(isFunctionNode(this.fn) && file === fileOf(this.fn) && this.owner === undefined);
   }
 
   private isRelated(other: ts.ClassLikeDeclaration): boolean {

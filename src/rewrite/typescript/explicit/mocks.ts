@@ -12,8 +12,9 @@ import { importsOf } from '../reading/code/sources.js';
 import { fileOf } from '../reading/code/steps.js';
 import { importOf } from '../reading/values/client-source.js';
 import { calleeFunctions } from '../reading/values/origins.js';
+import { importedAs } from '../writing/project-tests/publish-tests.js';
 
-const MAKES_MOCK = String.raw`(?:(?:jest|vi|mock|sinon|sandbox|jasmine)\s*\.|(?:async\s*)?(?:\([^()]*\)|\w+)\s*=>)`;
+const MAKES_MOCK = String.raw`(?:(?:jest|vi|mock|sinon|sandbox|jasmine)\s*\.|\w*(?:[mM]ock|[sS]tub|[fF]ake|[sS]py)|(?:async\s*)?(?:function\b|(?:\([^()]*\)|\w+)\s*=>))`;
 const MOCKED_MODULE = /\b(?:\w*[mM]ock(?:Module|\.module)?|replace)\(\s*['"]([^'"]+)['"]/g;
 const REPLACED_IMPORTS = /\b(?:proxyquire|esmock|rewiremock)\b/;
 /** Captures the class of `mockDeep<PrismaClient>()` and `createStubInstance(Shelf)`. */
@@ -23,11 +24,7 @@ const DATABASE_CLASS = /Prisma|DataSource|EntityManager|Sequelize|Knex|Kysely|Da
 
 /** `calls` lead from the handler in `file` to the transaction, and end with the one that opens it. */
 export function findMockingTest(code: Code, file: string, calls: readonly ts.CallExpression[]): string | undefined {
-  const { project } = code;
-  const mocks = listTestsLoading(project, file).filter((test) =>
-    /mock|stub|spy|\.fn\(|useValue|proxyquire/i.test(project.text(test) ?? ''),
-  );
-  return mocks.find((test) => calls.some((call) => mocksCall(code, test, call)));
+  return listTestsLoading(code.project, file).find((test) => calls.some((call) => mocksCall(code, test, call)));
 }
 
 function mocksCall(code: Code, test: string, call: ts.CallExpression): boolean {
@@ -38,6 +35,7 @@ function mocksCall(code: Code, test: string, call: ts.CallExpression): boolean {
   const mocksMember = new RegExp(
     [
       String.raw`${member}['"]?\s*[:=]\s*${MAKES_MOCK}`,
+      String.raw`(?<!function\s+)${member}\([^()]*\)\s*\{`,
       String.raw`${member}(?: as [^)]*)?\)?\s*\.(?:mock[A-Z]|resolves|returns|callsFake)`,
       String.raw`\b(?:spyOn|stub|replace|method)\([^,]+,\s*['"]${name}['"]`,
     ].join('|'),
@@ -75,7 +73,8 @@ function listTestsLoading(project: Project, file: string): readonly string[] {
   const importers = mapImporters(project);
   const loading = new Set([file]);
   for (const each of loading) for (const importer of importers.get(each) ?? []) loading.add(importer);
-  const tests = new Set([...loading].filter(isTestFile));
+  // A test runner may have aliases of its own.
+  const tests = new Set([...loading, ...project.filesMentioning(importedAs(file))].filter(isTestFile));
   if (tests.size === 0) return [];
   for (const each of project.workspace.files())
     if (/(?:jest|vitest|test)s?\W.*setup|setup\W?(?:jest|test)/i.test(each) && isSource(each)) tests.add(each);

@@ -32,12 +32,20 @@ import { findQueryingValidators } from '../transaction-rules/validators.js';
 import { readBinding, type Binding } from './bindings.js';
 import { reachDatabase } from './database-access.js';
 import { findCallAfter, findLastingChange, isComputation } from './inert-code.js';
-import { addArgument, addParameter, checkNewParameter, findOmittedParameter, readPlainCall } from './parameters.js';
+import {
+  addArgument,
+  addParameter,
+  checkNewParameter,
+  checkNotWrapped,
+  findOmittedParameter,
+  readPlainCall,
+} from './parameters.js';
 import { checkArgumentTests } from './project-tests.js';
 import { checkRuntimeLevel } from './runtime-level.js';
 import { findSequelizeRetry, isSingleStatement, needsSingleStatement } from './single-statement.js';
 import type { FormState } from './sites.js';
 import { chooseName } from './statements.js';
+import { findModelWrapper } from './wrappers.js';
 
 /** A binding on its way up to the handler. */
 interface Passing extends Binding {
@@ -180,7 +188,10 @@ function checkHooks(state: FormState, write: QueryStep): void {
 export function passHandle(state: FormState, host: TraceFrame, write: QueryStep, handle: string): string {
   const binding = readBinding(state, host, write);
   const { frame, database, suffix, parameter, method } = binding;
-  if (parameter === null && method !== null) checkArgumentTests(state.code, fileOf(write.node), method);
+  if (parameter === null && method !== null) {
+    checkArgumentTests(state.code, fileOf(write.node), method);
+    checkNotWrapped(write.node, findModelWrapper(state.code, database, method));
+  }
   const name = frame === host ? handle : provideHandle(state, host, { ...binding, handle, isPassedOn: false });
   if (parameter === null && state.edits.isNew(write.node, 'handle')) binding.bind(name, frame !== host);
   return reachDatabase(state, host, frame, database, suffix);

@@ -23,14 +23,13 @@ export function readPlainCall(code: Code, { site, fn, kind }: TraceFrame): ts.Ca
     );
   const [decorator] = decoratorsOf(fn);
   if (decorator !== undefined) refuse('helper-decorated', `${describe(decorator)} would run inside the transaction.`);
-  checkNotWrapped(code, site, fn);
+  checkNotWrapped(site, findWrapper(code, site, fn));
   checkArgumentTests(code, fileOf(site), /[\w$]*$/.exec(site.expression.getText())?.[0] ?? '');
   return site;
 }
 
 /** Refuses a call that may reach its function through a wrapper. */
-export function checkNotWrapped(code: Code, call: ts.Node, fn: FunctionNode): void {
-  const wrapper = findWrapper(code, call, fn);
+export function checkNotWrapped(call: ts.Node, wrapper: ts.Node | null): void {
   if (wrapper !== null)
     refuse(
       'helper-not-plain',

@@ -4,6 +4,10 @@
  */
 import { ts } from '../../../core/typescript.js';
 import {
+  callsIn,
+  decoratorsOf,
+  findPropertyValue,
+  nodesBelow,
   enclosingFunction,
   findIn,
   isFunctionNode,
@@ -12,9 +16,11 @@ import {
   walk,
   type FunctionNode,
 } from '../../../editing/ast.js';
-import { assignedTo } from '../../../editing/outline.js';
+import { assignedTo, assignmentsOf } from '../../../editing/outline.js';
+import { isSource } from '../../../editing/project.js';
+import { isPackageSource } from '../../../workspace/runtime-package.js';
 import { oncePerView, type Code } from '../reading/code/code.js';
-import { findInSources } from '../reading/code/sources.js';
+import { importsOf, sourcesOf } from '../reading/code/sources.js';
 import { fileOf } from '../reading/code/steps.js';
 import { calleeFunctions, endsOf, packageExportOf } from '../reading/values/origins.js';
 import { importedAs } from '../writing/project-tests/publish-tests.js';
@@ -51,23 +57,41 @@ const findReplacement = oncePerView((code: Code, fn: FunctionNode): ts.Node | nu
   const replaces = ({ objects, isOfFunction, name: member }: Replacement): boolean =>
     (member ?? name) === name &&
     objects.some((each) => (isOfFunction ? holder.match(each) !== 'no' : holder.match(each) === 'yes'));
-  const replacements = [...listAssignments(code, fn, name), ...listReplacements(code, null)];
+  const isOwn = (node: ts.Node): boolean => ts.isBinaryExpression(node) && endsOf(code, node.right).includes(fn);
+  const replacements = [
+    ...listAssignments(code, name).filter(({ node }) => !isOwn(node)),
+    ...listReplacements(code, null),
+  ];
   return replacements.find(replaces)?.node ?? findPackageCall(code, fn, holder) ?? null;
 });
 
-/** Lists the assignments to a property with the function's name, apart from those of the function itself. */
-function listAssignments(code: Code, fn: FunctionNode, name: string): readonly Replacement[] {
+/** Returns code that replaces a library's method on a model of the project, or null. */
+export function findModelWrapper(code: Code, model: ts.Expression, method: string): ts.Node | null {
+  const holder = new Holder(code, model);
+  const replaces = ({ objects, name }: Replacement): boolean =>
+    (name ?? method) === method && objects.some((each) => holder.match(each) === 'yes');
+  const generic = listReplacements(code, null).filter(({ isOfFunction }) => isOfFunction);
+  return [...listAssignments(code, method), ...generic].find(replaces)?.node ?? null;
+}
+
+/** Lists the assignments to a property with this name. */
+function listAssignments(code: Code, name: string): readonly Replacement[] {
   const mention = new RegExp(String.raw`\.${name.replaceAll('$', '\\$')}\s*=[^=]`);
-  return findInSources(code, mention, ts.isBinaryExpression).flatMap((node) => {
-    const { left, operatorToken, right } = node;
-    if (operatorToken.kind !== ts.SyntaxKind.EqualsToken || !ts.isPropertyAccessExpression(left)) return [];
-    if (left.name.text !== name || endsOf(code, right).includes(fn) || isBound(right)) return [];
-    return { node, objects: [left.expression], name, isOfFunction: isFunction(code, right) };
-  });
+  return listSources(code, (text) => mention.test(text))
+    .flatMap(assignmentsOf)
+    .flatMap((node) => {
+      const { left, operatorToken, right } = node;
+      if (operatorToken.kind !== ts.SyntaxKind.EqualsToken || !ts.isPropertyAccessExpression(left)) return [];
+      if (left.name.text !== name || isBound(right)) return [];
+      return { node, objects: [left.expression], name, isOfFunction: isFunction(code, right) };
+    });
 }
 
 const listReplacements = oncePerView((code: Code, _: null): readonly Replacement[] =>
-  findInSources(code, MAY_REPLACE, ts.isExpression).flatMap((node) => readReplacement(code, node) ?? []),
+  listSources(code, (text) => MAY_REPLACE.test(text))
+    .flatMap((source) => nodesBelow(source))
+    .filter(ts.isExpression)
+    .flatMap((node) => readReplacement(code, node) ?? []),
 );
 
 function readReplacement(code: Code, node: ts.Expression): Replacement | null {
@@ -130,22 +154,51 @@ function isBound(value: ts.Expression): boolean {
   return ts.isCallExpression(call) && call.arguments.length === 1 && call.expression.getText().endsWith('.bind');
 }
 
-/** Returns a call that hands the holder to a package, or a decorator of a package on it. */
+/** Returns a call that hands the holder to a package, also through the project's functions, or a package's decorator on it. */
 function findPackageCall(code: Code, fn: FunctionNode, holder: Holder): ts.Node | undefined {
-  const mayWrap = (callee: ts.Expression): boolean => {
-    const module = packageExportOf(code, callee)?.module;
-    return (
-      module !== undefined && !HARMLESS_PACKAGES.test(module) && code.project.resolve(module, fileOf(callee)) === null
-    );
-  };
-  const isHandedOver = (node: ts.Node): boolean => {
-    if (ts.isDecorator(node)) {
-      const { expression, parent } = node;
-      return parent === fn.parent && mayWrap(ts.isCallExpression(expression) ? expression.expression : expression);
+  const decorator = decoratorsOf(fn.parent).find(({ expression }) =>
+    mayWrap(code, ts.isCallExpression(expression) ? expression.expression : expression),
+  );
+  if (decorator !== undefined) return decorator;
+  const hasHolder = (value: ts.Node): boolean =>
+    holder.match(value) === 'yes' ||
+    (ts.isObjectLiteralExpression(value) &&
+      value.properties.flatMap((each) => findPropertyValue(each) ?? []).some(hasHolder));
+  const mention = importedAs(fileOf(fn));
+  const users = new Set<ts.Node>([fn.getSourceFile(), ...listSources(code, (text) => text.includes(mention))]);
+  for (const user of users)
+    for (const call of callsIn(user).filter((each) => each.arguments.some(hasHolder))) {
+      if (mayWrap(code, call.expression)) return call;
+      for (const callee of calleeFunctions(code, call)) users.add(callee);
     }
-    if (!ts.isCallExpression(node) || !mayWrap(node.expression)) return false;
-    return node.arguments.some((each) => holder.match(each) === 'yes');
-  };
-  const users = findInSources(code, new RegExp(importedAs(fileOf(fn)).replace(/\W/g, '\\$&')), ts.isCallExpression);
-  return findIn(fn.getSourceFile(), isHandedOver) ?? users.find(isHandedOver);
+  return undefined;
 }
+
+/** True for a function of a package, or a method of what that has made. */
+function mayWrap(code: Code, callee: ts.Expression): boolean {
+  const owners = ts.isPropertyAccessExpression(callee) ? endsOf(code, callee.expression) : [];
+  const makers = owners.filter(ts.isCallOrNewExpression).map(({ expression }) => expression);
+  return [callee, ...makers].some((each) => {
+    const module = packageExportOf(code, each)?.module;
+    return (
+      module !== undefined && !HARMLESS_PACKAGES.test(module) && code.project.resolve(module, fileOf(each)) === null
+    );
+  });
+}
+
+function listSources(code: Code, test: (text: string) => boolean): readonly ts.SourceFile[] {
+  const { project } = code;
+  return [...listLoadedFiles(code, null)].flatMap((file) =>
+    test(project.text(file) ?? '') ? (project.source(file) ?? []) : [],
+  );
+}
+
+/** A wrapper often comes from a folder of tools, or from a library of the repository. */
+const listLoadedFiles = oncePerView((code: Code, _: null): ReadonlySet<string> => {
+  const { project } = code;
+  const files = new Set(sourcesOf(code).map(({ file }) => file));
+  for (const file of files)
+    for (const each of importsOf(project, { file, text: project.text(file) ?? '' }))
+      if (isSource(each) && !code.isGenerated(each) && !isPackageSource(each)) files.add(each);
+  return files;
+});

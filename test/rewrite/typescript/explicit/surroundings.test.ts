@@ -8,6 +8,12 @@ import { openPlanner, queue, setUp } from './kit.js';
 const send = "await queue.add('lent', { id });";
 const explicit = { form: 'explicit' };
 const FITS = /^[\w-]+ all-writes$/;
+const timing = `function time(target, names) {
+  for (const name of names) {
+    const plain = target[name].bind(target);
+    target[name] = (input) => plain(input);
+  }
+}`;
 
 function toHandler(name: string, head: string, body: string): [string, string] {
   const imports = `${head}\nconst { queue } = require('./queue');`;
@@ -71,6 +77,14 @@ exports.db = new DataSource({ type: 'mariadb' });`,
       database: sequelize("dialect: 'postgres', retry: { max: 3 }"),
       head: "const { Loan } = require('./db');",
       writes: { creates: [UNFIT, 'await Loan.create({ id });'] },
+    },
+    {
+      title: 'a model whose methods are wrapped',
+      packages: ['sequelize', 'pg'],
+      database: sequelize("dialect: 'postgres'"),
+      files: { 'src/main.js': `const { Loan } = require('./db');\n${timing}\ntime(Loan, process.argv);` },
+      head: "const { Loan } = require('./db');",
+      writes: { creates: ['helper-not-plain', 'await Loan.create({ id });'] },
     },
     {
       title: 'Prisma on MySQL',
@@ -187,22 +201,18 @@ describe('beside other code', () => {
   ]);
   async function listUnfit(others: Readonly<Record<string, string>>): Promise<string> {
     const cwd = await setUp({ ...knex, ...files, 'src/shelf.js': shelf }, ['knex', 'pg']);
-    mkdirSync(path.join(cwd, 'test'));
+    for (const folder of ['test', 'src/tools']) mkdirSync(path.join(cwd, folder));
     for (const [file, text] of Object.entries(others)) writeFileSync(path.join(cwd, file), text);
     const { outcome } = openPlanner(cwd);
     return ['passes', 'owns', 'opens'].filter((name) => !FITS.test(outcome(name, explicit))).join(' ');
   }
 
-  const timing = `function time(target, names) {
-  for (const name of names) {
-    const plain = target[name].bind(target);
-    target[name] = (input) => plain(input);
-  }
-}`;
   it.each([
     ['passes owns', `${timing}\ntime(shelf, ['put', 'swap']);`],
     ['passes owns', `${timing}\nfor (const each of Object.values(require('./shelf'))) time(each, []);`],
     ['passes owns', "require('shimmer').massWrap([Shelf.prototype], names, wrapper);"],
+    ['passes owns', "const tracer = new (require('apm').Tracer)();\ntracer.start({ targets: [shelf] });"],
+    ['passes owns', "require('./tools/trace').trace(shelf);"],
     ['passes owns', 'exports.traced = new Proxy(shelf, handler);'],
     ['passes owns', 'Object.assign(Shelf.prototype, mixin);'],
     ['passes', 'const { put } = Shelf.prototype;\nShelf.prototype.put = function (id) { return put.call(this, id); };'],
@@ -216,7 +226,12 @@ describe('beside other code', () => {
     ['', 'for (const name of names) shelf[name] = shelf[name].bind(shelf);'],
     ['', "require('awilix').asClass(Shelf);"],
   ])('no handle or callback goes through a wrapper: [%s] for %s', async (unfit, code) => {
-    expect(await listUnfit({ 'src/main.js': `const { Shelf, shelf } = require('./shelf');\n${code}\n` })).toBe(unfit);
+    expect(
+      await listUnfit({
+        'src/tools/trace.js': "exports.trace = (target) => require('apm').wrap(target);",
+        'src/main.js': `const { Shelf, shelf } = require('./shelf');\n${code}\n`,
+      }),
+    ).toBe(unfit);
   });
 
   const loadAll = "require('../src/app');";
@@ -224,6 +239,7 @@ describe('beside other code', () => {
     ['owns opens', `jest.mock('../src/db');\n${loadAll}`],
     ['owns opens', `${loadAll}\nsinon.stub(db, 'transaction').resolves();`],
     ['owns opens', `${loadAll}\nconst db = { transaction: vi.fn() };`],
+    ['owns opens', `${loadAll}\nconst db = { async transaction() {} };`],
     ['owns', `${loadAll}\nshelf.swap.mockResolvedValue();`],
     ['owns', `jest.mock('../src/shelf');\n${loadAll}`],
     ['opens', "require('../src/opens');\njest.spyOn(db, 'transaction');"],
