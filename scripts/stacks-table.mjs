@@ -9,7 +9,7 @@ import { capturedBuses } from '../dist/src/rewrite/typescript/reading/stacks/bus
 import { ormRewriters } from '../dist/src/rewrite/typescript/reading/stacks/orms.js';
 import { repeatedBuses } from '../dist/src/rewrite/typescript/reading/stacks/repeated-clients.js';
 import { hasInboxCodemod } from '../dist/src/rewrite/typescript/reading/stacks/supported.js';
-import { triedVersions } from '../dist/src/rewrite/typescript/reading/stacks/tried-versions.js';
+import { triedVersions, versionGroups } from '../dist/src/rewrite/typescript/reading/stacks/tried-versions.js';
 import { hasCodeFor, hasScopeFor } from '../dist/src/outbox-code/node/variants.js';
 
 /** Where the id does not say enough. */
@@ -117,10 +117,14 @@ const file = new URL('../docs/stacks.md', import.meta.url);
 const table = rows.map((cells) => `| ${cells.join(' | ')} |\n`).join('');
 const [head, tail] = readFileSync(file, 'utf8').split(/(?<=<!-- stacks: .* -->)[^]*(?=<!-- \/stacks -->)/);
 if (tail === undefined) throw new Error('docs/stacks.md lacks the comments around its table of stacks.');
-const tried = Object.entries(triedVersions).flatMap(([name, majors]) =>
-  majors.length === 0 ? [] : `${name} ${majors.join(', ')}`,
-);
-const versions = `- **Major versions that were run**: ${tried.join('; ')}.\n- **Untried** against a server: ${untriedPackages.join(', ')}.\n`;
+const listTried = (group) =>
+  Object.entries(group)
+    .flatMap(([name, majors]) => (majors.length === 0 ? [] : `${name} ${majors.join(', ')}`))
+    .join('; ');
+const versions = `- **Major versions that were run with both forms**: ${listTried(versionGroups.bothForms)}.
+- **Run with scopes**, and only in part with the explicit form: ${listTried(versionGroups.scopes)}.
+- **Untried** against a server: ${untriedPackages.join(', ')}.
+`;
 const page = `${head}\n\n${table}\n${versions}\n${tail}`;
 if (process.argv.includes('--print')) process.stdout.write(page);
 else writeFileSync(file, page);

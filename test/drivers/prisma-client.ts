@@ -23,10 +23,12 @@ model Part {
 `;
 
 /** Returns the folder of a client for some models. It is generated once, in the folder of `service('prisma')`. */
-export function generateClient(prisma: string, engine: Engine, models = itemModels): string {
+export function generateClient(prisma: string, engine: Engine, models = itemModels, major = 7): string {
   const provider = engine === 'postgresql' ? 'postgresql' : 'mysql';
-  const generator = 'generator client {\n  provider = "prisma-client-js"\n  output = "./client"\n}';
-  const schema = `${generator}\n\ndatasource db {\n  provider = "${provider}"\n}\n\n${models}`;
+  // With these, version 6 needs no native engine, which it would download.
+  const [engineType, url] = major === 6 ? ['  engineType = "client"\n', '  url = env("DATABASE_URL")\n'] : ['', ''];
+  const generator = `generator client {\n  provider = "prisma-client-js"\n  output = "./client"\n${engineType}}`;
+  const schema = `${generator}\n\ndatasource db {\n  provider = "${provider}"\n${url}}\n\n${models}`;
   const folder = path.join(prisma, `client-${createHash('sha256').update(schema).digest('hex').slice(0, 12)}`);
   if (!existsSync(folder)) {
     const unfinished = mkdtempSync(path.join(prisma, 'unfinished-'));

@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { outboxify } from '../../cli/in-process.js';
-import { generateClient } from '../../drivers/prisma-client.js';
+import { generateClient, itemModels } from '../../drivers/prisma-client.js';
 import { temporaryProject } from '../../project.js';
 
 const send = "await queue.add('saved', { id, amount });";
@@ -93,10 +93,10 @@ function writeService(stack, scenarios, libraries) {
   return temporaryProject(files);
 }
 
-function locatePackages({ packages, engine, from }, { newest, prisma }) {
+function locatePackages({ packages, engine, from, prismaVersion = '7' }, { newest, prisma }) {
   const locate = (name) => {
     if (name === 'cls-hooked') return path.resolve('node_modules', name);
-    if (name === '@prisma/client') return generateClient(prisma, engine);
+    if (name === '@prisma/client') return generateClient(prisma, engine, itemModels, parseInt(prismaVersion));
     if (name.startsWith('@prisma/')) return path.join(prisma, 'node_modules', name);
     if (from === undefined || !packages.includes(name)) return path.join(newest, name);
     return path.dirname(createRequire(path.resolve(from, 'package.json')).resolve(name));

@@ -161,12 +161,12 @@ const db = ${create}({ entities: [Item], clientUrl: ${url}, pool: { min: 0, max:
   resultOptions: ['{ forceUtcTimezone: true, forceUndefined: true }'],
 });
 
-const prisma = (provider, adapter, create) => ({
-  packages: ['@prisma/client', `@prisma/adapter-${adapter}`],
-  files: { 'prisma/schema.prisma': `datasource db {\n  provider = "${provider}"\n}\n\n${itemModels}` },
-  open: `const { ${create.split('(')[0]} } = require('@prisma/adapter-${adapter}');
+const prisma = () => ({
+  packages: ['@prisma/client', '@prisma/adapter-pg'],
+  files: { 'prisma/schema.prisma': `datasource db {\n  provider = "postgresql"\n}\n\n${itemModels}` },
+  open: `const { PrismaPg } = require('@prisma/adapter-pg');
 const { PrismaClient } = require('@prisma/client');
-const adapter = new ${create};
+const adapter = new PrismaPg({ connectionString: ${url}, max: ${size} });
 const db = new PrismaClient({ adapter, transactionOptions: { maxWait: 60000, timeout: 60000 }, ...options });`,
   insert: (on) => `${on ?? 'db'}.item.create({ data: { id } })`,
   update: (on) => `${on ?? 'db'}.item.update({ where: { id }, data: { amount } })`,
@@ -227,7 +227,7 @@ export const stacks = [
     sequelize: sequelize('pg', true),
     'mikro-orm 6': { ...mikroOrm('MikroORM.initSync'), from: 'test/tools/mikro-orm-6' },
     'mikro-orm': { ...mikroOrm('new MikroORM'), needsNewerNode },
-    prisma: prisma('postgresql', 'pg', `PrismaPg({ connectionString: ${url}, max: ${size} })`),
+    prisma: prisma(),
   }),
   ...on('mariadb', {
     mysql2: mysql2(),
@@ -240,3 +240,6 @@ export const stacks = [
     mongoose: mongoose(),
   }),
 ];
+
+/** No other test runs this version. Its command is large, so no seed draws it. */
+export const [prisma6] = on('postgresql', { 'prisma 6': { ...prisma(), prismaVersion: '6.19.3' } });

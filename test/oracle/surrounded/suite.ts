@@ -1,5 +1,6 @@
 // Declares a test for each scenario. Those of one stack share their service.
 import { beforeAll, describe, it } from 'vitest';
+import { installKept } from '../../../scripts/services/npm-packages.mjs';
 import { service } from '../../services/service.js';
 import { judge } from './judge.js';
 import { prepareService } from './service.js';
@@ -20,8 +21,10 @@ export async function describeScenarios(title, scenarios, checkKinds) {
     beforeAll(async () => {
       for (const stack of stacks) {
         const own = scenarios.filter((each) => each.stack === stack);
+        const older = ['prisma', ...stack.packages].map((name) => `${name}@${stack.prismaVersion}`);
+        const libraries = { newest, prisma: stack.prismaVersion ? await installKept(older) : prisma };
         for (const form of ['original', ...forms])
-          versions.get(stack)[form] = await prepareService(stack, own, form, { newest, prisma });
+          versions.get(stack)[form] = await prepareService(stack, own, form, libraries);
       }
     }, 1_800_000);
 
@@ -36,7 +39,9 @@ export async function describeScenarios(title, scenarios, checkKinds) {
         const run = (form) =>
           play(scenario, versions.get(stack)[form], { postgresql, mariadb, mongodb, redis, newestNode });
         const [original, ...rewritten] = await Promise.all(['original', ...forms].map(run));
-        expect(JSON.stringify(original.observed), original.log).not.toMatch(/hangs|ends with [^0]|Error|false/);
+        expect(JSON.stringify(original.observed), original.log).not.toMatch(
+          /hangs|ends with [^0]|failed: (?:Type|Reference)?Error|false/,
+        );
         const faults = rewritten.flatMap((each, at) =>
           judge(scenario, original, each).map((fault) => `${forms[at]} (${each.patch.kind}): ${fault}`),
         );

@@ -1,9 +1,7 @@
-/**
- * For each data layer and bus client, the major versions with which the generated code was run against a server or an
- * emulator. Setting up a service warns about other versions. An empty list means that no version was tried. Below 1, a
- * minor version is named where the package treats it as a major one.
- */
-export const triedVersions: Readonly<Record<string, readonly string[]>> = {
+type Versions = Readonly<Record<string, readonly string[]>>;
+
+/** Each of these was run with the explicit form and with a scope. */
+const dataLayers: Versions = {
   typeorm: ['0.2', '0.3', '1'],
   '@mikro-orm/core': ['5', '6', '7'],
   '@prisma/client': ['6', '7'],
@@ -12,16 +10,18 @@ export const triedVersions: Readonly<Record<string, readonly string[]>> = {
   'drizzle-orm': ['0'],
   kysely: ['0'],
   knex: ['0.20', '3'],
-  objection: ['2', '3'],
-  bookshelf: ['1'],
+  objection: ['2', '3', '4'],
   pg: ['7', '8'],
   postgres: ['3', '4'],
   mysql2: ['3'],
   mysql: ['2'],
   mariadb: ['2', '3'],
   mongoose: ['5', '8', '9'],
-  mongodb: ['3', '6', '7'],
+  mongodb: ['3', '6', '7', '8'],
+};
 
+/** Each of these was run with a scope. The explicit form sends with the same code. */
+const buses: Versions = {
   amqplib: ['0', '2'],
   'amqp-connection-manager': ['5'],
   '@golevelup/nestjs-rabbitmq': ['6'],
@@ -66,3 +66,13 @@ export const triedVersions: Readonly<Record<string, readonly string[]>> = {
   inngest: [],
   svix: [],
 };
+
+/** @internal The table in docs/stacks.md lists these apart. */
+export const versionGroups = { bothForms: dataLayers, scopes: { bookshelf: ['1'], ...buses } };
+
+/**
+ * For each data layer and bus client, the major versions with which the generated code was run against a server or an
+ * emulator. Setting up a service warns about other versions. An empty list means that no version was tried. Below 1, a
+ * minor version is named where the package treats it as a major one.
+ */
+export const triedVersions: Versions = { ...versionGroups.bothForms, ...versionGroups.scopes };
