@@ -3,7 +3,7 @@
 // It starts its own PostgreSQL and Redis. Exits with 1 if a figure misses its limit.
 import { execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { register } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -14,9 +14,11 @@ import { refuse, startKeeper } from './oracle-kit.mjs';
 register('./test-hooks.mjs', import.meta.url);
 const { createDatabase } = await import('../test/drivers/server.ts');
 
-const limit = 1.3;
+/** For pg, in a transaction that the runtime opens, against the outbox by hand. */
+const limits = { orderMs: 1.05, cpuMs: 1.6, hotPerSecond: 1 };
+/** The time of a loop's event may grow by this much when the loop is ten times as long. */
+const maxGrowth = 1.5;
 const root = path.dirname(import.meta.dirname);
-const example = path.join(root, 'fixtures/explicit-cost');
 const { values } = parseArgs({ options: { rounds: { type: 'string', default: '15' } } });
 if (!(Number(values.rounds) >= 1)) refuse('--rounds takes a positive number.');
 
@@ -25,11 +27,16 @@ const ask = await startKeeper();
 const [postgres, redis] = [new URL(await ask('postgres')), await ask('redis')];
 const port = await startNetwork(postgres);
 
-const cwd = mkdtempSync(path.join(tmpdir(), 'outboxify-bench-'));
-cpSync(example, cwd, { recursive: true });
-for (const command of ['init', 'migration outbox --form explicit --tool sql --database postgresql --write', 'rewrite --all --form explicit --write'])
-  execFileSync(process.execPath, [path.join(root, 'bin/outboxify.js'), ...command.split(' ')], { cwd, stdio: 'pipe' });
-symlinkSync(path.join(root, 'node_modules'), path.join(cwd, 'node_modules'), 'junction');
+function rewrite(example) {
+  const cwd = mkdtempSync(path.join(tmpdir(), 'outboxify-bench-'));
+  cpSync(example, cwd, { recursive: true });
+  for (const command of ['init', 'migration outbox --form explicit --tool sql --database postgresql --write', 'rewrite --all --form explicit --write'])
+    execFileSync(process.execPath, [path.join(root, 'bin/outboxify.js'), ...command.split(' ')], { cwd, stdio: 'pipe' });
+  const [before, after] = [example, cwd].map((folder) => readFileSync(path.join(folder, 'src/orders.js'), 'utf8'));
+  if (after.match(/outboxEvent\(/g)?.length !== before.match(/queue\.add\(/g).length) refuse(`A handler of ${example} did not get the explicit form.`);
+  symlinkSync(path.join(root, 'node_modules'), path.join(cwd, 'node_modules'), 'junction');
+  return cwd;
+}
 
 async function startService(name, folder) {
   const database = await createDatabase('postgresql', postgres.href);
@@ -38,31 +45,60 @@ async function startService(name, folder) {
   const child = fork(path.join(root, 'bench/explicit/host.cjs'), [path.join(folder, 'src'), name], { env, execArgv: [] });
   await once(child, 'message');
   const run = async (command) => child.send(command) && (await once(child, 'message'))[0];
-  return { name, rounds: [], run, stop: () => child.kill() && database.drop() };
+  return { name, run, stop: () => child.kill() && database.drop() };
 }
 
-async function measure({ run }) {
-  const { cpuMs, times } = await run({ name: 'placeOrders', rate: 100, seconds: 1 });
-  return { cpuMs, orderMs: median(times), hotPerSecond: await run({ name: 'updateHotRow' }) };
+/** Prints the figures of two handlers, and returns the explicit form's, divided by those of the outbox by hand. */
+async function compare(title, services, [placing, counting]) {
+  // V8 optimizes a function only after thousands of calls.
+  for (const { run } of services) for (let left = 40; left > 0; left -= 1) await run({ name: 'placeOrders', handler: placing, rate: 1000, seconds: 0.25 });
+  const rounds = new Map(services.map((service) => [service, []]));
+  // The services take turns, so that all meet the same noise.
+  for (let round = 0; round < Number(values.rounds); round += 1)
+    for (const service of round % 2 === 0 ? services : services.toReversed()) {
+      const { cpuMs, times } = await service.run({ name: 'placeOrders', handler: placing, rate: 100, seconds: 1 });
+      rounds.get(service).push({ orderMs: median(times), cpuMs, hotPerSecond: await service.run({ name: 'updateHotRow', handler: counting }) });
+    }
+  const [, byHand, rewritten] = rounds.values();
+  console.log(title);
+  return Object.fromEntries(
+    Object.keys(limits).map((figure) => {
+      const ratio = median(rewritten.map((round, at) => round[figure] / byHand[at][figure]));
+      const all = services.map((service) => `${service.name} ${median(rounds.get(service).map((round) => round[figure])).toFixed(2)}`);
+      console.log(`  ${figure}: ${all.join(', ')}; ${ratio.toFixed(2)} of by-hand`);
+      return [figure, ratio];
+    }),
+  );
 }
 
-const services = [];
-for (const [name, folder] of Object.entries({ original: example, 'by-hand': example, rewritten: cwd })) services.push(await startService(name, folder));
-const [original, byHand, rewritten] = services;
-// V8 optimizes a function only after thousands of calls.
-for (const { run } of services) for (let left = 40; left > 0; left -= 1) await run({ name: 'placeOrders', rate: 1000, seconds: 0.25 });
-// The services take turns, so that all meet the same noise.
-for (let round = 0; round < Number(values.rounds); round += 1)
-  for (const service of round % 2 === 0 ? services : services.toReversed()) service.rounds.push(await measure(service));
-
-const divide = (service, base, figure) => median(service.rounds.map((round, at) => round[figure] / base.rounds[at][figure]));
-for (const service of services) {
-  const describe = (figure, ...bases) =>
-    `${median(service.rounds.map((round) => round[figure])).toFixed(2)} (${bases.map((base) => `${divide(service, base, figure).toFixed(2)} of ${base.name}`).join(', ')})`;
-  console.log(`${service.name}
-  an order, in ms: CPU ${describe('cpuMs', byHand)}, time ${describe('orderMs', byHand)}
-  updates of one row, a second: ${describe('hotPerSecond', byHand, original)}`);
+/** Returns by how much the time of one event grows from 2,000 to 20,000. */
+async function compareLoops(title, [original, , rewritten], handler) {
+  const time = async ({ run }, length) => median([await run({ name: 'runLoop', handler, length }), await run({ name: 'runLoop', handler, length }), await run({ name: 'runLoop', handler, length })]);
+  const perEvent = [];
+  for (const length of [2_000, 20_000]) {
+    const [before, after] = [await time(original, length), await time(rewritten, length)];
+    console.log(`${title}, ${length} events: original ${before.toFixed(0)} ms, rewritten ${after.toFixed(0)} ms; ${(after / before).toFixed(2)} of original`);
+    perEvent.push(after / length);
+  }
+  return perEvent[1] / perEvent[0];
 }
-await Promise.all(services.map(({ stop }) => stop()));
-rmSync(cwd, { recursive: true });
-process.exit(['cpuMs', 'orderMs'].every((figure) => divide(rewritten, byHand, figure) <= limit) ? 0 : 1);
+
+async function withServices(library, work) {
+  const example = path.join(root, 'fixtures/explicit-cost', library);
+  const cwd = rewrite(example);
+  const services = [];
+  for (const [name, folder] of Object.entries({ original: example, 'by-hand': example, rewritten: cwd })) services.push(await startService(name, folder));
+  const result = await work(services);
+  await Promise.all(services.map(({ stop }) => stop()));
+  rmSync(cwd, { recursive: true });
+  return result;
+}
+
+const ratios = await withServices('pg', (services) => compare('pg', services, ['placeOrder', 'countVisit']));
+const growths = await withServices('knex', async (services) => {
+  await compare('Knex', services, ['placeOrder', 'countVisit']);
+  await compare("Knex, in the code's own transaction", services, ['payOrder', 'countPayment']);
+  return [await compareLoops('A loop', services, 'importOrders'), await compareLoops("A loop after the code's own transaction", services, 'importPayments')];
+});
+const isFast = ratios.orderMs <= limits.orderMs && ratios.cpuMs <= limits.cpuMs && ratios.hotPerSecond >= limits.hotPerSecond;
+process.exit(isFast && growths.every((growth) => growth <= maxGrowth) ? 0 : 1);

@@ -4,49 +4,63 @@ const { createServer } = require('node:http');
 const path = require('node:path');
 const { atRate } = require('../held-output/at-rate.cjs');
 
-const { pool } = require(path.join(process.argv[2], 'db'));
-const { countVisit, placeOrder, queue } = require(path.join(process.argv[2], 'orders'));
+const { pool, db } = require(path.join(process.argv[2], 'db'));
+const handlers = require(path.join(process.argv[2], 'orders'));
 
-/** The same outbox by hand: the row commits with the write, and is marked after the send. */
-async function byHand(name, id, write, values) {
-  const [client, eventId] = [await pool.connect(), randomUUID()];
-  const event = { id, eventId };
+const query = (on, text, values) => (db ? on.raw(text.replace(/\$\d/g, '?'), values ?? []) : on.query(text, values));
+
+async function inTransaction(work) {
+  if (db) return db.transaction(work);
+  const client = await pool.connect();
   await client.query('BEGIN');
-  await client.query(write, values);
-  await client.query(
-    `INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status)
-     VALUES ($1, 'order', $2, $3, $4, now(), now(), 'pending')`,
-    [eventId, id, name, JSON.stringify(event)],
-  );
+  await work(client);
   await client.query('COMMIT');
   client.release();
-  await queue.add(name, event);
-  void pool.query("UPDATE outbox SET status = 'sent', sent_at = now() WHERE id = $1", [eventId]);
 }
 
-const [place, visit] =
-  process.argv[3] === 'by-hand'
-    ? [
-        (id) => byHand('placed', id, 'INSERT INTO items (id) VALUES ($1)', [id]),
-        (id) => byHand('visited', id, "UPDATE items SET amount = amount + 1 WHERE id = 'seed'"),
-      ]
-    : [placeOrder, countVisit];
+/** The same outbox by hand: the row commits with the write, and is marked after the send. */
+async function byHand(name, id, write) {
+  const event = { id, eventId: randomUUID() };
+  await inTransaction(async (tx) => {
+    await write(tx);
+    await query(
+      tx,
+      `INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status)
+       VALUES ($1, 'order', $2, $3, $4, now(), now(), 'pending')`,
+      [event.eventId, id, name, JSON.stringify(event)],
+    );
+  });
+  await handlers.queue.add(name, event);
+  void query(db ?? pool, "UPDATE outbox SET status = 'sent', sent_at = now() WHERE id = $1", [event.eventId]).then();
+}
+
+const insert = (id) => (tx) => (db ? tx('items').insert({ id }) : tx.query('INSERT INTO items (id) VALUES ($1)', [id]));
+const count = (tx) => (db ? tx('items').where({ id: 'seed' }).increment('amount', 1) : tx.query("UPDATE items SET amount = amount + 1 WHERE id = 'seed'"));
+const [place, visit] = [(id) => byHand('placed', id, insert(id)), (id) => byHand('visited', id, count)];
+const service = process.argv[3] === 'by-hand' ? { placeOrder: place, payOrder: place, countVisit: visit, countPayment: visit } : handlers;
 
 const commands = {
-  async placeOrders({ rate, seconds }) {
+  async placeOrders({ handler, rate, seconds }) {
     const before = process.cpuUsage();
-    const times = await atRate(rate, seconds, () => place(randomUUID()));
+    const times = await atRate(rate, seconds, () => service[handler](randomUUID()));
     const { user, system } = process.cpuUsage(before);
     return { times, cpuMs: (user + system) / 1000 / times.length };
   },
   /** Resolves to how many updates ten requests at a time make in a second. */
-  async updateHotRow() {
+  async updateHotRow({ handler }) {
     const start = performance.now();
     const request = async () => {
-      for (let left = 20; left > 0; left -= 1) await visit(randomUUID());
+      for (let left = 20; left > 0; left -= 1) await service[handler](randomUUID());
     };
     await Promise.all(Array.from({ length: 10 }, request));
     return (200 * 1000) / (performance.now() - start);
+  },
+  async runLoop({ handler, length }) {
+    const start = performance.now();
+    await service[handler](randomUUID(), Array.from({ length }, (_, at) => at));
+    const ms = performance.now() - start;
+    await handlers.queue.drain();
+    return ms;
   },
 };
 
