@@ -30,7 +30,7 @@ function sentBy(bus: Bus, call: ClientCall, options: Partial<ScopeOptions> = {})
   );
 }
 
-describe('a message of a default scope', () => {
+describe('a message of a scope of one write', () => {
   it.each<[string, Bus, string, unknown[], string, (args: Fields[]) => Fields]>([
     [
       'amqplib',

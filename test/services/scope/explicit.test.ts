@@ -225,6 +225,14 @@ describe.skipIf(!postgres.available).for(setUps)(
       expect(all).toEqual(['first', 'second']);
     });
 
+    it("stores and sends once for parallel handlers that join a caller's transaction", async () => {
+      const all = [];
+      const places = (tx) => ['a', 'b', 'c'].map((id) => place(id, { db: tx, client: quietly(all) }));
+      await runtime.transaction(pool, (tx) => Promise.all(places(tx)));
+      const notes = (await database.rows('outbox')).map((row) => row.last_error);
+      expect([all, await stored(), notes.length]).toEqual([['a', 'b', 'c'], ['a', 'b', 'c'], 3]);
+    });
+
     it("calls the publisher of 'send' only if no store was reached", async () => {
       vi.spyOn(console, 'warn').mockImplementation(() => undefined);
       const [reached, dropped] = [runtime.outboxEvent(route), runtime.outboxEvent(route)];

@@ -12,6 +12,7 @@ export interface Attempt extends Outcome, Target {
   readonly stores: StoredPublish[];
   /** Those that wait for the insert before the commit. */
   readonly remembered: StoredPublish[];
+  inserted?: Promise<void>;
   /** True from the end of an insert until the code waits for anything. So no statement can have failed after it. */
   isInsertLast: boolean;
 }
@@ -36,10 +37,12 @@ export function noteInsert(attempt: Attempt): void {
   process.nextTick(() => (attempt.isInsertLast = false));
 }
 
-export async function insertRemembered(attempt: Attempt, commitWith?: CommitWith): Promise<void> {
-  if (attempt.remembered.length === 0) return;
-  await insertStores(attempt.remembered.splice(0), attempt, commitWith);
-  noteInsert(attempt);
+/** Parallel handlers that have joined the transaction may each call it, so it waits for an earlier call. */
+export function insertRemembered(attempt: Attempt, commitWith?: CommitWith): Promise<void> | undefined {
+  const stores = attempt.remembered.splice(0);
+  const insert = (): Promise<void> => insertStores(stores, attempt, commitWith).then(() => noteInsert(attempt));
+  if (stores.length > 0) attempt.inserted = attempt.inserted?.then(insert) ?? insert();
+  return attempt.inserted;
 }
 
 export async function runAttempt<T>(

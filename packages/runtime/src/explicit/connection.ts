@@ -61,7 +61,9 @@ export function connect({ library, dialect }: Recognized, database: unknown, clo
           };
           resolve();
         });
-      const ended = noRequest.runInAsyncScope(async () => await library.transact(database, hold));
+      const transact = async (): Promise<unknown> =>
+        await library.transact(library.isolate?.(database) ?? database, hold);
+      const ended = noRequest.runInAsyncScope(transact);
       ended.catch(reject);
     });
   const release = (): void => {

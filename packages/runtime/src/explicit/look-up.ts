@@ -4,6 +4,7 @@ import { ignore, limits } from '../core/connection/pool.js';
 import type { Pool } from '../core/connection/pool.js';
 import { endsInTime, runAlone } from '../core/connection/separate-connection.js';
 import { outside } from '../core/state/frames.js';
+import { findPools } from '../core/state/join-link.js';
 import { findRowState, findVisible } from '../store/read-back.js';
 import type { Handle } from '../store/run.js';
 import type { RowState, StoredRow } from '../store/shared/row-state.js';
@@ -89,7 +90,9 @@ export function watchEnd(pool: Pool, row: StoredRow, onEnd: Watched['onEnd']): v
   const look = async (waitMs: number): Promise<void> => {
     const [due, states] = [list.splice(0), new Map<StoredRow, RowState>()];
     const rows = due.map((each) => each.row);
-    await runAlone(pool, (handle) => readStates(handle, rows, states), true).catch(ignore);
+    // A query would connect some clients again that the service has closed.
+    if (findPools().includes(pool))
+      await runAlone(pool, (handle) => readStates(handle, rows, states), true).catch(ignore);
     const hasNew = list.length > 0;
     for (const each of due) {
       const state = states.get(each.row) ?? 'open';

@@ -184,7 +184,7 @@ class Event<Result> implements OutboxEvent<Result> {
     const outer = this.isLeftToScope ? null : findQuiet(openFrame()?.scope);
     if (outer !== null) await outer.commitSoFar();
     // The handler has joined a transaction that its caller has yet to commit.
-    if (this.attempt?.state === 'open') await insertRemembered(this.attempt).catch(ignore);
+    if (this.attempt?.state === 'open') await insertRemembered(this.attempt)?.catch(ignore);
     beginSend();
     try {
       return (await sendInOrder(await findDue(stores, this.pool))) as Result;

@@ -1,4 +1,4 @@
-// Tells the runtime where the outbox is, without hooking anything.
+// Tells the runtime where the outbox is, without hooking its queries.
 import { hasServer } from '../common/active-handles.js';
 import { isTestRun } from '../common/mocks.js';
 import { processWide } from '../common/process-wide.js';
@@ -23,7 +23,7 @@ const state = processWide('registration', { join: null as (<Given>(given: Given)
 
 /**
  * Names the database that has the outbox and the inbox, for `outboxEvent`, recovery and `skipDuplicates`. Call it once at
- * start-up with your pool, client or data source. Use the value that it returns. It hooks nothing, unless the
+ * start-up with your pool, client or data source. Use the value that it returns. It hooks no query, unless the
  * outbox's entry exports `joinsPool`. If the pool may not exist yet, pass a function: it is called until it returns one.
  */
 export function registerDatabase<Database>(given: Database): Database {

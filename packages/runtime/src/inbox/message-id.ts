@@ -300,7 +300,7 @@ function queueOf(job: unknown): unknown {
   return read(job, 'queueName') ?? read(read(job, 'queue'), 'name');
 }
 
-/** Whether a default scope has made the options for this job. In a sandbox of Bull, a job does not know its queue. */
+/** Whether a scope of one write has made the options for this job. In a sandbox of Bull, a job does not know its queue. */
 function hasOwnOptions(job: unknown): boolean {
   const [target, queue] = [textOf(read(read(job, 'opts'), 'eventFor')), textOf(queueOf(job))];
   const name = `/${String(read(job, 'name'))}`;

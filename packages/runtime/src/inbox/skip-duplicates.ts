@@ -113,7 +113,7 @@ async function runWork(work: Work, { ack, done }: Options, end: End): Promise<un
           return leaveClaim(() => acknowledge(ack, args));
         }),
     );
-    // A default scope around the subscriber may still hold its last write.
+    // A scope of one write around the subscriber may still hold its last write.
     await findQuiet(openFrame()?.scope)?.commitSoFar();
     isDone = isAcknowledged && !isUnfinished(result);
     return result;

@@ -47,14 +47,14 @@ export function sending(): Sending {
   return shared[runtimesKey]?.getStore()?.sending?.() ?? { isQuiet: false, isAnswered: false };
 }
 
-/** Returns the id to add to the body of a message that also has it elsewhere. A default scope adds none, unless asked. */
+/** Returns the id to add to the body of a message that also has it elsewhere. A scope of one write adds none, unless asked. */
 export function idForBody(id: string | null): string | null {
   const { isQuiet, hasIdInBody } = sending();
   return isQuiet && hasIdInBody !== true ? null : id;
 }
 
 /**
- * Returns the `eventHash` header in a default scope, and otherwise null. It lets an inbox detect headers that were copied
+ * Returns the `eventHash` header in a scope of one write, and otherwise null. It lets an inbox detect headers that were copied
  * from another message.
  */
 export function hashHeader(body: unknown): string | null {

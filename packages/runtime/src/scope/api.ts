@@ -27,7 +27,7 @@ export type { HandlerOptions, QuietScopeOptions, Routes, ScopeOptions, SendMode,
 /**
  * Runs `work` in one transaction, so that its writes and its captured messages commit together or not at all. Queries
  * take part through `joinPool` or `enlist`. The transaction begins at the first write, and messages are sent in order
- * after the commit. A nested scope joins it. With `quiet: true`, it opens a default scope instead, as `dualPublish` does:
+ * after the commit. A nested scope joins it. With `quiet: true`, it opens a scope of one write instead, as `dualPublish` does:
  * nothing is rolled back, and a synchronous error of `work` is thrown synchronously. An option of the other kind of
  * scope does not compile.
  */
@@ -104,7 +104,7 @@ export async function commitSoFar(options?: { readonly ifQuiet?: boolean; readon
 
 /**
  * Keeps the scope open for work that the handler does not await. Pass a promise, or a callback such as that of
- * `forEach`, and use the result in its place. If that work fails, a scope of one transaction rolls back; a default scope
+ * `forEach`, and use the result in its place. If that work fails, a scope of one transaction rolls back; a scope of one write
  * does not.
  */
 export function waitFor<T>(work: T): T {
@@ -125,7 +125,7 @@ export function waitFor<T>(work: T): T {
 
 /**
  * Runs a call after the commit, in order with the messages, and not at all if that fails or after a rollback. Outside a
- * scope it runs at once. So does an `unawaited` call if a default scope has nothing to commit. Once such a call has
+ * scope it runs at once. So does an `unawaited` call if a scope of one write has nothing to commit. Once such a call has
  * waited 25 ms, the scope commits before its next statement. Its error stops no message: a rejection is logged, and what
  * it throws at once, the scope throws at its end.
  */

@@ -1,4 +1,4 @@
-// Opens a default scope, or joins the one around it. Scopes of one transaction are in `open`, which a service may lack.
+// Opens a scope of one write, or joins the one around it. Scopes of one transaction are in `open`, which a service may lack.
 import { output } from '../output/state.js';
 import { isSwitchedOff } from '../core/state/off-switch.js';
 import { runInLevel, runSwitchedOff, runTraced } from '../core/state/run.js';
@@ -28,7 +28,7 @@ export function enterScope<T>(options: LevelOptions, work: () => PromiseLike<T>)
 async function enter<T>(options: LevelOptions, work: () => Promise<T>): Promise<T> {
   startJoinCheck();
   if (options.inbox !== undefined) return open(options, work);
-  // The work of a default scope has to start at once, so its first statement waits instead.
+  // The work of a scope of one write has to start at once, so its first statement waits instead.
   const check = findRunningJoinCheck();
   if (options.quiet !== true && check !== null) await check;
   const needsJoin = options.isUnjoined !== true && options.stage === 'dual-publish';
@@ -53,7 +53,7 @@ function openQuiet<T>(parent: Frame | null, options: LevelOptions, work: () => P
   return runInLevel(parent?.scope ?? createQuietScope(options, output.response.getStore()), parent, options, work);
 }
 
-/** Commits the caller's default scope, and runs work outside it. That can then roll back without taking earlier writes along. */
+/** Commits the caller's scope of one write, and runs work outside it. That can then roll back without taking earlier writes along. */
 export async function leaveQuiet<T>(work: () => Promise<T>): Promise<T> {
   await findQuiet(openFrame()?.scope)?.commitSoFar();
   return frames.run(undefined as unknown as Frame, work);

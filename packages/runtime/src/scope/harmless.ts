@@ -4,7 +4,7 @@ import { openFrame, runIn } from '../core/state/frames.js';
 /**
  * Lets the output of a call leave while the scope holds a write, so that waiting for the call does not commit that
  * write. Use it only if the call tells nobody of the write, as with a read of a cache. The scope still commits if the
- * call takes longer than `idleMs`. Outside a default scope, this only calls `call`. Await the result.
+ * call takes longer than `idleMs`. Outside a scope of one write, this only calls `call`. Await the result.
  */
 export function harmless<T>(call: () => T): T {
   const frame = openFrame();

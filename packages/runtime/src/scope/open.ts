@@ -16,7 +16,7 @@ import { shareFunctions } from '../core/state/shared-functions.js';
 
 export { leaveQuiet } from './enter.js';
 
-/** Runs `work` in a scope. If the work of a default scope is not async, what it throws at once is thrown at once. */
+/** Runs `work` in a scope. If the work of a scope of one write is not async, what it throws at once is thrown at once. */
 export function openScope<T>(options: LevelOptions, work: () => PromiseLike<T>): Promise<T> {
   return enterScope(options, work);
 }

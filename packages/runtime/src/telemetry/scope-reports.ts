@@ -20,7 +20,7 @@ const earlyReasons = {
   length: 'its reads were too many, or too slow to take turns',
 } as const;
 
-/** The commits that a default scope makes by design. They are early only for a message that still follows. */
+/** The commits that a scope of one write makes by design. They are early only for a message that still follows. */
 const plannedReasons = {
   'earlier-message': "an earlier message committed it; list that one in 'defer'",
   'outside-call': "it called 'commitSoFar', or a Sequelize transaction had an 'afterCommit' hook",
@@ -58,7 +58,7 @@ interface Unprotected {
   readonly isConditional: boolean;
 }
 
-/** Reports a message of a default scope that has no stated gap, and was stored after its write had committed. */
+/** Reports a message of a scope of one write that has no stated gap, and was stored after its write had committed. */
 export function reportUnprotected(scope: string, type: string, reason: EarlyReason, details: Unprotected): void {
   const { publish, cause, isConditional } = details;
   if (isConditional) countConditionalCommit(scope, reason);
@@ -83,7 +83,7 @@ export function noteWriteSeen(site: string): void {
   runsWithoutWrite.set(site, Infinity);
 }
 
-/** Reports a default scope that keeps storing messages, and has never seen a write. */
+/** Reports a scope of one write that keeps storing messages, and has never seen a write. */
 export function reportNoWrite(
   scope: string,
   site: string,
@@ -148,7 +148,7 @@ function isDue(key: string, pauseMs: number): boolean {
 
 /**
  * `no-write`: the scope saw no write. `early-commit` and `late`: the message came after the scope's commit.
- * `unknown-client`: the client did not show the destination. `store-failed`: a default scope could not store it.
+ * `unknown-client`: the client did not show the destination. `store-failed`: a scope of one write could not store it.
  */
 export type UnstoredReason = 'no-write' | 'early-commit' | 'late' | 'unknown-client' | 'store-failed';
 

@@ -37,7 +37,7 @@ export interface ReadJob {
 }
 
 /**
- * A default scope puts the event id into the job's options. It adds `eventFor`, so that an inbox can detect options that
+ * A scope of one write puts the event id into the job's options. It adds `eventFor`, so that an inbox can detect options that
  * were copied from another job. The queue assigns the job id, unless the caller gets a placeholder, which needs an id
  * before the send. A repeatable job gets no id: a `jobId` would create a new schedule on each call, and all its runs
  * would share one `eventId`.

@@ -12,7 +12,7 @@ import { keptFields } from '../shared/kept-fields.js';
 import { withSerializer } from './run-serializer.js';
 
 /**
- * Captures `emit` of Nest's ClientProxy, on any transport. A default scope puts the event id into a header if the
+ * Captures `emit` of Nest's ClientProxy, on any transport. A scope of one write puts the event id into a header if the
  * transport has headers; otherwise plain data carries it in the body. The row keeps the output of a custom serializer.
  * The hook of `setOnDispatchHook` runs again for a resend, outside the request.
  * With a custom transport, or if the serializer fails or takes over 1.5 seconds, a resend serializes parsed JSON instead.

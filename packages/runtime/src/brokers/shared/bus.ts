@@ -73,7 +73,7 @@ export interface Bus {
   read(call: ClientCall, newId: () => string): CapturedCall;
   /** Waits for a send whose result is not a promise. */
   settle?(result: unknown): Promise<unknown>;
-  /** In a default scope: returns what the code gets for such a send, and passes the client's result on through it. */
+  /** In a scope of one write: returns what the code gets for such a send, and passes the client's result on through it. */
   forward?(call: LateCall): unknown;
   /** True if the client neither returns a promise nor needs a callback. */
   readonly isSynchronous?: boolean;

@@ -84,7 +84,7 @@ export function listOf(value: unknown, what: string): readonly unknown[] {
   return value;
 }
 
-/** Adds the id to headers, unless the caller has set one of its own. With a `body`, a default scope also adds its hash. */
+/** Adds the id to headers, unless the caller has set one of its own. With a `body`, a scope of one write also adds its hash. */
 export function headersWithId(headers: unknown, id: unknown, body?: unknown): Fields {
   const fields: Record<string, unknown> = { ...fieldsOf(headers) };
   if (keepsHeader(fields['eventId'])) return fields;

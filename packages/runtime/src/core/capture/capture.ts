@@ -1,5 +1,5 @@
 // Intercepts a handler's call to its broker client, turns it into outbox rows, and delays the send until they are
-// committed. For a default scope, it passes the call to `quiet-publish`.
+// committed. For a scope of one write, it passes the call to `quiet-publish`.
 
 import { findRunningCall, storedCalls } from '../../brokers/call/running-call.js';
 import { expectCall, watchResult, watchSend } from '../../brokers/direct-publish.js';
@@ -109,7 +109,7 @@ export function captureCall<Args extends unknown[] | [], Result>(
 
 /**
  * Runs `call` with its own `SendMode`, and its own routes if you pass any. With `'recovered'`, an outage error reaches
- * the code inside `call`, so that it can reconnect, but not the caller. With `'withdrawn'`, a default scope deletes the
+ * the code inside `call`, so that it can reconnect, but not the caller. With `'withdrawn'`, a scope of one write deletes the
  * row of a failed send, as with the option `withdraw`. With `'parallel'`, its deferred sends start together.
  */
 export function sendAs<T>(

@@ -1,4 +1,4 @@
-// Runs a default scope's direct publishes in order, after the commit. Depending on the outcome, each row is marked as
+// Runs a scope of one write's direct publishes in order, after the commit. Depending on the outcome, each row is marked as
 // sent, left to recovery or the relay, or deleted.
 
 import type { OnSent } from '../../brokers/shared/send-outcome.js';
@@ -35,7 +35,7 @@ interface Failure {
   readonly position: number;
 }
 
-/** Makes the sends of a default scope, in order. */
+/** Makes the sends of a scope of one write, in order. */
 export class QuietSends {
   /** Resolves when the sends so far are made, and the deferred ones are answered. Null if there are none. */
   made: Promise<void> | null = null;

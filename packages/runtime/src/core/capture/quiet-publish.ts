@@ -1,4 +1,4 @@
-// Handles a captured publish in a default scope: the message is stored and committed, and then the client is called. The
+// Handles a captured publish in a scope of one write: the message is stored and committed, and then the client is called. The
 // handler gets the client's result, or a placeholder if it cannot wait for the send.
 import { AsyncResource } from 'async_hooks';
 import { reportsResult } from '../../brokers/direct-publish.js';

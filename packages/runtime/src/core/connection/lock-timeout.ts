@@ -3,7 +3,7 @@
 import { now } from '../../common/real-timers.js';
 import { hasMethod } from '../../common/reflection.js';
 import type { Handle, Runner } from '../../store/run.js';
-import { limits } from './pool.js';
+import { ignore, limits } from './pool.js';
 import type { Pool } from './pool.js';
 import { runAloneInTime } from './separate-connection.js';
 import type { Work } from './separate-connection.js';
@@ -42,6 +42,7 @@ function withRowLockTimeout(pool: Pool, handle: Handle, ms: number): Handle {
   if (!hasMethod(handle, 'runStatement') || needsSetting.get(pool) === false) return handle;
   const runner = handle as unknown as Runner;
   const set = `SET @outbox_lock_wait = @@innodb_lock_wait_timeout, ${rowLockTimeout(ms)}`;
+  const restore = 'SET innodb_lock_wait_timeout = @outbox_lock_wait';
   const runStatement = async (statement: string, values: readonly unknown[]): Promise<unknown> => {
     if (!statement.includes('INSERT')) return runner.runStatement(statement, values);
     if (!needsSetting.has(pool)) {
@@ -54,9 +55,7 @@ function withRowLockTimeout(pool: Pool, handle: Handle, ms: number): Handle {
     // A server that only speaks MySQL's protocol may lack these variables.
     const isSet = needsSetting.get(pool) === true && (await runner.runStatement(set, []).then(Boolean, () => false));
     const inserting = runner.runStatement(statement, values);
-    return isSet
-      ? inserting.finally(() => runner.runStatement('SET innodb_lock_wait_timeout = @outbox_lock_wait', []))
-      : inserting;
+    return isSet ? inserting.finally(() => runner.runStatement(restore, []).catch(ignore)) : inserting;
   };
   return { runStatement } as unknown as Handle;
 }

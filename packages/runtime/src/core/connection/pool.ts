@@ -99,7 +99,7 @@ export interface Statement {
   readonly isBareCall?: boolean;
   /** True for a SELECT that counts as a write only because it calls a function. */
   readonly isCall?: boolean;
-  /** True if those are all functions of the database that only read. A default scope takes it for a read. */
+  /** True if those are all functions of the database that only read. A scope of one write takes it for a read. */
   readonly callsBuiltIns?: boolean;
   /** True if it returns or compares PostgreSQL's `now()`, which is the start of the transaction. */
   readonly readsClock?: boolean;
@@ -111,7 +111,7 @@ export interface Statement {
   readonly mayFailAtCommit?: boolean;
   /** On MySQL: a write with a subquery or a join. */
   readonly readsRows?: boolean;
-  /** On MongoDB: a read of a collection that a default scope has not written. It runs without the transaction. */
+  /** On MongoDB: a read of a collection that a scope of one write has not written. It runs without the transaction. */
   readonly isUnaffected?: boolean;
 }
 
@@ -139,17 +139,17 @@ export const joined = processWide('joined', new WeakSet<object>());
 
 /** Times are in milliseconds. */
 export const limits = {
-  /** A default scope commits when this many timers of 1 ms have passed without a statement. */
+  /** A scope of one write commits when this many timers of 1 ms have passed without a statement. */
   idleTicks: 10,
   /** While its own output waits, it commits after this many turns of the event loop without a statement. */
   outputTurns: 3,
-  /** The most reads after the write that a default scope holds. */
+  /** The most reads after the write that a scope of one write holds. */
   reads: 100,
-  /** A read that has waited this long for a default scope's connection goes on with one of its own. */
+  /** A read that has waited this long for a scope of one write's connection goes on with one of its own. */
   queuedMs: 500,
-  /** How long a default scope trusts what it has read about a PostgreSQL database. */
+  /** How long a scope of one write trusts what it has read about a PostgreSQL database. */
   traitsMs: 10_000,
-  /** After this many transactions without a read, a default scope on MySQL begins at the session's own level. */
+  /** After this many transactions without a read, a scope of one write on MySQL begins at the session's own level. */
   readlessScopes: 500,
   /** Without a statement for this long, a scope commits early, unless it has `idleMs`, and the transaction of a finished request counts as left open. */
   idleMs: 5_000,

@@ -28,7 +28,7 @@ export function findUnscoped(): Unscoped | undefined {
   return switchedOff.getStore() ?? claimed.getStore();
 }
 
-/** A default scope also stores the messages of work that outlives it. */
+/** A scope of one write also stores the messages of work that outlives it. */
 function sendingFrame(): Frame | null {
   const frame = frames.getStore();
   return frame?.scope.quiet !== undefined && switchedOff.getStore() === undefined ? frame : openFrame();
@@ -66,7 +66,7 @@ export function openFrame(): Frame | null {
   return frame?.scope.isOpen === true ? frame : null;
 }
 
-/** Tells a bus whether its call is in a default scope, and whether the code gets the client's own answer. */
+/** Tells a bus whether its call is in a scope of one write, and whether the code gets the client's own answer. */
 function describeSending(): {
   readonly isQuiet: boolean;
   readonly isAnswered: boolean;

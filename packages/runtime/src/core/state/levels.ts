@@ -1,4 +1,4 @@
-// Runs the levels of a default scope: one for each call of `dualPublish` that is nested in it. This part needs no joined pool.
+// Runs the levels of a scope of one write: one for each call of `dualPublish` that is nested in it. This part needs no joined pool.
 import { nextTurn } from '../../common/real-timers.js';
 import { hasMethod } from '../../common/reflection.js';
 import { log } from '../../telemetry/logger.js';

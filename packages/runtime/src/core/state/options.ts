@@ -1,4 +1,4 @@
-// The options of both kinds of scope. A default scope rolls nothing back; a scope of one transaction commits all or nothing.
+// The options of both kinds of scope. A scope of one write rolls nothing back; a scope of one transaction commits all or nothing.
 import type { CapturedRoute } from '../../message/delivery.js';
 import type { Origin } from '../../prove/trace-text.js';
 
@@ -30,12 +30,12 @@ export interface CommonOptions {
   readonly recover?: boolean;
   /**
    * With a joined pool: the scope commits early if the work runs no query for this many milliseconds. The default is
-   * about 10 in a default scope, and 5,000 otherwise.
+   * about 10 in a scope of one write, and 5,000 otherwise.
    */
   readonly idleMs?: number;
 }
 
-/** The options that only a default scope has. */
+/** The options that only a scope of one write has. */
 export interface QuietOptions {
   /**
    * Declares which writes commit together with a message, for all events or by type. The default is all writes. It
@@ -81,7 +81,7 @@ export interface TransactionOptions {
 
 type Without<Options> = { readonly [Name in keyof Options]?: never };
 
-/** The options of `withOutbox` for a default scope, which needs a joined pool. */
+/** The options of `withOutbox` for a scope of one write, which needs a joined pool. */
 export interface QuietScopeOptions extends CommonOptions, QuietOptions, Without<TransactionOptions> {
   /** Nothing is rolled back, and each message is stored, committed and sent where the work publishes it. */
   readonly quiet: true;
@@ -102,7 +102,7 @@ export interface ScopeOptions extends CommonOptions, QuietOptions, TransactionOp
 /** Accepts a value that was declared with every field of `ScopeOptions`, but no object literal that names only some. */
 export type IfDeclared<Given> = Given & (keyof ScopeOptions extends keyof Given ? unknown : never);
 
-/** The options of `dualPublish` and `storeOnly`, which open a default scope. */
+/** The options of `dualPublish` and `storeOnly`, which open a scope of one write. */
 export interface HandlerOptions extends QuietOptions, Pick<CommonOptions, 'send' | 'idleMs'> {
   /** Also adds `eventId` to a JSON body where the message has headers. An inbox that reads only the body needs that. */
   readonly idInBody?: boolean;

@@ -104,11 +104,11 @@ export interface Frame {
   readonly scope: Scope;
   readonly options: LevelOptions;
   readonly parent: Frame | null;
-  /** In a default scope: one object for each call of `dualPublish`, with the frame in which that was made. */
+  /** In a scope of one write: one object for each call of `dualPublish`, with the frame in which that was made. */
   readonly level?: Level | undefined;
   /** The queries of a level take turns on the one connection. */
   readonly queue: Queue;
-  /** For work that nothing awaits in a default scope: how many messages there were when it began. */
+  /** For work that nothing awaits in a scope of one write: how many messages there were when it began. */
   readonly messagesBefore?: number;
   /** The same object for the deferred sends that start together. */
   readonly group?: object;
@@ -141,7 +141,7 @@ export function createEventIds(): EventIds {
   return { received: new Set(), made: new Set(), inHeaders: new Set(), inBodies: new Set() };
 }
 
-/** A default scope works at the pool, so it never begins a transaction through the ORM. */
+/** A scope of one write works at the pool, so it never begins a transaction through the ORM. */
 export function createQuietScope(options: LevelOptions, response?: QuietLevels['response']): ScopeWithLevels {
   const quiet: QuietLevels = { running: [], hasReturned: false, transaction: null, response };
   return Object.assign(createScope(options, { hasBegun: false, writes: 0 }), { quiet });
@@ -164,7 +164,7 @@ export function createScope(options: LevelOptions, transaction: OrmProgress): Sc
   return scope;
 }
 
-/** Returns the transaction of `enlist`ed queries. Only a scope that is no default scope has one. */
+/** Returns the transaction of `enlist`ed queries. Only a scope that is no scope of one write has one. */
 export function ormTransactionOf<Transaction extends OrmProgress>(scope: Scope): Transaction {
   return scope.transaction as Transaction;
 }
@@ -204,7 +204,7 @@ export function discard(frame: Frame): void {
   frame.scope.deferred = frame.scope.deferred.filter((each) => !isBelow(each.frame));
 }
 
-/** A send, or a call of `afterCommit`, in a default scope. */
+/** A send, or a call of `afterCommit`, in a scope of one write. */
 export interface QuietMessage extends Deferred {
   /** It waits for the next commit instead of causing one. */
   readonly isDeferred: boolean;
@@ -231,7 +231,7 @@ export interface Caller {
   readonly mayDropError?: boolean;
 }
 
-/** The transaction and the messages of a default scope. */
+/** The transaction and the messages of a scope of one write. */
 export interface Quiet {
   /** Whether the work has sent a statement or stored a message. */
   readonly usesDatabase: boolean;
@@ -261,7 +261,7 @@ export interface Quiet {
   endLevel(mustCommit: boolean, level?: Frame['level']): Promise<void>;
 }
 
-/** The state of a default scope that needs no pool. */
+/** The state of a scope of one write that needs no pool. */
 export interface QuietLevels {
   /** The `idleMs` of each level that is running. */
   readonly running: (number | undefined)[];
@@ -280,7 +280,7 @@ export interface QuietLevels {
 
 export type ScopeWithLevels = Scope & { readonly quiet: QuietLevels };
 
-/** Returns null if the scope is no default scope, or has had no statement or message yet. */
+/** Returns null if the scope is no scope of one write, or has had no statement or message yet. */
 export function findQuiet(scope: Scope | undefined): Quiet | null {
   return scope?.quiet?.transaction ?? null;
 }

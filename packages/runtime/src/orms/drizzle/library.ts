@@ -32,6 +32,7 @@ const drizzle: Library<Transactor> = {
     return entered ? { ...entered, attempt: given } : null;
   },
   borrow: (database) => (driverOf(database) ?? (pg as Library)).borrow(clientOf(database)),
+  closeIdle: (database) => driverOf(database)?.closeIdle?.(clientOf(database)),
   openExtra: (database) => driverOf(database)?.openExtra?.(clientOf(database)) ?? null,
 };
 

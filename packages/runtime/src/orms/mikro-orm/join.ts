@@ -50,7 +50,7 @@ function joinReplicas(driver: Driver): void {
 }
 
 /**
- * MikroORM opens a transaction for each flush. On MySQL that has a snapshot, so a default scope could not hold it across a read.
+ * MikroORM opens a transaction for each flush. On MySQL that has a snapshot, so a scope of one write could not hold it across a read.
  * In such a scope, a flush that writes one row runs without one: its statement is atomic by itself.
  */
 function joinFlushes(connection: Connection): void {

@@ -79,7 +79,7 @@ const { tests, pools, sessions, outers } = processWide('mongodb', {
   outers: new WeakMap<object, OuterTransaction>(),
 });
 
-/** The sessions in which default scopes have run commands. Those have waited for holds already. */
+/** The sessions in which scopes of one write have run commands. Those have waited for holds already. */
 const scopeSessions = new WeakSet<object>();
 
 /** Registers a client of version 3, so that it can be found by the topology of its collections. */
@@ -282,7 +282,7 @@ function aroundReads(given: unknown, around: (read: () => unknown) => unknown): 
   );
 }
 
-/** Whether a read could miss the write that a default scope has not committed. A pipeline can read any collection. */
+/** Whether a read could miss the write that a scope of one write has not committed. A pipeline can read any collection. */
 function isAffected({ scope, name, collection }: Call): boolean {
   const names = written.get(scope) ?? new Set([anyCollection]);
   return name === 'aggregate' || names.has(collection) || names.has(anyCollection);

@@ -14,7 +14,7 @@ interface HeldWrite {
   send(): unknown;
 }
 
-/** By the session of a default scope. */
+/** By the session of a scope of one write. */
 const held = new WeakMap<object, HeldWrite>();
 
 /** By client: when the outbox last refused a row. */

@@ -1,4 +1,4 @@
-// Records which sessions a default scope starts, and what its open transaction has written.
+// Records which sessions a scope of one write starts, and what its open transaction has written.
 
 import { processWide } from '../../common/process-wide.js';
 import { propertyOf } from '../../common/reflection.js';
@@ -13,7 +13,7 @@ export interface SessionConnection extends Connection {
 
 const starters = processWide('mongodbStarters', new WeakMap<object, PoolScope>());
 
-/** The collections that the open transaction of each default scope has written. */
+/** The collections that the open transaction of each scope of one write has written. */
 export const written = processWide('mongodbWritten', new WeakMap<PoolScope, ReadonlySet<string>>());
 
 export function watchSessions(clientPrototype: object): void {

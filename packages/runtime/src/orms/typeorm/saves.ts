@@ -1,4 +1,4 @@
-// On MySQL, skips the transaction that TypeORM opens for a single-row `save` in a default scope. `join` calls it.
+// On MySQL, skips the transaction that TypeORM opens for a single-row `save` in a scope of one write. `join` calls it.
 
 import { propertyOf } from '../../common/reflection.js';
 import { joined } from '../../core/connection/pool.js';
@@ -26,7 +26,7 @@ interface DataSource {
 }
 
 /**
- * TypeORM opens a transaction for each `save`. On MySQL that has a snapshot, so a default scope could not hold it across a read.
+ * TypeORM opens a transaction for each `save`. On MySQL that has a snapshot, so a scope of one write could not hold it across a read.
  * In such a scope, a `save` that writes one row runs without one: its statement is atomic by itself.
  */
 export function joinSaves(dataSource: unknown): void {

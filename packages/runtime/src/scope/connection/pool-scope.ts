@@ -1,4 +1,4 @@
-// What a joined pool asks of a scope. The default scope and the scope of one transaction both implement it.
+// What a joined pool asks of a scope. The scope of one write and the scope of one transaction both implement it.
 import type { EarlyReason } from '../../telemetry/scope-reports.js';
 import type { OuterTransaction } from './outer-transaction.js';
 import type { Answer, Connection, Pool, Send, Statement } from '../../core/connection/pool.js';

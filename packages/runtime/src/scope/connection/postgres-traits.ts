@@ -1,10 +1,10 @@
-// Reads and caches the PostgreSQL settings that decide how a default scope can delay a commit.
+// Reads and caches the PostgreSQL settings that decide how a scope of one write can delay a commit.
 
 import { performance } from 'perf_hooks';
 import { limits } from '../../core/connection/pool.js';
 import type { Connection, Pool } from '../../core/connection/pool.js';
 
-/** What a default scope has to know of a PostgreSQL database before it holds a write. */
+/** What a scope of one write has to know of a PostgreSQL database before it holds a write. */
 export interface Traits {
   /** The isolation level that a statement without a transaction has. */
   readonly level: string;

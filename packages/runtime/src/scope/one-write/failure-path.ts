@@ -1,4 +1,4 @@
-// Reads the caller's source to see whether a publish is inside a `catch` or `finally`. A default scope assumes that such
+// Reads the caller's source to see whether a publish is inside a `catch` or `finally`. A scope of one write assumes that such
 // a message reports a failure, and does not announce the last write.
 import { readFileSync } from 'fs';
 import { URL } from 'url';

@@ -1,4 +1,4 @@
-// Connects a default scope with `output/`: it opens a hold for each write that the scope keeps uncommitted.
+// Connects a scope of one write with `output/`: it opens a hold for each write that the scope keeps uncommitted.
 import { now } from '../../common/real-timers.js';
 import { Hold, holdLimits } from '../../output/hold.js';
 import type { Holder } from '../../output/hold.js';

@@ -4,7 +4,7 @@ import { limits } from '../../core/connection/pool.js';
 import { outside } from '../../core/state/frames.js';
 
 /**
- * Detects that a handler is waiting for something other than its database, so that the default scope can commit. It
+ * Detects that a handler is waiting for something other than its database, so that the scope of one write can commit. It
  * counts 1 ms timers instead of reading the clock. Each takes a turn of the event loop, so a busy process does not make
  * a handler look idle.
  */

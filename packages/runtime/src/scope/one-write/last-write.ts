@@ -5,7 +5,7 @@ interface Failure {
   readonly error: unknown;
 }
 
-/** What a default scope knows of its last write, also after the commit: its pool, and whether the database has kept it. */
+/** What a scope of one write knows of its last write, also after the commit: its pool, and whether the database has kept it. */
 export class LastWrite {
   /** Where messages are stored. Before the first write, it is the pool of the last read. */
   pool: Pool | null = null;

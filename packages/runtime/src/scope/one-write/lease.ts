@@ -1,4 +1,4 @@
-// Handles one pool checkout in a default scope. It runs the borrower's statements on the scope's connection, and moves
+// Handles one pool checkout in a scope of one write. It runs the borrower's statements on the scope's connection, and moves
 // the borrower to a real connection when they cannot share that.
 
 import { now } from '../../common/real-timers.js';
@@ -14,7 +14,7 @@ import { findRunningJoinCheck, isJoinBroken } from '../../core/state/join-link.j
 import { OwnTransaction } from './own-transaction.js';
 import type { QuietTransaction } from './transaction.js';
 
-/** What a lease needs of its default scope. */
+/** What a lease needs of its scope of one write. */
 export interface QuietLender<Real extends Connection> extends Pick<PoolScope, 'meet'> {
   /** The transaction opened by the handler that has the shared connection. */
   own: OwnTransaction<Real> | null;

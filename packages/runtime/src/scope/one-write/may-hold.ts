@@ -1,4 +1,4 @@
-// Decides whether a default scope may keep the caller's write uncommitted. If not, it still stores its messages.
+// Decides whether a scope of one write may keep the caller's write uncommitted. If not, it still stores its messages.
 import { propertyOf } from '../../common/reflection.js';
 import { settings } from '../../common/settings.js';
 import { installHooks } from '../../output/install.js';

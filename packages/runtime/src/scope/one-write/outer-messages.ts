@@ -1,4 +1,4 @@
-// The messages of a default scope in a transaction that is not on its connection, such as that of the handler's caller.
+// The messages of a scope of one write in a transaction that is not on its connection, such as that of the handler's caller.
 import type { Runner } from '../../store/run.js';
 import { isTransient } from '../../store/shared/database-errors.js';
 import { endsTransaction } from '../connection/outer-transaction.js';

@@ -10,7 +10,7 @@ import { isCalledInFailurePath } from './failure-path.js';
 import { isWrite } from './transaction.js';
 
 /**
- * A transaction that the work opens in a default scope. It is a real one, and has the scope's connection to itself. Only its
+ * A transaction that the work opens in a scope of one write. It is a real one, and has the scope's connection to itself. Only its
  * COMMIT may wait, so that a message which follows is stored in it.
  */
 export class OwnTransaction<Real extends Connection> {

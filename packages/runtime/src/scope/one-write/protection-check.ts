@@ -1,4 +1,4 @@
-// Measures whether a default scope stores a message with its write, and reports one that it does not, unless the handler
+// Measures whether a scope of one write stores a message with its write, and reports one that it does not, unless the handler
 // declares that gap.
 import { captureStack, listSitesInScope } from '../../prove/trace-text.js';
 import { findLastSite, findTracedRow, isTracing } from '../../prove/trace.js';

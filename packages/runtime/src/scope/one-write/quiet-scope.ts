@@ -44,7 +44,7 @@ import type { Stored } from '../../core/capture/ordered-sends.js';
 import { isWrite, QuietTransaction } from './transaction.js';
 import { WaitingMessages } from './waiting-messages.js';
 
-/** Decides when a default scope commits, and where its messages are stored. Among the runtime's sources, this folder's README describes its states. */
+/** Decides when a scope of one write commits, and where its messages are stored. Among the runtime's sources, this folder's README describes its states. */
 export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   readonly isQuiet = true;
   usesDatabase = false;
@@ -254,7 +254,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (this.hasBegun) await Promise.race([this.nextCommit(), this.commitInTurn(reason)]);
   }
 
-  /** A default scope's messages follow the savepoints of an outer transaction from their publish on. */
+  /** A scope of one write's messages follow the savepoints of an outer transaction from their publish on. */
   markMessages(): void {
     // Nothing waits here for a savepoint.
   }

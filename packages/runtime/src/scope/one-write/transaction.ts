@@ -1,4 +1,4 @@
-// The database transaction in which a default scope keeps the handler's last write uncommitted until a message is stored.
+// The database transaction in which a scope of one write keeps the handler's last write uncommitted until a message is stored.
 
 import { now } from '../../common/real-timers.js';
 import { propertyOf } from '../../common/reflection.js';
@@ -46,7 +46,7 @@ const checkConstraints = 'SET CONSTRAINTS ALL IMMEDIATE';
 const withoutReads = new Map<string, number>();
 
 /**
- * Holds one write of a default scope, or one transaction of the code's own, that the original code would have committed by now. It is
+ * Holds one write of a scope of one write, or one transaction of the code's own, that the original code would have committed by now. It is
  * never rolled back, and only reads follow it. Its methods are called one at a time.
  */
 export class QuietTransaction<Real extends Connection> {

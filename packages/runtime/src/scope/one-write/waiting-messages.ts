@@ -1,6 +1,6 @@
 import type { Frame, QuietMessage } from '../../core/state/scope.js';
 
-/** The messages that the next commit of a default scope stores, and the code that waits for that commit. */
+/** The messages that the next commit of a scope of one write stores, and the code that waits for that commit. */
 export class WaitingMessages {
   /** The latest commit that a publish has asked for, until it has ended. */
   requestedCommit: Promise<void> | null = null;
