@@ -129,7 +129,7 @@ export function importAsReleased(
   return text.replace(NAMED_IMPORT, (statement, kind: string | undefined, list: string, specifier: string) => {
     const source = path.posix.join(name, '..', specifier);
     const exports = list.split(',').flatMap((each) => each.trim() || []);
-    const homes = exports.map((each) => findReleasedHome(source, each));
+    const homes = exports.map((each) => findReleasedHome(toSourcePath(source), each));
     const chosen = homes.map((home) => (home !== undefined && isWanted(home, source) ? home : source));
     if (chosen.every((home) => home === source)) return statement;
     const importFrom = (home: string): string =>

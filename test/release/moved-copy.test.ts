@@ -14,6 +14,7 @@ import {
   copyProject,
   editFile,
   eighthRelease,
+  eleventhCopyRelease,
   eleventhRelease,
   movedRelease,
   ninthRelease,
@@ -23,7 +24,7 @@ import {
   sixthRelease,
 } from './fixture.js';
 import { isRemoved } from './removed-exports.js';
-import { compile } from './updated-project.js';
+import { compile, linkPackages } from './updated-project.js';
 
 function compileAndLoad(project) {
   symlinkSync(path.resolve('node_modules'), path.join(project, 'node_modules'), 'junction');
@@ -50,7 +51,7 @@ test('update moves a copy of 0.6.0 into folders, and its old paths keep their ex
   rmSync(path.join(runtime, 'pool/turns.ts'));
   expect(await runOk(project, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
   const load = compileAndLoad(project);
-  expect(load('./pool/pool.js').limits).toBe(load('./scope/connection/pool.js').limits);
+  expect(load('./pool/pool.js').limits).toBe(load('./core/connection/pool.js').limits);
   const { withOutbox, openFrame } = load('./scope.js');
   const options = { stage: 'outbox-only', events: [] };
   expect(await withOutbox(options, async () => openFrame().options.events)).toBe(options.events);
@@ -78,6 +79,38 @@ test.each([
   expect(released.length).toBeGreaterThan(300);
   expect(released.filter((each) => !kept.has(each))).toEqual([]);
   if (release === eleventhRelease) compileAndLoad(project);
+});
+
+test('a copy of 0.11.0 without scopes gets one before its update, and keeps the paths of the explicit form after it', async () => {
+  const project = copyProject({ release: eleventhCopyRelease });
+  const runtime = path.join(project, 'src/outbox/runtime');
+  const { workspace, config } = await openContext({ cwd: project, quiet: true });
+  const [service] = resolveServices(workspace, config);
+  // No entry point of such a copy leads to these any more.
+  const unneeded = ['**/write-check.js', '**/outer-{levels,scope}.js'];
+  const before = globSync('scope/{explicit,state,capture,sends}/*.js', { cwd: runtime, ignore: unneeded });
+  const added = renderSupportFiles(workspace, service, config.tables, 'scope.ts', 'join-registered.ts');
+  const untouched = copyProject({ release: eleventhCopyRelease });
+  for (const { file, content } of added) {
+    mkdirSync(path.join(project, file, '..'), { recursive: true });
+    writeFileSync(path.join(project, file), content, { flag: 'wx' });
+  }
+  const loadIn = (folder) => {
+    forgetRuntimes();
+    return createRequire(path.join(folder, 'src/outbox/runtime/'));
+  };
+  for (const folder of [project, untouched]) linkPackages(folder);
+  const load = loadIn(project);
+  const { openFrame } = load('./scope/state/frames.js');
+  expect(await load('./scope.js').storeOnly([], async () => openFrame().options.stage)).toBe('outbox-only');
+  expect(existsSync(path.join(runtime, 'core/state/frames.js'))).toBe(false);
+
+  const released = before.flatMap((file) => Object.keys(load(`./${file}`)).map((name) => [file, name]));
+  await runOk(untouched, ['update', '--write']);
+  const loadUpdated = loadIn(untouched);
+  const isLost = ([file, name]) => !isRemoved(file, name) && !(name in loadUpdated(`./${file}`));
+  expect(released.length).toBeGreaterThan(80);
+  expect(released.filter(isLost)).toEqual([]);
 });
 
 test("files that a rewrite adds to a copy of 0.6.0 before its update use that copy's scope", async () => {

@@ -10,6 +10,8 @@ const removed = {
   'recovery/rows': 'findDueType hasBacklog findBacklogNotes readBacklog postponeRows closeNotedRows',
   'recovery/send-rows': 'Outcomes sendRows',
   'recovery/types': 'DueRows Claim BacklogRow Obstacle Postponed Closing',
+  'scope/explicit/attempts': 'noteStore probeLimits probeRow',
+  'scope/explicit/insert': 'Insertion Refusal insertIn readTransactionId',
   'scope-reports': 'reportQuietCommit',
 };
 

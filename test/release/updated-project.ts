@@ -22,7 +22,7 @@ export async function updateProject(release: Release, ...flags: string[]): Promi
   const { exitCode, stdout, stderr } = await run(folder, ['update', '--write', ...flags]);
   const mergedFile = existsSync(path.join(folder, userEdit.file)) ? readText(folder, userEdit.file) : '';
   // A conflict is the right result only if the template has changed the lines next to the user's edit.
-  const mayConflict = !readText('packages/runtime/src', 'scope/explicit-store.ts').includes(linesAroundEdit);
+  const mayConflict = !readText('packages/runtime/src', 'frozen/store.ts').includes(linesAroundEdit);
   if (exitCode === 1 && mayConflict) editFile(folder, userEdit.file, (text) => text.replace(conflict, '$2'));
   else if (exitCode !== 0) throw new Error(`'update --write' exited with ${exitCode}:\n${stdout}${stderr}`);
   linkPackages(folder);

@@ -53,7 +53,7 @@ const monorepo = (files = {}) =>
 
 const runtimes = (root) =>
   [...readTree(root).keys()]
-    .filter((file) => file.endsWith('/scope/explicit/outbox-event.js'))
+    .filter((file) => file.endsWith('/explicit/outbox-event.js'))
     .map((file) => path.posix.join(file, '../../..'));
 
 async function migrate(root) {

@@ -39,7 +39,7 @@ const GENERATED = [
 
 /** The generated files behind the scopes. The analysis has a model of what they do, and they hold no handler. */
 const SCOPE_RUNTIME =
-  /^(?:enlist|capture|capture-quiet|store-ahead|hold-writes|harmless|outside-scope|pending-call|decorator|scope|scope[-/][\w/-]+|join|join-shared|pool-registry|pool\/[\w-]+|conflicts|with-inbox|skip-duplicates|driver|driver-types|legacy-send|recovered-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
+  /^(?:enlist|capture|capture-quiet|store-ahead|hold-writes|harmless|outside-scope|pending-call|decorator|scope|scope[-/][\w/-]+|(?:core|explicit)\/[\w/-]+|insert-guard|join|join-shared|pool-registry|pool\/[\w-]+|conflicts|with-inbox|skip-duplicates|driver|driver-types|legacy-send|recovered-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
 
 const inBothLanguages = (stem: string): string[] => [`${stem}.ts`, `${stem}.js`];
 

@@ -21,7 +21,8 @@ import { summarizeFunction } from './summaries.js';
 import { pushDoubt, pushLeftOut } from './unresolved-calls.js';
 
 /** The runtime's files that wrap a connection pool, by their names and in a copy's folders. */
-const POOL_WRAPPER = /\/(?:pool|orms\/[\w-]+|scope\/(?:connection|join|quiet|one-transaction))\/|\/orms\/sql-client\./;
+const POOL_WRAPPER =
+  /\/(?:pool|orms\/[\w-]+|core\/connection|scope\/(?:connection|join|quiet|one-write|one-transaction))\/|\/orms\/sql-client\./;
 
 /** Wraps a function's effects in the transaction that it is bound to, if any. */
 function withBoundTransaction(

@@ -13,7 +13,8 @@ const GIVES_HANDLE =
   /^(?:\$?transaction|withTransaction|startSession|createQueryRunner|connect|getConnection|acquire|reserve|begin)$/;
 
 const GENERATED_ROWS = /(?:^|\/)rows\.[jt]s$/;
-const GENERATED_SCOPE = /(?:^|\/)(?:scope|scope\/(?!explicit-store)[\w/-]+|with-inbox)\.[jt]s$/;
+const GENERATED_SCOPE =
+  /(?:^|\/)(?:scope|scope\/(?!explicit-store)[\w/-]+|runtime\/(?:core|explicit|frozen\/enlist)\/[\w/-]+|with-inbox)\.[jt]s$/;
 const BY_HAND = /^(?:store|storeAll|isFirstDelivery)$/;
 
 /** Where a row of an outbox or inbox and other work of the same function meet. */

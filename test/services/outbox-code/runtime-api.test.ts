@@ -83,7 +83,7 @@ test.each(releases)('the package has the paths, values and types of $version', (
 
 test('the package does not export the folders of its sources', () => {
   const { resolve } = createRequire(path.join(root, 'current/'));
-  expect(() => resolve('@outboxify/runtime/scope/state/frames')).toThrow(/not defined by "exports"/);
+  expect(() => resolve('@outboxify/runtime/core/state/frames')).toThrow(/not defined by "exports"/);
 });
 
 test('options of the other kind of scope do not compile, and internal exports are deprecated', () => {

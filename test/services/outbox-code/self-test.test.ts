@@ -120,9 +120,9 @@ describe("the check on a team's database", () => {
   });
 
   it.skipIf(!isHere.postgresql).each([
-    ['commit', 'scope/capture/capture', 'run: (onSent) =>', 'run() {}, unused: (onSent) =>'],
+    ['commit', 'scope/one-transaction/defer', 'run: (onSent) =>', 'run() {}, unused: (onSent) =>'],
     ['rollback', 'orms/join', 'joinDriverPool(poolBelow(pool));', ''],
-    ['quiet', 'scope/quiet/quiet-scope', '.toRows(messages,', '.toRows([],'],
+    ['quiet', 'scope/one-write/quiet-scope', '.toRows(messages,', '.toRows([],'],
     ['duplicate', 'store/rows', 'rows[0]?.first === true', 'true'],
     ['relay', 'store/postgresql/row-store', "SET status = 'sent'", "SET status = 'pending'"],
   ])('fails if %s is broken', async (name, stem, right, wrong) => {

@@ -26,7 +26,7 @@ const tell = (id) => queue.add('added', { id });
 
 const main = `const { close, queue, ...handlers } = require('./src/handlers');
 // A message that gets no connection in time is sent without a row, and a busy machine must not cause that.
-if (require('node:fs').existsSync('src/outbox')) require('./src/outbox/runtime/scope/connection/pool').limits.patienceMs = 20000;
+if (require('node:fs').existsSync('src/outbox')) require('./src/outbox/runtime/core/connection/pool').limits.patienceMs = 20000;
 const call = (handler, id) => (handler.length > 1 ? require('node:util').promisify(handler) : handler)(id);
 (async () => {
   const calls = Object.entries(handlers).flatMap(([name, handler]) => Array.from({ length: 12 }, (_, n) => call(handler, name + n)));

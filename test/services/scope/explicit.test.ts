@@ -219,7 +219,8 @@ describe.skipIf(!postgres.available).for(setUps)(
       const all = [];
       const [own, opened] = [runtime.outboxEvent(route), runtime.outboxEvent(route)];
       const store = (event, id) => (tx) => insert(tx, id).then(() => event.store(tx, () => publish(id, quietly(all))));
-      await byHand(store(own, 'first'));
+      // After a rollback to a savepoint, only the database knows which rows are left.
+      await byHand((tx) => store(own, 'first')(tx).then(() => tx.query('SAVEPOINT later; ROLLBACK TO later')));
       await runtime.transaction(pool, store(opened, 'second'));
       await Promise.all([own.send(), opened.send()]);
       expect(all).toEqual(['first', 'second']);
@@ -231,6 +232,23 @@ describe.skipIf(!postgres.available).for(setUps)(
       await runtime.transaction(pool, (tx) => Promise.all(places(tx)));
       const notes = (await database.rows('outbox')).map((row) => row.last_error);
       expect([all, await stored(), notes.length]).toEqual([['a', 'b', 'c'], ['a', 'b', 'c'], 3]);
+    });
+
+    it('sends no message that a savepoint of the code has undone', async () => {
+      const event = runtime.outboxEvent(route);
+      const store = (tx, id) => insert(tx, id).then(() => event.store(tx, () => publish(id)));
+      await byHand(async (tx) => {
+        await store(tx, 'a');
+        await tx.query('SAVEPOINT inner_part');
+        await store(tx, 'b');
+        await tx.query('ROLLBACK TO inner_part');
+        await store(tx, 'c');
+      });
+      await event.send();
+      expect([sent, await stored()]).toEqual([
+        ['a', 'c'],
+        ['a', 'c'],
+      ]);
     });
 
     it("calls the publisher of 'send' only if no store was reached", async () => {

@@ -1,5 +1,6 @@
 // What the explicit form needs of a database library. The folders in `orms/` implement it, and replace nothing in it.
 import type { Handle } from '../store/run.js';
+import type { RowState } from '../store/shared/row-state.js';
 import type { Result } from '../store/shared/types.js';
 import type { Batched, Pool } from '../core/connection/pool.js';
 
@@ -16,8 +17,8 @@ export interface Entered {
   readonly handle: Handle;
   /** The same value for all stores in one attempt of the transaction, and if possible for no other. */
   readonly attempt: unknown;
-  /** For a library that can tell: whether this attempt is still running, or was aborted. Otherwise it returns null. */
-  readonly findState?: () => 'open' | 'gone' | null;
+  /** Returns what has become of this attempt, or null if only the database can tell. */
+  readonly findState?: (() => RowState | null) | undefined;
   /** After this long, the client gives a statement or the transaction up. */
   readonly timeoutMs?: number | undefined;
 }

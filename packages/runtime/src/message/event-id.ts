@@ -20,7 +20,7 @@ interface Sending {
   readonly hasIdInBody?: boolean;
 }
 
-/** Set by `scope/state/shared-functions`. This file cannot import that, because it also works where there are no scopes. */
+/** Set by `core/state/shared-functions`. This file cannot import that, because it also works where there are no scopes. */
 const runtimesKey = Symbol.for('outboxify.runtime.v1');
 const shared = globalThis as unknown as {
   [runtimesKey]?: { getStore(): { eventIds?(): EventIds | undefined; sending?(): Sending } | undefined };

@@ -3,7 +3,7 @@ import { randomBytes } from 'crypto';
 /** A message with an `eventId`, and with the time at which it happened in `occurredAt`. */
 export type IntegrationEvent<T extends object = object> = T & { readonly eventId: string; readonly occurredAt: string };
 
-/** Set by `scope/state/shared-functions`. This file cannot import that, because it also works where there are no scopes. */
+/** Set by `core/state/shared-functions`. This file cannot import that, because it also works where there are no scopes. */
 const runtimesKey = Symbol.for('outboxify.runtime.v1');
 const shared = globalThis as unknown as {
   [runtimesKey]?: { getStore(): { eventIds?(): { readonly made: Set<string> } | undefined } | undefined };

@@ -21,13 +21,13 @@ export interface SharedFunctions {
   readonly commitScope?: (scope: never) => Promise<void>;
   /** From `scope/outside-scope`. */
   readonly outsideScope?: AnyFunction;
-  /** From `scope/state/frames`. */
+  /** From `core/state/frames`. */
   readonly eventIds?: AnyFunction;
   readonly sending?: AnyFunction;
-  /** From `scope/capture`. */
+  /** From `core/capture`. */
   readonly capture?: AnyFunction;
   readonly captureCall?: AnyFunction;
-  /** From `scope/enlist`, or else from `scope/join/activate`. */
+  /** From `frozen/enlist`, or else from `scope/join/activate`. */
   readonly enlist?: (target: unknown) => unknown;
   /** From `scope/join/activate`. */
   readonly recordInScope?: RecordInScope;

@@ -77,7 +77,16 @@ export function isSession(given: unknown): given is Session {
 
 async function transact(session: Session, body: Body): Promise<void> {
   if (session.inTransaction()) return body(session, false);
-  await session.withTransaction(() => body(session, true), transactionOptions);
+  await session.withTransaction(() => runBody(body, session), transactionOptions);
+}
+
+/** After any broken connection, the driver fails the operations that wait for one. It repeats those only outside a transaction. */
+export function runBody(body: Body, session: Session): Promise<void> {
+  return body(session, true).catch((error: unknown) => {
+    if (/PoolCleared/.test(String(propertyOf(error, 'name'))) && hasMethod(error, 'addErrorLabel'))
+      (error as { addErrorLabel(label: string): void }).addErrorLabel('TransientTransactionError');
+    throw error;
+  });
 }
 
 /** It takes a client, a database, a collection or a data source of TypeORM. */

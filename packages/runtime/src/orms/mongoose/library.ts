@@ -2,7 +2,7 @@
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import type { Body, Library } from '../../explicit/library-types.js';
 import { repeat } from '../../store/shared/database-errors.js';
-import { createLibrary, isSession, transactionOptions } from '../mongodb/library.js';
+import { createLibrary, isSession, runBody, transactionOptions } from '../mongodb/library.js';
 import type { Session } from '../mongodb/library.js';
 
 interface Connection {
@@ -48,7 +48,7 @@ async function transact(connection: Connection, body: Body): Promise<void> {
   const attempt = async (): Promise<void> => {
     const sessions: Session[] = [];
     const once = (session: Session): Promise<void> =>
-      sessions.push(session) > 1 ? Promise.reject(again) : body(session, true);
+      sessions.push(session) > 1 ? Promise.reject(again) : runBody(body, session);
     await connection.transaction(once, transactionOptions).finally(() => sessions[0]?.endSession());
   };
   await repeat(attempt, (error) => error === again);

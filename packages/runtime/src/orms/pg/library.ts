@@ -1,6 +1,7 @@
 // Plain transactions with node-postgres. `explicit/library-types` describes each method.
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { ignore } from '../../core/connection/pool.js';
+import { openFrame } from '../../core/state/frames.js';
 import { beyondSize, toHandle } from '../../explicit/library-types.js';
 import type { Body, CommitWith, Library } from '../../explicit/library-types.js';
 import { sendBatch, takesBatches } from './batch-commit.js';
@@ -37,7 +38,9 @@ export const pg: Library<Queryable> = {
   withoutTransaction: (database) => database,
   enter(client) {
     const timeoutMs = Number(propertyOf(propertyOf(client, 'connectionParameters'), 'query_timeout')) || undefined;
-    return isPgPool(client) ? null : { handle: handleOf(client), attempt: client, timeoutMs };
+    return isPgPool(client)
+      ? null
+      : { handle: handleOf(client), attempt: client, timeoutMs, findState: watchCommit(client) };
   },
   async closeIdle(pool) {
     if (!isPgPool(pool)) return;
@@ -61,6 +64,27 @@ function handleOf(client: Queryable): Handle {
     const { rows = [], rowCount } = await client.query(statement, values.slice());
     return { rows, affected: rowCount ?? 0 };
   });
+}
+
+const watched = new WeakMap<object, () => 'committed' | null>();
+
+/** A COMMIT that follows no error and no rollback saves the look-up, for which the caller may leave no connection. */
+function watchCommit(client: Queryable): (() => 'committed' | null) | undefined {
+  // A scope lends a connection that may change.
+  if (openFrame() !== null || !takesBatches(client)) return undefined;
+  const protocol = propertyOf(client, 'connection') as NodeJS.EventEmitter;
+  let state: 'committed' | null = null;
+  const onAnswer = ({ text }: { readonly text?: string }): void => {
+    if (text !== undefined && !/^(?:COMMIT|ROLLBACK|PREPARE TRANSACTION)$/.test(text)) return;
+    if (text === 'COMMIT') state = 'committed';
+    protocol.removeListener('commandComplete', onAnswer).removeListener('errorMessage', onAnswer);
+    watched.delete(client);
+  };
+  if (!watched.has(client)) {
+    protocol.on('commandComplete', onAnswer).on('errorMessage', onAnswer);
+    watched.set(client, () => state);
+  }
+  return watched.get(client);
 }
 
 /** The clients whose transaction may still be open. */
