@@ -129,7 +129,7 @@ export function importAsReleased(
   return text.replace(NAMED_IMPORT, (statement, kind: string | undefined, list: string, specifier: string) => {
     const source = path.posix.join(name, '..', specifier);
     const exports = list.split(',').flatMap((each) => each.trim() || []);
-    const homes = exports.map((each) => findReleasedHome(toSourcePath(source), each));
+    const homes = exports.map((each) => findReleasedHome(source, each));
     const chosen = homes.map((home) => (home !== undefined && isWanted(home, source) ? home : source));
     if (chosen.every((home) => home === source)) return statement;
     const importFrom = (home: string): string =>
@@ -140,5 +140,7 @@ export function importAsReleased(
 
 function findReleasedHome(source: string, exported: string): string | undefined {
   const isIt = (each: string): boolean => each === exported || each === `type ${exported}`;
-  return [...movedExports()].find(([, moved]) => moved[source]?.some(isIt))?.[0];
+  // A file that has moved is named by its former path.
+  const file = toFormerSource(toSourcePath(source)) === source ? toSourcePath(source) : source;
+  return [...movedExports()].find(([, moved]) => moved[file]?.some(isIt))?.[0];
 }
