@@ -251,6 +251,17 @@ describe.skipIf(!postgres.available).for(setUps)(
       ]);
     });
 
+    it('deletes all unsent rows after a rejection', async () => {
+      const event = runtime.outboxEvent(route);
+      const client = { send: () => Promise.reject(new Error('too large')) };
+      await byHand(async (tx) => {
+        await insert(tx, 'a');
+        await Promise.all(numbers(1_500).map((id) => event.store(tx, () => publish(id, client))));
+      });
+      await expect(event.send()).rejects.toThrow('too large');
+      expect(await stored()).toEqual([]);
+    });
+
     it("calls the publisher of 'send' only if no store was reached", async () => {
       vi.spyOn(console, 'warn').mockImplementation(() => undefined);
       const [reached, dropped] = [runtime.outboxEvent(route), runtime.outboxEvent(route)];

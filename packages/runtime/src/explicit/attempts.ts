@@ -1,4 +1,5 @@
 // Runs the callback of `transaction`, inserts what it has stored, and records whether that has committed.
+import { releaseRows } from '../core/sends/recovery-link.js';
 import { openFrame } from '../core/state/frames.js';
 import { guard } from './guard.js';
 import { insertStores } from './insert.js';
@@ -57,7 +58,7 @@ export async function runAttempt<T>(
   const discard = (): void => {
     if (last === undefined) return;
     last.state = 'gone';
-    for (const store of last.stores) void store.drop(false);
+    for (const { rows } of last.stores) releaseRows(rows);
   };
   try {
     await library.transact(database, async (handle, isNew, commitWith) => {

@@ -5,6 +5,7 @@ import { settings } from '../common/settings.js';
 import { findScopes } from '../core/capture/scope-link.js';
 import { ignore, limits } from '../core/connection/pool.js';
 import type { Pool } from '../core/connection/pool.js';
+import { releaseRows } from '../core/sends/recovery-link.js';
 import { openFrame } from '../core/state/frames.js';
 import { isOff, isSwitchedOff } from '../core/state/off-switch.js';
 import { toScopeOptions } from '../core/state/options.js';
@@ -19,10 +20,10 @@ import type { Attempt } from './attempts.js';
 import type { Refusal } from './guard-types.js';
 import { insertInTurn } from './insert.js';
 import { beginSend, endSend } from './last-marks.js';
-import { lookUp } from './look-up.js';
 import { findDatabase, recognize } from './register.js';
+import { sendStores } from './send.js';
 import { runPublisher, StoredPublish } from './stored-publish.js';
-import type { Pending, State } from './stored-publish.js';
+import type { Pending } from './stored-publish.js';
 
 export { transaction } from './transaction.js';
 export type { TransactionOf, WorkOptions } from './transaction.js';
@@ -140,7 +141,7 @@ class Event<Result> implements OutboxEvent<Result> {
     attempt?.stores.push(stored);
     const isRemembered =
       attempt !== undefined && (settings as { readonly insertsAtCommit?: boolean }).insertsAtCommit === true;
-    if (isRemembered) attempt.remembered.push(stored);
+    if (isRemembered) attempt?.remembered.push(stored);
     try {
       await (isRemembered ? stored.paused : insertInTurn(stored, attempt ?? { entered }));
       if (attempt !== undefined && !isRemembered) noteInsert(attempt);
@@ -153,7 +154,7 @@ class Event<Result> implements OutboxEvent<Result> {
 
   private keepFromRecovery(): void {
     if (this.expiry !== undefined) return void this.expiry.refresh();
-    const release = (): void => this.pending.forEach((store) => void store.drop?.(false));
+    const release = (): void => this.pending.forEach(({ rows }) => releaseRows(rows));
     this.expiry = setTimeout(release, limits.leftOpenMs).unref();
   }
 
@@ -170,7 +171,7 @@ class Event<Result> implements OutboxEvent<Result> {
     const isInPlace = this.rollsBack && (this.isLeftToScope || isOff(options.events) || findDatabase() === null);
     const result = isInPlace ? await run() : undefined;
     const send = isInPlace ? (): Promise<unknown> => Promise.resolve(result) : run;
-    this.pending.push({ identity: [attempt], findState: () => 'unknown', send });
+    this.pending.push({ identity: [attempt], rows: [], findState: () => 'unknown', send });
   }
 
   async send(publish?: () => unknown): Promise<Result> {
@@ -187,55 +188,9 @@ class Event<Result> implements OutboxEvent<Result> {
     if (this.attempt?.state === 'open') await insertRemembered(this.attempt)?.catch(ignore);
     beginSend();
     try {
-      return (await sendInOrder(await findDue(stores, this.pool))) as Result;
+      return (await sendStores(stores, this.pool)) as Result;
     } finally {
       await endSend();
     }
   }
-}
-
-interface Due {
-  readonly store: Pending;
-  readonly state: State;
-}
-
-async function sendInOrder(due: readonly Due[]): Promise<unknown> {
-  let result: unknown;
-  let count = 0;
-  try {
-    for (const { store, state } of due) {
-      count += 1;
-      result = await store.send(state);
-    }
-    return result;
-  } catch (error) {
-    // The original code would not have reached the others.
-    for (const { store } of due.slice(count)) await store.drop?.(true);
-    throw error;
-  }
-}
-
-/** Leaves out what was rolled back. If the database cannot tell, only the last attempt counts. */
-async function findDue(stores: readonly Pending[], pool: Pool | null): Promise<readonly Due[]> {
-  const known = stores.map((store) => store.findState());
-  const answers = await (pool &&
-    lookUp(
-      pool,
-      known.flatMap((each) => (typeof each === 'string' ? [] : [each])),
-    ));
-  const found = stores.map((store, at): Due => {
-    const each = known[at] ?? 'unknown';
-    return { store, state: typeof each === 'string' ? each : (answers?.get(each) ?? 'unknown') };
-  });
-  const [lastAttempt, lastId] = stores[stores.length - 1]?.identity ?? [];
-  const isOfLast = ({ store: { identity } }: Due): boolean =>
-    identity[0] === (lastAttempt ?? identity[0]) && (identity[1] ?? lastId) === (lastId ?? identity[1]);
-  // A store without a row shares the fate of its attempt.
-  const isLastGone = found.some((each) => each.state === 'gone' && isOfLast(each));
-  return found.filter((each) => {
-    const isLeft = each.state === 'open' || (each.state === 'unknown' && !isLastGone);
-    const isDue = each.state === 'committed' || (isLeft && isOfLast(each));
-    if (!isDue) void each.store.drop?.(false);
-    return isDue;
-  });
 }

@@ -32,12 +32,14 @@ export interface Outcome {
 export interface Pending {
   /** Both are equal for the stores of one attempt of a transaction, where they are known. */
   readonly identity: readonly [attempt: unknown, transactionId?: string];
+  /** Those that were inserted. */
+  readonly rows: readonly OutboxRow[];
   /** Returns the state of its transaction, or else the row by which the database can tell. */
   findState(): State | StoredRow;
   /** Resolves to the publisher's result. */
   send(state: State): Promise<unknown>;
-  /** Leaves its rows to recovery. With `deletes`, it deletes them. Never rejects. */
-  drop?(deletes: boolean): Promise<void> | undefined;
+  /** Deletes rows of its transaction. Never rejects. */
+  remove?(rows: readonly OutboxRow[], state: State): Promise<void>;
 }
 
 /** Where a publisher's rows go. */
@@ -76,14 +78,13 @@ export class StoredPublish implements Pending {
   /** Set if the publisher has failed up to there, and `store` is to throw that. */
   isThrown = false;
   error: unknown;
+  rows: readonly OutboxRow[] = [];
   private readonly entered: Entered;
   private readonly site: string;
   private trace: Trace | undefined;
   private quiet: UnjoinedScope | undefined;
   private result: Promise<unknown> = Promise.resolve();
   private messages: readonly QuietMessage[] = [];
-  /** Those that were inserted. */
-  private rows: readonly OutboxRow[] = [];
   private kind: Insertion['kind'] = 'failed';
   private row: StoredRow = { id: '', transactionId: '' };
 
@@ -149,28 +150,25 @@ export class StoredPublish implements Pending {
   send(state: State): Promise<unknown> {
     const { kind, messages, quiet, rows } = this;
     releaseRows(rows);
-    const stored = rows.length === 0 ? null : this.toStored(state);
     // The whole message is sent without a row, so recovery must not send a part of it again.
-    if (kind !== 'stored') void stored?.remove(rows.map(({ id }) => id));
+    if (kind !== 'stored') void this.remove(rows, state);
     if (kind === 'no-transaction') quiet?.resume(messages);
-    else quiet?.resume(messages, kind === 'stored' ? stored : null);
+    else quiet?.resume(messages, kind === 'stored' ? this.toStored(state, rows) : null);
     return this.result;
   }
 
-  drop(deletes: boolean): Promise<void> | undefined {
-    const { pool, rows } = this;
-    if (!deletes || rows.length === 0) return void releaseRows(rows);
-    return storedIn(pool)
-      .remove(rows.map(({ id }) => id))
-      .then(() => releaseRows(rows));
+  async remove(rows: readonly OutboxRow[], state: State): Promise<void> {
+    const stored = this.toStored(state, rows);
+    for (let at = 0; at < rows.length; at += 1_000) await stored.remove(rows.slice(at, at + 1_000).map(({ id }) => id));
+    releaseRows(rows);
   }
 
   /**
    * In a transaction that nobody expected, no other connection sees the rows. So marking and deleting them wait for its end.
    * If it is not known to be open, they are tried at once as well.
    */
-  private toStored(state: State): Stored {
-    const { pool, row, rows } = this;
+  private toStored(state: State, rows: readonly OutboxRow[]): Stored {
+    const { pool, row } = this;
     const stored = storedIn(pool);
     if (state === 'committed') return stored;
     const afterCommit = (act: () => unknown): void => {

@@ -44,7 +44,7 @@ async function runInBlock(handle: Handle, insert: string, values: readonly strin
   const read = `SELECT current_setting('${slot}outcome') AS outcome, txid_current()::text AS id`;
   const { rows } = await run<Record<string, string>>(handle, read).catch((error: Error) =>
     // Outside a transaction, a pooler may have changed the connection.
-    hasCode(error, /^42704$/) ? { rows: [] } : Promise.reject(error),
+    hasCode(error, /^42704$/) ? { rows: [] as Record<string, string>[] } : Promise.reject(error),
   );
   const { outcome = '', id: transactionId = '' } = rows[0] ?? {};
   if (outcome === '') return { kind: 'no-transaction' };

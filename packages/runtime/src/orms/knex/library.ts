@@ -31,7 +31,7 @@ const knex: Library<Knex> = {
   withoutTransaction: (database) => database,
   enter(given) {
     const findState = (): 'open' | null =>
-      (given as Partial<Knex.Transaction>).isCompleted?.() === false ? 'open' : null;
+      (given as { isCompleted?(): boolean }).isCompleted?.() === false ? 'open' : null;
     return given.isTransaction === true ? { handle: throughOrm(given), attempt: given, findState } : null;
   },
   closeIdle(database) {
