@@ -58,3 +58,17 @@ async function start(key) {
   expect((await run('check')).problems.map(({ rule }) => rule)).toContain('missing-route');
   expect((await run('scan')).findings.map(({ handler }) => handler.name)).toContain('lend');
 });
+
+test('it completes a single statement whose stores start together, and whose send has a publisher', async () => {
+  const publish = "() => loans.add('lent', { id })";
+  const lend = inTransaction(`await Promise.all(flag.map((id) => lent.store(tx, ${publish})));`)
+    .replace('\n  });', '\n  }, { singleStatement: true });')
+    .replace('send()', `send(${publish})`);
+  const head = "const { Queue } = require('bullmq');\nconst loans = new Queue('loans');";
+  const { run } = await plannedProject(withoutSave(script(head, { lend })), ['bullmq']);
+  expect(await run('rewrite', 'lend', ...COMPLETE)).toMatchObject({ outcome: 'written' });
+  expect((await run('scan')).findings).toMatchObject([
+    { stage: 'dual-publish', rewrite: { protection: 'all-writes' } },
+  ]);
+  expect((await run('check')).problems).toEqual([]);
+});
