@@ -3,7 +3,7 @@
  * differ only in the transaction that it finds for the event.
  */
 import type { CodemodResult } from '../../core/outcome.js';
-import { adviseRegistration } from '../../outbox-code/node/join.js';
+import { adviseRegistration, canJoin } from '../../outbox-code/node/join.js';
 import { hasTableCode } from '../../outbox-code/node/table-code.js';
 import { isExported } from '../../workspace/entry.js';
 import { hasDatabase } from '../../workspace/joins.js';
@@ -38,8 +38,10 @@ export function planExplicitForm(findings: HandlerFindings, context: CodemodCont
     const fn = code.functionAt(handler.span);
     if (fn === null)
       refuse('publish-not-found', `The function '${handler.name}' (${handler.file}:${handler.line}) was not found.`);
+    const { workspace, service } = context;
     // MikroORM 7 can be registered, but not joined.
-    checkRuntime(code, code.isJoined || (needsCompletion(findings) && hasDatabase(context.workspace, context.service)));
+    const needsNoJoin = needsCompletion(findings) || !canJoin(workspace, service);
+    checkRuntime(code, code.isJoined || (needsNoJoin && hasDatabase(workspace, service)));
     const gapId = questionId('gap', handler.file, handler.name);
     if (needsCompletion(findings))
       return planWithStoredCalls(code, findings, gapId, (trial) => completeHandPatch(trial, fn, findings));

@@ -112,7 +112,14 @@ exports.db = new DataSource({ type: 'mariadb' });`,
     },
   ];
 
-  it.each(services)('with $title', async ({ packages, database, head, writes, files, version = '*' }) => {
+  const newest = {
+    ...services.at(-1),
+    title: 'MikroORM 7, which cannot be joined',
+    database: mikroOrm.replace('MikroORM.initSync', 'new MikroORM'),
+    version: '^7.0.0',
+  };
+
+  it.each([...services, newest])('with $title', async ({ packages, database, head, writes, files, version = '*' }) => {
     const handlers = Object.entries(writes).map(([name, [, write]]) => toHandler(name, head, `${write}\n${send}`));
     const sources = { ...Object.fromEntries(handlers), 'src/db.js': database, 'src/queue.js': queue, ...files };
     const dependencies = { bullmq: '*', ...Object.fromEntries(packages.map((name) => [name, version])) };

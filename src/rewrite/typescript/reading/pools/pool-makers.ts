@@ -74,7 +74,7 @@ const makersByOrm: Readonly<Partial<Record<OrmId, PoolPatterns>>> = {
   },
   'mikro-orm': {
     mention: /MikroO/,
-    value: /^@mikro-orm\/\w+:initSync$/,
+    value: /^@mikro-orm\/\w+:(?:initSync|MikroORM)$/,
     promise: /^@mikro-orm\/\w+:init$/,
     modules: [nestModule('MikroOrmModule', 'MikroORM', '@mikro-orm/core')],
   },

@@ -126,7 +126,7 @@ const mikroOrm: OrmRewriter = {
   hooks: /^(?:after|before|on)(?:Create|Update|Delete|Upsert|Flush)$/i,
   readHooks: /^onLoad$/i,
   provider: provided(/@mikro-orm\/nestjs/, 'MikroORM', '@mikro-orm/core'),
-  pool: /\bMikroORM\.init(?:Sync)?\b|MikroOrmModule\.forRoot/g,
+  pool: /\bMikroORM\.init(?:Sync)?\b|\bnew MikroORM\b|MikroOrmModule\.forRoot/g,
   ambient: /@Transactional\(/,
   injectors: { InjectRepository: 1, InjectEntityManager: 0 },
 };
