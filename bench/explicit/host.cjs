@@ -57,7 +57,7 @@ const commands = {
   },
   async runLoop({ handler, length }) {
     const start = performance.now();
-    await service[handler](randomUUID(), Array.from({ length }, (_, at) => at));
+    await service[handler](randomUUID(), length);
     const ms = performance.now() - start;
     await handlers.queue.drain();
     return ms;

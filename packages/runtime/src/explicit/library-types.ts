@@ -19,6 +19,8 @@ export interface Entered {
   readonly attempt: unknown;
   /** Returns what has become of this attempt, or null if only the database can tell. */
   readonly findState?: (() => RowState | null) | undefined;
+  /** True if the client has seen a write since the first `enter`. */
+  readonly hasWritten?: (() => boolean) | undefined;
   /** After this long, the client gives a statement or the transaction up. */
   readonly timeoutMs?: number | undefined;
 }

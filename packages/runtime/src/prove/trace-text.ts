@@ -42,7 +42,8 @@ function isInApplication({ site }: Origin): boolean {
 }
 
 export function captureStack(below: (...args: never[]) => unknown = captureStack, depth = 40): Error {
-  const holder = new Error();
+  // The constructor would capture a stack of its own.
+  const holder = {} as Error;
   const limit = Error.stackTraceLimit;
   Reflect.set(Error, 'stackTraceLimit', depth);
   Error.captureStackTrace(holder, below);

@@ -94,12 +94,14 @@ export const guard: Guard = {
   },
 
   // Nothing can come between these statements, so a savepoint will do.
-  async commit({ handle }, insert, commitWith, limit) {
+  async commit({ handle, hasWritten: hasSeenWrite }, insert, commitWith, limit) {
     const statements = await listStatements(insert).catch((error: unknown) => ({ error }));
     if ('error' in statements) return statements;
+    // Without a write this fails, so that the rows are inserted with a note of that.
+    const check = `, (CASE WHEN (${hasWritten}) THEN '0' ELSE 'no write before this outbox row' END)::int`;
     const before = [
       'SAVEPOINT outbox_store',
-      `SELECT set_config('lock_timeout', '${limit.ms}', true), (CASE WHEN (${hasWritten}) THEN '0' ELSE 'no write before this outbox row' END)::int
+      `SELECT set_config('lock_timeout', '${limit.ms}', true)${hasSeenWrite?.() === true ? '' : check}
         FROM (SELECT set_config('outbox.lock_timeout', current_setting('lock_timeout'), true) OFFSET 0) AS kept`,
     ];
     // The commit may run the application's deferred triggers.

@@ -3,7 +3,7 @@ import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { ignore } from '../../core/connection/pool.js';
 import { openFrame } from '../../core/state/frames.js';
 import { beyondSize, toHandle } from '../../explicit/library-types.js';
-import type { Body, CommitWith, Library } from '../../explicit/library-types.js';
+import type { Body, CommitWith, Entered, Library } from '../../explicit/library-types.js';
 import { sendBatch, takesBatches } from './batch-commit.js';
 import type { Handle } from '../../store/run.js';
 
@@ -38,9 +38,7 @@ export const pg: Library<Queryable> = {
   withoutTransaction: (database) => database,
   enter(client) {
     const timeoutMs = Number(propertyOf(propertyOf(client, 'connectionParameters'), 'query_timeout')) || undefined;
-    return isPgPool(client)
-      ? null
-      : { handle: handleOf(client), attempt: client, timeoutMs, findState: watchCommit(client) };
+    return isPgPool(client) ? null : { handle: handleOf(client), attempt: client, timeoutMs, ...watchAnswers(client) };
   },
   async closeIdle(pool) {
     if (!isPgPool(pool)) return;
@@ -66,24 +64,26 @@ function handleOf(client: Queryable): Handle {
   });
 }
 
-const watched = new WeakMap<object, () => 'committed' | null>();
+type Watched = Pick<Entered, 'findState' | 'hasWritten'>;
+
+const watched = new WeakMap<object, Watched>();
 
 /** A COMMIT that follows no error and no rollback saves the look-up, for which the caller may leave no connection. */
-function watchCommit(client: Queryable): (() => 'committed' | null) | undefined {
+function watchAnswers(client: Queryable): Watched | undefined {
   // A scope lends a connection that may change.
   if (openFrame() !== null || !takesBatches(client)) return undefined;
+  if (watched.has(client)) return watched.get(client);
   const protocol = propertyOf(client, 'connection') as NodeJS.EventEmitter;
-  let state: 'committed' | null = null;
+  let [isCommitted, hasWritten] = [false, false];
   const onAnswer = ({ text }: { readonly text?: string }): void => {
+    hasWritten ||= /^(?:INSERT|UPDATE|DELETE|MERGE) /.test(text ?? '');
     if (text !== undefined && !/^(?:COMMIT|ROLLBACK|PREPARE TRANSACTION)$/.test(text)) return;
-    if (text === 'COMMIT') state = 'committed';
+    isCommitted = text === 'COMMIT';
     protocol.removeListener('commandComplete', onAnswer).removeListener('errorMessage', onAnswer);
     watched.delete(client);
   };
-  if (!watched.has(client)) {
-    protocol.on('commandComplete', onAnswer).on('errorMessage', onAnswer);
-    watched.set(client, () => state);
-  }
+  protocol.on('commandComplete', onAnswer).on('errorMessage', onAnswer);
+  watched.set(client, { findState: () => (isCommitted ? 'committed' : null), hasWritten: () => hasWritten });
   return watched.get(client);
 }
 
