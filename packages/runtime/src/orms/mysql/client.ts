@@ -1,6 +1,7 @@
 // Patches a mysql2 or mysql pool for `joinPool`, so that a query inside a scope runs on the scope's connection.
 
 import { EventEmitter } from 'events';
+import { hasServer } from '../../common/active-handles.js';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { inTrace } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';
@@ -291,7 +292,10 @@ function joinOne(given: object, database: object): object {
   };
   const acquire = (): Promise<Raw> =>
     new Promise((resolve, reject) => getReal((error, raw) => (raw === undefined ? reject(error) : resolve(raw))));
-  const release = (raw: Raw, isBroken: boolean): void => raw[isBroken ? 'destroy' : 'release']?.();
+  // A script that has not used its pool will not close it either, so recovery leaves no connection in it.
+  let isUsed = false;
+  const release = (raw: Raw, isBroken: boolean): void =>
+    raw[isBroken || !(isUsed || hasServer()) ? 'destroy' : 'release']?.();
   const pool = new SqlPool(
     client,
     {
@@ -307,6 +311,7 @@ function joinOne(given: object, database: object): object {
   settleBefore(target, 'end', pool);
   target.getConnection = (callback) => {
     if (waiting.has(callback)) return getConnection(callback);
+    isUsed = true;
     const borrowed = pool.borrow();
     const onReal: OnConnection = (error, raw) => callback(error, raw && pool.watch(raw));
     if (borrowed === null) return getReal(bindToScope(onReal));

@@ -1,5 +1,9 @@
 // The messages of a scope of one write in a transaction that is not on its connection, such as that of the handler's caller.
-import type { Runner } from '../../store/run.js';
+import { LockLimit } from '../../core/connection/lock-timeout.js';
+import { guard } from '../../explicit/guard.js';
+import { toHandle } from '../../explicit/library-types.js';
+import type { Runs } from '../../explicit/library-types.js';
+import type { Handle, Runner } from '../../store/run.js';
 import { isTransient } from '../../store/shared/database-errors.js';
 import { endsTransaction } from '../connection/outer-transaction.js';
 import type { OuterTransaction } from '../connection/outer-transaction.js';
@@ -49,22 +53,14 @@ export class QuietOuter {
     this.begun = Math.max(0, this.begun - 1);
   }
 
-  /** On PostgreSQL it takes a savepoint, so that a failure leaves the transaction usable. */
   run(outer: OuterTransaction, work: Work): Promise<void> {
-    const control = async (statement: string): Promise<unknown> =>
-      outer.pool.dialect === 'postgresql' && (outer.handle as unknown as Runner).runStatement(statement, []);
     const running = this.idle.then(async () => {
       if (refusing.has(outer.handle))
         throw new Error('MongoDB has refused a row in an earlier attempt of this transaction.');
-      await control('SAVEPOINT outbox_store');
-      try {
-        await work(outer.handle);
-      } catch (error) {
+      await work(outer.pool.dialect === 'mongodb' ? outer.handle : guarded(outer)).catch((error: unknown) => {
         if (outer.pool.dialect === 'mongodb' && !isTransient(error)) refusing.add(outer.handle);
-        await control('ROLLBACK TO SAVEPOINT outbox_store').catch(ignore);
         throw error;
-      }
-      await control('RELEASE SAVEPOINT outbox_store');
+      });
     });
     this.idle = running.catch(ignore);
     const throwIfEnded = (error: unknown): void => {
@@ -81,4 +77,19 @@ export class QuietOuter {
       outer.isOpen ? outer.follow({ afterCommit: () => Promise.resolve(note(ids)) }) : note(ids);
     return Object.assign(noteLater, { runAlone: (work: Work) => this.run(outer, work) });
   }
+}
+
+/** Returns a handle on which a failed insert leaves the transaction usable, also for the caller's parallel branches. */
+function guarded({ pool, handle }: OuterTransaction): Handle {
+  return toHandle(async (statement, values) => {
+    const run = (on: Handle): ReturnType<Runs> => (on as unknown as Runner).runStatement(statement, values);
+    if (!statement.startsWith('INSERT')) return run(handle);
+    const conditions = { limit: new LockLimit(pool), refusal: {}, needsWrite: false };
+    const insert: Work = async (given) => void (await run(given));
+    const insertion = await guard
+      .insert({ handle, attempt: handle }, insert, conditions)
+      .finally(() => conditions.limit.end());
+    if (insertion.kind === 'failed') throw insertion.error;
+    return { rows: [], affected: 0 };
+  });
 }

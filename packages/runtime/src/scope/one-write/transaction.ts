@@ -147,7 +147,8 @@ export class QuietTransaction<Real extends Connection> {
       return traits.level === 'serializable' ? autocommit('isolation') : this.hold(statement, connection, send, traits);
     }
     try {
-      return await (dialect === 'mongodb' ? repeat(hold, mayWriteAgain()) : hold());
+      // Holding its locks longer lets a write on MySQL lose deadlocks that it would not have met. All of it is then undone.
+      return await repeat(hold, dialect === 'mongodb' ? mayWriteAgain() : isConflict);
     } catch (error) {
       // MySQL has refused the write before it began, so nothing of it is repeated.
       if (noteRefusedLevel(this.shared.pool, error)) return autocommit('isolation');
