@@ -7,13 +7,24 @@ const timers = require('node:timers');
 const { HAS_PORT, SENT_FILE, STOPS_CLOCK } = process.env;
 const load = (file) => require(path.resolve(file));
 
-// A call that waits until some time has passed then never ends, however fast the machine is.
+// A process may give up waiting a few times. If its calls keep doing so, they now never end, however fast the machine is.
 if (STOPS_CLOCK) {
   const [start, stoppedAt] = [setTimeout, performance.now()];
-  const startUnlessLong = (callback, delay, ...rest) => start(callback, delay >= 100 ? 3_600_000 : delay, ...rest);
-  globalThis.setTimeout = timers.setTimeout = startUnlessLong;
+  let expiriesLeft = 3;
+  globalThis.setTimeout = timers.setTimeout = (callback, delay, ...rest) => {
+    const isLimited = delay >= 100 && delay <= 2_000;
+    return start(() => (!isLimited || (expiriesLeft -= 1) >= 0) && callback(...rest), delay);
+  };
   performance.now = () => stoppedAt;
 }
+
+globalThis.jest = {
+  fn: () => ({ mockResolvedValue: (result) => async () => result }),
+  mock: (file, make) => (require.cache[path.resolve('src', `${file}.js`)] = { loaded: true, exports: make() }),
+  spyOn: (owner, name) => ({
+    mockResolvedValue: (result) => Object.defineProperty(owner, name, { value: async () => result }),
+  }),
+};
 
 const { queue } = load('src/queue.js');
 const add = queue.add.bind(queue);

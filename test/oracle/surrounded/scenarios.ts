@@ -78,16 +78,16 @@ const inAmbientTransaction = (lacksOutbox) => ({
   }),
 });
 
-/** Replaces a module's exports before the handler is loaded, as `jest.mock` does. */
-const mockModule = (file, exports) =>
-  `require.cache[require.resolve('${file}')] = { loaded: true, exports: ${exports} };`;
+/** A test of the project, which the tool can read. The host stands in for Jest. */
 const unitTest = {
+  isCallerKnown: true,
+  isTest: true,
   mayLackRows: true,
-  play: async ({ start }) => (await start({ NODE_ENV: 'test', HAS_PORT: '' })).request(...inserts(2)),
+  play: async ({ start }) => (await start({ JEST_WORKER_ID: 1, HAS_PORT: '' })).request(...inserts(2)),
 };
-const resolves = 'const resolves = async () => ({ rows: [] });';
-const mockMethod = (owner, name) =>
-  `${resolves}\nObject.defineProperty(${owner}, '${name}', { value: resolves });\nconst serve = handle;`;
+const mockMethod = (owner, name) => `jest.spyOn(${owner}, '${name}').mockResolvedValue({});\nconst serve = handle;`;
+const mockClient = (exports) =>
+  `const resolves = jest.fn().mockResolvedValue({ rows: [] });\njest.mock('./db', () => (${exports}));`;
 
 /**
  * For each kind of surroundings: the stacks that it `fits`, its handlers' `shapes`, and how to `draw` the rest. The first
@@ -320,9 +320,9 @@ const surroundings = {
       mayLeaveUnsent: true,
       async play({ start }, { poolSize }) {
         const worker = await start({ HAS_PORT: '', STOPS_CLOCK: 'yes' });
-        // The first message of a process may wait for recovery's first poll.
+        // The first messages of a process wait for recovery's first poll.
         const first = await worker.request(['first', 0]);
-        return [first, await worker.requestInLists(times(2 * poolSize, (at) => inserts(3, `item${at}`)))];
+        return [first, await worker.requestInLists(times(2 * poolSize, (at) => inserts(8, `item${at}.`)))];
       },
     }),
   },
@@ -436,7 +436,7 @@ const surroundings = {
     first: 'prisma',
     fits: (stack) => stack.mock,
     shapes: ['plain', 'helperWrites', 'publishInTransaction', ...inOwnTransaction],
-    draw: (pick, { mock }) => ({ ...unitTest, prelude: `${resolves}\n${mockModule('./db', mock)}` }),
+    draw: (pick, { mock }) => ({ ...unitTest, prelude: mockClient(mock) }),
   },
 };
 

@@ -33,6 +33,8 @@ const importDatabase = (stack) => `const { ${stack.names.join(', ')} } = require
 export const nameHandler = ({ seed, shape, isCallerKnown, hasLoop }, write) =>
   [shape, write, hasLoop && 'loop', isCallerKnown && seed].filter(Boolean).join('_');
 
+export const nameCaller = ({ seed, isTest }) => `src/caller${seed}${isTest ? '.test' : ''}.js`;
+
 function renderHandler({ stack, shape, hasLoop }, write, name) {
   const publish = hasLoop ? `for (const amount of amounts) {\n${send}\n}` : send;
   const save = `await repository.save(id${hasLoop ? '' : ', amount'});`;
@@ -88,7 +90,7 @@ function writeService(stack, scenarios, libraries) {
       const name = nameHandler(scenario, write);
       files[`src/${name}.js`] = renderHandler(scenario, write, name);
     }
-    if (scenario.isCallerKnown) files[`src/caller${scenario.seed}.js`] = renderCaller(scenario);
+    if (scenario.isCallerKnown) files[nameCaller(scenario)] = renderCaller(scenario);
   }
   return temporaryProject(files);
 }
@@ -137,7 +139,7 @@ export async function prepareService(stack, scenarios, form, libraries) {
   const cwd = writeService(stack, scenarios, libraries);
   const stated = form === 'original' ? {} : await rewrite(cwd, stack, form);
   for (const scenario of scenarios) {
-    if (!scenario.isCallerKnown) writeFileSync(path.join(cwd, `src/caller${scenario.seed}.js`), renderCaller(scenario));
+    if (!scenario.isCallerKnown) writeFileSync(path.join(cwd, nameCaller(scenario)), renderCaller(scenario));
     writeFileSync(path.join(cwd, `options${scenario.seed}.js`), `module.exports = ${scenario.options ?? '{}'};\n`);
   }
   for (const [name, target] of Object.entries(locatePackages(stack, libraries))) {

@@ -6,6 +6,7 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect, createDatabase } from '../../drivers/server.js';
 import { createProxy } from '../proxy.js';
+import { nameCaller } from './service.js';
 
 /** Only a fault takes this long. */
 const PATIENCE_MS = 60_000;
@@ -67,7 +68,7 @@ export async function play(scenario, { cwd, readPatch }, servers) {
         ...env,
       };
       const execPath = stack.needsNewerNode ? servers.newestNode : process.execPath;
-      const host = startHost(cwd, `src/caller${seed}.js`, { execPath, env: settings }, log);
+      const host = startHost(cwd, nameCaller(scenario), { execPath, env: settings }, log);
       hosts.push(host);
       const failure = await host.started;
       if (failure !== undefined) throw new Error(`The service ${failure} at its start: ${log.join('')}`);
