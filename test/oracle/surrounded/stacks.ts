@@ -211,7 +211,13 @@ const Item = mongoose.model('Item', new mongoose.Schema({ _id: String, at: Date 
 });
 
 const on = (engine, stacks) =>
-  Object.entries(stacks).map(([name, stack]) => ({ name, engine, names: ['db'], ...stack }));
+  Object.entries(stacks).map(([name, stack]) => ({
+    name,
+    engine,
+    names: ['db'],
+    forms: ['explicit', 'captured'],
+    ...stack,
+  }));
 const needsNewerNode = true;
 
 /** A stack has the newest major version of its packages, unless `from` names a folder with older ones. */
@@ -226,7 +232,8 @@ export const stacks = [
     typeorm: typeorm('pg'),
     sequelize: sequelize('pg', true),
     'mikro-orm 6': { ...mikroOrm('MikroORM.initSync'), from: 'test/tools/mikro-orm-6' },
-    'mikro-orm': { ...mikroOrm('new MikroORM'), needsNewerNode },
+    // It cannot be joined. Its only scope is that of one transaction, which changes what a handler does.
+    'mikro-orm': { ...mikroOrm('new MikroORM'), needsNewerNode, forms: ['explicit'] },
     prisma: prisma(),
   }),
   ...on('mariadb', {

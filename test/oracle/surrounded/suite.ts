@@ -6,8 +6,6 @@ import { judge } from './judge.js';
 import { prepareService } from './service.js';
 import { play } from './world.js';
 
-const forms = ['explicit', 'captured'];
-
 /** `checkKinds` gets, for each form, whether each scenario's handler has become `explicit`, a `scope` or `none`. */
 export async function describeScenarios(title, scenarios, checkKinds) {
   const stacks = [...new Set(scenarios.map(({ stack }) => stack))];
@@ -23,13 +21,14 @@ export async function describeScenarios(title, scenarios, checkKinds) {
         const own = scenarios.filter((each) => each.stack === stack);
         const older = ['prisma', ...stack.packages].map((name) => `${name}@${stack.prismaVersion}`);
         const libraries = { newest, prisma: stack.prismaVersion ? await installKept(older) : prisma };
-        for (const form of ['original', ...forms])
+        for (const form of ['original', ...stack.forms])
           versions.get(stack)[form] = await prepareService(stack, own, form, libraries);
       }
     }, 1_800_000);
 
     it('gets the forms that were asked for', () => {
-      const listKinds = (form) => scenarios.map((each) => versions.get(each.stack)[form].readPatch(each).kind);
+      const listKinds = (form) =>
+        scenarios.flatMap((each) => versions.get(each.stack)[form]?.readPatch(each).kind ?? []);
       checkKinds({ explicit: listKinds('explicit'), captured: listKinds('captured') });
     });
 
@@ -38,12 +37,12 @@ export async function describeScenarios(title, scenarios, checkKinds) {
       it.concurrent(`is never worse off with seed ${seed} (${name}; ${stack.name}, ${shape})`, async ({ expect }) => {
         const run = (form) =>
           play(scenario, versions.get(stack)[form], { postgresql, mariadb, mongodb, redis, newestNode });
-        const [original, ...rewritten] = await Promise.all(['original', ...forms].map(run));
+        const [original, ...rewritten] = await Promise.all(['original', ...stack.forms].map(run));
         expect(JSON.stringify(original.observed), original.log).not.toMatch(
           /hangs|ends with [^0]|failed: (?:Type|Reference)?Error|false/,
         );
         const faults = rewritten.flatMap((each, at) =>
-          judge(scenario, original, each).map((fault) => `${forms[at]} (${each.patch.kind}): ${fault}`),
+          judge(scenario, original, each).map((fault) => `${stack.forms[at]} (${each.patch.kind}): ${fault}`),
         );
         expect(faults, rewritten.map(({ log }) => log).join('')).toEqual([]);
       });

@@ -7,6 +7,6 @@ import { isLong, repetitions } from '../../repetitions.js';
 const chosen = stacks.filter(({ from, needsNewerNode = false }) => from === undefined && needsNewerNode === isLong());
 const scenarios = [...chosen, ...repetitions(prisma6)].flatMap(listNewestScenarios);
 
-await describeScenarios('a service on a major version of its library', scenarios, (kinds) => {
-  expect(kinds).toEqual({ explicit: scenarios.map(() => 'explicit'), captured: scenarios.map(() => 'scope') });
+await describeScenarios('a service on a major version of its library', scenarios, ({ explicit, captured }) => {
+  expect([new Set(explicit), new Set(captured)]).toEqual([new Set(['explicit']), new Set(['scope'])]);
 });

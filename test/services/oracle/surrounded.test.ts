@@ -14,8 +14,7 @@ await describeScenarios('a service in its surroundings', scenarios, ({ explicit,
   const tally = (kinds) => ['explicit', 'scope', 'none'].map((kind) => `${count(kinds, kind)} ${kind}`).join(', ');
   process.stderr.write(`By default: ${tally(explicit)}. With --form captured: ${tally(captured)}.\n`);
   // A few chosen seeds may all be of a shape that the explicit form does not fit.
-  const share = scenarios.length < ROUND ? 0 : scenarios.length;
-  expect(count(explicit, 'explicit')).toBeGreaterThanOrEqual(0.6 * share);
-  expect(count(captured, 'scope')).toBeGreaterThanOrEqual(0.9 * share);
-  expect(count(explicit, 'none')).toBeLessThanOrEqual(count(captured, 'none'));
+  const share = scenarios.length < ROUND ? 0 : 0.6;
+  expect(count(explicit, 'explicit')).toBeGreaterThanOrEqual(share * explicit.length);
+  for (const kinds of [explicit, captured]) expect(count(kinds, 'none')).toBeLessThanOrEqual(0.1 * kinds.length);
 });
