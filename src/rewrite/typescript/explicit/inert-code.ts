@@ -18,7 +18,9 @@ import { isJavaScript } from '../../engine/languages.js';
 import { refuse } from '../../engine/refusal.js';
 import { onlyObserves } from '../reading/calls/observing-calls.js';
 import { isCallOnLocalValue } from '../reading/calls/outside-effects.js';
+import { findChain } from '../reading/code/chains.js';
 import type { Code } from '../reading/code/code.js';
+import { methodOf } from '../reading/code/method-name.js';
 import { describe, fileOf, isUnder, type Level, type TraceStep } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
 import { isNarrowable, keepsItsType, losesNarrowing } from '../reading/region/narrowing.js';
@@ -67,7 +69,7 @@ export function findLastingChange(code: Code, root: ts.Node): ts.Node | undefine
   const roots = new Set([root]);
   for (const each of roots) {
     const change = findIn(each, (node) => {
-      const target = findChanged(code, node);
+      const target = hasMisleadingName(code, node) ? null : findChanged(code, node);
       return target !== null && outlives(target, each) && !isMadeOnce(node, target);
     });
     if (change !== undefined && !ts.isConstructorDeclaration(each)) return change;
@@ -76,6 +78,14 @@ export function findLastingChange(code: Code, root: ts.Node): ts.Node | undefine
       for (const fn of calls.flatMap((call) => calleeFunctions(code, call))) roots.add(fn);
   }
   return undefined;
+}
+
+/** True for the `update` and `set` of a query builder, and for a function of the project, whose body tells more. */
+function hasMisleadingName(code: Code, node: ts.Node): boolean {
+  if (!ts.isCallExpression(node)) return false;
+  const orm = /^(?:update|set\w*|delete)$/.test(methodOf(node)) ? findChain(code, node)?.orm.id : undefined;
+  const isOfBuilder = orm !== undefined && orm !== 'mongoose' && orm !== 'sequelize';
+  return isOfBuilder || calleeFunctions(code, node).length > 0;
 }
 
 /** False for a local of `root`, a new object, and a parameter that is only replaced, or was replaced by a copy. */

@@ -33,9 +33,10 @@ exports.orm = MikroORM.initSync({});`;
       title: 'Knex on MySQL',
       packages: ['knex', 'mysql2'],
       database: "exports.db = require('knex')({ client: 'mysql2' });",
-      head: "const { db } = require('./db');\nlet count = 0;\nconst next = () => (count += 1);",
+      head: "const { db } = require('./db');\nlet count = 0;\nconst next = () => (count += 1);\nconst rows = { add: (id) => ({ id }) };",
       writes: {
         inserts: [AGAIN, "await db('loans').insert({ id });"],
+        builds: [AGAIN, "await db('loans').insert(rows.add(id));"],
         takesFromList: ['reassigned-variable', "await db('loans').insert({ id: flag.pop() });"],
         counts: ['reassigned-variable', "await db('loans').insert({ id: next() });"],
       },
@@ -56,8 +57,20 @@ exports.db = new DataSource({ type: 'mariadb' });`,
       head: "const { db, Loan } = require('./db');",
       writes: {
         updates: [AGAIN, 'await db.getRepository(Loan).update(id, { flag });'],
+        builds: [AGAIN, 'await db.manager.createQueryBuilder().update(Loan).set({ flag }).execute();'],
         saves: [UNFIT, 'await db.getRepository(Loan).save({ id });'],
       },
+    },
+    {
+      title: 'Drizzle on MySQL',
+      packages: ['drizzle-orm', 'drizzle-kit', 'mysql2'],
+      database: "exports.db = require('drizzle-orm/mysql2').drizzle('mysql://localhost/library');",
+      files: {
+        'drizzle.config.js': "module.exports = { dialect: 'mysql', schema: './src/*schema.js' };",
+        'src/schema.js': "exports.loans = require('drizzle-orm/mysql-core').mysqlTable('loans', {});",
+      },
+      head: "const { db } = require('./db');\nconst { loans } = require('./schema');",
+      writes: { updates: [AGAIN, 'await db.update(loans).set({ flag }).where(id);'] },
     },
     {
       title: 'Sequelize on MySQL',
