@@ -9,7 +9,6 @@ import {
   findPropertyValue,
   nodesBelow,
   enclosingFunction,
-  findIn,
   isFunctionNode,
   listReturned,
   unwrap,
@@ -22,7 +21,7 @@ import { isPackageSource } from '../../../workspace/runtime-package.js';
 import { oncePerView, type Code } from '../reading/code/code.js';
 import { importsOf, sourcesOf } from '../reading/code/sources.js';
 import { fileOf } from '../reading/code/steps.js';
-import { calleeFunctions, endsOf, packageExportOf } from '../reading/values/origins.js';
+import { calleeFunctions, endsOf, keyOf, packageExportOf } from '../reading/values/origins.js';
 import { importedAs } from '../writing/project-tests/publish-tests.js';
 import { Holder, readName } from './holders.js';
 
@@ -136,14 +135,15 @@ function readMember(
 
 /** True for a function, a descriptor with one, and a call that returns one. */
 function isFunction(code: Code, value: ts.Expression): boolean {
+  const describesFunction = (property: ts.ObjectLiteralElementLike): boolean =>
+    /^(?:value|get)$/.test(keyOf(property)) &&
+    endsOf(code, findPropertyValue(property) ?? property).some(isFunctionNode);
   const returnsFunction = (fn: ts.Node): boolean =>
     isFunctionNode(fn) && listReturned(fn).some((each) => endsOf(code, each).some(isFunctionNode));
   return endsOf(code, value).some(
     (end) =>
       isFunctionNode(end) ||
-      (ts.isObjectLiteralExpression(end) &&
-        /^\{[^{]*\b(?:value|get)\b/.test(end.getText()) &&
-        findIn(end, isFunctionNode) !== undefined) ||
+      (ts.isObjectLiteralExpression(end) && end.properties.some(describesFunction)) ||
       calleeFunctions(code, end).some(returnsFunction),
   );
 }

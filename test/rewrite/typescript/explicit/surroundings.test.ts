@@ -63,12 +63,9 @@ exports.db = new DataSource({ type: 'mariadb' });`,
     },
     {
       title: 'Drizzle on MySQL',
-      packages: ['drizzle-orm', 'drizzle-kit', 'mysql2'],
+      packages: ['drizzle-orm', 'mysql2'],
       database: "exports.db = require('drizzle-orm/mysql2').drizzle('mysql://localhost/library');",
-      files: {
-        'drizzle.config.js': "module.exports = { dialect: 'mysql', schema: './src/*schema.js' };",
-        'src/schema.js': "exports.loans = require('drizzle-orm/mysql-core').mysqlTable('loans', {});",
-      },
+      flags: ['--tool', 'sql'],
       head: "const { db } = require('./db');\nconst { loans } = require('./schema');",
       writes: { updates: [AGAIN, 'await db.update(loans).set({ flag }).where(id);'] },
     },
@@ -132,20 +129,23 @@ exports.db = new DataSource({ type: 'mariadb' });`,
     version: '^7.0.0',
   };
 
-  it.each([...services, newest])('with $title', async ({ packages, database, head, writes, files, version = '*' }) => {
-    const handlers = Object.entries(writes).map(([name, [, write]]) => toHandler(name, head, `${write}\n${send}`));
-    const sources = { ...Object.fromEntries(handlers), 'src/db.js': database, 'src/queue.js': queue, ...files };
-    const dependencies = { bullmq: '*', ...Object.fromEntries(packages.map((name) => [name, version])) };
-    const manifest = JSON.stringify({ name: 'library', dependencies });
-    const planner = openPlanner(await setUp({ ...sources, 'package.json': manifest }, []));
-    for (const [name, [expected]] of Object.entries(writes)) {
-      const outcome = planner.outcome(name, explicit);
-      const { changes, reasons } = await planner.verify(name);
-      const runs = changes.some(({ after }) => after?.includes('{ singleStatement: true }')) ? AGAIN : ONCE;
-      expect([name, FITS.test(outcome) ? runs : outcome, reasons]).toEqual([name, expected, []]);
-      expect(planner.outcome(name)).toMatch(FITS);
-    }
-  });
+  it.each([...services, newest])(
+    'with $title',
+    async ({ packages, database, head, writes, files, version = '*', flags = [] }) => {
+      const handlers = Object.entries(writes).map(([name, [, write]]) => toHandler(name, head, `${write}\n${send}`));
+      const sources = { ...Object.fromEntries(handlers), 'src/db.js': database, 'src/queue.js': queue, ...files };
+      const dependencies = { bullmq: '*', ...Object.fromEntries(packages.map((name) => [name, version])) };
+      const manifest = JSON.stringify({ name: 'library', dependencies });
+      const planner = openPlanner(await setUp({ ...sources, 'package.json': manifest }, [], ...flags));
+      for (const [name, [expected]] of Object.entries(writes)) {
+        const outcome = planner.outcome(name, explicit);
+        const { changes, reasons } = await planner.verify(name);
+        const runs = changes.some(({ after }) => after?.includes('{ singleStatement: true }')) ? AGAIN : ONCE;
+        expect([name, FITS.test(outcome) ? runs : outcome, reasons]).toEqual([name, expected, []]);
+        expect(planner.outcome(name)).toMatch(FITS);
+      }
+    },
+  );
 });
 
 const knex = { 'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n", 'src/queue.js': queue };
@@ -243,6 +243,7 @@ describe('beside other code', () => {
       'exports.put = (id) => shelf.put(id);\nclass Desk { constructor(given) { this.put = given; } }\nnew Desk(shelf);',
     ],
     ['', 'exports.trim = (row) => { for (const key in row) row[key] = String(row[key]); };'],
+    ['', 'exports.sum = (all, key) => { all[key] = { total: [...all[key].get()].reduce((a, b) => a + b) }; };'],
     ['', 'for (const name of names) shelf[name] = shelf[name].bind(shelf);'],
     ['', "require('awilix').asClass(Shelf);"],
   ])('no handle or callback goes through a wrapper: [%s] for %s', async (unfit, code) => {
