@@ -198,7 +198,7 @@ describe.skipIf(!postgres.available).for(setUps)(
       expect((await database.rows('parts')).map(({ id }) => id)).toContain('0');
     });
 
-    it.runIf(insertsAtCommit)('sends its insert and its commit together', async () => {
+    it.runIf(insertsAtCommit && kind === 'registered')('sends its insert and its commit together', async () => {
       const client = await pool.connect();
       // A spy would be taken for a unit test.
       let count = 0;

@@ -1,10 +1,11 @@
 // Runs the callback of `transaction`, inserts what it has stored, and records whether that has committed.
 import { releaseRows } from '../core/sends/recovery-link.js';
-import { openFrame } from '../core/state/frames.js';
+import { isPoolJoined } from '../core/state/join-link.js';
 import { guard } from './guard.js';
 import { insertStores } from './insert.js';
 import type { Target } from './insert.js';
-import type { CommitWith, Library } from './library-types.js';
+import type { CommitWith } from './guard-types.js';
+import type { Library } from './library-types.js';
 import type { Outcome, StoredPublish } from './stored-publish.js';
 
 /** One run of that callback, in a new transaction. */
@@ -85,8 +86,8 @@ export async function runAttempt<T>(
       } finally {
         running.delete(handle as object);
       }
-      // A caller's scope has to see the commit.
-      await insertRemembered(attempt, openFrame() === null ? commitWith : undefined);
+      // A joined pool follows the transactions of its connections, and has to see the commit.
+      await insertRemembered(attempt, isPoolJoined() ? undefined : commitWith);
       // After an error that the code has caught, PostgreSQL answers COMMIT with a rollback, which libraries do not report.
       isSure = attempt.isInsertLast;
     });

@@ -1,7 +1,19 @@
 // What the explicit form needs of a database. The files in `guards/` implement it.
 import type { LockLimit } from '../core/connection/lock-timeout.js';
+import type { Batched } from '../core/connection/pool.js';
 import type { Work } from '../core/connection/separate-connection.js';
-import type { CommitWith, Entered } from './library-types.js';
+import type { Handle } from '../store/run.js';
+
+export interface OpenTransaction {
+  readonly handle: Handle;
+  /** The same value for all stores in one attempt of the transaction, and if possible for no other. */
+  readonly attempt: unknown;
+  /** True if the client has seen a write since the first `enter`. */
+  readonly hasWritten?: (() => boolean) | undefined;
+}
+
+/** Runs statements and commits, in one round trip. After an error, the rest is skipped. */
+export type CommitWith = (statements: readonly Batched[]) => Promise<void>;
 
 /** Whether a transaction has written before its `store`. No hook sees the application's statements, so the database is asked. */
 export type WriteState = 'written' | 'empty' | 'unknown';
@@ -32,12 +44,17 @@ export interface Conditions {
 
 export interface Guard {
   /** Runs one insert. Rejects only if the transaction cannot commit any more. */
-  insert(entered: Entered, insert: Work, conditions: Conditions): Promise<Insertion>;
+  insert(transaction: OpenTransaction, insert: Work, conditions: Conditions): Promise<Insertion>;
   /** Inserts and commits in one round trip. If only the insert fails, it is undone, and this resolves to its error. */
-  commit?(entered: Entered, insert: Work, commitWith: CommitWith, limit: LockLimit): Promise<{ error: unknown } | null>;
+  commit?(
+    transaction: OpenTransaction,
+    insert: Work,
+    commitWith: CommitWith,
+    limit: LockLimit,
+  ): Promise<{ error: unknown } | null>;
   /** Called at the start of a transaction that runs `work`. Neither function rejects. */
-  watchWrites?(entered: Entered, work: unknown): Promise<(() => Promise<WriteState>) | undefined>;
-  findWriteState?(entered: Entered): WriteState;
+  watchWrites?(transaction: OpenTransaction, work: unknown): Promise<(() => Promise<WriteState>) | undefined>;
+  findWriteState?(transaction: OpenTransaction): WriteState;
   /** By this id, the outcome of a transaction without a row can be looked up. Rejects if that is aborted. */
-  readTransactionId?(entered: Entered): Promise<string>;
+  readTransactionId?(transaction: OpenTransaction): Promise<string>;
 }

@@ -8,8 +8,8 @@ import { insertCompleted } from '../core/state/incomplete-rows.js';
 import { hasCode } from '../store/shared/database-errors.js';
 import type { OutboxRow } from '../store/shared/types.js';
 import { guard } from './guard.js';
-import type { Insertion, WriteState } from './guard-types.js';
-import type { CommitWith, Entered } from './library-types.js';
+import type { CommitWith, Insertion, WriteState } from './guard-types.js';
+import type { Entered } from './library-types.js';
 import type { StoredPublish } from './stored-publish.js';
 
 /** The transaction that gets the rows. */

@@ -2,25 +2,18 @@
 import type { Handle } from '../store/run.js';
 import type { RowState } from '../store/shared/row-state.js';
 import type { Result } from '../store/shared/types.js';
-import type { Batched, Pool } from '../core/connection/pool.js';
+import type { Pool } from '../core/connection/pool.js';
+import type { CommitWith, OpenTransaction } from './guard-types.js';
 
 export type Dialect = Pool['dialect'];
-
-/** Runs statements and commits, in one round trip. After an error, the rest is skipped. */
-export type CommitWith = (statements: readonly Batched[]) => Promise<void>;
 
 /** `isNew` is false if the transaction was open already, so that somebody else ends it. */
 export type Body = (transaction: unknown, isNew: boolean, commitWith?: CommitWith) => Promise<void>;
 
 /** A transaction of the application, as the outbox's statements need it. */
-export interface Entered {
-  readonly handle: Handle;
-  /** The same value for all stores in one attempt of the transaction, and if possible for no other. */
-  readonly attempt: unknown;
+export interface Entered extends OpenTransaction {
   /** Returns what has become of this attempt, or null if only the database can tell. */
   readonly findState?: (() => RowState | null) | undefined;
-  /** True if the client has seen a write since the first `enter`. */
-  readonly hasWritten?: (() => boolean) | undefined;
   /** After this long, the client gives a statement or the transaction up. */
   readonly timeoutMs?: number | undefined;
 }

@@ -3,7 +3,8 @@ import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { ignore } from '../../core/connection/pool.js';
 import { openFrame } from '../../core/state/frames.js';
 import { beyondSize, toHandle } from '../../explicit/library-types.js';
-import type { Body, CommitWith, Entered, Library } from '../../explicit/library-types.js';
+import type { CommitWith } from '../../explicit/guard-types.js';
+import type { Body, Entered, Library } from '../../explicit/library-types.js';
 import { sendBatch, takesBatches } from './batch-commit.js';
 import type { Handle } from '../../store/run.js';
 

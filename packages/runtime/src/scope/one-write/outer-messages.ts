@@ -90,6 +90,7 @@ function guarded({ pool, handle }: OuterTransaction): Handle {
       .insert({ handle, attempt: handle }, insert, conditions)
       .finally(() => conditions.limit.end());
     if (insertion.kind === 'failed') throw insertion.error;
+    if (insertion.kind !== 'stored') throw new Error('The transaction has ended.');
     return { rows: [], affected: 0 };
   });
 }
