@@ -1,7 +1,7 @@
 // Runs a scenario on one version of its service, with a database of its own, and returns what it has left behind.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect, createDatabase } from '../../drivers/server.js';
@@ -23,7 +23,11 @@ function startHost(cwd, file, { execPath, env }, log) {
   const child = fork(path.join(import.meta.dirname, 'host.cjs'), [file], { cwd, env, execPath, execArgv: [], stdio });
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => log.push(String(text)));
   const ended = once(child, 'exit').then(([code, signal]) => `ends with ${code ?? signal}`);
-  const patiently = (work) => Promise.race([work, ended, pause(PATIENCE_MS, 'hangs', { ref: false })]);
+  // A process that still sends messages is only slow.
+  const patiently = async (work, size = statSync(env.SENT_FILE).size) => {
+    const result = await Promise.race([work, ended, pause(PATIENCE_MS, 'hangs', { ref: false })]);
+    return result === 'hangs' && statSync(env.SENT_FILE).size > size ? patiently(work) : result;
+  };
   const answer = () => patiently(once(child, 'message').then(([{ result }]) => result));
   const ask = (...message) => (child.send(message, () => undefined), answer());
   return {
