@@ -200,16 +200,15 @@ describe.skipIf(!postgres.available).for(setUps)(
 
     it.runIf(insertsAtCommit && kind === 'registered')('sends its insert and its commit together', async () => {
       const client = await pool.connect();
-      // A spy would be taken for a unit test.
       let count = 0;
-      const query = client.query;
-      client.query = (...args) => ((count += 1), query.apply(client, args));
+      const countTrip = () => (count += 1);
+      client.connection.on('readyForQuery', countTrip);
       const event = runtime.outboxEvent(route);
       await runtime.transaction(client, async (tx) => {
         await insert(tx, 'a');
         await event.store(tx, () => publish('a'));
       });
-      client.query = query;
+      client.connection.off('readyForQuery', countTrip);
       client.release();
       await event.send();
       expect([count, sent, await stored()]).toEqual([3, ['a'], ['a']]);

@@ -131,7 +131,9 @@ async function transact(client: Queryable, body: Body): Promise<void> {
     isCommitted = true;
   };
   try {
-    await body(client, true, takesBatches(client) ? commitWith : undefined);
+    // Whoever has wrapped `query`, as another package's `joinPool` does, expects to see the COMMIT.
+    const isPlain = takesBatches(client) && client.query === (Object.getPrototypeOf(client) as Queryable).query;
+    await body(client, true, isPlain ? commitWith : undefined);
     if (isCommitted) return;
     const { command } = await client.query('COMMIT');
     if (command === 'ROLLBACK')
