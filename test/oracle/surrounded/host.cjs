@@ -4,16 +4,16 @@ const http = require('node:http');
 const path = require('node:path');
 const timers = require('node:timers');
 
-const { HAS_PORT, SENT_FILE, STOPS_CLOCK } = process.env;
+const { HAS_PORT, MAX_EXPIRIES, SENT_FILE } = process.env;
 const load = (file) => require(path.resolve(file));
 
-// A process may give up waiting a few times. If its calls keep doing so, they now never end, however fast the machine is.
-if (STOPS_CLOCK) {
+// Only so many waits of 0.1 to 2 s may run out, and no longer one. A call that needs a further one never ends, however fast the machine is.
+if (MAX_EXPIRIES !== undefined) {
   const [start, stoppedAt] = [setTimeout, performance.now()];
-  let expiriesLeft = 3;
+  let expiriesLeft = Number(MAX_EXPIRIES);
   globalThis.setTimeout = timers.setTimeout = (callback, delay, ...rest) => {
-    const isLimited = delay >= 100 && delay <= 2_000;
-    return start(() => (!isLimited || (expiriesLeft -= 1) >= 0) && callback(...rest), delay);
+    const mayFire = () => !(delay >= 100) || (delay <= 2_000 && (expiriesLeft -= 1) >= 0);
+    return start(() => mayFire() && callback(...rest), delay);
   };
   performance.now = () => stoppedAt;
 }

@@ -318,8 +318,10 @@ const surroundings = {
     shapes: ['publishBeforeRelease', ...publishAfterCommit],
     draw: () => ({
       mayLeaveUnsent: true,
-      async play({ start }, { poolSize }) {
-        const worker = await start({ HAS_PORT: '', STOPS_CLOCK: 'yes' });
+      async play({ start }, { poolSize, stack, shape }) {
+        // On MySQL, the look-up of a commit waits in vain for a connection that the callers hold, and is then paused.
+        const isStarved = isMariadb(stack) && shape === 'publishBeforeRelease';
+        const worker = await start({ HAS_PORT: '', MAX_EXPIRIES: isStarved ? 3 : 0 });
         // The first messages of a process wait for recovery's first poll.
         const first = await worker.request(['first', 0]);
         return [first, await worker.requestInLists(times(2 * poolSize, (at) => inserts(8, `item${at}.`)))];
