@@ -46,6 +46,7 @@ export class RecoveryLoop implements LaneOwner {
   private hasFailedSincePoll = false;
   private polling: Promise<void> | null = null;
   private isWoken = false;
+  private firstPoll: Promise<unknown> | undefined;
   private hasPolled = false;
   private polledAt = -Infinity;
   private pollMs = 0;
@@ -207,7 +208,9 @@ export class RecoveryLoop implements LaneOwner {
     this.hasStored = true;
     if (this.hasPolled || !this.host.isOn()) return ask(maxWaitMs);
     const endsAt = clock.now() + (this.host.hasServer() ? maxWaitMs : scriptWaitMs);
-    return settlesWithin(clock, maxWaitMs, this.polling ?? this.poll(), true).then(() => {
+    // With a limit for each message, a later one would overtake those that still wait.
+    this.firstPoll ??= settlesWithin(clock, maxWaitMs, this.polling ?? this.poll(), true);
+    return this.firstPoll.then(() => {
       this.hasPolled = true;
       return ask(Math.max(0, endsAt - clock.now())) ?? false;
     });
