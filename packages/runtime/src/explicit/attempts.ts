@@ -3,8 +3,7 @@ import { releaseRows } from '../core/sends/recovery-link.js';
 import { isPoolJoined } from '../core/state/join-link.js';
 import { guard } from './guard.js';
 import { insertStores } from './insert.js';
-import type { Target } from './insert.js';
-import type { CommitWith } from './guard-types.js';
+import type { End, Target } from './insert.js';
 import type { Library } from './library-types.js';
 import type { Outcome, StoredPublish } from './stored-publish.js';
 
@@ -40,9 +39,9 @@ export function noteInsert(attempt: Attempt): void {
 }
 
 /** Parallel handlers that have joined the transaction may each call it, so it waits for an earlier call. */
-export function insertRemembered(attempt: Attempt, commitWith?: CommitWith): Promise<void> | undefined {
+export function insertRemembered(attempt: Attempt, end?: End): Promise<void> | undefined {
   const stores = attempt.remembered.splice(0);
-  const insert = (): Promise<void> => insertStores(stores, attempt, commitWith).then(() => noteInsert(attempt));
+  const insert = (): Promise<void> => insertStores(stores, attempt, end).then(() => noteInsert(attempt));
   if (stores.length > 0) attempt.inserted = attempt.inserted?.then(insert) ?? insert();
   return attempt.inserted;
 }
@@ -87,7 +86,7 @@ export async function runAttempt<T>(
         running.delete(handle as object);
       }
       // A joined pool follows the transactions of its connections, and has to see the commit.
-      await insertRemembered(attempt, isPoolJoined() ? undefined : commitWith);
+      await insertRemembered(attempt, { commitWith: isPoolJoined() ? undefined : commitWith });
       // After an error that the code has caught, PostgreSQL answers COMMIT with a rollback, which libraries do not report.
       isSure = attempt.isInsertLast;
     });

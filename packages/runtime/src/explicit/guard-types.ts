@@ -8,6 +8,8 @@ export interface OpenTransaction {
   readonly handle: Handle;
   /** The same value for all stores in one attempt of the transaction, and if possible for no other. */
   readonly attempt: unknown;
+  /** True if the client can send two statements at once, and leaves a rollback to a savepoint to its caller. */
+  readonly takesScripts?: boolean;
   /** True if the client has seen a write since the first `enter`. */
   readonly hasWritten?: (() => boolean) | undefined;
 }
@@ -45,13 +47,16 @@ export interface Conditions {
 export interface Guard {
   /** Runs one insert. Rejects only if the transaction cannot commit any more. */
   insert(transaction: OpenTransaction, insert: Work, conditions: Conditions): Promise<Insertion>;
-  /** Inserts and commits in one round trip. If only the insert fails, it is undone, and this resolves to its error. */
-  commit?(
+  /**
+   * A quicker insert for the end of a transaction, where no other statement can run. With `commitWith`, it commits too. Resolves
+   * to null after a success, to the error if the insert was undone, and to nothing if it was not tried.
+   */
+  insertLast?(
     transaction: OpenTransaction,
     insert: Work,
-    commitWith: CommitWith,
     limit: LockLimit,
-  ): Promise<{ error: unknown } | null>;
+    commitWith?: CommitWith,
+  ): Promise<{ error: unknown } | null | undefined>;
   /** Called at the start of a transaction that runs `work`. Neither function rejects. */
   watchWrites?(transaction: OpenTransaction, work: unknown): Promise<(() => Promise<WriteState>) | undefined>;
   findWriteState?(transaction: OpenTransaction): WriteState;

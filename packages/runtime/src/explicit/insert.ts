@@ -18,6 +18,11 @@ export interface Target {
   readonly findWriteState?: (() => Promise<WriteState>) | undefined;
 }
 
+/** Says that the transaction's callback has ended. */
+export interface End {
+  readonly commitWith?: CommitWith | undefined;
+}
+
 /** These stay below the limits of one statement, also after encryption. */
 const batchLimits = { rows: 1_000, characters: 150_000 };
 /** A table may refuse every row, and the transaction may have a time limit. */
@@ -51,12 +56,12 @@ export function insertInTurn(store: StoredPublish, target: Target): Promise<void
   return turn.done;
 }
 
-/** Rejects if the transaction cannot commit any more. With `commitWith`, it may commit too. */
-export function insertStores(stores: readonly StoredPublish[], target: Target, commitWith?: CommitWith): Promise<void> {
+/** Rejects if the transaction cannot commit any more. With `end`, it may commit too. */
+export function insertStores(stores: readonly StoredPublish[], target: Target, end?: End): Promise<void> {
   return outside(async () => {
     for (const { paused } of stores) await paused;
     const due = stores.filter(({ isThrown }) => !isThrown);
-    if (due[0] !== undefined) await new Insert(due[0], target).run(due, commitWith);
+    if (due[0] !== undefined) await new Insert(due[0], target).run(due, end);
   });
 }
 
@@ -74,7 +79,7 @@ class Insert {
     this.target = target;
   }
 
-  async run(stores: readonly StoredPublish[], commitWith?: CommitWith): Promise<void> {
+  async run(stores: readonly StoredPublish[], end?: End): Promise<void> {
     const { entered, findWriteState } = this.target;
     const { refusal, attempt } = this.first;
     if (refusal.emptyAttempt === (attempt ?? entered.attempt)) this.written = 'empty';
@@ -82,19 +87,18 @@ class Insert {
     // Each row says whether its transaction had written nothing, as when the write went through another connection.
     const listRows = (): OutboxRow[] =>
       stores.flatMap((each) => each.toRows(this.written === 'empty' ? noWrite : null));
-    const isCommitted =
-      commitWith !== undefined && this.written === 'unknown' && (await this.commit(listRows(), commitWith));
-    if (!isCommitted && !(await this.insertAll(listRows()))) await this.insertAll(listRows());
+    const isDone = end !== undefined && this.written === 'unknown' && (await this.insertLast(listRows(), end));
+    if (!isDone && !(await this.insertAll(listRows()))) await this.insertAll(listRows());
     if (this.written === 'empty') refusal.emptyAttempt = attempt ?? entered.attempt;
     if (this.insertions.size === 0 && attempt === undefined)
       this.transactionId = (await guard.readTransactionId?.(entered)) ?? '';
     for (const store of stores) store.noteInsert(this.insertions, this.transactionId, this.written);
   }
 
-  private async commit(rows: readonly OutboxRow[], commitWith: CommitWith): Promise<boolean> {
+  private async insertLast(rows: readonly OutboxRow[], { commitWith }: End): Promise<boolean> {
     if (rows.length === 0) return false;
     const failure = await this.withLimit(async (limit) =>
-      guard.commit?.(this.target.entered, (handle) => insertCompleted(handle, rows), commitWith, limit),
+      guard.insertLast?.(this.target.entered, (handle) => insertCompleted(handle, rows), limit, commitWith),
     );
     if (failure) this.noteFailure(failure.error);
     if (failure !== null) return false;

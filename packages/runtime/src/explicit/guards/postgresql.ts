@@ -94,9 +94,10 @@ export const guard: Guard = {
   },
 
   // Nothing can come between these statements, so a savepoint will do.
-  async commit({ handle, hasWritten: hasSeenWrite }, insert, commitWith, limit) {
-    const statements = await listStatements(insert).catch((error: unknown) => ({ error }));
-    if ('error' in statements) return statements;
+  async insertLast({ handle, takesScripts, hasWritten: hasSeenWrite }, insert, limit, commitWith) {
+    if (commitWith === undefined && takesScripts !== true) return undefined;
+    const listed = await listStatements(insert).catch((error: unknown) => ({ error }));
+    if ('error' in listed) return listed;
     // Without a write this fails, so that the rows are inserted with a note of that.
     const check = `, (CASE WHEN (${hasWritten}) THEN '0' ELSE 'no write before this outbox row' END)::int`;
     const before = [
@@ -105,10 +106,16 @@ export const guard: Guard = {
         FROM (SELECT set_config('outbox.lock_timeout', current_setting('lock_timeout'), true) OFFSET 0) AS kept`,
     ];
     // The commit may run the application's deferred triggers.
-    const restore = "SELECT set_config('lock_timeout', current_setting('outbox.lock_timeout'), true)";
+    const restore = " RETURNING set_config('lock_timeout', current_setting('outbox.lock_timeout'), true)";
+    const statements = listed.map(({ text, values }) => ({
+      text: text.startsWith('INSERT') ? text + restore : text,
+      values,
+    }));
     const toBatched = (text: string): Batched => ({ text, values: [] });
     try {
-      await commitWith([...before.map(toBatched), ...statements, toBatched(restore)]);
+      if (commitWith !== undefined) await commitWith([...before.map(toBatched), ...statements]);
+      else
+        for (const { text, values } of [toBatched(before.join('; ')), ...statements]) await run(handle, text, values);
       return null;
     } catch (error) {
       // This fails if the transaction was aborted before, or the error is that of the commit.

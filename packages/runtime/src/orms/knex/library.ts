@@ -32,7 +32,9 @@ const knex: Library<Knex> = {
   enter(given) {
     const findState = (): 'open' | null =>
       (given as { isCompleted?(): boolean }).isCompleted?.() === false ? 'open' : null;
-    return given.isTransaction === true ? { handle: throughOrm(given), attempt: given, findState } : null;
+    return given.isTransaction === true
+      ? { handle: throughOrm(given), attempt: given, takesScripts: true, findState }
+      : null;
   },
   closeIdle(database) {
     const pool = propertyOf(database.client, 'pool') as Pool;

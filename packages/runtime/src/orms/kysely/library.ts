@@ -22,7 +22,7 @@ const kysely: Library<Database> = {
     return database.transaction().execute((each) => body(each, true));
   },
   withoutTransaction: (database) => database,
-  enter: (given) => (given.isTransaction ? { handle: throughOrm(given), attempt: given } : null),
+  enter: (given) => (given.isTransaction ? { handle: throughOrm(given), attempt: given, takesScripts: true } : null),
   borrow: (database) => ({ handle: throughOrm(database) }),
 };
 

@@ -39,7 +39,9 @@ export const pg: Library<Queryable> = {
   withoutTransaction: (database) => database,
   enter(client) {
     const timeoutMs = Number(propertyOf(propertyOf(client, 'connectionParameters'), 'query_timeout')) || undefined;
-    return isPgPool(client) ? null : { handle: handleOf(client), attempt: client, timeoutMs, ...watchAnswers(client) };
+    return isPgPool(client)
+      ? null
+      : { handle: handleOf(client), attempt: client, takesScripts: true, timeoutMs, ...watchAnswers(client) };
   },
   async closeIdle(pool) {
     if (!isPgPool(pool)) return;

@@ -34,7 +34,7 @@ const sequelize: Library<object> = {
     // After a deadlock on MySQL, Sequelize rolls back by itself.
     const findState = (): 'open' | 'gone' | null =>
       isOpen(given) ? 'open' : propertyOf(given, 'finished') === 'rollback' ? 'gone' : null;
-    return isOpen(given) ? { handle: throughOrm(given), attempt: given, findState } : null;
+    return isOpen(given) ? { handle: throughOrm(given), attempt: given, takesScripts: true, findState } : null;
   },
   closeIdle(database) {
     const pool = propertyOf(mainOf(database).connectionManager, 'pool');

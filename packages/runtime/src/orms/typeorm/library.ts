@@ -24,7 +24,9 @@ const typeorm: Library<object> = {
   enter(given) {
     const manager = managerOf(given);
     const runner = manager.queryRunner;
-    return runner?.isTransactionActive === true ? { handle: throughOrm(manager), attempt: runner } : null;
+    return runner?.isTransactionActive === true
+      ? { handle: throughOrm(manager), attempt: runner, takesScripts: true }
+      : null;
   },
   borrow(database) {
     // Only a query runner reports how many rows have changed.
