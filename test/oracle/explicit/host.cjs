@@ -26,7 +26,7 @@ const toBus = (result) => ({
   transport: 'test',
   isSynchronous: result === true,
   read: ({ args }, newId) => ({
-    messages: [{ id: newId(), payload: JSON.stringify(args), delivery: { destination: args[0].split('/')[0], encoding: 'json' } }],
+    messages: [{ id: newId(), payload: JSON.stringify(args[1] === 'huge' ? [...args, 'x'.repeat(9e6)] : args), delivery: { destination: args[0].split('/')[0], encoding: 'json' } }],
     args,
     result,
   }),

@@ -226,6 +226,15 @@ describe.for(stacks.map((stack) => [nameOf(stack), stack]))('the explicit form: 
     expect([await items(), delivered.sort()]).toEqual([['after-commit'], ['after-commit/1/0', 'after-commit/1/1']]);
   });
 
+  it.skipIf(!isHere || engine !== 'mariadb')(
+    "keeps the write of a message that exceeds the server's packets",
+    async () => {
+      const programs = ['new', 'own'].map((form) => plainProgram(form, { form, messages: ['huge', 'plain'] }));
+      expect(await observe(programs, true)).toEqual(await observe(programs, false));
+      expect(host.log()).toContain('max_allowed_packet');
+    },
+  );
+
   test('lets an inbox skip copies', async () => {
     const results = await host.ask({ command: 'claim', message: { eventId: randomUUID(), id: 'claimed' } });
     expect([results.filter(Boolean), await items()]).toEqual([['ran'], ['claimed']]);

@@ -1,4 +1,5 @@
 // What the explicit form needs of a database library. The folders in `orms/` implement it, and replace nothing in it.
+import { propertyOf } from '../common/reflection.js';
 import type { Handle } from '../store/run.js';
 import type { RowState } from '../store/shared/row-state.js';
 import type { Result } from '../store/shared/types.js';
@@ -58,6 +59,11 @@ export type Runs = (statement: string, values: readonly unknown[]) => Promise<Re
 export function toHandle(run: Runs): Handle {
   const runner: unknown = { runStatement: run };
   return runner as Handle;
+}
+
+/** Returns pg's `query_timeout`, from the first of these settings that has one. */
+export function findQueryTimeout(...settings: readonly unknown[]): number | undefined {
+  return settings.map((each) => Number(propertyOf(each, 'query_timeout'))).find((ms) => ms > 0);
 }
 
 /** Returns the dialect for a library's own name of it. */

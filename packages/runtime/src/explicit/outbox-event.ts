@@ -81,6 +81,8 @@ export function outboxEvent<Result = unknown>(routes: Routes, options: EventOpti
   );
 }
 
+const maxRemembered = 1_000;
+
 /** By an event's first route and the source text of its publisher. */
 const origins = new Map<string, Origin>();
 
@@ -145,6 +147,8 @@ class Event<Result> implements OutboxEvent<Result> {
     try {
       await (isRemembered ? stored.paused : insertInTurn(stored, attempt ?? { entered }));
       if (attempt !== undefined && !isRemembered) noteInsert(attempt);
+      // A server may end a transaction that sends nothing during a long loop.
+      else if (attempt !== undefined && attempt.remembered.length >= maxRemembered) await insertRemembered(attempt);
       if (stored.isThrown) throw stored.error;
     } catch (error) {
       this.pending = this.pending.filter((each) => each !== stored);

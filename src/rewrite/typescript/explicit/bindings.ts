@@ -6,7 +6,8 @@ import { hasOldTypeorm } from '../../../outbox-code/node/old-typeorm.js';
 import { isJavaScript } from '../../engine/languages.js';
 import { refuse } from '../../engine/refusal.js';
 import { findChain, isInvocation, type Chain, type Link } from '../reading/code/chains.js';
-import { isInSources } from '../reading/code/sources.js';
+import { methodOf } from '../reading/code/method-name.js';
+import { findInSources, isInSources } from '../reading/code/sources.js';
 import { describe, fileOf, rangeOf, type QueryStep, type TraceFrame } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
 import { isModel } from '../reading/queries/models.js';
@@ -82,7 +83,26 @@ export function readBinding(state: FormState, host: TraceFrame, write: QueryStep
     chain.links.some(({ method }) => /^(?:promise|transacting|batchInsert)$/.test(method))
   )
     refuse('receiver-unknown', `${describe(node)} does not start from an object that can open a transaction.`);
+  const override = isOfTypeorm && type === 'Repository' ? findRepositoryOverride(state, chain) : undefined;
+  if (override !== undefined)
+    refuse(
+      'receiver-unknown',
+      `${describe(node)} may run ${describe(override)}, which the transaction's repository lacks.`,
+    );
   return bindRoot(state, host, { frame: write.frame, root: write.root }, isOfTypeorm ? type : null);
+}
+
+/** A value that is declared as a `Repository` may be one of the project's own, which has replaced a method of the query. */
+function findRepositoryOverride({ code }: FormState, { links }: Chain): ts.Node | undefined {
+  const isOfRepository = ({ parent }: ts.Node): boolean =>
+    ts.isClassLike(parent)
+      ? parent.heritageClauses?.some((clause) => /^extends \w*Repository\b/.test(clause.getText())) === true
+      : ts.isCallExpression(parent.parent) && methodOf(parent.parent) === 'extend';
+  const isMember = (node: ts.Node): node is ts.MethodDeclaration | ts.PropertyDeclaration | ts.PropertyAssignment =>
+    ts.isMethodDeclaration(node) || ts.isPropertyDeclaration(node) || ts.isPropertyAssignment(node);
+  return findInSources(code, /\bextends Repository\b|Repository\([^()]*\)\s*\.extend\(/, isMember).find(
+    (member) => member.name.getText() === links[0].method && isOfRepository(member),
+  )?.name;
 }
 
 /** Replaces the object that the query starts from. `typeorm` is its type, if that is not the type of the handle. */

@@ -62,6 +62,23 @@ exports.db = new DataSource({ type: 'mariadb' });`,
       },
     },
     {
+      title: 'TypeORM with a repository that overrides a write',
+      packages: ['typeorm', 'pg'],
+      database: `const { DataSource, Repository } = require('typeorm');
+exports.Loan = class Loan {};
+exports.db = new DataSource({ type: 'postgres' });
+exports.Archive = class Archive extends Repository {
+  delete(id) {
+    return this.update(id, { isDeleted: true });
+  }
+};`,
+      head: "const { db, Loan } = require('./db');\nconst loans = db.getRepository(Loan);",
+      writes: {
+        deletes: ['receiver-unknown', 'await loans.delete(id);'],
+        inserts: [ONCE, 'await loans.insert({ id });'],
+      },
+    },
+    {
       title: 'Drizzle on MySQL',
       packages: ['drizzle-orm', 'mysql2'],
       database: "exports.db = require('drizzle-orm/mysql2').drizzle('mysql://localhost/library');",

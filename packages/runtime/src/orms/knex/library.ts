@@ -1,7 +1,7 @@
 // Plain transactions with Knex and Objection. `explicit/library-types` describes each method.
 import type { Knex } from 'knex';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { toDialect } from '../../explicit/library-types.js';
+import { findQueryTimeout, toDialect } from '../../explicit/library-types.js';
 import type { Library } from '../../explicit/library-types.js';
 import { throughOrm } from '../shared/orm-handle.js';
 
@@ -30,10 +30,10 @@ const knex: Library<Knex> = {
     database.isTransaction === true ? body(database, false) : database.transaction((each) => body(each, true)),
   withoutTransaction: (database) => database,
   enter(given) {
-    const findState = (): 'open' | null =>
-      (given as { isCompleted?(): boolean }).isCompleted?.() === false ? 'open' : null;
+    const timeoutMs = findQueryTimeout(propertyOf(propertyOf(given.client, 'config'), 'connection'));
+    const findState = given.isTransaction === true ? watch(given as Knex.Transaction) : undefined;
     return given.isTransaction === true
-      ? { handle: throughOrm(given), attempt: given, takesScripts: true, findState }
+      ? { handle: throughOrm(given), attempt: given, takesScripts: true, timeoutMs, findState }
       : null;
   },
   closeIdle(database) {
@@ -44,5 +44,16 @@ const knex: Library<Knex> = {
   },
   borrow: (database) => ({ handle: throughOrm(database) }),
 };
+
+const failed = new WeakMap<object, boolean>();
+
+/** A transaction that has resolved may still have been rolled back, by PostgreSQL or by the one around it. */
+function watch(transaction: Partial<Knex.Transaction>): () => 'open' | 'gone' | null {
+  if (!failed.has(transaction)) {
+    failed.set(transaction, false);
+    transaction.executionPromise?.catch(() => failed.set(transaction, true));
+  }
+  return () => (failed.get(transaction) === true ? 'gone' : transaction.isCompleted?.() === false ? 'open' : null);
+}
 
 export const libraries = [knex] as readonly Library[];

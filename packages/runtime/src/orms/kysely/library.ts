@@ -2,6 +2,7 @@
 import type { Kysely } from 'kysely';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { ignore } from '../../core/connection/pool.js';
+import { findQueryTimeout } from '../../explicit/library-types.js';
 import type { Dialect, Library } from '../../explicit/library-types.js';
 import { findPools } from '../../core/state/join-link.js';
 import { mysql } from '../mysql/library.js';
@@ -18,13 +19,21 @@ const kysely: Library<Database> = {
   stateOf: () => 'connected',
   transact(database, body) {
     if (database.isTransaction) return body(database, false);
-    for (const pool of findPools()) listenToClients(propertyOf(pool, 'driverPool') ?? propertyOf(pool, 'database'));
+    listPools().forEach(listenToClients);
     return database.transaction().execute((each) => body(each, true));
   },
   withoutTransaction: (database) => database,
-  enter: (given) => (given.isTransaction ? { handle: throughOrm(given), attempt: given, takesScripts: true } : null),
+  enter(given) {
+    const timeoutMs = findQueryTimeout(...listPools().map((pool) => propertyOf(pool, 'options')));
+    return given.isTransaction ? { handle: throughOrm(given), attempt: given, takesScripts: true, timeoutMs } : null;
+  },
   borrow: (database) => ({ handle: throughOrm(database) }),
 };
+
+/** Kysely does not show its pool, but set-up has registered that. */
+function listPools(): unknown[] {
+  return findPools().map((pool) => propertyOf(pool, 'driverPool') ?? propertyOf(pool, 'database'));
+}
 
 const listened = new WeakSet<object>();
 

@@ -4,7 +4,7 @@ import { TransactionEventBroadcaster } from '@mikro-orm/core';
 import type { EntityManager } from '@mikro-orm/core';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { ignore, resolved } from '../../core/connection/pool.js';
-import { toDialect } from '../../explicit/library-types.js';
+import { findQueryTimeout, toDialect } from '../../explicit/library-types.js';
 import type { Body, Library } from '../../explicit/library-types.js';
 import { throughOrm } from '../shared/orm-handle.js';
 
@@ -48,8 +48,10 @@ const mikroOrm: Library<object> = {
   withoutTransaction: (database) => propertyOf(database, 'em') ?? database,
   enter(given) {
     const manager = managerOf(given);
+    const options: unknown = manager.config.get('driverOptions');
+    const timeoutMs = findQueryTimeout(options, propertyOf(options, 'connection'));
     return manager.isInTransaction()
-      ? { handle: throughOrm(manager), attempt: manager.getTransactionContext<object>() }
+      ? { handle: throughOrm(manager), attempt: manager.getTransactionContext<object>(), timeoutMs }
       : null;
   },
   borrow(database) {

@@ -2,7 +2,7 @@
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { ignore } from '../../core/connection/pool.js';
 import { openFrame } from '../../core/state/frames.js';
-import { beyondSize, toHandle } from '../../explicit/library-types.js';
+import { findQueryTimeout, beyondSize, toHandle } from '../../explicit/library-types.js';
 import type { CommitWith } from '../../explicit/guard-types.js';
 import type { Body, Entered, Library } from '../../explicit/library-types.js';
 import { sendBatch, takesBatches } from './batch-commit.js';
@@ -38,7 +38,7 @@ export const pg: Library<Queryable> = {
     isPgPool(database) ? withClient(database, (client) => transact(client, body)) : transact(database, body),
   withoutTransaction: (database) => database,
   enter(client) {
-    const timeoutMs = Number(propertyOf(propertyOf(client, 'connectionParameters'), 'query_timeout')) || undefined;
+    const timeoutMs = findQueryTimeout(propertyOf(client, 'connectionParameters'));
     return isPgPool(client)
       ? null
       : { handle: handleOf(client), attempt: client, takesScripts: true, timeoutMs, ...watchAnswers(client) };

@@ -1,7 +1,7 @@
 // Plain transactions with Prisma. `explicit/library-types` describes each method.
 import { isTestRun } from '../../common/mocks.js';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { toDialect } from '../../explicit/library-types.js';
+import { findQueryTimeout, toDialect } from '../../explicit/library-types.js';
 import type { Library } from '../../explicit/library-types.js';
 import { throughOrm } from '../shared/orm-handle.js';
 
@@ -30,7 +30,9 @@ const prisma: Library<Client> = {
   enter(given) {
     const engine = Object(propertyOf(given, '_engine')) as object;
     if (states.get(engine) === 'idle') states.set(engine, 'connected');
-    return isTransaction(given) ? { handle: throughOrm(given), attempt: given } : null;
+    const adapter = propertyOf(propertyOf(given, '_engineConfig'), 'adapter');
+    const timeoutMs = findQueryTimeout(propertyOf(adapter, 'config'));
+    return isTransaction(given) ? { handle: throughOrm(given), attempt: given, timeoutMs } : null;
   },
   borrow: (client) => ({ handle: throughOrm(client.$primary?.() ?? client) }),
 };

@@ -1,7 +1,7 @@
 // Plain transactions with Sequelize. `explicit/library-types` describes each method.
 import type { Sequelize, TransactionOptions } from 'sequelize';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { toDialect } from '../../explicit/library-types.js';
+import { findQueryTimeout, toDialect } from '../../explicit/library-types.js';
 import type { Library } from '../../explicit/library-types.js';
 import { throughOrm } from '../shared/orm-handle.js';
 
@@ -31,10 +31,13 @@ const sequelize: Library<object> = {
   },
   withoutTransaction: (): undefined => undefined,
   enter(given) {
+    const timeoutMs = findQueryTimeout(propertyOf(propertyOf(given, 'connection'), 'connectionParameters'));
     // After a deadlock on MySQL, Sequelize rolls back by itself.
     const findState = (): 'open' | 'gone' | null =>
       isOpen(given) ? 'open' : propertyOf(given, 'finished') === 'rollback' ? 'gone' : null;
-    return isOpen(given) ? { handle: throughOrm(given), attempt: given, takesScripts: true, findState } : null;
+    return isOpen(given)
+      ? { handle: throughOrm(given), attempt: given, takesScripts: true, timeoutMs, findState }
+      : null;
   },
   closeIdle(database) {
     const pool = propertyOf(mainOf(database).connectionManager, 'pool');

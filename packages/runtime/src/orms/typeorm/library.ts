@@ -1,7 +1,7 @@
 // Plain transactions with TypeORM. `explicit/library-types` describes each method.
 import type { DataSource, EntityManager } from 'typeorm';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { toDialect, toHandle, usualLevel } from '../../explicit/library-types.js';
+import { findQueryTimeout, toDialect, toHandle, usualLevel } from '../../explicit/library-types.js';
 import type { Library, Runs } from '../../explicit/library-types.js';
 import { run } from '../../store/shared/database.js';
 import { throughOrm } from '../shared/orm-handle.js';
@@ -24,8 +24,9 @@ const typeorm: Library<object> = {
   enter(given) {
     const manager = managerOf(given);
     const runner = manager.queryRunner;
+    const timeoutMs = findQueryTimeout(optionOf(given, 'extra'));
     return runner?.isTransactionActive === true
-      ? { handle: throughOrm(manager), attempt: runner, takesScripts: true }
+      ? { handle: throughOrm(manager), attempt: runner, takesScripts: true, timeoutMs }
       : null;
   },
   borrow(database) {

@@ -33,20 +33,30 @@ async function insertBatch(transaction: Handle, given: readonly OutboxRow[]): Pr
   const insert = `INSERT INTO ${names.outbox} (${hasDelivery ? 'delivery, ' : ''}last_error, id, ${names.aggregateType}, ${names.aggregateId}, ${names.messageType}, payload, occurred_at, available_at, status${ifTraced(', traceparent')}) VALUES ${rows.map(() => (hasDelivery ? `(${utf8}, ${row()})` : `(${row()})`)).join(', ')}`;
   const deliveryOf = (json: string | undefined): (string | null)[] =>
     hasDelivery ? [json === undefined ? null : toHex(toValidJson(json))] : [];
-  await run(
+  const values = rows.flatMap((each) => [
+    ...deliveryOf(each.delivery),
+    each.note ?? null,
+    each.id,
+    each.aggregateType,
+    each.aggregateId,
+    each.type,
+    each.payload,
+    ...traceValues(each),
+  ]);
+  await checkSize(
     transaction,
-    insert,
-    rows.flatMap((each) => [
-      ...deliveryOf(each.delivery),
-      each.note ?? null,
-      each.id,
-      each.aggregateType,
-      each.aggregateId,
-      each.type,
-      each.payload,
-      ...traceValues(each),
-    ]),
+    values.reduce((sum: number, value) => sum + String(value).length + 4, insert.length),
   );
+  await run(transaction, insert, values);
+}
+
+/** The server answers a statement that is too large by closing the connection, which would undo the application's write. */
+async function checkSize(transaction: Handle, bytes: number): Promise<void> {
+  if (bytes < 1_000_000) return;
+  const { rows } = await run<{ readonly most: unknown }>(transaction, 'SELECT @@max_allowed_packet AS most');
+  const most = Number(rows[0]?.most);
+  if (bytes + 1_000 > most)
+    throw new Error(`Its row takes ${bytes} bytes, and the server's max_allowed_packet is ${most}.`);
 }
 
 function toHex(text: string): string {
