@@ -6,6 +6,7 @@ import { hasOldTypeorm } from '../../../outbox-code/node/old-typeorm.js';
 import { isJavaScript } from '../../engine/languages.js';
 import { refuse } from '../../engine/refusal.js';
 import { findChain, isInvocation, type Chain, type Link } from '../reading/code/chains.js';
+import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { findInSources, isInSources } from '../reading/code/sources.js';
 import { describe, fileOf, rangeOf, type QueryStep, type TraceFrame } from '../reading/code/steps.js';
@@ -83,7 +84,8 @@ export function readBinding(state: FormState, host: TraceFrame, write: QueryStep
     chain.links.some(({ method }) => /^(?:promise|transacting|batchInsert)$/.test(method))
   )
     refuse('receiver-unknown', `${describe(node)} does not start from an object that can open a transaction.`);
-  const override = isOfTypeorm && type === 'Repository' ? findRepositoryOverride(state, chain) : undefined;
+  const override =
+    isOfTypeorm && type === 'Repository' ? findRepositoryOverride(state.code, chain.links[0].method) : undefined;
   if (override !== undefined)
     refuse(
       'receiver-unknown',
@@ -93,7 +95,7 @@ export function readBinding(state: FormState, host: TraceFrame, write: QueryStep
 }
 
 /** A value that is declared as a `Repository` may be one of the project's own, which has replaced a method of the query. */
-function findRepositoryOverride({ code }: FormState, { links }: Chain): ts.Node | undefined {
+export function findRepositoryOverride(code: Code, method: string): ts.Node | undefined {
   const isOfRepository = ({ parent }: ts.Node): boolean =>
     ts.isClassLike(parent)
       ? parent.heritageClauses?.some((clause) => /^extends \w*Repository\b/.test(clause.getText())) === true
@@ -101,7 +103,7 @@ function findRepositoryOverride({ code }: FormState, { links }: Chain): ts.Node 
   const isMember = (node: ts.Node): node is ts.MethodDeclaration | ts.PropertyDeclaration | ts.PropertyAssignment =>
     ts.isMethodDeclaration(node) || ts.isPropertyDeclaration(node) || ts.isPropertyAssignment(node);
   return findInSources(code, /\bextends Repository\b|Repository\([^()]*\)\s*\.extend\(/, isMember).find(
-    (member) => member.name.getText() === links[0].method && isOfRepository(member),
+    (member) => member.name.getText() === method && isOfRepository(member),
   )?.name;
 }
 

@@ -8,6 +8,7 @@ import { findEventOf } from '../reading/code/event-syntax.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { describe, fileOf } from '../reading/code/steps.js';
 import { calleeFunctions } from '../reading/values/origins.js';
+import { findRepositoryOverride } from './bindings.js';
 import { findMockingTest } from './mocks.js';
 import { CALLBACK } from './own-placement.js';
 import { findSequelizeRetry, needsSingleStatement } from './single-statement.js';
@@ -64,6 +65,9 @@ function findWrappedCall(code: Code, handle: ts.ParameterDeclaration, seen: Set<
   if (seen.has(handle)) return null;
   seen.add(handle);
   for (const call of callsIn(handle.parent)) {
+    const isRebuilt = /\.getRepository\(.*\.target\)[^(]*$/s.test(call.expression.getText());
+    const override = isRebuilt ? findRepositoryOverride(code, methodOf(call)) : undefined;
+    if (override !== undefined) return `Its write may bypass ${describe(override)} of your own repository.`;
     const at = call.arguments.findIndex((each) => each.getText() === handle.name.getText());
     for (const fn of at < 0 ? [] : calleeFunctions(code, call).filter(isFunctionNode)) {
       const next = fn.parameters[at];
