@@ -159,6 +159,21 @@ describe.skipIf(!postgres.available).for(setUps)(
       await event.send();
     });
 
+    it('does not leave its transaction idle during a long loop', async () => {
+      const event = runtime.outboxEvent(route, { storeOnly: true });
+      const store = (tx, id) => event.store(tx, () => publish(id));
+      const { rowCount } = await runtime.transaction(pool, async (tx) => {
+        await insert(tx, 'a');
+        await store(tx, 'a');
+        await new Promise((resolve) => setTimeout(resolve, 250));
+        for (let index = 0; index < 100; index += 1) await store(tx, `a${index}`);
+        return tx.query('SELECT 1 FROM outbox');
+      });
+      await event.send();
+      expect(rowCount).toBeGreaterThanOrEqual(100);
+      expect(await database.rows('outbox')).toHaveLength(101);
+    });
+
     it.for(['new', 'own'])('stores the other rows if a %s transaction has one that is refused', async (form) => {
       const error = vi.spyOn(console, 'error').mockImplementation(() => undefined);
       await database.query(`ALTER TABLE outbox ADD CONSTRAINT picky CHECK (payload ->> 0 <> 'n1037')`);

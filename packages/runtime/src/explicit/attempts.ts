@@ -1,4 +1,5 @@
 // Runs the callback of `transaction`, inserts what it has stored, and records whether that has committed.
+import { now } from '../common/real-timers.js';
 import { releaseRows } from '../core/sends/recovery-link.js';
 import { isPoolJoined } from '../core/state/join-link.js';
 import { guard } from './guard.js';
@@ -13,6 +14,8 @@ export interface Attempt extends Outcome, Target {
   readonly stores: StoredPublish[];
   /** Those that wait for the insert before the commit. */
   readonly remembered: StoredPublish[];
+  /** When the first of those was stored. */
+  rememberedAt?: number;
   inserted?: Promise<void>;
   /** True from the end of an insert until the code waits for anything. So no statement can have failed after it. */
   isInsertLast: boolean;
@@ -36,6 +39,11 @@ export function noteInsert(attempt: Attempt): void {
   attempt.isInsertLast = true;
   // A tick follows all promises that have settled, and precedes any answer of the database.
   process.nextTick(() => (attempt.isInsertLast = false));
+}
+
+/** A server may end a transaction that sends nothing for a while. */
+export function isInLongLoop({ remembered, rememberedAt = Infinity }: Attempt): boolean {
+  return remembered.length >= 100 && now() - rememberedAt >= 200;
 }
 
 /** Parallel handlers that have joined the transaction may each call it, so it waits for an earlier call. */

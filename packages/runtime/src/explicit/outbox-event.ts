@@ -1,6 +1,6 @@
 // The explicit form: a handler stores its event in a plain transaction, and sends it after the commit.
 import { AsyncResource } from 'async_hooks';
-import { clearTimeout, setTimeout } from '../common/real-timers.js';
+import { clearTimeout, now, setTimeout } from '../common/real-timers.js';
 import { settings } from '../common/settings.js';
 import { findScopes } from '../core/capture/scope-link.js';
 import { ignore, limits } from '../core/connection/pool.js';
@@ -15,7 +15,7 @@ import { findQuiet, isQuiet } from '../core/state/scope.js';
 import { captureStack, readOrigin } from '../prove/trace-text.js';
 import type { Origin } from '../prove/trace-text.js';
 import { isTraceOn } from '../prove/trace.js';
-import { findAttempt, insertRemembered, noteInsert } from './attempts.js';
+import { findAttempt, insertRemembered, isInLongLoop, noteInsert } from './attempts.js';
 import type { Attempt } from './attempts.js';
 import type { Refusal } from './guard-types.js';
 import { insertInTurn } from './insert.js';
@@ -81,8 +81,6 @@ export function outboxEvent<Result = unknown>(routes: Routes, options: EventOpti
   );
 }
 
-const maxRemembered = 1_000;
-
 /** By an event's first route and the source text of its publisher. */
 const origins = new Map<string, Origin>();
 
@@ -143,12 +141,11 @@ class Event<Result> implements OutboxEvent<Result> {
     attempt?.stores.push(stored);
     const isRemembered =
       attempt !== undefined && (settings as { readonly insertsAtCommit?: boolean }).insertsAtCommit === true;
-    if (isRemembered) attempt?.remembered.push(stored);
+    if (isRemembered && attempt.remembered.push(stored) === 1) attempt.rememberedAt = now();
     try {
       await (isRemembered ? stored.paused : insertInTurn(stored, attempt ?? { entered }));
       if (attempt !== undefined && !isRemembered) noteInsert(attempt);
-      // A server may end a transaction that sends nothing during a long loop.
-      else if (attempt !== undefined && attempt.remembered.length >= maxRemembered) await insertRemembered(attempt);
+      else if (attempt !== undefined && isInLongLoop(attempt)) await insertRemembered(attempt);
       if (stored.isThrown) throw stored.error;
     } catch (error) {
       this.pending = this.pending.filter((each) => each !== stored);
