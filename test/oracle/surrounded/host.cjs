@@ -36,7 +36,7 @@ queue.add = (name, job, options) => {
 
 const { request, close, ready } = load(process.argv[2]);
 const server = HAS_PORT && http.createServer().listen(0, '127.0.0.1');
-const toFailure = (error) => `failed: ${error.original?.code ?? error.code ?? error.name}`;
+const toFailure = (error) => `failed: ${error.original?.code ?? error.code ?? error.cause?.code ?? error.name}`;
 
 const commands = {
   /** Each list of requests is worked off by a client of its own. */
