@@ -3,7 +3,7 @@ import { LockLimit } from '../../core/connection/lock-timeout.js';
 import { guard } from '../../explicit/guard.js';
 import { toHandle } from '../../explicit/library-types.js';
 import type { Runs } from '../../explicit/library-types.js';
-import type { Handle, Runner } from '../../store/run.js';
+import type { Handle } from '../../store/run.js';
 import { isTransient } from '../../store/shared/database-errors.js';
 import { endsTransaction } from '../connection/outer-transaction.js';
 import type { OuterTransaction } from '../connection/outer-transaction.js';
@@ -82,7 +82,8 @@ export class QuietOuter {
 /** Returns a handle on which a failed insert leaves the transaction usable, also for the caller's parallel branches. */
 function guarded({ pool, handle }: OuterTransaction): Handle {
   return toHandle(async (statement, values) => {
-    const run = (on: Handle): ReturnType<Runs> => (on as unknown as Runner).runStatement(statement, values);
+    const run = (on: Handle): ReturnType<Runs> =>
+      (on as unknown as { runStatement: Runs }).runStatement(statement, values);
     if (!statement.startsWith('INSERT')) return run(handle);
     const conditions = { limit: new LockLimit(pool), refusal: {}, needsWrite: false };
     const insert: Work = async (given) => void (await run(given));
