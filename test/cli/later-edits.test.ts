@@ -1,4 +1,4 @@
-import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { beforeAll, describe, expect, it } from 'vitest';
@@ -208,11 +208,12 @@ exports.takeBack = async function takeBack(id) {
       [
         'src/outbox/index.js',
         /$/,
-        "\nmodule.exports.holdWrites = require('./runtime/scope/hold-writes').holdWrites;\n",
+        "\nmodule.exports.holdWrites = require('./runtime/frozen/hold-writes').holdWrites;\n",
       ],
     );
-    const module = toCommonJs(readFileSync('packages/runtime/src/scope/hold-writes.ts', 'utf8'));
-    writeFileSync(path.join(cwd, 'src/outbox/runtime/scope/hold-writes.js'), module);
+    const module = toCommonJs(readFileSync('packages/runtime/src/frozen/hold-writes.ts', 'utf8'));
+    mkdirSync(path.join(cwd, 'src/outbox/runtime/frozen'), { recursive: true });
+    writeFileSync(path.join(cwd, 'src/outbox/runtime/frozen/hold-writes.js'), module);
     return cwd;
   }
 
