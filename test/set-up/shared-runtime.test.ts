@@ -54,7 +54,7 @@ const monorepo = (files = {}) =>
 const runtimes = (root) =>
   [...readTree(root).keys()]
     .filter((file) => file.endsWith('/explicit/outbox-event.js'))
-    .map((file) => path.posix.join(file, '../../..'));
+    .map((file) => path.posix.join(file, '../..'));
 
 async function migrate(root) {
   for (const name of names) {
