@@ -141,7 +141,7 @@ class Event<Result> implements OutboxEvent<Result> {
     attempt?.stores.push(stored);
     const isRemembered =
       attempt !== undefined && (settings as { readonly insertsAtCommit?: boolean }).insertsAtCommit === true;
-    if (isRemembered && attempt.remembered.push(stored) === 1) attempt.rememberedAt = now();
+    if (isRemembered && attempt?.remembered.push(stored) === 1) attempt.rememberedAt = now();
     try {
       await (isRemembered ? stored.paused : insertInTurn(stored, attempt ?? { entered }));
       if (attempt !== undefined && !isRemembered) noteInsert(attempt);
