@@ -21,8 +21,9 @@ const usedSlots = new Set<number>();
 function toBlock(insert: string, slot: string): string {
   const rows = `convert_from(decode(current_setting('${slot}rows'), 'base64'), 'UTF8')`;
   const body = `DECLARE kept text := current_setting('lock_timeout'); found_write text := 'unknown'; BEGIN
-    IF current_setting('${slot}outcome') = 'check' AND current_setting('server_version_num')::int >= 100000 THEN
-      found_write := CASE WHEN (${hasWritten}) THEN 'written' ELSE 'empty' END;
+    IF current_setting('${slot}outcome') = 'check' THEN
+      BEGIN found_write := CASE WHEN (${hasWritten}) THEN 'written' ELSE 'empty' END;
+      EXCEPTION WHEN undefined_function THEN NULL; END;
     END IF;
     IF found_write <> 'empty' THEN
       PERFORM set_config('lock_timeout', current_setting('${slot}limit'), true);
