@@ -182,8 +182,9 @@ describe.skipIf(!postgres.available)('a pool of pg', () => {
   const kit = useJoinedPool({ orm: 'pg', engine: 'postgresql', url: postgres.url }, () => ({ close: ignore }));
   it.each([
     [undefined, 0],
-    [{ getTypeParser: () => String }, 1],
-  ])('is reported only if it has its own parsers (%#)', async (types, count) => {
+    [{ getTypeParser: () => String }, 0],
+    [{ getTypeParser: (oid) => (oid === 701 ? parseInt : String) }, 1],
+  ])('is reported only if its own parsers change a value (%#)', async (types, count) => {
     const logged = vi.spyOn(console, 'error').mockImplementation(ignore);
     const pool = kit.runtime.join(new (kit.runtime.load('pg').Pool)({ connectionString: kit.database.url, types }));
     onTestFinished(() => pool.end());

@@ -35,7 +35,7 @@ async function findFault({ dialect, database }: Pool, handle: Handle): Promise<s
     const { sameText, number, commits } = rows[0] ?? {};
     const returned = ArrayBuffer.isView(sameText) ? Buffer.from(sameText as Uint8Array).toString() : sameText;
     if (returned !== text) return valueFault;
-    if (number !== 1.5 || (!isMysql && commits !== 1))
+    if (isMysql ? number !== 1.5 : Number(number) !== 1.5 || Number(commits) !== 1)
       return "a type parser or 'binary' changes integers or floats. Set that for your own queries, and not for the pool";
     return Number(commits) === 1
       ? null

@@ -10,6 +10,7 @@ import type { RunStatement, SentMark } from '../shared/row-store.js';
 import { ifTraced, SqlNames } from '../shared/sql-names.js';
 import { deleteOldRecords } from './old-records.js';
 import * as store from './row-store.js';
+import { isTrue, withNumbers } from './values.js';
 
 const names = new SqlNames('"');
 
@@ -44,7 +45,8 @@ export async function surveyRows(handle: Handle, selection: Selection): Promise<
   const failed = `SELECT ${type}, NULL::text, true, occurred_at, false FROM ${names.outbox} WHERE status = 'failed' ORDER BY occurred_at LIMIT ${sampleLimit}`;
   const select = `SELECT type, backlog, "isFailed", count(*)::int AS count, sum(due::int)::int AS "dueCount", ${since('min(occurred_at)')} AS "ageMs"
     FROM ((${pending}) UNION ALL (${failed})) AS found GROUP BY 1, 2, 3`;
-  return (await run<RowGroup>(handle, select)).rows;
+  const groups = withNumbers((await run<RowGroup>(handle, select)).rows, 'count', 'dueCount', 'ageMs');
+  return groups.map((group) => ({ ...group, isFailed: isTrue(group.isFailed) }));
 }
 
 export async function listRows(handle: Handle, search: Search): Promise<readonly ListedRow[]> {
@@ -66,7 +68,7 @@ export async function listRows(handle: Handle, search: Search): Promise<readonly
     ${since('occurred_at')} AS "ageMs", ${since('available_at')} AS "availableMs"
     FROM (${pending}) AS listed WHERE ${conditions.join(' AND ')} ORDER BY ${order} LIMIT ${search.limit}`;
   const values = [JSON.stringify(search.types), ...(backlog === null ? [] : [backlog])];
-  return (await run<ListedRow>(handle, select, values)).rows;
+  return withNumbers((await run<ListedRow>(handle, select, values)).rows, 'attempts', 'ageMs', 'availableMs');
 }
 
 /** Like `markSent`, it finds a row by its key alone. The status is compared as an expression, which no index serves. */
@@ -84,7 +86,7 @@ export async function claimRows(
     RETURNING id::text AS id, ${names.messageType}::text AS type, ${names.aggregateId}::text AS "aggregateId", ${size} AS bytes,
     CASE WHEN ${size} > ${maxInlineBytes} THEN '' ELSE payload::text END AS payload, delivery::text AS "storedDelivery"${ifTraced(', traceparent')},
     last_error AS "lastError", (attempts - 1)::int AS attempts`;
-  return (await run<RecoveredRow>(handle, claim, [JSON.stringify(ids)])).rows;
+  return withNumbers((await run<RecoveredRow>(handle, claim, [JSON.stringify(ids)])).rows, 'bytes', 'attempts');
 }
 
 export async function extendRows(
