@@ -108,8 +108,10 @@ function reportSkipped(reason: string, cause: string): void {
   logOnce(`transaction() runs a write without a transaction, because ${cause}. A crash can lose its event.`);
 }
 
-async function connect({ library }: Recognized, database: unknown): Promise<void> {
-  await (library.borrow(database).handle as unknown as Runner).runStatement('SELECT 1', []);
+async function connect({ library, dialect }: Recognized, database: unknown): Promise<void> {
+  // That asks the server whether it is standalone.
+  if (dialect === 'mongodb') await library.findObstacle?.(database);
+  else await (library.borrow(database).handle as unknown as Runner).runStatement('SELECT 1', []);
 }
 
 function withoutTransaction(database: unknown): unknown {

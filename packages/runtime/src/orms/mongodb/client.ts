@@ -2,6 +2,8 @@
 // `joinPool` calls it for the driver, Mongoose and TypeORM.
 
 import { AsyncResource } from 'async_hooks';
+import { hasServer } from '../../common/active-handles.js';
+import { isTestRun } from '../../common/mocks.js';
 import { processWide } from '../../common/process-wide.js';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { maskIds } from '../../prove/trace-text.js';
@@ -20,7 +22,7 @@ import type { Transaction } from './database.js';
 import { commitHeld, mayBeRepeated, recordWrite } from './held-commands.js';
 import { isStartedBy, watchSessions, written } from './scope-sessions.js';
 import type { SessionConnection } from './scope-sessions.js';
-import { findOlderClient, olderClients } from './versions.js';
+import { connectsLazily, findOlderClient, olderClients } from './versions.js';
 import { cursorReads, sendCommand, wrapReads } from './wait-for-holds.js';
 import { commitWith, findCommitOptions, findOwnConcern, isReplicated, mayWaitForCommit } from './write-concern.js';
 import type { WriteConcern } from './write-concern.js';
@@ -98,7 +100,9 @@ export function joinClients(
   tests.push((each) => each !== undefined && each === getClient());
   lateJoins.push((mayConnect) => {
     const isConnected = propertyOf(getClient(), 'topology') !== undefined;
-    const pool = isConnected || (mayConnect && !isVersion3) ? poolOf(getClient()) : null;
+    // A script would never close a client that recovery has connected.
+    const mayConnectNow = mayConnect ? !isVersion3 : !isTestRun && connectsLazily(getClient()) && hasServer();
+    const pool = isConnected || mayConnectNow ? poolOf(getClient()) : null;
     if (pool !== null) notePool(pool, 'joined');
   });
   activate(transact);

@@ -2,7 +2,7 @@
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import type { Body, Library } from '../../explicit/library-types.js';
 import type { Handle } from '../../store/run.js';
-import { findOlderClient, isVersion3, olderClients } from './versions.js';
+import { connectsLazily, findOlderClient, isVersion3, olderClients } from './versions.js';
 
 export interface Session {
   inTransaction(): boolean;
@@ -31,7 +31,10 @@ export function createLibrary(findClient: (given: unknown) => unknown): Library<
   };
   return {
     dialectOf: (given) => (isSession(given) || hasMethod(clientOf(given), 'startSession') ? 'mongodb' : null),
-    stateOf: (database) => (isSession(database) || hasConnected(clientOf(database)) ? 'connected' : 'closed'),
+    stateOf(database) {
+      if (isSession(database) || hasConnected(clientOf(database))) return 'connected';
+      return connectsLazily(clientOf(database)) ? 'idle' : 'closed';
+    },
     async findObstacle(database) {
       if (isSession(database)) return null;
       const client = clientOf(database);

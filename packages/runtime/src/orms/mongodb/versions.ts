@@ -28,3 +28,8 @@ export function isVersion3(clientClass: unknown): boolean {
 export function optionsFor(clientClass: unknown): object {
   return isVersion3(clientClass) ? { useNewUrlParser: true, useUnifiedTopology: true } : {};
 }
+
+/** Since version 4.7, a client connects at its first command, unless it has been closed. */
+export function connectsLazily(client: unknown): boolean {
+  return propertyOf(propertyOf(client, 's'), 'hasBeenClosed') === false;
+}
