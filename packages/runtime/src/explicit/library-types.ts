@@ -29,6 +29,8 @@ export interface Borrowed {
 export interface Library<Given = unknown> {
   /** Returns null for anything else, such as a mock, and for a database that has no outbox, such as SQLite. */
   dialectOf(given: unknown): Dialect | null;
+  /** Called once, when it is registered. */
+  prepare?(database: Given): void;
   /** An `idle` one has no connection now, and opens one when it is used. A `closed` one must be left alone. */
   stateOf(database: Given): 'connected' | 'idle' | 'closed';
   /** Resolves to the reason if no transaction can be opened on it. */

@@ -6,7 +6,7 @@ import { log } from '../telemetry/logger.js';
 import { ignore, poolBelow, resolved } from '../core/connection/pool.js';
 import type { Connection, Pool } from '../core/connection/pool.js';
 import { findProcessPool } from '../core/connection/separate-connection.js';
-import { isPoolJoined, registerUnjoined } from '../core/state/join-link.js';
+import { findPools, isPoolJoined, registerUnjoined } from '../core/state/join-link.js';
 import { connect } from './connection.js';
 import { libraries } from './libraries.js';
 import type { Recognized } from './library-types.js';
@@ -42,6 +42,7 @@ export function registerDatabase<Database>(given: Database): Database {
     return given;
   }
   if (registered.some((each) => each.database === database)) return given;
+  found.library.prepare?.(database);
   const acquire = (): Promise<Connection> => resolved.then(() => connect(found, database));
   const acquireExtra = (): Promise<Connection> | null =>
     found.library
@@ -100,7 +101,9 @@ export function isTest(): boolean {
 
 /** Returns the pool of the outbox, or null if there is none. A unit test must not be the first to connect. */
 export function findDatabase(): Pool | null {
-  return isPoolJoined() ? findProcessPool() : (findRegistered()[0] ?? findRegistered(true)[0] ?? null);
+  if (!isPoolJoined()) return findRegistered()[0] ?? findRegistered(true)[0] ?? null;
+  // The runtime of another package may have joined it.
+  return findProcessPool() ?? (isTestRun ? null : (findPools()[0] as Pool | undefined)) ?? null;
 }
 
 /** With `mayConnect`, a client counts that would connect at its first command. */

@@ -10,7 +10,7 @@ import type { Publisher } from '../shared/publisher.js';
 import { optionsOf, valueOf } from '../shared/stored-message.js';
 import { unpackArguments } from './arguments.js';
 import { checkUnstoredJob, isPgBossSend, withLateKey } from './pg-boss.js';
-import { RunningCall } from './running-call.js';
+import { RunningCall, storedCalls } from './running-call.js';
 
 /**
  * Replays a captured call on the client that the route's `findClient` returns. A message counts as sent when that call has
@@ -94,8 +94,9 @@ async function repeatStoredCall(
 ): Promise<void> {
   const args = unpackArguments(Reflect.get(Object(valueOf(message)) as object, 'args'));
   const running = new RunningCall(message.id, options);
+  const { inRequest = (work: () => unknown): unknown => work() } = storedCalls;
   // The outcome has the error.
-  await running.run(() => call(args)).catch((): undefined => undefined);
+  await running.run(() => inRequest(() => call(args))).catch((): undefined => undefined);
   const outcome = await running.findOutcome();
   if (outcome.kind === 'sent') return;
   if (outcome.error === undefined) throw new BrokerFault('the function has returned without sending its message');

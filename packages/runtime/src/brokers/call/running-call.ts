@@ -25,6 +25,8 @@ interface Shared {
   readonly unsent: Set<string>;
   /** Set by `capture`, so that the sends of a shared library find it. */
   enter?: <T>(work: () => T) => T;
+  /** Set for an ORM whose queries need the context of a request. */
+  inRequest?: (work: () => unknown) => Promise<unknown>;
 }
 
 /** One for the process: a relay and a shared library have their own copies of this file. */

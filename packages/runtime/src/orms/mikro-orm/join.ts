@@ -1,12 +1,15 @@
 // `joinPool` for MikroORM. It joins the Knex pool that MikroORM uses.
 
+import type { EntityManager } from '@mikro-orm/core';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { isJoinable, joined } from '../../core/connection/pool.js';
 import { isWriting } from '../../scope/join/current-scope.js';
-import { openFrame } from '../../core/state/frames.js';
+import { openFrame, outside } from '../../core/state/frames.js';
+import { findQuiet } from '../../core/state/scope.js';
 import { log } from '../../telemetry/logger.js';
 import { joinKnex } from '../knex/client.js';
 import { client } from '../sql-client.js';
+import { provideRequestContext } from './request-context.js';
 
 interface Driver {
   getConnection(type?: string): unknown;
@@ -17,6 +20,8 @@ interface Connection {
 }
 
 interface UnitOfWork {
+  /** The flushes that wait for the running one. */
+  readonly flushQueue?: readonly unknown[];
   getChangeSets(): readonly { readonly entity: object }[];
   getCollectionUpdates(): readonly unknown[];
   getExtraUpdates(): ReadonlySet<unknown>;
@@ -29,6 +34,7 @@ export function joinPool<MikroOrm>(orm: MikroOrm): MikroOrm {
     ? (manager as { getConnection(type: string): unknown }).getConnection('write')
     : null;
   if (!isJoinable(hasMethod(connection, 'execute'), 'the result of MikroORM.init()')) return orm;
+  provideRequestContext(manager as EntityManager);
   if (!hasMethod(connection, 'getKnex')) {
     log.error(
       "MikroORM 7 cannot be joined, so scopes protect no event and claims skip no copy. Run 'outboxify check'.",
@@ -37,7 +43,7 @@ export function joinPool<MikroOrm>(orm: MikroOrm): MikroOrm {
   }
   joinKnex((connection as { getKnex(): unknown }).getKnex());
   joinReplicas((manager as { getDriver(): Driver }).getDriver());
-  if (client.dialect === 'mysql') joinFlushes(connection as Connection);
+  joinFlushes(connection as Connection);
   return orm;
 }
 
@@ -49,23 +55,44 @@ function joinReplicas(driver: Driver): void {
   driver.getConnection = (type) => getConnection(isWriting() ? 'write' : type);
 }
 
+/** Those that parallel calls have flushed. One flush then has the writes of all, and the others go on when it ends. */
+const sharedUnits = new WeakSet<UnitOfWork>();
+
+function isShared(unit: UnitOfWork): boolean {
+  if ((unit.flushQueue?.length ?? 0) > 0) sharedUnits.add(unit);
+  return sharedUnits.has(unit);
+}
+
 /**
- * MikroORM opens a transaction for each flush. On MySQL that has a snapshot, so a scope of one write could not hold it across a read.
- * In such a scope, a flush that writes one row runs without one: its statement is atomic by itself.
+ * MikroORM opens a transaction for each flush. A scope of one write does not hold one that has the writes of other calls.
+ * On MySQL it has a snapshot, and could not be held across a read. So a flush of one row runs without one there.
  */
 function joinFlushes(connection: Connection): void {
   if (joined.has(connection) || !hasMethod(connection, 'transactional')) return;
   joined.add(connection);
   const transactional = connection.transactional.bind(connection);
-  connection.transactional = (work, options) =>
-    openFrame()?.scope.quiet !== undefined && writesOneRow(options) ? work() : transactional(work, options);
+  const flush = async (unit: UnitOfWork, work: () => unknown, options?: object): Promise<unknown> => {
+    if (isShared(unit)) {
+      await findQuiet(openFrame()?.scope)?.commitSoFar();
+      return outside(() => transactional(work, options));
+    }
+    const isAtomic = client.dialect === 'mysql' && writesOneRow(unit, propertyOf(options, 'eventBroadcaster'));
+    try {
+      return await (isAtomic ? work() : transactional(work, options));
+    } finally {
+      if (isShared(unit)) await findQuiet(openFrame()?.scope)?.commitSoFar();
+    }
+  };
+  connection.transactional = (work, options) => {
+    // Only a flush passes its unit of work.
+    const unit = propertyOf(propertyOf(options, 'eventBroadcaster'), 'uow') as UnitOfWork | undefined;
+    const isHeld = openFrame()?.scope.quiet !== undefined && propertyOf(options, 'ctx') === undefined;
+    return unit !== undefined && isHeld ? flush(unit, work, options) : transactional(work, options);
+  };
 }
 
-/** Only a flush passes its unit of work. A hook or a subscriber could write through the transaction, or roll it back. */
-function writesOneRow(options: object | undefined): boolean {
-  const broadcaster = propertyOf(options, 'eventBroadcaster');
-  const unit = propertyOf(broadcaster, 'uow') as UnitOfWork | undefined;
-  if (unit === undefined || propertyOf(options, 'ctx') !== undefined) return false;
+/** A hook or a subscriber could write through the transaction, or roll it back. */
+function writesOneRow(unit: UnitOfWork, broadcaster: unknown): boolean {
   const [change, ...others] = unit.getChangeSets();
   const hooks = propertyOf(propertyOf(change?.entity, '__meta'), 'hooks');
   const listeners = propertyOf(propertyOf(broadcaster, 'eventManager'), 'listeners');

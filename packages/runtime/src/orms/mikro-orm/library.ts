@@ -7,6 +7,7 @@ import { ignore, resolved } from '../../core/connection/pool.js';
 import { findQueryTimeout, toDialect } from '../../explicit/library-types.js';
 import type { Body, Library } from '../../explicit/library-types.js';
 import { throughOrm } from '../shared/orm-handle.js';
+import { provideRequestContext } from './request-context.js';
 
 const used = new WeakSet<object>();
 /** An entity manager has one transaction at a time, so parallel calls take turns. A call inside the callback joins. */
@@ -26,6 +27,7 @@ const mikroOrm: Library<object> = {
     const owner = owners.find((each) => hasMethod(each, 'getDefaultClientUrl'));
     return toDialect((owner as { getDefaultClientUrl(): string } | undefined)?.getDefaultClientUrl());
   },
+  prepare: (database) => provideRequestContext(managerOf(database)),
   stateOf(database) {
     const connection = managerOf(database).getConnection('write');
     if (propertyOf(connection, 'connected') === false) return used.has(connection) ? 'closed' : 'idle';
