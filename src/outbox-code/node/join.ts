@@ -62,8 +62,11 @@ export const LOST_JOIN =
 
 /** True for a service that calls `joinPool`, and has since moved to MikroORM 7. */
 export function hasLostJoin(workspace: Workspace, service: ServiceConfig): boolean {
-  if (service.orm !== 'mikro-orm') return false;
-  return (findOldestVersion(workspace, service.root, '@mikro-orm/core')?.[0] ?? 0) >= 7 && isJoined(workspace, service);
+  return hasMikroOrm7(workspace, service) && isJoined(workspace, service);
+}
+
+export function hasMikroOrm7(workspace: Workspace, { orm, root }: ServiceConfig): boolean {
+  return orm === 'mikro-orm' && (findOldestVersion(workspace, root, '@mikro-orm/core')?.[0] ?? 0) >= 7;
 }
 
 /** Returns `joinPool` and all that it imports. With it come the files that scopes load, so that they are of one version. */

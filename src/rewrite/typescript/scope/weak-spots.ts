@@ -22,6 +22,7 @@ import {
 } from '../reading/code/steps.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { alwaysFails, useOf } from '../reading/code/uses.js';
+import { findParallelCaller } from '../reading/region/parallel-callers.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import { runsInSeries } from '../reading/trace/callbacks.js';
@@ -47,9 +48,9 @@ export function findWeakSpot(state: ScopeState, send: Send, lastWrites: readonly
   const [end] = ends;
   if (end !== undefined)
     return { ...end, isCertain: ends.length === lastWrites.length && ends.every(({ isCertain }) => isCertain) };
-  return lastWrites.flatMap(
-    (write) => findParallelWrite(state, write, send) ?? findCaughtQuery(state, write, send) ?? [],
-  )[0];
+  const findForWrite = (write: QueryStep): WeakSpot | undefined =>
+    findParallelWrite(state, write, send) ?? findSharedFlush(state, write) ?? findCaughtQuery(state, write, send);
+  return lastWrites.flatMap((write) => findForWrite(write) ?? [])[0];
 }
 
 /** Work that a transaction starts and does not await may publish after its commit. */
@@ -124,6 +125,16 @@ function findParallelWrite({ steps }: ScopeState, write: QueryStep, { step }: Se
   };
   if (!levelsOf(step).some(runsInParallel)) return undefined;
   const cause = `${describe(write.node)} runs in parallel with other writes, each of which commits the one before it. Run them one after another to protect each.`;
+  return { level: write, cause, isCertain: false };
+}
+
+/** MikroORM merges the flushes of parallel calls on one entity manager, and a scope does not hold the writes of others. */
+function findSharedFlush({ code, subject }: ScopeState, write: QueryStep): WeakSpot | undefined {
+  const isFlush = write.orm.id === 'mikro-orm' && isCallOf(write.node, /flush$/i) && write.enlistment !== 'handle';
+  const handler = isFlush ? code.functionAt(subject.span) : null;
+  const call = handler === null ? undefined : findParallelCaller(code, handler);
+  if (call === undefined) return undefined;
+  const cause = `${describe(call)} runs in parallel with other calls, and ${describe(write.node)} commits the writes of all that share its entity manager. Run them one after another to protect each.`;
   return { level: write, cause, isCertain: false };
 }
 

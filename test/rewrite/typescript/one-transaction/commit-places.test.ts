@@ -74,6 +74,10 @@ test("the flush at the end of MikroORM's transaction counts as a write", async (
       name: 'orders',
       dependencies: { '@mikro-orm/core': '7', '@mikro-orm/postgresql': '7', bullmq: '5' },
     }),
+    'outboxify.json': JSON.stringify({
+      schemaVersion: 1,
+      services: [{ name: 'orders', root: '.', orm: 'mikro-orm', database: 'postgresql', form: 'captured' }],
+    }),
     'src/orders.ts': `import { EntityManager } from '@mikro-orm/core';
 import { Queue } from 'bullmq';
 const queue = new Queue('mail');
