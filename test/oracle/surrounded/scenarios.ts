@@ -25,6 +25,11 @@ function addTrigger({ query }, trigger, body) {
     CREATE ${trigger} EXECUTE FUNCTION react()`);
 }
 
+function delayRowsBesideWrites(database, seconds) {
+  const delay = `IF EXISTS (SELECT FROM items WHERE tx = txid_current()) THEN PERFORM pg_sleep(${seconds}); END IF;`;
+  return addTrigger(database, 'TRIGGER react AFTER INSERT ON outbox', delay);
+}
+
 /** Resolves when an update of MariaDB has begun, and so waits for the rival's lock. */
 function waitForUpdate({ database, until }) {
   const updates = "SELECT 1 FROM information_schema.processlist WHERE db = DATABASE() AND info LIKE 'update%'";
@@ -93,18 +98,30 @@ const mockClient = (exports) =>
  * For each kind of surroundings: the stacks that it `fits`, its handlers' `shapes`, and how to `draw` the rest. The first
  * round of seeds takes the stack in `first`, and the first of all other choices.
  * With `mayLackRows`, the manual lets a message go without a row. With `isRace`, the order of the calls decides the rows.
+ * With `mayFailCheck`, a caller that is added after the rewrite may be rejected by `check`, and then never runs.
  */
 const surroundings = {
   'caller: parallel calls in one request': {
     first: 'mikro-orm 6',
-    draw: (pick, stack) => ({
-      isCallerKnown: pick(false, true),
-      poolSize: pick(5, 2),
-      writes: [pick('insert', stack.flush ? 'flush' : 'insert')],
-      caller: 'const serve = (...ids) => Promise.all(ids.map((id) => handle(id, 0)));',
-      play: async ({ start }) =>
-        (await start()).requestInLists([times(3, (request) => times(3, (call) => `item${request}${call}`))]),
-    }),
+    draw(pick, stack) {
+      const drawn = { isCallerKnown: pick(false, true), poolSize: pick(5, 2) };
+      const isFlush = pick(false, Boolean(stack.flush));
+      // One flush has the writes of all calls. Each has to have committed when its call ends, also if the outbox is slow.
+      // Like a subscriber's query, one on a view does not wait for a held write.
+      const find = "db.em.fork().execute('SELECT id FROM saved WHERE id = ?', [id])";
+      const call = isFlush ? `handle(id, 0).then(() => ${find})` : 'handle(id, 0)';
+      return {
+        ...drawn,
+        writes: [isFlush ? 'flush' : 'insert'],
+        mayFailCheck: isFlush,
+        caller: `const serve = (...ids) => Promise.all(ids.map((id) => ${call}));`,
+        async play({ database, start }) {
+          if (isFlush) await database.query('CREATE VIEW saved AS SELECT id FROM items');
+          if (isFlush) await delayRowsBesideWrites(database, 0.2);
+          return (await start()).requestInLists([times(3, (request) => times(3, (call) => `item${request}${call}`))]);
+        },
+      };
+    },
   },
   'caller: an ambient transaction with parallel branches': inAmbientTransaction(false),
   'caller: an ambient transaction with parallel branches, and no outbox': inAmbientTransaction(true),
@@ -134,8 +151,9 @@ const surroundings = {
   'caller: a wrapper that passes on fewer arguments': {
     first: 'knex',
     shapes: ['helperOwnsTransaction', 'helperWrites'],
-    draw: (pick) => ({
+    draw: (pick, stack, shape) => ({
       isCallerKnown: pick(true, false),
+      mayFailCheck: shape === 'helperWrites',
       mayLackRows: true,
       caller: `function countCalls(target, name) {
           const method = target[name].bind(target);
@@ -172,8 +190,7 @@ const surroundings = {
       options: '{ transactionOptions: { maxWait: 20000, timeout: 20000 } }',
       async play({ database, start }) {
         // Stands for a slow network: one insert for each event would take longer than the limit on any machine.
-        const delay = 'IF EXISTS (SELECT FROM items WHERE tx = txid_current()) THEN PERFORM pg_sleep(0.05); END IF;';
-        await addTrigger(database, 'TRIGGER react AFTER INSERT ON outbox', delay);
+        await delayRowsBesideWrites(database, 0.05);
         return (await start()).request(['item', 500]);
       },
     }),
@@ -454,7 +471,7 @@ export function drawScenario(seed) {
   const { first, fits = () => true, shapes, draw } = surroundings[name];
   const stack = pick(...stacks.filter((each) => (seed < ROUND ? each.name === first : fits(each))));
   const shape = pick(...(shapes ?? listShapes(stack)).filter((each) => listShapes(stack).includes(each)));
-  return { seed, name, stack, shape, writes: ['insert'], poolSize: pick(2, 3, 5), ...draw(pick, stack) };
+  return { seed, name, stack, shape, writes: ['insert'], poolSize: pick(2, 3, 5), ...draw(pick, stack, shape) };
 }
 
 /** A new transaction and the code's own one, on a stack whose handlers have to get each form. */

@@ -30,8 +30,8 @@ export const listShapes = (stack) =>
 const importDatabase = (stack) => `const { ${stack.names.join(', ')} } = require('./db');`;
 
 /** Returns the name of the module with a handler. Scenarios share it, unless the tool gets to see their caller. */
-export const nameHandler = ({ seed, shape, isCallerKnown, hasLoop }, write) =>
-  [shape, write, hasLoop && 'loop', isCallerKnown && seed].filter(Boolean).join('_');
+export const nameHandler = ({ seed, shape, isCallerKnown, mayFailCheck, hasLoop }, write) =>
+  [shape, write, hasLoop && 'loop', (isCallerKnown || mayFailCheck) && seed].filter(Boolean).join('_');
 
 export const nameCaller = ({ seed, isTest }) => `src/caller${seed}${isTest ? '.test' : ''}.js`;
 
@@ -142,6 +142,13 @@ export async function prepareService(stack, scenarios, form, libraries) {
     if (!scenario.isCallerKnown) writeFileSync(path.join(cwd, nameCaller(scenario)), renderCaller(scenario));
     writeFileSync(path.join(cwd, `options${scenario.seed}.js`), `module.exports = ${scenario.options ?? '{}'};\n`);
   }
+  const isLaterEdit = ({ mayFailCheck, isCallerKnown }) => form !== 'original' && mayFailCheck && !isCallerKnown;
+  const { problems } = scenarios.some(isLaterEdit) ? await runTool(cwd, 'check') : { problems: [] };
+  const isRejected = (scenario) =>
+    isLaterEdit(scenario) &&
+    problems.some(
+      ({ file, severity }) => severity === 'error' && file === `src/${nameHandler(scenario, scenario.writes[0])}.js`,
+    );
   for (const [name, target] of Object.entries(locatePackages(stack, libraries))) {
     const link = path.join(cwd, 'node_modules', name);
     mkdirSync(path.dirname(link), { recursive: true });
@@ -152,5 +159,5 @@ export async function prepareService(stack, scenarios, form, libraries) {
     const isExplicit = readFileSync(path.join(cwd, `src/${name}.js`), 'utf8').includes('outboxEvent(');
     return { protection: stated[name] ?? null, kind: isExplicit ? 'explicit' : name in stated ? 'scope' : 'none' };
   };
-  return { cwd, readPatch };
+  return { cwd, readPatch, isRejected };
 }

@@ -232,7 +232,7 @@ export const stacks = [
     typeorm: typeorm('pg'),
     sequelize: sequelize('pg', true),
     'mikro-orm 6': { ...mikroOrm('MikroORM.initSync'), from: 'test/tools/mikro-orm-6' },
-    // It cannot be joined. Its only scope is that of one transaction, which changes what a handler does.
+    // It cannot be joined. Its only scope is that of one transaction, which changes what a handler does, and is no default.
     'mikro-orm': { ...mikroOrm('new MikroORM'), needsNewerNode, forms: ['explicit'] },
     prisma: prisma(),
   }),

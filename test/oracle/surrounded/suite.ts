@@ -37,12 +37,13 @@ export async function describeScenarios(title, scenarios, checkKinds) {
       it.concurrent(`is never worse off with seed ${seed} (${name}; ${stack.name}, ${shape})`, async ({ expect }) => {
         const run = (form) =>
           play(scenario, versions.get(stack)[form], { postgresql, mariadb, mongodb, redis, newestNode });
-        const [original, ...rewritten] = await Promise.all(['original', ...stack.forms].map(run));
+        const forms = stack.forms.filter((form) => !versions.get(stack)[form].isRejected(scenario));
+        const [original, ...rewritten] = await Promise.all(['original', ...forms].map(run));
         expect(JSON.stringify(original.observed), original.log).not.toMatch(
           /hangs|ends with [^0]|failed: (?:Type|Reference)?Error|false/,
         );
         const faults = rewritten.flatMap((each, at) =>
-          judge(scenario, original, each).map((fault) => `${stack.forms[at]} (${each.patch.kind}): ${fault}`),
+          judge(scenario, original, each).map((fault) => `${forms[at]} (${each.patch.kind}): ${fault}`),
         );
         expect(faults, rewritten.map(({ log }) => log).join('')).toEqual([]);
       });

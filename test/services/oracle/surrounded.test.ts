@@ -3,7 +3,10 @@ import { drawScenario, ROUND } from '../../oracle/surrounded/scenarios.js';
 import { describeScenarios } from '../../oracle/surrounded/suite.js';
 import { isLong } from '../../repetitions.js';
 
-const ranges = process.env['OUTBOXIFY_TEST_SEEDS'] ?? (isLong() ? `${ROUND}-${5 * ROUND}` : `0-${ROUND}`);
+/** Parallel flushes, a wrapper that is added later, an unused MongoClient, a pool's type parser, and a stored call's context. */
+const rareSeeds = '5017,14500,5282,5037,5059,5117';
+const usual = isLong() ? `${ROUND}-${5 * ROUND}` : `0-${ROUND},${rareSeeds}`;
+const ranges = process.env['OUTBOXIFY_TEST_SEEDS'] ?? usual;
 const scenarios = ranges.split(',').flatMap((range) => {
   const [first, end = first + 1] = range.split('-').map(Number);
   return Array.from({ length: end - first }, (_, at) => drawScenario(first + at));
