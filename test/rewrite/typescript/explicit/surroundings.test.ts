@@ -144,11 +144,12 @@ exports.Archive = class Archive extends Repository {
     title: 'MikroORM 7, which cannot be joined',
     database: mikroOrm.replace('MikroORM.initSync', 'new MikroORM'),
     version: '^7.0.0',
+    hasScope: false,
   };
 
   it.each([...services, newest])(
     'with $title',
-    async ({ packages, database, head, writes, files, version = '*', flags = [] }) => {
+    async ({ packages, database, head, writes, files, version = '*', flags = [], hasScope = true }) => {
       const handlers = Object.entries(writes).map(([name, [, write]]) => toHandler(name, head, `${write}\n${send}`));
       const sources = { ...Object.fromEntries(handlers), 'src/db.js': database, 'src/queue.js': queue, ...files };
       const dependencies = { bullmq: '*', ...Object.fromEntries(packages.map((name) => [name, version])) };
@@ -156,6 +157,11 @@ exports.Archive = class Archive extends Repository {
       const planner = openPlanner(await setUp({ ...sources, 'package.json': manifest }, [], ...flags));
       for (const [name, [expected]] of Object.entries(writes)) {
         const outcome = planner.outcome(name, explicit);
+        if (!hasScope && !FITS.test(outcome)) {
+          expect([name, outcome, planner.outcome(name)]).toEqual([name, expected, expected]);
+          expect(planner.outcome(name, { form: 'captured' })).toMatch(FITS);
+          continue;
+        }
         const { changes, reasons } = await planner.verify(name);
         const runs = changes.some(({ after }) => after?.includes('{ singleStatement: true }')) ? AGAIN : ONCE;
         expect([name, FITS.test(outcome) ? runs : outcome, reasons]).toEqual([name, expected, []]);

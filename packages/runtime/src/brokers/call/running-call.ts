@@ -26,7 +26,7 @@ interface Shared {
   /** Set by `capture`, so that the sends of a shared library find it. */
   enter?: <T>(work: () => T) => T;
   /** Set for an ORM whose queries need the context of a request. */
-  inRequest?: (work: () => unknown) => Promise<unknown>;
+  inRequest?: (work: () => unknown) => unknown;
 }
 
 /** One for the process: a relay and a shared library have their own copies of this file. */

@@ -10,7 +10,6 @@ import type { RunStatement, SentMark } from '../shared/row-store.js';
 import { ifTraced, SqlNames } from '../shared/sql-names.js';
 import { deleteOldRecords } from './old-records.js';
 import * as store from './row-store.js';
-import { isTrue, withNumbers } from './values.js';
 
 const names = new SqlNames('"');
 
@@ -37,6 +36,13 @@ function on(handle: Handle): RunStatement {
   return (statement, values) => run(handle, statement, values);
 }
 
+/** A pool may have type parsers of its own, which return numbers and booleans as text. */
+function withNumbers<Row extends object>(rows: readonly Row[], ...columns: readonly (keyof Row)[]): Row[] {
+  return rows.map((row) =>
+    columns.reduce((copy, name) => Object.assign(copy, { [name]: Number(row[name]) }), { ...row }),
+  );
+}
+
 /** The order keeps each part on the index, even if the planner's statistics are stale. */
 export async function surveyRows(handle: Handle, selection: Selection): Promise<readonly RowGroup[]> {
   const type = `${names.messageType}::text AS type`;
@@ -46,7 +52,7 @@ export async function surveyRows(handle: Handle, selection: Selection): Promise<
   const select = `SELECT type, backlog, "isFailed", count(*)::int AS count, sum(due::int)::int AS "dueCount", ${since('min(occurred_at)')} AS "ageMs"
     FROM ((${pending}) UNION ALL (${failed})) AS found GROUP BY 1, 2, 3`;
   const groups = withNumbers((await run<RowGroup>(handle, select)).rows, 'count', 'dueCount', 'ageMs');
-  return groups.map((group) => ({ ...group, isFailed: isTrue(group.isFailed) }));
+  return groups.map((group) => ({ ...group, isFailed: String(group.isFailed).startsWith('t') }));
 }
 
 export async function listRows(handle: Handle, search: Search): Promise<readonly ListedRow[]> {

@@ -7,7 +7,6 @@ import { toBatches } from '../shared/row-batches.js';
 import { traceValues } from '../shared/row-trace.js';
 import { ifTraced, SqlNames } from '../shared/sql-names.js';
 import type { OutboxRow } from '../shared/types.js';
-import { isTrue } from './values.js';
 
 const names = new SqlNames('"');
 
@@ -88,7 +87,8 @@ export async function recordDelivery(
   messageType: string | null = null,
 ): Promise<boolean> {
   const { rows } = await run<{ readonly first: boolean }>(transaction, deliver(), [eventId, consumer, messageType]);
-  return isTrue(rows[0]?.first);
+  // A pool's own type parser may return 't'.
+  return String(rows[0]?.first).startsWith('t');
 }
 
 /** Deletes an inbox record, before a commit that includes only part of the subscriber's work. */
