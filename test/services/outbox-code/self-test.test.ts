@@ -123,7 +123,7 @@ describe("the check on a team's database", () => {
     ['commit', 'scope/one-transaction/defer', 'run: (onSent) =>', 'run() {}, unused: (onSent) =>'],
     ['rollback', 'orms/join', 'joinDriverPool(poolBelow(pool));', ''],
     ['quiet', 'scope/one-write/quiet-scope', '.toRows(messages,', '.toRows([],'],
-    ['duplicate', 'store/rows', 'rows[0]?.first === true', 'true'],
+    ['duplicate', 'store/rows', "String(rows[0]?.first).startsWith('t')", 'true'],
     ['relay', 'store/postgresql/row-store', "SET status = 'sent'", "SET status = 'pending'"],
   ])('fails if %s is broken', async (name, stem, right, wrong) => {
     skipRerun();
