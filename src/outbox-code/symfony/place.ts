@@ -30,6 +30,8 @@ const shared = [
   'Doctrine/HeldTransaction.php',
   'Doctrine/HoldingConnection.php',
   'Doctrine/LastWrite.php',
+  'Doctrine/LockLimit.php',
+  'Doctrine/LostSavepoints.php',
   'Doctrine/Purgeable.php',
   'Doctrine/Sql.php',
   'Doctrine/StatementKind.php',

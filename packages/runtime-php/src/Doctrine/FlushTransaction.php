@@ -114,14 +114,9 @@ final class FlushTransaction
         }
     }
 
-    /**
-     * Doctrine has no event for a failed flush. It closes the entity manager, which clears it while it still counts as
-     * open.
-     */
     public function onClear(OnClearEventArgs $event): void
     {
-        $callers = array_column(debug_backtrace(\DEBUG_BACKTRACE_IGNORE_ARGS, 6), 'function');
-        if (!$this->isOnOwnConnection($event) || !\in_array('close', $callers, true)) {
+        if (!$this->isOnOwnConnection($event) || !Transactions::isClosingManager()) {
             return;
         }
         if ($this->isFlushing) {

@@ -62,21 +62,24 @@ final class HeldTransaction
         private ?DriverConnection $driver,
         private bool $isPostgresql,
         private bool $isInTransaction,
-        private bool $holdsTransactions,
+        private ?\Closure $isObserved,
         private bool $holdsDuringReads,
     ) {
         $this->lastWrite = new LastWrite();
     }
 
-    /** @param DriverConnection|null $driver null if nothing is to be held */
+    /**
+     * @param DriverConnection|null $driver     null if nothing is to be held
+     * @param \Closure|null         $isObserved returns whether others are about to be told of the open transaction
+     */
     public static function create(
         ?DriverConnection $driver,
         bool $isPostgresql = false,
         bool $isInTransaction = false,
-        bool $holdsTransactions = true,
+        ?\Closure $isObserved = null,
         bool $holdsDuringReads = true,
     ): self {
-        return new self($driver, $isPostgresql, $isInTransaction, $holdsTransactions, $holdsDuringReads);
+        return new self($driver, $isPostgresql, $isInTransaction, $isObserved, $holdsDuringReads);
     }
 
     /**
@@ -236,7 +239,7 @@ final class HeldTransaction
     public function onStatement(string $sql, \Closure $run): mixed
     {
         $this->assertNoLoss();
-        if (null === $this->driver) {
+        if (null === $this->driver || str_starts_with($sql, LockLimit::MARK)) {
             return $run();
         }
         $kind = StatementKind::of($sql, $this->isPostgresql);
@@ -304,7 +307,8 @@ final class HeldTransaction
 
             return;
         }
-        $holds = $wasOpen && null !== $this->driver && $this->holdsWrites && $this->holdsTransactions;
+        $mayHold = $wasOpen && null !== $this->driver && $this->holdsWrites && !$this->isJoining;
+        $holds = $mayHold && true !== $this->isObserved?->__invoke();
         $end = $holds ? fn() => $this->holdTransaction($commit) : $commit;
         [$hasWritten, $this->hasWritten] = [$this->hasWritten, false];
         $hasWritten ? $this->countWrite($end, $holds) : $end();

@@ -48,7 +48,7 @@ final class HoldingConnection
             $driver,
             $sql->isPostgresql(),
             $connection->isTransactionActive(),
-            holdsTransactions: !self::isFlushObserved($entityManager),
+            isObserved: static fn(): bool => self::isFlushObserved($entityManager),
             holdsDuringReads: !($sql->isMysql() && self::hasReadTimeout($connection)),
         );
         // PDO prepares a statement when it first executes it.
@@ -101,7 +101,22 @@ final class HoldingConnection
         $events = $entityManager->getEventManager();
         $listeners = $events->hasListeners(Events::postFlush) ? $events->getListeners(Events::postFlush) : [];
 
-        return [] !== preg_grep(self::OBSERVING_BUNDLES, array_map('get_debug_type', $listeners));
+        return [] !== array_filter($listeners, [self::class, 'tellsOthers']);
+    }
+
+    /** API Platform listens for Mercure as soon as that is installed. In `onFlush` it collects what to publish. */
+    private static function tellsOthers(object|string $listener): bool
+    {
+        $class = get_debug_type($listener);
+        if (!str_ends_with($class, '\PublishMercureUpdatesListener')) {
+            return 1 === preg_match(self::OBSERVING_BUNDLES, $class);
+        }
+        $properties = get_mangled_object_vars($listener);
+        $lists = preg_grep('/\0(?:created|updated|deleted)(?:Objects|Entities)$/', array_keys($properties));
+        $isFilled = static fn(string $name): bool => !is_countable($properties[$name]) ||
+            \count($properties[$name]) > 0;
+
+        return [] === $lists || [] !== array_filter($lists, $isFilled);
     }
 
     /** MySQL's client gives up a slow read by closing the connection, which would undo a held write. */

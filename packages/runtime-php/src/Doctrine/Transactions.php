@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Doctrine;
 
 use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\Exception\RetryableException;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Events;
 use Doctrine\ORM\PersistentCollection;
@@ -14,7 +15,8 @@ use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineTransport;
 /** Transactions on the default entity manager's connection. Unlike wrapInTransaction(), they add no flush. */
 final class Transactions
 {
-    private const LOCK_TIMEOUT_IN_SECONDS = 2;
+    /** MySQL's code. */
+    private const MISSING_SAVEPOINT = 1305;
 
     private int $depth = 0;
     private int $writes = 0;
@@ -169,37 +171,6 @@ final class Transactions
         return $result;
     }
 
-    /** Runs $work inside undoOnError(), and lets it wait only briefly for a locked table. */
-    public function withLockTimeout(callable $work): mixed
-    {
-        [$connection, $sql] = [$this->entityManager->getConnection(), new Sql($this->entityManager)];
-        if ($sql->isPostgresql()) {
-            // The rollback to the savepoint restores the setting after a failure.
-            $before = $connection->fetchOne(
-                "SELECT kept, set_config('lock_timeout', ?, true)
-                FROM (SELECT current_setting('lock_timeout') AS kept OFFSET 0) AS settings",
-                [self::LOCK_TIMEOUT_IN_SECONDS . 's'],
-            );
-            $result = $work();
-            $connection->fetchOne("SELECT set_config('lock_timeout', ?, true)", [$before]);
-
-            return $result;
-        }
-        if (!$sql->isMysql()) {
-            return $work();
-        }
-        $connection->executeStatement(
-            'SET @outbox_lock_wait = @@lock_wait_timeout, SESSION lock_wait_timeout = ' . self::LOCK_TIMEOUT_IN_SECONDS,
-        );
-        try {
-            return $work();
-        } finally {
-            if ($connection->isTransactionActive()) {
-                $connection->executeStatement('SET SESSION lock_wait_timeout = @outbox_lock_wait');
-            }
-        }
-    }
-
     /** Whether a transport is `doctrine://` on this connection, so that what it sends commits with the data. */
     public function cover(object $transport): bool
     {
@@ -252,6 +223,15 @@ final class Transactions
     public static function managerOf(object $event): EntityManagerInterface
     {
         return method_exists($event, 'getObjectManager') ? $event->getObjectManager() : $event->getEntityManager();
+    }
+
+    /**
+     * In a listener of `onClear`: whether the entity manager is being closed. Doctrine has no event for a failed flush,
+     * but closes it then, which clears it while it still counts as open.
+     */
+    public static function isClosingManager(): bool
+    {
+        return \in_array('close', array_column(debug_backtrace(\DEBUG_BACKTRACE_IGNORE_ARGS, 7), 'function'), true);
     }
 
     /** Whether a transaction is open in which no flush can succeed. With savepoints it outlives a failed flush. */
@@ -324,14 +304,24 @@ final class Transactions
             $unit->getScheduledCollectionDeletions();
     }
 
-    /**
-     * Returns whether they were off. Before DBAL 4, which dropped getEventManager(), a nested rollback then spoils the
-     * whole transaction.
-     */
+    /** Before DBAL 4, which dropped getEventManager(), they can be off. A nested rollback then spoils the whole. */
+    public static function hasSavepoints(Connection $connection): bool
+    {
+        return !method_exists($connection, 'getEventManager') || $connection->getNestTransactionsWithSavepoints();
+    }
+
+    /** Sets the savepoint that DBAL expects for a nesting level. Its name depends on the version. */
+    public static function createSavepointOfLevel(Connection $connection, int $level): void
+    {
+        $connection->createSavepoint("DOCTRINE2_SAVEPOINT_$level");
+        $connection->createSavepoint("DOCTRINE_$level");
+    }
+
+    /** Returns whether they were off. */
     public function enableSavepoints(): bool
     {
         $connection = $this->entityManager->getConnection();
-        $wereOff = method_exists($connection, 'getEventManager') && !$connection->getNestTransactionsWithSavepoints();
+        $wereOff = !self::hasSavepoints($connection);
         if ($wereOff) {
             $connection->setNestTransactionsWithSavepoints(true);
         }
@@ -405,10 +395,19 @@ final class Transactions
                 if ($connection->isTransactionActive()) {
                     $connection->setRollbackOnly();
                 }
+                // A nested transaction of DBAL has found its own savepoint gone too.
+                $error = self::MISSING_SAVEPOINT === $error->getCode() ? self::findRetryable($error) ?? $error : $error;
             }
 
             throw $error;
         }
+    }
+
+    private static function findRetryable(?\Throwable $error): ?\Throwable
+    {
+        return null === $error || $error instanceof RetryableException
+            ? $error
+            : self::findRetryable($error->getPrevious());
     }
 
     private function rollBackTo(Connection $connection, string $savepoint, int $level): void
@@ -417,11 +416,9 @@ final class Transactions
             try {
                 $connection->rollBack();
             } catch (\Throwable) {
-                // DBAL also counts a transaction whose savepoint PostgreSQL refused after an error. Its name depends on
-                // the version.
+                // DBAL also counts a transaction whose savepoint PostgreSQL refused after an error.
                 $connection->rollbackSavepoint($savepoint);
-                $connection->createSavepoint("DOCTRINE2_SAVEPOINT_$current");
-                $connection->createSavepoint("DOCTRINE_$current");
+                self::createSavepointOfLevel($connection, $current);
                 $connection->rollBack();
             }
         }

@@ -39,11 +39,19 @@ final class BusMiddleware implements ServiceSubscriberInterface
 
     /**
      * Runs the share of store(), with $capture in place of the transports. `$stored->ranFor` stays null if the dispatch
-     * has to run all middleware: the bus is not Symfony's, or the message is not only sent.
+     * has to run all middleware: the bus is not Symfony's, the message is not only sent, or it takes a lock that would
+     * outlive a rollback.
      */
     public function runAhead(Envelope $envelope, StoredMessage $stored, \Closure $capture): void
     {
         $begin = static function (Envelope $envelope, StackInterface $stack) use ($stored): Envelope {
+            if (DeduplicationLocks::areTakenBy($envelope)) {
+                $stored->defaultStamps = array_merge(
+                    ...array_values(array_diff_key($envelope->all(), $stored->givenStamps)),
+                );
+
+                return $envelope;
+            }
             $stored->ranFor = self::describe($envelope);
             $stored->isPostponed = null !== $envelope->last(DispatchAfterCurrentBusStamp::class);
 
@@ -59,9 +67,12 @@ final class BusMiddleware implements ServiceSubscriberInterface
             if ($middleware instanceof OutboxMiddleware) {
                 [$ahead[], $hasBegun] = [ClosureMiddleware::create($begin), true];
             } elseif ($middleware instanceof SendMessageMiddleware && $hasBegun) {
-                $send = static fn(Envelope $envelope, StackInterface $stack): Envelope => $middleware
-                    ->handle($envelope->with(CaptureStamp::create($capture)), $stack)
-                    ->withoutAll(CaptureStamp::class);
+                $send = static fn(Envelope $envelope, StackInterface $stack): Envelope => self::sendTo(
+                    $capture,
+                    $middleware,
+                    $envelope,
+                    $stack,
+                );
                 $ends = [ClosureMiddleware::create($send), ClosureMiddleware::create($handleHere)];
                 (new MessageBus([...$ahead, ...$ends]))->dispatch($envelope);
 
@@ -91,6 +102,28 @@ final class BusMiddleware implements ServiceSubscriberInterface
         ksort($counts);
 
         return [$envelope->last(BusNameStamp::class)?->getBusName(), $counts];
+    }
+
+    /** Leaves Messenger's middleware at its last transport, since it would then tell its listeners of a send. */
+    private static function sendTo(
+        \Closure $capture,
+        SendMessageMiddleware $middleware,
+        Envelope $envelope,
+        StackInterface $stack,
+    ): Envelope {
+        $end = new \LogicException('The envelope has been captured.');
+        $take = static function (Envelope $sent, array $senders) use ($capture, $end, &$envelope): void {
+            $capture($envelope = $sent, $senders);
+
+            throw $end;
+        };
+        try {
+            $handled = $middleware->handle($envelope->with(CaptureStamp::create($take)), $stack);
+
+            return $handled->withoutAll(CaptureStamp::class);
+        } catch (\LogicException $error) {
+            return $error === $end ? $envelope : throw $error;
+        }
     }
 
     private static function isDoctrines(MiddlewareInterface $middleware): bool

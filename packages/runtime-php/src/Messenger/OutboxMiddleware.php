@@ -66,12 +66,24 @@ final class OutboxMiddleware implements MiddlewareInterface
             $envelope = $envelope->withoutAll(DispatchAfterCurrentBusStamp::class);
         }
         $handle = fn(): Envelope => ($this->inner ?? $stack->next())->handle($envelope, $stack);
+        $taken = $this->quietSenders?->taken;
         ++$this->depth;
         try {
             return $this->receivedIds->during(
                 $envelope,
                 fn(): Envelope => $this->quietSenders?->during($envelope, $this->transports, $handle) ?? $handle(),
             );
+        } catch (\Throwable $error) {
+            if (
+                !isset($this->quietSenders->postponed[$envelope->getMessage()]) ||
+                $taken !== $this->quietSenders->taken
+            ) {
+                throw $error;
+            }
+            // A middleware has rejected it. Messenger would have run that one after the current message's commit.
+            $this->postpone(static fn() => throw $error);
+
+            return $envelope;
         } finally {
             $this->quietSenders?->postponed->offsetUnset($envelope->getMessage());
             if (0 === --$this->depth) {

@@ -13,8 +13,10 @@ use Outboxify\Bundle\Scope\Scope;
 use Outboxify\Bundle\Scope\Scopes;
 use Outboxify\Bundle\Settings;
 use Psr\Log\LoggerInterface;
+use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\Mailer\Messenger\SendEmailMessage;
 use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Event\MessageSentToTransportsEvent;
 use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 
@@ -23,6 +25,9 @@ final class QuietSenders
 {
     /** @var \WeakMap<object, \Closure> by message, how Messenger postpones its send */
     public \WeakMap $postponed;
+
+    /** How many envelopes have passed their bus's middleware. */
+    public int $taken = 0;
 
     /** Whether the innermost dispatch only sends, and began in a default scope without a transaction. */
     private bool $isPlainSend = false;
@@ -35,6 +40,7 @@ final class QuietSenders
         private OutsideFlush $outsideFlush,
         private EntityManagerInterface $entityManager,
         private ?LoggerInterface $logger = null,
+        private ?EventDispatcherInterface $events = null,
     ) {
         $this->postponed = new \WeakMap();
     }
@@ -69,6 +75,7 @@ final class QuietSenders
      */
     public function send(Envelope $envelope, array $brokers, string $transport): Envelope
     {
+        ++$this->taken;
         if (null !== $this->scopes->held) {
             $this->scopes->held->lastWrite->isFinal = false;
         }
@@ -98,7 +105,7 @@ final class QuietSenders
                 $this->takeBack($envelope, $sender);
             };
         }
-        $this->quietScopes->publish($publish);
+        $this->handOver($publish);
 
         return $envelope;
     }
@@ -111,17 +118,34 @@ final class QuietSenders
     /** Deletes a message from `doctrine://`. A failure must not hide the error of the handler. */
     public function takeBack(Envelope $envelope, object $transport): void
     {
-        $id = $envelope->last(TransportMessageIdStamp::class)?->getId();
         try {
-            $queued = null === $id ? null : $transport->find($id);
-            if (null !== $queued && $queued->getMessage()::class === $envelope->getMessage()::class) {
+            $queued = self::findQueued($envelope, $transport);
+            if (null !== $queued) {
                 $transport->reject($queued);
             }
         } catch (\Throwable $error) {
             $this->logger?->error('Could not delete the queued message {id} of a failed handler: {error}', [
-                'id' => $id,
+                'id' => $envelope->last(TransportMessageIdStamp::class)?->getId(),
                 'error' => SendError::describe($error),
             ]);
+        }
+    }
+
+    /** Returns a message as its `doctrine://` transport has it, or null if it is gone. */
+    public static function findQueued(Envelope $envelope, object $transport): ?Envelope
+    {
+        $id = $envelope->last(TransportMessageIdStamp::class)?->getId();
+        $queued = null === $id ? null : $transport->find($id);
+
+        return null !== $queued && $queued->getMessage()::class === $envelope->getMessage()::class ? $queued : null;
+    }
+
+    /** From Symfony 7.4, Messenger then tells its listeners that the message was sent, and they may act on that. */
+    private function handOver(QuietPublish $publish): void
+    {
+        $this->quietScopes->publish($publish);
+        if (true === $this->events?->hasListeners(MessageSentToTransportsEvent::class)) {
+            $this->quietScopes->commitAndSend(reason: 'outside-call');
         }
     }
 
@@ -184,7 +208,7 @@ final class QuietSenders
         if (DeduplicationLocks::areTakenBy($envelope)) {
             $publish->undo = fn() => $this->locks->release($envelope);
         }
-        $this->quietScopes->publish($publish);
+        $this->handOver($publish);
 
         return $envelope;
     }

@@ -8,6 +8,7 @@ use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Doctrine\HeldTransaction;
 use Outboxify\Bundle\Doctrine\HoldingConnection;
+use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Sql;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\Messenger\SendError;
@@ -33,6 +34,7 @@ final class QuietScopes
         private EntityManagerInterface $entityManager,
         private Sql $sql,
         private OutsideFlush $outsideFlush,
+        private LockLimit $lockLimit,
         private ?LoggerInterface $logger = null,
     ) {}
 
@@ -350,9 +352,11 @@ final class QuietScopes
         }
         $held = $this->scopes->held;
         foreach ($publish->messages as $key => $message) {
-            $insert = fn(): ?string => $this->transactions->undoOnError(
-                static fn(): ?string => ($publish->store)($message, $key),
-            );
+            $store = static fn(): ?string => ($publish->store)($message, $key);
+            // For `doctrine://` the insert is the send, which waits as it did before.
+            $insert = fn(): ?string => null === $publish->directSend
+                ? $this->transactions->undoOnError($store)
+                : $this->lockLimit->run($store);
             if (null !== $held?->lastWrite->reason && null !== $publish->scope->storeApart) {
                 $insert = static fn(): ?string => ($publish->scope->storeApart)($message, $held->lastWrite, $insert);
             }

@@ -23,6 +23,12 @@ final class StoredMessage
     /** What the middleware was run for, as BusMiddleware::describe() returns it; null if it has not run. */
     public ?array $ranFor = null;
 
+    /** @var array<class-string, StampInterface[]> those that store() was given */
+    public array $givenStamps = [];
+
+    /** @var StampInterface[] those that the message gives itself, if its middleware cannot run in store() */
+    public array $defaultStamps = [];
+
     /** Whether store() was given a DispatchAfterCurrentBusStamp. */
     public bool $isPostponed = false;
 

@@ -4,21 +4,24 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Scope;
 
+use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\Messenger\BusMiddleware;
 use Outboxify\Bundle\Messenger\ClosureMiddleware;
-use Outboxify\Bundle\Messenger\DeduplicationLocks;
 use Outboxify\Bundle\Messenger\QuietSenders;
 use Outboxify\Bundle\Messenger\SendError;
 use Outboxify\Bundle\Messenger\Transports;
 use Outboxify\Bundle\Routing\Whitelist;
 use Outboxify\Bundle\Settings;
 use Psr\Log\LoggerInterface;
+use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Event\MessageSentToTransportsEvent;
 use Symfony\Component\Messenger\Middleware\StackInterface;
 use Symfony\Component\Messenger\Middleware\StackMiddleware;
 use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
+use Symfony\Component\Messenger\Stamp\SentStamp;
 use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
 
 /** @internal the explicit form: stores a message ahead of its dispatch, and completes that dispatch when it comes */
@@ -41,7 +44,9 @@ final class StoredMessages
         private Transports $transports,
         private Whitelist $whitelist,
         private BusMiddleware $middleware,
+        private LockLimit $lockLimit,
         private ?LoggerInterface $logger = null,
+        private ?EventDispatcherInterface $events = null,
     ) {
         $this->awaited = new \WeakMap();
     }
@@ -50,6 +55,7 @@ final class StoredMessages
     public function store(Envelope $envelope, Scope $scope, bool $isOff): Envelope
     {
         [$message, $stored] = [$envelope->getMessage(), StoredMessage::create($scope, $this->batch)];
+        $stored->givenStamps = $envelope->all();
         $tracer = $this->scopes->tracer;
         $getsRow = !$isOff && $this->isInTransaction($message);
         $tracer->recordStore($message::class, $isOff, function () use ($envelope, $stored, $getsRow, $tracer): void {
@@ -62,15 +68,11 @@ final class StoredMessages
             if (!$reachesBroker) {
                 $tracer->noteDispatch($envelope, false);
             }
-            if (
-                $getsRow &&
-                $this->transports->isAsynchronous($envelope) &&
-                !DeduplicationLocks::areTakenBy($envelope)
-            ) {
+            if ($getsRow && $this->transports->isAsynchronous($envelope)) {
                 $this->storeBehindMiddleware($envelope, $stored);
             }
             if (null === $stored->ranFor) {
-                $this->storeAsGiven($envelope, $stored, $getsRow);
+                $this->storeAsGiven($envelope->with(...$stored->defaultStamps), $stored, $getsRow);
             }
         });
         $this->await($message, $stored);
@@ -225,16 +227,15 @@ final class StoredMessages
     {
         [$level, $failure] = [$this->transactions->level(), null];
         try {
-            return $this->transactions->undoOnError(function () use ($store, &$failure): Envelope {
+            $noteFailure = static function () use ($store, &$failure): Envelope {
                 try {
-                    // A default scope further out would take a setting for the end of its hold.
-                    return null === $this->scopes->held
-                        ? $this->scopes->tracer->untraced(fn() => $this->transactions->withLockTimeout($store))
-                        : $store();
+                    return $store();
                 } catch (\Throwable $failure) {
                     throw $failure;
                 }
-            });
+            };
+
+            return $this->scopes->tracer->untraced(fn() => $this->lockLimit->run($noteFailure));
         } catch (\Throwable $error) {
             if ($error !== $failure || $this->transactions->level() < $level) {
                 throw $failure ?? $error;
@@ -256,35 +257,46 @@ final class StoredMessages
         }
     }
 
+    /** The row may differ from what this dispatch sends. So recovery makes up for a crash, and not for a failure. */
     private function dispatchAsGiven(StoredMessage $stored, Envelope $envelope, StackInterface $stack): Envelope
     {
+        if ($stored->isQueued) {
+            $this->withdraw($stored, $envelope->getMessage());
+        }
         if (null !== $stored->id && $stored->id !== $envelope->last(Settings::stampClass())) {
             $envelope = $envelope->with($stored->id);
         }
         try {
             $dispatch = static fn(): Envelope => $stack->next()->handle($envelope, $stack);
-
-            return $this->scopes->tracer->send($stored->traced, $dispatch) ?? $envelope;
+            $result = $this->scopes->tracer->send($stored->traced, $dispatch) ?? $envelope;
         } catch (\Throwable $error) {
-            // Its handler has failed in this process, and the code gets that error.
-            if (!$this->transports->reachesBroker($envelope)) {
-                $this->withdraw($stored, $envelope->getMessage());
-            }
+            $this->withdraw($stored, $envelope->getMessage());
 
             throw $error;
         }
+        // A middleware has kept it back, as one does that drops duplicates.
+        if (null === $result->last(SentStamp::class) && $this->transports->reachesBroker($envelope)) {
+            $this->withdraw($stored, $envelope->getMessage());
+        }
+
+        return $result;
     }
 
     /** Makes the direct send, with the outcomes that a default scope has. Throws what the middleware has thrown. */
     private function send(StoredMessage $stored, Envelope $given, bool $isMoved): Envelope
     {
         $envelope = [] === $stored->senders ? $given : $stored->toEnvelope($given->getMessage());
-        $send = function (array $messages) use (&$envelope, &$publish, $stored): void {
+        [$isSent, $isLate] = [false, false];
+        $send = function (array $messages) use (&$envelope, &$publish, &$isSent, &$isLate, $stored): void {
             $envelope = new Envelope($messages[0], array_merge(...array_values($envelope->all())));
             foreach ($stored->senders as $name => $sender) {
                 $sendOne = fn(): Envelope => $this->legacySends->send($envelope, $sender, (string) $name);
                 $envelope = $this->scopes->tracer->send([$stored->traced[$name]], $sendOne) ?? $envelope;
                 array_shift($publish->destinations);
+            }
+            $isSent = true;
+            if ($isLate) {
+                $this->announceSend($envelope, $stored);
             }
         };
         $publish = $this->toPublish($stored, [$envelope->getMessage()], $send);
@@ -293,8 +305,20 @@ final class StoredMessages
             $publish->send = $send;
             $this->quietScopes->sendStored($publish, $isMoved);
         }
+        $isLate = true;
+        if ($isSent || $isLeftToRelay || $stored->isQueued) {
+            $this->announceSend($envelope, $stored);
+        }
 
         return null === $stored->error ? $envelope : throw $stored->error;
+    }
+
+    /** From Symfony 7.4, Messenger dispatches this event after its own send. */
+    private function announceSend(Envelope $envelope, StoredMessage $stored): void
+    {
+        if ([] !== $stored->senders && class_exists(MessageSentToTransportsEvent::class)) {
+            $this->events?->dispatch(new MessageSentToTransportsEvent($envelope, $stored->senders));
+        }
     }
 
     /** The error keeps the code from dispatching the other messages. If it goes on, they are only sent. */
@@ -336,7 +360,12 @@ final class StoredMessages
     /** An instance that is stored again is to be sent twice, or its first transaction was rolled back. */
     private function await(object $message, StoredMessage $stored): void
     {
-        $stays = fn(StoredMessage $each): bool => null !== $each->id && $this->scopes->hasRow($each->id->getEventId());
+        $stays = fn(StoredMessage $each): bool => match (true) {
+            null !== $each->id => $this->scopes->hasRow($each->id->getEventId()),
+            $each->isQueued => null !== QuietSenders::findQueued($each->toEnvelope($message), reset($each->senders)),
+            // Nothing tells of its transaction. If the stamps are the same, either serves the first dispatch.
+            default => $each->givenStamps != $stored->givenStamps,
+        };
         $this->awaited[$message] = [...array_values(array_filter($this->awaited[$message] ?? [], $stays)), $stored];
     }
 }

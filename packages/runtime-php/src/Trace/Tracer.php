@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Trace;
 
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Sql;
 use Outboxify\Bundle\Settings;
 use Psr\Log\LoggerInterface;
@@ -69,7 +70,10 @@ final class Tracer
         $connection = null === $this->folder ? null : $this->entityManager?->getConnection();
         if (null !== $connection && !isset($this->connections[$connection])) {
             $this->connections[$connection] = true;
-            StatementLogger::attach($connection, fn(string $sql) => $this->beforeStatement($sql));
+            StatementLogger::attach(
+                $connection,
+                fn(string $sql) => str_starts_with($sql, LockLimit::MARK) ? null : $this->beforeStatement($sql),
+            );
         }
     }
 
