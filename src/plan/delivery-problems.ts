@@ -5,7 +5,8 @@ import type { ProjectFacts, ServiceFacts } from './facts.js';
 import { distinctRoutes } from './missing-routes.js';
 import type { KeyedProblem } from './ratchet.js';
 
-const PHP_ROUTES = 'Routes, as a class that implements Route';
+const PHP_ROUTES =
+  "Routes, as a class that implements Route. If 'rewrite' has patched the handler, running it again does that";
 
 /** Returns the faults in migrated code that lose an event or repeat its effect. No baseline accepts them. */
 export function deliveryProblems({ services, subscribers }: ProjectFacts): readonly KeyedProblem[] {

@@ -12,6 +12,7 @@ import { planAfterMove } from './engine/publish-first.js';
 import { withIntegrationEvents } from './php/integration/publish.js';
 import { withMove } from './php/integration/subscribe.js';
 import { planPhpInbox, planPhpRewrite } from './php/planner.js';
+import { planFurtherStores } from './php/explicit/further-events.js';
 import { planFurtherEvents } from './php/scope/further-events.js';
 import { findPhpScopesWithoutOutcome } from './php/scope/released-scopes.js';
 import { planNodeInbox } from './typescript/inbox-planner.js';
@@ -47,8 +48,9 @@ export function hasReleasedScope(finding: Finding, input: RewriteInput): boolean
 export function planRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   try {
     const mayHaveScope = to === 'dual-publish' && isPhp(findings[0].handler.file);
+    const planAgain = (all: HandlerFindings, after: CodemodContext): Planned => planRewrite(all, to, after);
     const again = mayHaveScope
-      ? planFurtherEvents(findings, context, (all, after) => planRewrite(all, to, after))
+      ? (planFurtherEvents(findings, context, planAgain) ?? planFurtherStores(findings, context, planAgain))
       : null;
     if (again !== null) return again;
     const planned = planInLanguage(findings, to, context);

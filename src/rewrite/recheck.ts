@@ -15,6 +15,7 @@ import { outcomeStage, undoRecords, type UndoRecord } from './engine/undo-record
 const NODE_EVENT = /\boutboxEvent[(<]/;
 const PHP_SCOPE = /outbox\w*\s*->\s*(?:scope|quiet)\(/i;
 const PHP_TRANSACTION = /(?:->wrapInTransaction|getConnection\(\)->transactional)\(/;
+const PHP_STORE = /->store\(/;
 
 /** Returns the faults of all patches. A language's planner is loaded only if the project has a patch in it. */
 export async function findScopeFaults(input: RewriteInput): Promise<readonly ScopeFault[]> {
@@ -32,11 +33,6 @@ export async function findScopeFaults(input: RewriteInput): Promise<readonly Sco
     const { recheckPhpScopes } = await import('./php/scope/recheck.js');
     faults.push(...recheckPhpScopes(input, phpFiles));
   }
-  const explicit = [...analysis.facts.keys()].some(isPhp) ? undoRecords(workspace).filter(addsPhpTransaction) : [];
-  if (explicit.length > 0) {
-    const { recheckExplicitForm } = await import('./php/explicit/recheck.js');
-    faults.push(...explicit.flatMap((record) => recheckExplicitForm(input, record)));
-  }
   if (
     (analysis.result.stored ?? []).some(({ file }) => isPhp(file)) ||
     analysis.result.findings.some(({ handler }) => isPhp(handler.file))
@@ -51,8 +47,22 @@ export async function findScopeFaults(input: RewriteInput): Promise<readonly Sco
   return [...byLine.values()].flatMap((same) => same.slice(0, 1)).filter((fault) => !isFromUpgrade(workspace, fault));
 }
 
-/** Checks the explicit form on Node. Only a record tells that a patch is a rewrite's, and not one by hand. */
+/** Checks the explicit form. Only a record tells that a patch is a rewrite's, and not one by hand. */
 export async function findUnfitPatches(input: RewriteInput): Promise<readonly ScopeFault[]> {
+  return [...(await recheckNodePatches(input)), ...(await recheckPhpPatches(input))];
+}
+
+async function recheckPhpPatches(input: RewriteInput): Promise<readonly ScopeFault[]> {
+  const records = [...input.analysis.facts.keys()].some(isPhp) ? undoRecords(input.workspace) : [];
+  const explicit = records.filter((each) => isPhp(each.file) && (adds(each, PHP_TRANSACTION) || adds(each, PHP_STORE)));
+  if (explicit.length === 0) return [];
+  const { recheckExplicitForm } = await import('./php/explicit/recheck.js');
+  return explicit.flatMap((each) =>
+    recheckExplicitForm(input, each, adds(each, /->(?:wrapInTransaction|transactional)\(/)),
+  );
+}
+
+async function recheckNodePatches(input: RewriteInput): Promise<readonly ScopeFault[]> {
   const stored = listAllFindings(input.analysis.result).filter(({ event }) => event !== undefined);
   if (stored.length === 0) return [];
   const records = undoRecords(input.workspace).filter((record) => adds(record, NODE_EVENT));
@@ -71,10 +81,6 @@ async function findLateInserts(input: RewriteInput): Promise<readonly ScopeFault
     const { service } = contextFor(input, handler.file, {});
     return insertsAtCommit(readCodeFile(input.workspace, service, 'runtime-settings') ?? '');
   });
-}
-
-function addsPhpTransaction(record: UndoRecord): boolean {
-  return isPhp(record.file) && adds(record, PHP_TRANSACTION);
 }
 
 /** The patch of a record leads back, so it removes what the rewrite has added. */

@@ -51,8 +51,7 @@ describe.each([
       'GuestController.register dual-publish',
       'RoomService.close dual-publish',
     ]);
-    // The bundle has not changed since 0.11.0.
-    const isOutdated = state === 'as it is' && release !== eleventhSymfonyRelease;
+    const isOutdated = state === 'as it is';
     expect(await runOk(project, ['check'])).toMatchObject({
       problems: isOutdated ? [{ rule: 'runtime-outdated', severity: 'warning' }] : [],
     });
@@ -94,6 +93,40 @@ it.each([
   expect(await runOk(project, ['check'])).toMatchObject({ problems: [] });
   await runOk(project, ['rewrite', 'Renovation.begin', '--undo', '--write']);
   expect(readText(project, file)).toBe(readText(release.folder, `originals/${file}`));
+});
+
+describe('the explicit form of 0.11.0', () => {
+  const listUnsafe = async (project: string, ...args: string[]): Promise<string[]> => {
+    const { problems, reasons } = JSON.parse((await run(project, args)).stdout);
+    return (problems ?? reasons)
+      .filter(({ rule, code }) => (rule ?? code) === 'unsafe-scope')
+      .map(({ message }) => message);
+  };
+
+  it('fails the check on MariaDB until an update has mended its deadlocks', async () => {
+    const project = copyProject({ release: eleventhSymfonyRelease, isRewritten: true });
+    editFile(project, 'outboxify.json', (text) => text.replace('"postgresql"', '"mariadb"'));
+    editFile(project, 'config/packages/doctrine.yaml', (text) =>
+      text.replace('dbal:', '$&\n        use_savepoints: true'),
+    );
+
+    expect(await listUnsafe(project, 'check')).toContainEqual(expect.stringMatching(/Renovation.begin.*deadlock/));
+    expect(await listUnsafe(project, 'update', '--write')).toEqual([]);
+    expect(await listUnsafe(project, 'check')).toEqual([]);
+  });
+
+  it('is named for a redo if an entity can reject itself, and passes the check after that', async () => {
+    const project = copyProject({ release: eleventhSymfonyRelease, isRewritten: true });
+    const hook = '#[ORM\\PrePersist]\npublic function validate(): void { throw new \\DomainException(); }\n}\n';
+    editFile(project, 'src/Entity/Room.php', (text) => text.replace(/}\s*$/, hook));
+    const isNamed = expect.stringMatching(/Renovation.begin.*closes the entity manager/);
+
+    expect(await listUnsafe(project, 'update', '--write')).toContainEqual(isNamed);
+    expect(await listUnsafe(project, 'check')).toContainEqual(isNamed);
+    await runOk(project, ['rewrite', 'Renovation.begin', '--undo', '--write']);
+    await runOk(project, ['rewrite', 'Renovation.begin', '--to', 'dual-publish', '--write']);
+    expect(await listUnsafe(project, 'check')).not.toContainEqual(isNamed);
+  });
 });
 
 it('gives the inboxes of 0.8.0 their fingerprints by an update, which starts no purge', async () => {

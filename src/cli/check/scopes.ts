@@ -6,6 +6,7 @@ import {
   unsafeScope,
   type CodeRule,
 } from '../../check/code-rules.js';
+import { invocation } from '../../core/invocation.js';
 import type { KeyedProblem } from '../../plan/ratchet.js';
 import type { RewriteInput } from '../../rewrite/engine/context.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
@@ -147,7 +148,7 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
       return {
         rule: protectionUntrue,
         message: `In ${name}, ${call} is not in the transaction of the write, so a crash can leave one without the other.`,
-        fix: "Put the flush and 'store' into one 'wrapInTransaction', and dispatch after it.",
+        fix: "Put the flush and 'store' into one '$outbox->transactional(…)', and dispatch after it.",
       };
     case 'other-dispatch':
       return {
@@ -166,6 +167,12 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
         rule: unsafeScope,
         message: `The patch of ${name} has to be redone. ${call}`,
         fix: `With an updated runtime, ${describeRedo(handler)}.`,
+      };
+    case 'unmended-deadlock':
+      return {
+        rule: unsafeScope,
+        message: `In ${name}, a deadlock inside ${call} becomes another error, and can break the connection for the rest of the process.`,
+        fix: `Run '${invocation} update --write', which mends that in the runtime.`,
       };
     case 'early-insert':
       return {

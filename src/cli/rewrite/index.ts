@@ -8,7 +8,7 @@ import { repeatsAll } from '../../plan/gates.js';
 import { mailHandlersOf } from '../../plan/handlers.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
-import { findingsOfHandler } from '../../rewrite/planner.js';
+import { findingsOfHandler, hasReleasedScope } from '../../rewrite/planner.js';
 import { hasCodemod } from '../../rewrite/typescript/reading/stacks/supported.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { analyseProject } from '../analyse.js';
@@ -198,10 +198,11 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
       return same === undefined ? null : handlerJob(project, same, { ...request, accepted });
     },
   };
-  if (to === 'dual-publish' && new Set(findings.map(({ stage }) => stage)).size > 1)
-    return { ...job, about: { ...job.about, stage: furtherEventsStage } };
+  const further = { ...job, about: { ...job.about, stage: furtherEventsStage } };
+  if (to === 'dual-publish' && new Set(findings.map(({ stage }) => stage)).size > 1) return further;
   if (finding.stage !== to) return job;
   if (options.integrationEvent === true) return asIntegrationJob(workspace, 'rewrite', job);
+  if (!hasReleasedScope(finding, { workspace, config, analysis })) return further;
   return {
     ...job,
     about: { ...job.about, stage: outcomeStage },

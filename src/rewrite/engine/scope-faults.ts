@@ -56,6 +56,8 @@ export type FaultCause =
   | 'other-dispatch'
   /** A rewrite has written the explicit form where it does not fit. The culprit's description says why. */
   | 'unfit-patch'
+  /** On MySQL, a rewrite has put a transaction around a flush, and the runtime is too old to mend a deadlock there. */
+  | 'unmended-deadlock'
   /** A patch by hand needs its row before the commit, and the service has `insertsAtCommit`. */
   | 'early-insert'
   /** The planning has failed. The culprit is the handler, and its description the reason. */

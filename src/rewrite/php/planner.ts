@@ -16,6 +16,7 @@ import { findRefusal, guarded, refuse } from '../engine/refusal.js';
 import { guardStage } from '../engine/stage-guard.js';
 import { questionId, Verdict } from '../engine/verdict.js';
 import { planExplicit } from './explicit/dual-publish.js';
+import { breaksAfterDeadlock } from './explicit/mysql.js';
 import { planTransaction } from './explicit/transaction.js';
 import { planInboxClaim } from './inbox/inbox-claim.js';
 import { planInboxScope } from './inbox/inbox-scope.js';
@@ -28,7 +29,7 @@ import { findPhpScopesWithoutOutcome, planMissingOutcomes } from './scope/releas
 import { recordTransaction, withRecord } from './writing/capture/record.js';
 import { needsOnlyTransaction } from './rules/own-database.js';
 import { idOf, type Plan } from './rules/plan-state.js';
-import { canHoldCommits, explainWhyNoClaim, hasStoredInstances } from './rules/runtime.js';
+import { canHoldCommits, explainWhyNoClaim, hasSafeStores } from './rules/runtime.js';
 import { PhpCode } from './reading/trace/code.js';
 
 /** The one codemod whose result calls no generated code. */
@@ -108,10 +109,12 @@ function chooseScope(findings: HandlerFindings, to: RewriteStage, context: Codem
   const planScope = (): Planned => {
     if (!canHoldCommits(context)) return attempt(SCOPE_CODEMOD, planWithGapAnswer);
     const scope = attempt(SCOPE_CODEMOD, planDefaultScope);
-    return needsNoOutbox ? { ...scope, result: withPlainAlternative(scope.result) } : scope;
+    return needsNoOutbox && !breaksAfterDeadlock(new PhpCode(context))
+      ? { ...scope, result: withPlainAlternative(scope.result) }
+      : scope;
   };
   const wantsScope = (context.form ?? context.service.form) === 'captured' || servesCaller(findings, context);
-  if (wantsScope || !hasStoredInstances(planFor(findings[0].handler, context))) return planScope();
+  if (wantsScope || !hasSafeStores(planFor(findings[0].handler, context))) return planScope();
   const explicit = planStores();
   if (isRefused(explicit.result)) return planScope();
   if (explicit.result.kind === 'edits' && explicit.result.protection === 'all-writes') return explicit;

@@ -67,6 +67,8 @@ function findReason(code: PhpCode, call: Located): string | null {
   const hasOneOutcome = (node: PhpNode): boolean =>
     expectsDispatch({ file: call.file, node }) && hasStoredInstances({ code });
   if (!isDefaultScope(call) && findStores(call).some(hasOneOutcome)) return null;
+  if (!isDefaultScope(call) && nameOf(call.file, call.node) === 'transactional' && findStores(call).length > 0)
+    return null;
   try {
     if (nameOf(call.file, call.node) === 'store') return findUndoneSend(code, call);
     if (isDefaultScope(call)) return findLostNotice(code, call);

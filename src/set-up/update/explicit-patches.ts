@@ -1,4 +1,4 @@
-/** What an update from release 0.11.0 means for the patches in the explicit form on Node. */
+/** What an update from release 0.11.0 means for the patches in the explicit form. */
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { isTestFile, projectOf } from '../../editing/project.js';
@@ -19,17 +19,18 @@ export async function nameUnfitPatches(
   services: readonly ServiceConfig[],
 ): Promise<readonly Reason[]> {
   const { workspace, config } = project;
-  const older = services.filter(
-    (service) => service.orm !== 'doctrine' && (readApiLevel(workspace, service) ?? FIRST_EXPLICIT) === FIRST_EXPLICIT,
-  );
-  const input = older.length === 0 ? null : await analyseEvents(project);
+  const older = services.filter((service) => (readApiLevel(workspace, service) ?? FIRST_EXPLICIT) === FIRST_EXPLICIT);
+  if (older.length === 0) return [];
+  const { undoRecords } = await import('../../rewrite/engine/undo-records.js');
+  const hasPhpPatch = undoRecords(workspace).some(({ file }) => file.endsWith('.php'));
+  const input = await (hasPhpPatch ? analyse(project) : analyseEvents(project));
   if (input === null) return [];
   const { findUnfitPatches } = await import('../../rewrite/recheck.js');
   const all = resolveServices(workspace, config);
   // The patch of a shared library may run in any service.
   const isOfOlder = (file: string): boolean => older.some((each) => (serviceOf(all, file) ?? each).name === each.name);
   return (await findUnfitPatches(input))
-    .filter(({ handler }) => isOfOlder(handler.file))
+    .filter(({ cause, handler }) => !/^(?:observed-flush|unmended-deadlock)$/.test(cause) && isOfOlder(handler.file))
     .map(({ handler, culprit }) => ({
       code: 'unsafe-scope',
       message: `The patch of '${handler.name}' (${handler.file}:${handler.line}) has to be redone. ${culprit.description} After the update, ${describeRedo(handler)}.`,
@@ -61,7 +62,10 @@ async function analyseEvents({ workspace, config }: Project): Promise<RewriteInp
     !isTestFile(file) &&
     !services.some((service) => isRuntimeFile(service, file)) &&
     /\boutboxEvent[(<]/.test(project.text(file) ?? '');
-  if (!project.filesMentioning('outboxEvent').some(hasEvent)) return null;
+  return project.filesMentioning('outboxEvent').some(hasEvent) ? analyse({ workspace, config }) : null;
+}
+
+async function analyse({ workspace, config }: Pick<Project, 'workspace' | 'config'>): Promise<RewriteInput> {
   const { analyseState } = await import('../../analysis/recent.js');
   return { workspace, config, analysis: analyseState('current', workspace, config) };
 }

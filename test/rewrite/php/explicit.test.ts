@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { loadPhpParser } from '../../../src/frontends/php/parse.js';
 import { run } from '../../release/command-line.js';
+import { onMariadb } from '../../symfony/accounts.js';
 import { shapes, tillFiles } from '../../symfony/explicit-shapes.js';
 import { anyForm, ownOutbox, Shop, shopFiles } from '../../symfony/rewrites.js';
 import { edited, FLUSH, HTTP, open, outcomeOf, php, SEND } from '../../symfony/rules.js';
@@ -29,6 +30,22 @@ const middleware = (code: string) => ({
 const helper = (code: string): string => `private function tell(OrderEvent $event): void { ${code} }`;
 const TELL = lines(FLUSH, '$this->tell(new OrderPaid(1));');
 const PLAIN = lines(FLUSH, SEND);
+const READS_ID = lines("$this->db->insert('log', []);", SEND, 'return $this->db->lastInsertId();');
+const ownStamps = {
+  ...edited('config/packages/messenger.yaml', '        routing:', '$&\n            App\\Service\\Own: async'),
+  'src/Service/Own.php': php(
+    'class Own implements \\Symfony\\Component\\Messenger\\Message\\DefaultStampsProviderInterface {}',
+  ),
+};
+
+async function planForm(body: string, files: Record<string, string>, wishes: object = anyForm) {
+  const shop = open({ name: '', outcome: '', body, files }, 'dual-publish');
+  const { record, followUps } = await shop.rewrite('Subject.run', 'dual-publish', {
+    answers: { 'gap:src/Service/Subject.php:Subject.run': 'as-is' },
+    ...wishes,
+  });
+  return { form: record?.form, protection: record?.protection, said: followUps.join() };
+}
 
 function edit(shop: Shop, file: string, change: (text: string) => string): void {
   const before = shop.files().get(file) ?? '';
@@ -59,6 +76,10 @@ describe('the explicit form', () => {
     ['a helper that makes another message', 'bridge', TELL, { members: helper(SEND) }],
     ['a helper that calls outside', 'publisher-does-more', TELL, { members: helper(`${HTTP} $this->bus->dispatch($event);`) }],
     ['deduplication', 'publisher-does-more', lines(FLUSH, "$this->bus->dispatch(new OrderPaid(1), [new DeduplicateStamp('a')]);")],
+    ['a message that gives itself stamps', 'publisher-does-more', lines(FLUSH, '$this->bus->dispatch(new Own());'), { files: ownStamps }],
+    ['a nested transaction on MySQL', 'transaction-shape', lines('$this->add();', SEND), { members: "private function add() { $this->db->transactional(fn () => $this->db->insert('log', [])); }", files: onMariadb }],
+    ['a read of the last id on MySQL', 'transaction-shape', READS_ID, { files: onMariadb }],
+    ['a read of the last id on PostgreSQL', '', READS_ID],
     ['middleware that calls outside', 'publisher-does-more', PLAIN, { files: middleware(HTTP) }],
     ["a package's middleware", 'publisher-does-more', PLAIN, { files: onBus('acme.lock') }],
     ['an onFlush that calls outside', 'hook', PLAIN, { files: service('Hook', `public function onFlush(): void { ${HTTP} }`) }],
@@ -83,6 +104,45 @@ describe('the explicit form', () => {
     expect(await plan(PLAIN, { form: 'captured' })).toEqual(['default-scope', 'all-writes']);
     expect(await plan(lines("$this->db->insert('log', []);", PLAIN))).toEqual(['explicit', 'last-write']);
     expect(await plan(lines(FLUSH, '$order->pay();', SEND))).toEqual(['default-scope', 'all-writes']);
+  });
+
+  it('opens a transaction on MySQL only on request, and then says what that risks', async () => {
+    const own = lines('$this->em->beginTransaction();', FLUSH, '$this->em->commit();', SEND);
+
+    expect(await planForm(PLAIN, onMariadb)).toMatchObject({ form: 'default-scope', protection: 'all-writes' });
+    expect(await planForm(own, onMariadb)).toMatchObject({ form: 'explicit' });
+    expect(await planForm(PLAIN, onMariadb, explicit)).toMatchObject({
+      form: 'explicit',
+      said: expect.stringContaining('snapshot isolation'),
+    });
+  });
+
+  const resource = (options: string): Record<string, string> => ({
+    'src/Entity/Book.php': `<?php namespace App\\Entity; #[\\ApiPlatform\\Metadata\\ApiResource(${options})] class Book {}`,
+  });
+  const mapped = (option: string) => ({ 'config/api/book.yaml': `resources:\n  App\\Entity\\Book:\n    ${option}` });
+  it.each([
+    ['no resource', 'all-writes', {}],
+    ['a resource without the option', 'all-writes', resource("shortName: 'mercure'")],
+    ['a resource that turns it off', 'all-writes', { ...resource('mercure: false'), ...mapped('mercure: false') }],
+    ['an attribute', 'gap', resource('mercure: true')],
+    ['a mapping', 'gap', mapped('mercure: { private: true }')],
+    ['a default', 'gap', { 'config/packages/defaults.yaml': 'api_platform: { defaults: { mercure: true } }' }],
+  ])('with API Platform and Mercure, and %s, states %s', async (_, protection, files) => {
+    const bundles = {
+      'config/packages/api.yaml': 'api_platform: { title: Shop }\nmercure: { hubs: { default: { url: x } } }',
+    };
+
+    expect(await planForm(PLAIN, { ...bundles, ...files })).toMatchObject({ protection });
+  });
+
+  it('protects a second message where a scope has to send the first for a listener', async () => {
+    const twice = lines(PLAIN, '$this->bus->dispatch(new OrderPlaced(1));');
+    const listener = service('Wake', 'public function __invoke(MessageSentToTransportsEvent $event): void {}');
+
+    expect(await planForm(twice, {}, { form: 'captured' })).toMatchObject({ protection: 'all-writes' });
+    expect(await planForm(twice, listener, { form: 'captured' })).toMatchObject({ protection: 'gap' });
+    expect(await planForm(twice, listener)).toMatchObject({ form: 'explicit', protection: 'all-writes' });
   });
 
   it('takes each shape to outbox-only and back, and passes the check on the way', async () => {

@@ -82,7 +82,8 @@ describe.each([
       shop = new Shop({ ...tillFiles, ...(hasListener && flushListener), ...(dialect === 'mariadb' && onMariadb) }, []);
       await runOk(shop.folder, ['migration', 'outbox', '--write'], url);
       for (const { name } of shapes) {
-        const { reasons, record } = await shop.rewrite(`Till.${name}`, 'dual-publish', anyForm);
+        const wishes = dialect === 'mariadb' ? ({ form: 'explicit' } as const) : anyForm;
+        const { reasons, record } = await shop.rewrite(`Till.${name}`, 'dual-publish', wishes);
         expect([reasons, record?.form], name).toEqual([[], 'explicit']);
       }
       installStack(shop.folder, php.url);

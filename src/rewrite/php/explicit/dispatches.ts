@@ -27,6 +27,7 @@ import type { ScopePlan } from '../rules/plan-state.js';
 import { guardBus } from './surroundings.js';
 
 export const POSTPONING_STAMP = 'Symfony\\Component\\Messenger\\Stamp\\DispatchAfterCurrentBusStamp';
+const OWN_STAMPS = 'Symfony\\Component\\Messenger\\Message\\DefaultStampsProviderInterface';
 
 export interface Dispatch {
   readonly statement: PhpNode;
@@ -70,6 +71,9 @@ export function readDispatch(plan: ScopePlan, call: PhpNode, findings: readonly 
     refuse('publisher-does-more', `${describe(other ?? publish)} does more than send the message of ${at}.`);
   if (levels.some(({ file, frame }) => sourceOf(file, frame.fn).includes('DeduplicateStamp')))
     refuse('publisher-does-more', `${at} drops duplicates by a 'DeduplicateStamp', whose lock outlives a rollback.`);
+  const lineages = findings.flatMap((each) => each.publish.messageClasses ?? []).flatMap(code.project.lineage);
+  if (lineages.includes(OWN_STAMPS))
+    refuse('publisher-does-more', `A message of ${at} gives itself stamps, whose effect may outlive a rollback.`);
   const outcome = chooseOutcome(code, [levels]);
   if (outcome.cause !== undefined)
     refuse('transaction-shape', `The code needs the error of a failed send: ${outcome.cause}.`);

@@ -1,7 +1,7 @@
 /**
  * Rewrites a Symfony handler to dual-publish in the explicit form. Each message is stored in the transaction of its write,
  * and the same instance is dispatched after the commit:
- *   $placed = $em->wrapInTransaction(function () { $em->flush(); $this->outbox->store($placed = new Placed(), alsoSends: true); … });
+ *   $placed = $outbox->transactional(function () { $em->flush(); $this->outbox->store($placed = new Placed(), alsoSends: true); … });
  *   $bus->dispatch($placed);
  */
 import { transactionsOf } from '../../../core/finding.js';
@@ -48,6 +48,7 @@ import { Injector } from '../writing/edits/injection.js';
 import { findConstructions } from '../writing/project-tests/constructions.js';
 import { readDispatch, type Dispatch } from './dispatches.js';
 import { enclose } from './enclose.js';
+import { guardInsertId } from './mysql.js';
 import { findRuns, stepsIn, type Run } from './runs.js';
 import { splitRun, storeInPlace, type Writer } from './stores.js';
 
@@ -70,6 +71,7 @@ export function planExplicit(state: Plan, findings: HandlerFindings): CodemodRes
     .map(([call, own]) => readDispatch(plan, call, own))
     .toSorted((a, b) => a.call.start - b.call.start);
   guardTransactions(plan, handler, dispatches);
+  for (const each of dispatches) guardInsertId(plan, each);
   // If `doctrine_transaction` or each caller holds the whole handler, a store only has to stand beside its dispatch.
   const isHeld = plan.isAlwaysInTransaction;
   const sites = findings.flatMap(({ writes }) => writes.flatMap(transactionsOf));

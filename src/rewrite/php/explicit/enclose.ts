@@ -36,10 +36,10 @@ import {
   swallowersOf,
   type TraceStep,
 } from '../reading/trace/steps.js';
-import { classOf } from '../reading/trace/types.js';
 import { needsOwnTransaction } from '../rules/connection.js';
 import type { ScopePlan } from '../rules/plan-state.js';
 import { isSetting } from '../rules/tenants.js';
+import { guardMysqlTransaction } from './mysql.js';
 import { stepsIn, type Run } from './runs.js';
 import { isSet, type Split, type Writer } from './stores.js';
 import {
@@ -59,9 +59,9 @@ export function enclose(plan: ScopePlan, writer: Writer, run: Run, split: Split,
   const reused = isMocked ? null : addToClosure(plan, writer, run, split);
   if (reused !== null) return [...reused, ...split.edits];
   guardNewTransaction(plan, run.write);
-  const manager = isMocked || noticesExtraFlush(plan.code) ? undefined : findFlushedManager(plan, run.write);
-  const opener = manager === undefined ? `${writer.outbox}->transactional` : `${manager}->wrapInTransaction`;
-  return [wrap(plan, file, run.write, split, opener)];
+  guardMysqlTransaction(plan, stepsIn(plan, run.write));
+  // `wrapInTransaction` would add a flush, and close the entity manager after an error that has written nothing.
+  return [wrap(plan, file, run.write, split, `${writer.outbox}->transactional`)];
 }
 
 function insertBefore(file: PhpFile, statement: PhpNode, lines: readonly string[]): Edit {
@@ -71,15 +71,6 @@ function insertBefore(file: PhpFile, statement: PhpNode, lines: readonly string[
 
 function renderAfter(file: PhpFile, statement: PhpNode, lines: readonly string[]): string {
   return lines.map((line) => (line === '' ? '\n' : `\n${indentAt(file.text, statement.start)}${line}`)).join('');
-}
-
-/** Returns the entity manager of a statement that is only its `flush()`. */
-function findFlushedManager({ code, region: { file } }: ScopePlan, { children: [call] }: PhpNode): string | undefined {
-  const manager = call?.type === 'member_call_expression' ? fieldOf(call, 'object') : undefined;
-  if (call === undefined || manager === undefined || !/^\$[\w>-]+->flush\(\)$/.test(sourceOf(file, call)))
-    return undefined;
-  const type = classOf(code.project, { file, node: manager }) ?? '';
-  return /^Doctrine\\ORM\\EntityManager(?:Interface)?$/.test(type) ? sourceOf(file, manager) : undefined;
 }
 
 /** A new transaction holds one write, or one transaction of the code's own, and only what cannot tell the difference. */

@@ -1,20 +1,27 @@
-/** Checks the handlers that were rewritten to the explicit form against the project's flush listeners. */
+/** Checks the handlers that were rewritten to the explicit form, against today's code and today's rules. */
 import type { Handler } from '../../../core/finding.js';
-import { lineOf } from '../../../frontends/php/syntax.js';
+import { fieldOf, lineOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import { supports } from '../../../outbox-code/api-level.js';
+import { hasSymfonyCode } from '../../../outbox-code/common/php-application.js';
 import { contextFor, type RewriteInput } from '../../engine/context.js';
-import type { ScopeFault } from '../../engine/scope-faults.js';
+import type { FaultCause, ScopeFault } from '../../engine/scope-faults.js';
 import type { UndoRecord } from '../../engine/undo-records.js';
-import { describe, findAll, isCall, nameOf, ofType, spanOf } from '../reading/source/nodes.js';
+import { describe, findAll, isCall, nameOf, ofType, spanOf, type Located } from '../reading/source/nodes.js';
 import { PhpCode } from '../reading/trace/code.js';
 import { flushListeners } from '../reading/trace/flush-listeners.js';
 import { findFlushObserver } from '../reading/trace/observing-bundles.js';
 import { findOutboxCalls } from '../reading/trace/regions.js';
 import type { TraceStep } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
-import { findEarlyListenersCall, staysInProcess } from './surroundings.js';
+import { breaksAfterDeadlock } from './mysql.js';
+import { findEarlyFailure, findEarlyListenersCall, staysInProcess } from './surroundings.js';
 
-/** Only its record tells that a transaction is the rewrite's, and that the flush committed at once before. */
-export function recheckExplicitForm(input: RewriteInput, { name, file: path }: UndoRecord): readonly ScopeFault[] {
+/** Only its record tells whether the rewrite has added a transaction, where the flush committed at once before. */
+export function recheckExplicitForm(
+  input: RewriteInput,
+  { name, file: path }: UndoRecord,
+  addsTransaction: boolean,
+): readonly ScopeFault[] {
   const code = new PhpCode(contextFor(input, path, {}));
   const file = code.project.file(path);
   if (file === null) return [];
@@ -22,20 +29,28 @@ export function recheckExplicitForm(input: RewriteInput, { name, file: path }: U
     name.endsWith(`.${nameOf(file, each)}`),
   );
   if (method === undefined) return [];
-  const [transaction] = findAll(
-    [method],
-    (each) => isCall(each) && /^(?:wrapInTransaction|transactional)$/.test(nameOf(file, each)),
-  );
-  if (transaction === undefined) return [];
-  // The rewrite for `doctrine://` asks about the calls of the project's own listeners.
-  const stores = findOutboxCalls({ file, node: transaction }, /^store(?:ForRelay)?$/).length > 0;
-  const observer = findFlushObserver(code);
-  const description = observer === null ? (stores ? describeListenersCall(code) : null) : `a listener of ${observer}`;
-  if (description === null) return [];
   const span = spanOf({ file, node: method });
   const handler: Handler = { name, file: path, line: lineOf(file, method.start), entry: 'unknown', span };
+  const toFault = (cause: FaultCause, node: PhpNode, description: string | null): readonly ScopeFault[] =>
+    description === null
+      ? []
+      : [{ cause, handler, culprit: { file: path, line: lineOf(file, node.start), description } }];
+  const findCalls = (pattern: RegExp): readonly PhpNode[] =>
+    findAll([method], (each) => isCall(each) && pattern.test(nameOf(file, each)));
+  const [store] = findOutboxCalls({ file, node: method }, /^store(?:ForRelay)?$/);
+  const idRead = findCalls(/^lastInsertId$/).find(({ start }) => code.isOnMysql && start > (store?.end ?? Infinity));
+  if (idRead !== undefined)
+    return toFault('unfit-patch', idRead, "Its 'store' resets what 'lastInsertId()' then reads.");
+  const [transaction] = addsTransaction ? findCalls(/^(?:wrapInTransaction|transactional)$/) : [];
+  if (transaction === undefined) return [];
+  const observer = findFlushObserver(code);
+  // The rewrite for `doctrine://` asks about the calls of the project's own listeners.
+  const call = observer === null ? store && describeListenersCall(code) : `a listener of ${observer}`;
+  if (call != null) return toFault('observed-flush', transaction, call);
+  const opener = { file, node: transaction };
   return [
-    { cause: 'observed-flush', handler, culprit: { file: path, line: lineOf(file, transaction.start), description } },
+    ...toFault('unfit-patch', transaction, describeUnfitTransaction(code, opener)),
+    ...toFault('unmended-deadlock', transaction, needsUpdate(code, opener) ? describe(opener) : null),
   ];
 }
 
@@ -46,4 +61,20 @@ function describeListenersCall(code: PhpCode): string | null {
     .find(isNoticed);
   const call = late ?? findEarlyListenersCall(code, false);
   return call === undefined ? null : describe(call);
+}
+
+function describeUnfitTransaction(code: PhpCode, { file, node }: Located): string | null {
+  const { workspace, service } = code.context;
+  if (breaksAfterDeadlock(code) && !hasSymfonyCode(workspace, service, 'outbox'))
+    return 'One deadlock in its transaction breaks the connection for the rest of the process. Set up the outbox first.';
+  const failure = nameOf(file, node) === 'wrapInTransaction' ? findEarlyFailure(code) : undefined;
+  if (failure === undefined) return null;
+  return `If ${describe(failure)} fails the flush before it writes, its 'wrapInTransaction' closes the entity manager.`;
+}
+
+/** The outbox's own `transactional` turns savepoints on, whatever the connection's setting. */
+function needsUpdate(code: PhpCode, { file, node }: Located): boolean {
+  const { workspace, service } = code.context;
+  const isOfOutbox = code.isOnMysql && /outbox/i.test(sourceOf(file, fieldOf(node, 'object')));
+  return (isOfOutbox || breaksAfterDeadlock(code)) && !supports(workspace, service, 'phpDeadlocks');
 }

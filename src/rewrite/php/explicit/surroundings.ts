@@ -35,6 +35,14 @@ export function findEarlyListenersCall(code: PhpCode, persists: boolean): TraceS
     .find((each) => each.kind !== 'read' && !staysInProcess(code, each));
 }
 
+/** Returns what can fail a flush before it writes, which leaves the entity manager open. A cascade persists in the flush. */
+export function findEarlyFailure(code: PhpCode): TraceStep | undefined {
+  return (['prePersist', 'preRemove', 'preFlush', 'onFlush'] as const)
+    .flatMap((event) => flushListeners(code, event))
+    .flatMap((listener) => traceBody(code, listener))
+    .find(({ kind }) => kind === 'throw' || kind === 'external' || kind === 'library');
+}
+
 /** A flush reports a failed commit as an `OptimisticLockException`. A transaction around it throws the driver's error. */
 export function guardCommitError({ project }: PhpCode): void {
   const catcher = project

@@ -36,7 +36,8 @@ import { findRegions } from '../reading/trace/regions.js';
 import { isWrite, rootOf, swallowersOf } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
 import { toScopePlan, checkScope } from '../transaction-rules/scope-checks.js';
-import { guardFlushObserver } from './surroundings.js';
+import { breaksAfterDeadlock } from './mysql.js';
+import { findEarlyFailure, guardFlushObserver } from './surroundings.js';
 
 const MANAGER = 'Doctrine\\ORM\\EntityManagerInterface';
 
@@ -111,6 +112,11 @@ function guardSteps(plan: ScopePlan): void {
   const { steps } = plan;
   if (steps.some(({ kind, transactions }) => kind === 'flush' && transactions.length === 0))
     guardFlushObserver(plan.code);
+  if (breaksAfterDeadlock(plan.code))
+    refuse(
+      'transaction-shape',
+      'On MySQL, one deadlock in a nested transaction would break the connection for the rest of the process. Set up the outbox, whose bundle mends that, and run this again.',
+    );
   const sends = steps.filter(({ kind }) => kind === 'publish');
   const early = sends.find((step) => !isToOwnDatabase(plan, step));
   if (early !== undefined)
@@ -151,7 +157,8 @@ function canUseWrapInTransaction(plan: ScopePlan): boolean {
     survey.every(
       (step) => step.kind !== 'change' || !contains(region, rootOf(step).node) || isAlwaysFlushed(survey, step),
     ) &&
-    !hasFlushListeners(code)
+    !hasFlushListeners(code) &&
+    findEarlyFailure(code) === undefined
   );
 }
 

@@ -47,6 +47,11 @@ export function hasStoredInstances(plan: Pick<Plan, 'code'>): boolean {
   );
 }
 
+/** Whether the explicit form is as safe as a scope. Before, a deadlock changed its error, and listeners heard of a send too early. */
+export function hasSafeStores(plan: Plan): boolean {
+  return hasStoredInstances(plan) && supports(plan.code.context.workspace, plan.code.context.service, 'phpDeadlocks');
+}
+
 export function hasAfterCommit(plan: Plan): boolean {
   const { workspace, service } = plan.code.context;
   return findImplementationWithout(plan, 'afterCommit') === undefined && supports(workspace, service, 'phpAfterCommit');

@@ -11,6 +11,7 @@ import type { Captures } from '../reading/source/closure.js';
 import { ancestorsOf, contains, findAll } from '../reading/source/nodes.js';
 import type { Region } from '../reading/source/region.js';
 import { assignedProperty } from '../reading/trace/entity-changes.js';
+import { listensToSends } from '../reading/trace/middleware.js';
 import {
   isInside,
   isWrite,
@@ -53,6 +54,7 @@ export function planCommits(
   const senders = pairings.filter((pairing) => sendsInPlace(plan, pairing));
   // The runtime would delay another publish too, if its class is among those that the scope stores.
   const isTogether =
+    !listensToSends(plan.code) &&
     !barriers.some(({ kind }) => kind === 'publish') &&
     senders.some((pairing) => repeats(pairing) || pairings.some((next) => leadsTo(pairing.publish, next.publish))) &&
     senders.every(({ publish }) =>

@@ -22,6 +22,7 @@ import {
   spanOf,
   type Located,
 } from '../reading/source/nodes.js';
+import { listensToSends } from '../reading/trace/middleware.js';
 import { findRegion, mergeRegions, type Region } from '../reading/source/region.js';
 import { calleesOf } from '../reading/trace/callees.js';
 import { reachesBus } from '../reading/trace/external-calls.js';
@@ -109,7 +110,7 @@ export function sendsInPlace(plan: ScopePlan, { publish, position }: Pairing): b
     position !== 'ahead' &&
     position !== 'inside' &&
     publish.transactions.length === 0 &&
-    !isToOwnDatabase(plan, publish)
+    (!isToOwnDatabase(plan, publish) || listensToSends(plan.code))
   );
 }
 

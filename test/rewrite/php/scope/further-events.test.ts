@@ -67,3 +67,23 @@ it.each([
 
   expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish'))).toBe(outcome);
 });
+
+it.each([
+  ['directly behind it', (shop) => edit(shop, /(?<=->dispatch\(.*;)/, `\n        ${SECOND}`)],
+  [
+    'in a branch',
+    (shop) => edit(shop, /(?<=->dispatch\(.*;)/, `\n        if ($rows) {\n            ${SECOND}\n        }`),
+  ],
+])('an explicit form that gains an event %s becomes what a first rewrite gives', async (_, addEvent) => {
+  const [grown, fresh] = [1, 2].map(() => open({ name: '', outcome: '', body: lines(FLUSH, SEND) }, 'dual-publish'));
+  // Undo records are read from the disk.
+  expect(grown.folder).not.toBe('');
+  expect((await grown.rewrite('Subject.run', 'dual-publish', anyForm)).record?.form).toBe('explicit');
+
+  for (const shop of [grown, fresh]) {
+    addEvent(shop);
+    expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', anyForm))).toBe('');
+  }
+
+  expect(grown.read('Subject')).toBe(fresh.read('Subject'));
+});

@@ -33,6 +33,16 @@ export function actsAtDispatch({ file }: Located): boolean {
   return !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text);
 }
 
+/** From Symfony 7.4, a listener can hear that a message was sent. A scope commits and sends before it does. */
+export const listensToSends = oncePerService((code: PhpCode): boolean => {
+  const { project, settings } = code;
+  const event = 'MessageSentToTransportsEvent';
+  const isConfigured = [...settings.services.values()].some(({ tags }) =>
+    tags.some(({ attributes }) => attributes['event']?.endsWith(event)),
+  );
+  return isConfigured || project.sourcesMentioning(event).some(({ path }) => !code.isGenerated(path));
+});
+
 function isMiddleware(owner: PhpClass): boolean {
   return namesIn(owner, 'class_interface_clause').some((name) =>
     name.endsWith('\\Messenger\\Middleware\\MiddlewareInterface'),

@@ -6,8 +6,15 @@ import { entriesOf, valueAt } from '../../../../frontends/symfony/config-value.j
 import { loadConfig } from '../../../../frontends/symfony/documents.js';
 import { findKernels } from '../../../../frontends/symfony/kernels.js';
 import { constantReader } from '../../../../frontends/symfony/php/constants.js';
+import { isInFolder } from '../../../../workspace/paths.js';
 import { oncePerService, type PhpCode } from './code.js';
 import { listensTo } from './flush-listeners.js';
+
+/** In an attribute, an annotation, or a factory of metadata. */
+const MERCURE_OPTION = /\bmercure['"]?\s*(?::|=>?)(?!\s*false\b)|\bwithMercure\(/;
+/** In YAML or XML. The hub's own configuration has that key at the top. */
+const MAPPED_OPTION =
+  /\b(?:[oO]perations|resources?)\b[^]*(?:[ \t{,]mercure['"]?\s*[:=](?!\s*['"]?false\b)|<mercure\b|name="mercure")/;
 
 /** Returns the name of a package or class that updates a search index, purges an HTTP cache or broadcasts after a flush. */
 export const findFlushObserver = oncePerService((code: PhpCode): string | null => {
@@ -21,7 +28,8 @@ export const findFlushObserver = oncePerService((code: PhpCode): string | null =
   const indexes = contents.flatMap((content) => entriesOf(valueAt(content, 'fos_elastica', 'indexes')));
   if (indexes.some(([, index]) => valueAt(index, 'persistence') !== undefined)) return 'FOSElasticaBundle';
   if (isSet('api_platform', 'http_cache', 'invalidation')) return 'API Platform';
-  if (isSet('api_platform') && isSet('mercure')) return 'API Platform';
+  const mayBroadcast = isSet('api_platform') && (isSet('mercure') || isSet('api_platform', 'mercure'));
+  if (mayBroadcast && (isSet('api_platform', 'defaults', 'mercure') || hasMercureResource(code))) return 'API Platform';
   if (isSet('acseo_typesense')) return 'TypesenseBundle';
   if (isSet('fs_solr')) return 'SolrBundle';
   if (project.sourcesMentioning('Symfony\\UX\\Turbo\\Attribute\\Broadcast').length > 0) return 'Symfony UX Turbo';
@@ -36,4 +44,19 @@ export const findFlushObserver = oncePerService((code: PhpCode): string | null =
 
 export function isFlushObserved(code: PhpCode): boolean {
   return findFlushObserver(code) !== null;
+}
+
+/** Whether a resource of API Platform, or one of its operations, may have the option `mercure`. */
+function hasMercureResource({ project, context: { workspace }, settings }: PhpCode): boolean {
+  const inCode = project
+    .sourcesMentioning('ercure')
+    .some(({ text }) => text.includes('ApiPlatform\\') && MERCURE_OPTION.test(text));
+  const isMapping = (file: string): boolean => isInFolder(file, settings.root) && /\.(?:ya?ml|xml)$/.test(file);
+  return (
+    inCode ||
+    workspace
+      .files()
+      .filter(isMapping)
+      .some((file) => MAPPED_OPTION.test(workspace.read(file) ?? ''))
+  );
 }
