@@ -39,12 +39,12 @@ export const everyChange = [
   'test/services/cli/demo.test.ts',
   'test/services/inbox/claims.test.ts',
   'test/services/migrations/tables.test.ts',
-  'test/services/oracle/{committed,explicit,surrounded}.test.ts',
+  'test/services/oracle/{committed,explicit,php-workers,surrounded}.test.ts',
   'test/services/recovery/recovery.test.ts',
   'test/services/relay/relay.test.ts',
   'test/services/rewrite/without-hooks.test.ts',
   'test/services/scope/{default-scope,every-orm,explicit,joined,postgres-js}.test.ts',
-  'test/services/symfony/{default-scope,explicit-form,inbox,rabbitmq}.test.ts',
+  'test/services/symfony/{default-scope,explicit-form,inbox,rabbitmq,stores}.test.ts',
 ];
 
 /** The service tests that run PHP. */

@@ -130,7 +130,7 @@ export async function createHost(php: string, serverUrl: string): Promise<Host> 
   };
 }
 
-function writeProject(root: string, files: Files): string {
+export function writeProject(root: string, files: Files): string {
   for (const [file, text] of Object.entries(files)) {
     mkdirSync(path.dirname(path.join(root, file)), { recursive: true });
     writeFileSync(path.join(root, file), text);
@@ -139,7 +139,7 @@ function writeProject(root: string, files: Files): string {
   return root;
 }
 
-function toRequest({ program, caller, fault }: Case): object {
+export function toRequest({ program, caller, fault }: Case): object {
   const flags = all(program.body).flatMap((each) => ('isTaken' in each ? [[each.id, each.isTaken] as const] : []));
   return { controller: controllerOf(program), action: caller, flags: Object.fromEntries(flags), fault };
 }

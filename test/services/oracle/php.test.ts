@@ -223,6 +223,13 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     expect(rewrites[0]).toMatchObject({ refusal: null, codemods: ['symfony-explicit'] });
   });
 
+  it('finds none in a scope whose postponed message is rejected by middleware', async () => {
+    const batch = { programs: [drawExplicit(220)], surroundings: ['middleware'] } as const;
+    const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', ...batch });
+    expect(failures).toEqual([]);
+    expect(rewrites[0]).toMatchObject({ refusal: null, codemods: ['symfony-scoped'] });
+  });
+
   it.each([
     ['middleware that runs twice', 'other-content', '$hasRun = $stored->ranFor', '$hasRun = false && $stored->ranFor'],
     ['a row that stays after a rejection', 'new-message', '$this->withdrawRest($stored);', ''],

@@ -6,9 +6,12 @@ declare(strict_types=1);
 return static function (string $project): void {
     (require __DIR__.'/libraries.php')($project);
 
+    // Debian has no DoctrineBundle. This variable can name the real one's `src` folder.
+    $bundle = getenv('OUTBOXIFY_TEST_DOCTRINE_BUNDLE');
     $folders = [
+        'Doctrine\\Bundle\\DoctrineBundle\\' => $bundle ?: __DIR__.'/DoctrineBundle',
         'PhpAmqpLib\\' => dirname((string) stream_resolve_include_path('PhpAmqpLib/autoload.php')),
-        'Doctrine\\Bundle\\' => __DIR__,
+        'Doctrine\\Bundle\\MigrationsBundle\\' => __DIR__.'/MigrationsBundle',
         'Doctrine\\Migrations\\' => __DIR__.'/../../services/migrations/doctrine',
         'Symfony\\Component\\Messenger\\' => __DIR__.'/Messenger',
         'Outboxify\\Test\\' => __DIR__,
