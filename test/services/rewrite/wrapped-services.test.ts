@@ -207,12 +207,15 @@ exports.fire = async function fire(id) {
     }),
   };
   /** Resolves to the signal that has ended the script, or to its output. */
-  const run = (script: string): Promise<string> =>
+  const run = (script: string, more = {}): Promise<string> =>
     new Promise((resolve) => {
       const start = "const { fire, warmUp } = require('./src/fire'); await require('./src/db').start?.()";
       const main = `(async () => { ${start}; ${script}; process.exit(); })()`;
-      execFile(process.execPath, ['-e', main], { cwd, env, timeout: 60_000 }, (error, stdout, stderr) =>
-        resolve(error?.signal ?? stdout + (error === null ? '' : stderr)),
+      execFile(
+        process.execPath,
+        ['-e', main],
+        { cwd, env: { ...env, ...more }, timeout: 60_000 },
+        (error, stdout, stderr) => resolve(error?.signal ?? stdout + (error === null ? '' : stderr)),
       );
     });
   return { cwd, questions, rewritten, checked, database, queue, run };
@@ -242,8 +245,12 @@ describe.skipIf(Object.values(servers).some(({ available }) => !available))('a s
     expect(await database.rows('outbox')).toMatchObject(jobs.map(() => ({ status: 'pending' })));
     expect(await queue.count()).toBe(0);
 
+    // The script would end before a poll in the background has marked what it has sent.
+    const withoutPolls = { OUTBOX_RECOVERY: 'off' };
     // Recovery repeats no other listener.
-    expect(await run(`await warmUp?.(); ${waitForJobs(jobs.length)}`)).not.toMatch(/other listener|SIG|Error/);
+    expect(await run(`await warmUp?.(); ${waitForJobs(jobs.length)}`, withoutPolls)).not.toMatch(
+      /other listener|SIG|Error/,
+    );
     await run(
       `await warmUp?.(); await fire('vase').catch(() => {}); await fire('jug'); ${waitForJobs(2 * jobs.length)}`,
     );
