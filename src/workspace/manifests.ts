@@ -88,7 +88,7 @@ export function isNestApplication(workspace: Workspace, root: string): boolean {
 }
 
 /** Returns null if the folder has no nest-cli.json with projects. */
-function readNestApplications(workspace: Workspace, folder: string): readonly NestProject[] | null {
+export function readNestApplications(workspace: Workspace, folder: string): readonly NestProject[] | null {
   const projects = readObject(workspace, joinPath(folder, 'nest-cli.json'))['projects'];
   if (!isObject(projects)) return null;
   return Object.entries(projects).flatMap(([name, value]) => {

@@ -1,4 +1,5 @@
 import { OUTER_FOLDERS, type Config, type OrmId, type ServiceConfig } from '../core/config.js';
+import { findSeparateApplications, isNxLibrary, isSetUpIn, isTestProject } from './applications.js';
 import { composerDatabase, composerPackages, findComposerManifests, phpBusPackages } from './composer.js';
 import type { PartialServiceConfig } from './config.js';
 import { findDatabaseVariable, variablesIn } from './database-variable.js';
@@ -186,10 +187,14 @@ const inheritingManifests = oncePerObject((workspace: Workspace): readonly Manif
 
 function findCandidates(workspace: Workspace): readonly Candidate[] {
   const manifests = inheritingManifests(workspace);
+  // One that was set up stays a service.
+  const isNoApplication = (folder: string): boolean =>
+    (isTestProject(workspace, folder) || isNxLibrary(workspace, folder)) && !isSetUpIn(workspace, folder);
   const own = manifests.filter(
     (manifest) =>
       manifest.root !== '.' &&
       isService(manifest) &&
+      !isNoApplication(manifest.root) &&
       (!isLibrary(manifest, manifests) || isStandalone(workspace, manifest.root)),
   );
   const root = manifestOf(manifests, '.');
@@ -198,12 +203,10 @@ function findCandidates(workspace: Workspace): readonly Candidate[] {
     const isApplication = isRootApplication(workspace);
     // Beside an application, a package has only its own dependencies. One that was set up stays a service.
     const isSeparate = (folder: string): boolean =>
-      isApplication &&
-      manifests.some((manifest) => manifest.root === folder) &&
-      !filesIn(workspace, folder).some((file) => file.endsWith('/.generated.json'));
-    const projects = findNestProjects(workspace).filter(
-      (project) => !own.some((manifest) => manifest.root === project.root) && !isSeparate(project.root),
-    );
+      isApplication && manifests.some((manifest) => manifest.root === folder) && !isSetUpIn(workspace, folder);
+    const projects = findNestProjects(workspace)
+      .filter((project) => !own.some((manifest) => manifest.root === project.root))
+      .filter((project) => !isSeparate(project.root) && !isNoApplication(project.root));
     const withOwn = (folder: string): Manifest => ({
       ...root,
       dependencies: new Set([...root.dependencies, ...manifestOf(manifests, folder).dependencies]),
@@ -216,7 +219,18 @@ function findCandidates(workspace: Workspace): readonly Candidate[] {
     const main = findMainManifest(workspace, manifests);
     found.push(candidate(main.root, main, main.name));
   }
-  return distinctNames(found);
+  return distinctNames(found.flatMap((each) => splitByDatabase(workspace, each, found)));
+}
+
+/** Returns the applications of a package in its place, if they use different databases. */
+function splitByDatabase(workspace: Workspace, whole: Candidate, all: readonly Candidate[]): readonly Candidate[] {
+  const { root, manifest } = whole;
+  const applications = (manifest.root === root ? findSeparateApplications(workspace, root) : []).filter((application) =>
+    all.every((other) => other.root !== application.root),
+  );
+  if (applications.length === 0) return [whole];
+  const parts = applications.map((application) => candidate(application.root, manifest, application.name));
+  return hasSource(workspace, root) ? [whole, ...parts] : parts;
 }
 
 /** Returns the root's manifest, unless only the package in its source folder, such as `server`, has an ORM. */

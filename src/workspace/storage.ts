@@ -1,6 +1,6 @@
 import { composedDatabase } from './compose.js';
 import { connectionsIn, findWritten, type Connection } from './connections.js';
-import { databaseTypes, readDataSourceTexts, readSharedDataSourceTexts, type Database } from './data-source.js';
+import { databaseTypes, isSharedWith, readDataSourceTexts, readSharedDataSourceTexts, type Database } from './data-source.js';
 import { isInFolder, isOfTests, joinPath } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 
@@ -77,7 +77,7 @@ const drivers: Readonly<Record<string, Database>> = {
   sqlite3: 'sqlite',
 };
 
-/** Returns a service's database by its drivers. If it has none or several, the `client` or `dialect` in its settings decides. */
+/** Returns a service's database by its drivers. If it has none or several, the `client` or `dialect` in its settings decides, or else that of its libraries. */
 export function databaseByDrivers(
   workspace: Workspace,
   root: string,
@@ -86,14 +86,12 @@ export function databaseByDrivers(
   const installed = Object.keys(drivers).filter((driver) => dependencies.has(driver));
   const databases = [...new Set(installed.flatMap((driver) => drivers[driver] ?? []))];
   if (databases.length === 1) return { value: databases[0] ?? null };
-  // A union of names, as in the generated runtime, is a type and no setting.
+  const own = findNamedDatabases(workspace, filesIn(workspace, root));
+  const shared = (): readonly string[] => workspace.files().filter((file) => isSharedWith(workspace, root, file));
   const named = new Set(
-    filesIn(workspace, root)
-      .filter((file) => /\.(?:[cm]?[jt]s|json)$/.test(file) && !isOfTests(file))
-      .flatMap((file) => [
-        ...(workspace.read(file) ?? '').matchAll(/\b(?:client|dialect)['"]?\s*:\s*['"`]([\w-]+)['"`](?!\s*\|[^|])/gi),
-      ])
-      .flatMap(([, name = '']) => drivers[name] ?? databaseTypes[name] ?? []),
+    own.length > 0 || databases.length === 0
+      ? own
+      : findNamedDatabases(workspace, shared()).filter((each) => databases.includes(each)),
   );
   // Beside a server, SQLite is for development and tests.
   if (named.size > 1) named.delete('sqlite');
@@ -101,6 +99,16 @@ export function databaseByDrivers(
   if (first !== undefined && named.size === 1) return { value: first };
   if (databases.length === 0) return { value: null };
   return { value: first ?? databases[0] ?? null, guess: `the service has several drivers: ${installed.join(', ')}` };
+}
+
+/** A union of names, as in the generated runtime, is a type and no setting. */
+const DIALECT_SETTING = /\b(?:client|dialect)['"]?\s*:\s*['"`]([\w-]+)['"`](?!\s*\|[^|])/gi;
+
+function findNamedDatabases(workspace: Workspace, files: readonly string[]): readonly Database[] {
+  return files
+    .filter((file) => /\.(?:[cm]?[jt]s|json)$/.test(file) && !isOfTests(file))
+    .flatMap((file) => [...(workspace.read(file) ?? '').matchAll(DIALECT_SETTING)])
+    .flatMap(([, name = '']) => drivers[name] ?? databaseTypes[name] ?? []);
 }
 
 /** The drivers and ORMs say `mysql` for MariaDB too. */

@@ -4,7 +4,7 @@ import { ToolError } from '../../core/errors.js';
 import type { Unresolved } from '../../core/finding.js';
 import { stackSentence, type StacksSeen } from '../../core/stacks.js';
 import { loadPhpParser } from '../../frontends/php/parse.js';
-import { withMigrations } from '../../set-up/migrations/detect.js';
+import { findMigrationGuesses, withMigrations } from '../../set-up/migrations/detect.js';
 import { count } from '../../report/figures.js';
 import { printable } from '../../report/text.js';
 import { configFileName, defaultConfig, readConfig } from '../../workspace/config.js';
@@ -105,7 +105,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   const { stacks } = analysis.result;
   // No wrapper resolves a publish that a library calls.
   const unresolved = analysis.result.unresolved.filter(({ unpaired }) => unpaired === undefined);
-  const guesses = findGuesses(workspace);
+  const guesses = [...findGuesses(workspace), ...services.flatMap((each) => findMigrationGuesses(workspace, each))];
   if (options.format === 'json') {
     out.print(JSON.stringify({ file, config, unresolved, guesses }, null, 2));
     return exitCode.ok;
@@ -151,7 +151,9 @@ function withSetUp(
   const others = earlier
     .filter(({ root }) => detected.every((each) => each.root !== root))
     .map(({ root }) => serviceAt(workspace, root));
-  return [...detected, ...others.filter((service) => workspace.read(generatedFile(service)) !== null)];
+  const isKept = (service: ServiceConfig): boolean =>
+    workspace.read(generatedFile(service)) !== null && detected.every(({ outbox }) => outbox !== service.outbox);
+  return [...detected, ...others.filter(isKept)];
 }
 
 /** Without the root's manifest nothing would be found, and a configuration that says so would be kept. */

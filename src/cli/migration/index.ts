@@ -1,12 +1,13 @@
 import { POOL_PLACE, type ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
+import { isForOutbox } from '../../core/finding.js';
 import type { ChangeOutcome } from '../../core/outcome.js';
 import { withConnection } from '../../check/schema/connection.js';
 import { introspect } from '../../check/schema/introspect.js';
 import { codeStyleOf } from '../../outbox-code/node/code-style.js';
 import { withFileNames } from '../../outbox-code/node/javascript/convert.js';
-import { resolveServices } from '../../workspace/services.js';
+import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { assertServices, openContext, type CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
 import { wantsCommit } from '../git/flags.js';
@@ -19,7 +20,7 @@ import { withDeploySteps } from '../update/deploy-steps.js';
 import { assertForCollections, flaggedTables } from './flags.js';
 import { describeEdits, nextSteps, report } from './report.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
-import { analyserOf } from '../analyse.js';
+import { analyseProject, analyserOf } from '../analyse.js';
 import { planSetUp, type SetUp } from '../../set-up/add-table/set-up.js';
 import { lintChanges } from '../../editing/format.js';
 
@@ -28,7 +29,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
   const context = await openContext(options);
   assertServices(context);
   const { db, table: role } = options;
-  const setUp = await planSetUp(analyserOf(context), context, chooseService(context, options.service), {
+  const setUp = await planSetUp(analyserOf(context), context, await chooseService(context, options.service), {
     role,
     name: checkedName(options.name),
     now: clock(),
@@ -118,11 +119,18 @@ function checkedPool(pool: string | undefined): string | undefined {
   });
 }
 
-function chooseService({ workspace, config }: CommandContext, name: string | undefined): ServiceConfig {
+async function chooseService(context: CommandContext, name: string | undefined): Promise<ServiceConfig> {
+  const { workspace, config } = context;
   const services = resolveServices(workspace, config);
   if (name !== undefined) return serviceNamed(workspace, services, name);
   const writing = services.filter(({ orm }) => orm !== null);
-  const service = findOnlyService(workspace, writing.length > 0 ? writing : services);
+  const candidates = writing.length > 0 ? writing : services;
+  const findPublishing = async (): Promise<ServiceConfig | null> => {
+    const { findings } = (await analyseProject(context)).result;
+    const owners = new Set(findings.filter(isForOutbox).map(({ handler }) => serviceOf(services, handler.file)));
+    return findOnlyService(workspace, candidates, (each) => owners.has(each));
+  };
+  const service = findOnlyService(workspace, candidates, () => true) ?? (await findPublishing());
   if (service === null)
     throw new UsageError('The project has several services.', {
       code: 'service-needed',

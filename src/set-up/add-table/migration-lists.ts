@@ -9,11 +9,11 @@ import type { MigrationSource } from '../migrations/tool.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { chooseStack } from './stack.js';
 
-/** Adds the new migrations to the project's arrays of migration classes. Any array that it cannot extend is a to-do. */
+/** Adds the new migrations to the project's arrays of migrations. Any array that it cannot extend is a to-do. */
 export async function withListedMigrations(request: MigrationRequest, plan: MigrationPlan): Promise<MigrationPlan> {
   if (plan.changes.length === 0 || request.service.database === 'mongodb') return plan;
   const stack = chooseStack(request);
-  if ('code' in stack || !['typeorm', 'mikro-orm'].includes(stack.tool.id)) return plan;
+  if ('code' in stack || !['typeorm', 'mikro-orm', 'sequelize'].includes(stack.tool.id)) return plan;
   const { directory, files: existing } = stack.found;
   const added = plan.changes
     .filter(({ file, before }) => before === null && path.posix.dirname(file) === directory)

@@ -4,6 +4,7 @@ import type { NewFile, Reason } from '../../core/outcome.js';
 import { playedTable, type PlayedTable } from '../../check/history/table.js';
 import { toNewChanges } from '../migrations/add-column.js';
 import { createsTable } from '../migrations/existing.js';
+import { noteGuess } from '../migrations/guess.js';
 import { howToMigrate } from '../migrations/how-to-migrate.js';
 import type { FoundTool, MigrationTool, ModelPlan, NewMigration, ToolProject } from '../migrations/tool.js';
 import { createStatements, dropStatements, newTable, withoutDelivery, type NewTable } from '../../sql/create.js';
@@ -151,6 +152,7 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
       ...(upgrade?.followUps ?? []),
       ...model.followUps,
       ...unlisted(workspace, found, written),
+      ...(written.length > 0 ? noteGuess(stack, project, service.root) : []),
       ...(upgrade === null ? rotation(creation.table) : []),
       ...('code' in code ? [code] : []),
       ...withoutTrace(request, files),

@@ -2,6 +2,7 @@ import { ts } from '../../core/typescript.js';
 import { walk } from '../../editing/ast.js';
 import { isTestFile } from '../../editing/project.js';
 import type { Code } from '../../rewrite/typescript/reading/code/code.js';
+import { importsOf } from '../../rewrite/typescript/reading/code/sources.js';
 import { findOtherKindOf } from '../../rewrite/typescript/reading/pools/pool-kinds.js';
 import { keyOf } from '../../rewrite/typescript/reading/values/origins.js';
 import { isInFolder } from '../../workspace/paths.js';
@@ -12,14 +13,14 @@ import { cannotImportOutbox, toSite, type Site } from './sites.js';
 const STAND_IN =
   /sqlite|sqljs|:memory:|pg-mem|pglite|MemoryServer|\b(?:synchronize|dropSchema):\s*true|\b(?:jest|vi)\.(?:do)?[mM]ock\(|\b(?:joinPool|registerDatabase)\b/;
 
-/** Returns the Nest modules of tests that make a connection of their own, one for each list of `imports`. */
+/** Returns the Nest modules of tests that load a handler and make a connection of their own, one for each list of `imports`. */
 export function findTestSites(code: Code): readonly Site[] {
   const { service, services } = code.context;
   const sites = new Map<ts.Node, Site>();
   for (const file of code.project.filesMentioning('forRoot')) {
     const isOwn = isInFolder(file, service.root) && serviceOf(services, file)?.name === service.name;
     const source = isOwn && !cannotImportOutbox(code, file) ? code.project.source(file) : null;
-    if (source === null || !isTestFile(file) || STAND_IN.test(source.text)) continue;
+    if (source === null || !isTestFile(file) || STAND_IN.test(source.text) || !loadsHandler(code, file)) continue;
     walk(source, (node) => {
       if (!ts.isCallExpression(node) || !ts.isArrayLiteralExpression(node.parent)) return;
       const list = node.parent.parent;
@@ -28,4 +29,17 @@ export function findTestSites(code: Code): readonly Site[] {
     });
   }
   return [...sites.values()];
+}
+
+/** Whether a file imports a handler or a subscriber, directly or through others. */
+function loadsHandler({ project, context }: Code, start: string): boolean {
+  const { findings, subscribers } = context.analysis.result;
+  const wanted = new Set([...findings.map(({ handler }) => handler), ...subscribers].map(({ file }) => file));
+  const loaded = new Set([start]);
+  // The loop also visits the files that it adds.
+  for (const file of loaded) {
+    if (wanted.has(file)) return true;
+    for (const each of importsOf(project, { file, text: project.text(file) ?? '' })) loaded.add(each);
+  }
+  return false;
 }

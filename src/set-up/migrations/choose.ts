@@ -10,10 +10,10 @@ import { isNodeModule } from '../../workspace/module-kind.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { migrationsIn } from './existing.js';
+import { findMigratingProject } from './owner.js';
 import { migrationTools } from './registry.js';
 import type { FoundTool, MigrationTool, ToolProject } from './tool.js';
-import { isOnMongodb, librariesOf, PRISMA_ON_MONGODB } from '../../workspace/prisma.js';
-import { hasOwnConnection } from '../../workspace/standalone.js';
+import { isOnMongodb, PRISMA_ON_MONGODB } from '../../workspace/prisma.js';
 import { sourceFolder } from '../../workspace/services.js';
 
 /** The tool that a service's migrations are for. */
@@ -22,24 +22,22 @@ export interface ChosenTool {
   readonly found: FoundTool;
 }
 
-/** What the tools look at: the service, or the library that has both its connection and its migrations. */
+/** What the tools look at: the service, or the other project of the workspace that has the migrations of its database. */
 export function toolProject(
   workspace: Workspace,
   service: Pick<ServiceConfig, 'root' | 'outbox'> & Partial<Pick<ServiceConfig, 'database'>>,
 ): ToolProject {
-  const own = { ...projectAt(workspace, service), database: service.database };
-  const libraries = librariesOf(workspace, service.root).filter((root) => root !== service.root);
+  const own = projectAt(workspace, service);
+  const at = (root: string): ToolProject =>
+    root === service.root ? own : projectAt(workspace, { root, outbox: joinPath(sourceFolder(workspace, root), 'outbox') });
   // TypeORM's folder is found through its data source, wherever that is.
-  const hasMigrations = (project: ToolProject): boolean =>
-    migrationTools.some(
+  const hasMigrations = (root: string): boolean => {
+    const project = at(root);
+    return migrationTools.some(
       (tool) => (project === own || tool.id !== 'typeorm') && (tool.find(project)?.files.length ?? 0) > 0,
     );
-  if (libraries.length === 0 || hasOwnConnection(workspace, service.root) || hasMigrations(own)) return own;
-  const [library = own, other] = libraries
-    .filter((root) => hasOwnConnection(workspace, root))
-    .map((root) => projectAt(workspace, { root, outbox: joinPath(sourceFolder(workspace, root), 'outbox') }))
-    .filter(hasMigrations);
-  return other === undefined ? { ...library, database: service.database } : own;
+  };
+  return { ...at(findMigratingProject(workspace, service.root, hasMigrations)), database: service.database };
 }
 
 function projectAt(workspace: Workspace, { root, outbox }: Pick<ServiceConfig, 'root' | 'outbox'>): ToolProject {

@@ -2,9 +2,10 @@ import { sourcesIn } from './script.js';
 import type { MigrationSource } from './tool.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
-/** Scripts, files of SQL and classes of PHP, which is all that migrations are written in. */
+/** Scripts, files of SQL and classes of PHP, which is all that migrations are written in. The folder's index only lists them. */
 export function migrationsIn(workspace: Workspace, directory: string): readonly MigrationSource[] {
-  return sourcesIn(workspace, directory, ({ file }) => /\.(?:[cm]?[jt]s|sql|php)$/.test(file));
+  const isIndex = (file: string): boolean => /^\/index\.[cm]?[jt]s$/.test(file.slice(directory.length));
+  return sourcesIn(workspace, directory, ({ file }) => /\.(?:[cm]?[jt]s|sql|php)$/.test(file) && !isIndex(file));
 }
 
 /** Whether a migration makes the table: by SQL, also in a quoted text, or through a builder. */

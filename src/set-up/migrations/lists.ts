@@ -1,16 +1,17 @@
-// A migrator that is given an array of classes does not find a new file by itself.
+// A migrator that is given an array of migrations does not find a new file by itself.
 import path from 'node:path';
 import { usualLineEnd } from '../../core/line-ends.js';
 import { ts } from '../../core/typescript.js';
 import { parse } from '../../editing/edits.js';
 import { indentAt } from '../../editing/style.js';
 import { joinPath } from '../../workspace/paths.js';
+import { toVariableName } from './names.js';
 import type { MigrationSource } from './tool.js';
 
 /** An element of an array that stands for a migration. */
 interface Entry {
   readonly element: ts.Expression;
-  /** The class in it: a name or a `require`. */
+  /** The migration in it: a name or a `require`. */
   readonly reference: ts.Expression;
   readonly specifier: ts.StringLiteralLike;
   readonly migration: MigrationSource;
@@ -44,10 +45,7 @@ export function findLists(file: string, text: string, migrations: readonly Migra
 }
 
 function readEntry(file: string, element: ts.Expression, migrations: readonly MigrationSource[]): Entry[] {
-  // MikroORM's entries are `{ name, class }`.
-  const reference = ts.isObjectLiteralExpression(element)
-    ? element.properties.filter(ts.isPropertyAssignment).find(({ name }) => name.getText() === 'class')?.initializer
-    : element;
+  const reference = ts.isObjectLiteralExpression(element) ? findReference(element) : element;
   if (reference === undefined) return [];
   const specifier = ts.isIdentifier(reference) ? findImport(reference) : readRequire(reference);
   if (specifier === undefined) return [];
@@ -58,6 +56,15 @@ function readEntry(file: string, element: ts.Expression, migrations: readonly Mi
     return toStem(each.file) === toStem(specifier.text) || findClassName(each) === reference.getText();
   });
   return migration === undefined ? [] : [{ element, reference, specifier, migration }];
+}
+
+/** MikroORM's entries are `{ name, class }`, and Umzug's `{ name, ...step }` or `{ name, up: step.up, down: step.down }`. */
+function findReference({ properties }: ts.ObjectLiteralExpression): ts.Expression | undefined {
+  const valueOf = (key: string): ts.Expression | undefined =>
+    properties.filter(ts.isPropertyAssignment).find(({ name }) => name.getText() === key)?.initializer;
+  const up = valueOf('up');
+  if (up !== undefined) return ts.isPropertyAccessExpression(up) ? up.expression : up;
+  return valueOf('class') ?? properties.find(ts.isSpreadAssignment)?.expression;
 }
 
 function findImport(name: ts.Identifier): ts.StringLiteralLike | undefined {
@@ -84,13 +91,18 @@ function readRequire(node: ts.Expression): ts.StringLiteralLike | undefined {
 
 /** Returns the text of `file` with the migration imported, and listed like the last one. Null unless the array is plain. */
 export function appendToList(file: string, { array, entries }: MigrationList, added: MigrationSource): string | null {
-  const [last, name] = [entries.at(-1), findClassName(added)];
-  if (last === undefined || name === undefined || entries.length < array.elements.length) return null;
+  const last = entries.at(-1);
+  if (last === undefined || entries.length < array.elements.length) return null;
+  const { parent } = last.reference;
+  // Each function of such an entry has an import of its own.
+  if (ts.isPropertyAssignment(parent) && parent.name.getText() === 'up') return null;
+  const exported = findClassName(added) ?? /^export const (?!up\b|down\b)(\w+)/m.exec(added.text)?.[1];
+  const name = exported ?? toVariableName(toStem(added.file));
   const { text } = array.getSourceFile();
   const end = usualLineEnd(text);
   const specifier = writeSpecifier(file, last, added);
-  const isWhole = /^module\.exports = class\b/m.test(added.text);
   const isDefault = /^export default\b/m.test(added.text);
+  const isWhole = /^module\.exports = /m.test(added.text) || (exported === undefined && !isDefault);
   const required = `require(${specifier})${isDefault ? '.default' : ''}`;
   const isNamed = !isWhole && !isDefault;
   if (!ts.isIdentifier(last.reference))
@@ -99,8 +111,9 @@ export function appendToList(file: string, { array, entries }: MigrationList, ad
   const statement = ts.findAncestor(lastSpecifier, ({ parent }) => ts.isSourceFile(parent));
   if (statement === undefined) return null;
   const binding = isNamed ? `{ ${name} }` : name;
+  const isNamespace = isWhole && /^export /m.test(added.text);
   const line = ts.isImportDeclaration(statement)
-    ? `import ${binding} from ${specifier}`
+    ? `import ${isNamespace ? '* as ' : ''}${binding} from ${specifier}`
     : `const ${binding} = ${required}`;
   const at = skipComment(text, statement.end);
   if (at > array.pos) return null;
@@ -120,7 +133,8 @@ function writeSpecifier(file: string, { specifier, migration }: Entry, added: Mi
 function writeElement({ element, reference }: Entry, added: MigrationSource, value: string): string {
   if (element === reference) return value;
   const { text } = element.getSourceFile();
-  const copied = text.slice(element.getStart(), reference.getStart()) + value + text.slice(reference.end, element.end);
+  const rest = text.slice(reference.end, element.end).replaceAll(`${reference.getText()}.down`, `${value}.down`);
+  const copied = text.slice(element.getStart(), reference.getStart()) + value + rest;
   return copied.replace(/(?<=\bname['"]?:\s*)[^\s,}][^,}\r\n]*?(?=\s*[,}\n])/, (old) => {
     const quote = /^['"`]/.exec(old)?.[0];
     const extension = /\.[cm]?[jt]s(?=.$)/.exec(old)?.[0] ?? '';

@@ -106,3 +106,8 @@ export function toWords(name: string, style: Naming['words']): string {
       return words.join('_');
   }
 }
+
+/** Returns the name under which code refers to a migration: `createOutbox` for `002-create-outbox`. */
+export function toVariableName(stem: string): string {
+  return toWords(stem.replace(/^[A-Za-z]?\d[\dT._-]*?[._-](?=[A-Za-z])/, ''), 'camel');
+}
