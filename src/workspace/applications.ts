@@ -49,7 +49,9 @@ export function findSeparateApplications(workspace: Workspace, root: string): re
     listSources(each.root).some((file) => hasPoolCall(workspace.read(file) ?? '', '%'));
   const outside = listSources(root).filter((file) => applications.every((each) => !isInFolder(file, each.root)));
   const connected = applications.filter((each) => hasOwnConnection(workspace, each.root));
-  const migrated = connected.filter((each) => filesIn(workspace, each.root).some((file) => /\/migrations\//.test(file)));
+  const migrated = connected.filter((each) =>
+    filesIn(workspace, each.root).some((file) => /\/migrations\//.test(file)),
+  );
   const databases = applications
     .map((each) => nameDatabases(workspace, connected.includes(each) ? listSources(each.root) : outside))
     .filter((names) => names !== '');

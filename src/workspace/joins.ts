@@ -52,7 +52,7 @@ export function callsJoinPool(workspace: Workspace, service: Service): boolean {
 }
 
 export function callsRegistration(workspace: Workspace, service: Service): boolean {
-  return findUse(workspace, service, REGISTRATION) !== null;
+  return passesPool(workspace, service, REGISTRATION);
 }
 
 /** Whether the runtime knows the service's database, as the explicit form, recovery and claims need it. */
@@ -61,12 +61,22 @@ export function hasDatabase(workspace: Workspace, service: Service): boolean {
 }
 
 function callsJoin(workspace: Workspace, service: Service): boolean {
+  // The maker of a shared pool only offers it, and the entry of each service decides what that does with it.
+  const onlyRegisters =
+    sharedPoolOf(workspace, service) !== null &&
+    isExported(workspace, service, 'registerDatabase') &&
+    !isExported(workspace, service, 'joinPool');
+  return !onlyRegisters && passesPool(workspace, service, JOIN);
+}
+
+function passesPool(workspace: Workspace, service: Service, call: RegExp): boolean {
   const pool = sharedPoolOf(workspace, service);
   // Until a package has its own set-up, a call in it serves only the services that import it.
   const isForOthers = libraryOutboxes(workspace).some((outbox) => sharedPoolOf(workspace, { outbox }) === service.root);
-  if (pool === null) return !isForOthers && findUse(workspace, service, JOIN) !== null;
+  if (pool === null) return !isForOthers && findUse(workspace, service, call) !== null;
   // A command that runs inside one package does not list the files of the others.
-  return filesIn(workspace, pool).length === 0 || findUse(workspace, { ...service, root: pool }, JOIN) !== null;
+  if (filesIn(workspace, pool).length === 0) return true;
+  return [JOIN, REGISTRATION].some((each) => findUse(workspace, { ...service, root: pool }, each) !== null);
 }
 
 /** For a workspace that stands for the project after its set-up. */

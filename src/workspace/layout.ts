@@ -16,7 +16,7 @@ export const TEAM_FILES =
   /^(?:runtime-settings|recovery|routes|routes\/.*|relay\/(?:main|publishers|captured-routes|(?:open|find)-database|parts|create-relay|relay\.module))$/;
 
 /** These name one service's pool, so they stay with the service even if it shares the rest of its runtime. */
-const PER_SERVICE = /^(?:join-shared|pool-registry)$/;
+const PER_SERVICE = /^(?:join-shared|register-shared|pool-registry)$/;
 
 export function isSettingsFile(file: string): boolean {
   return /(?:^|\/)runtime-settings(?:\.[jt]s)?$/.test(file);

@@ -1,6 +1,12 @@
 import { composedDatabase } from './compose.js';
 import { connectionsIn, findWritten, type Connection } from './connections.js';
-import { databaseTypes, isSharedWith, readDataSourceTexts, readSharedDataSourceTexts, type Database } from './data-source.js';
+import {
+  databaseTypes,
+  isSharedWith,
+  readDataSourceTexts,
+  readSharedDataSourceTexts,
+  type Database,
+} from './data-source.js';
 import { isInFolder, isOfTests, joinPath } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 

@@ -14,6 +14,7 @@ const state = { frames, joins, runtime };
 const host = registry.host ?? { joinPool: joinHere, state };
 registry.host = host;
 if ((host.state as typeof state).frames !== frames) adopt(host.state as typeof state);
+for (const guest of registry.guests ?? []) guest.followHost();
 for (const pool of registry.waiting.splice(0)) host.joinPool(pool);
 
 /** A pool is joined once, so this folder runs its scopes in the context of the first one. A scope of either then joins the other's. */
@@ -30,3 +31,6 @@ function adopt(first: typeof state): void {
 export function joinPool<Pool>(pool: Pool): Pool {
   return host.joinPool(pool);
 }
+
+/** Exported by the entry of a service that registers the pool, once it has a scope. */
+export const joinsPool = true;

@@ -153,7 +153,7 @@ describe('in a monorepo', () => {
     });
     expect(services).toMatchObject([{ orm: 'mongoose', database: 'mongodb' }]);
     const { patch } = await run('migration', 'outbox');
-    expect(patch).toContain('+await joinPool(mongoose).connect(url)');
+    expect(patch).toContain('+await registerDatabase(mongoose).connect(url)');
     expect(patch).toMatch(/^\+.*"mongoose": ?"\*"/m);
   });
 

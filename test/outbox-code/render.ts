@@ -79,6 +79,7 @@ export function renderJoin(stack: Pick<ServiceConfig, 'orm' | 'database'>, style
   return placeWithImports(target, [
     'join.ts',
     'join-shared.ts',
+    'register-shared.ts',
     'enlist.ts',
     'capture.ts',
     'with-inbox.ts',

@@ -30,7 +30,8 @@ export const addShelf: RunnableMigration<QueryInterface> = {
   },
 };
 `,
-    [`${folder}/index.ts`]: "import { addShelf } from './202403011200-add-shelf';\n\nexport const migrations = [addShelf];\n",
+    [`${folder}/index.ts`]:
+      "import { addShelf } from './202403011200-add-shelf';\n\nexport const migrations = [addShelf];\n",
   };
 }
 
@@ -54,7 +55,11 @@ export const nxWorkspace: Files = {
     dependencies: { bullmq: '^5', mariadb: '^3', mysql2: '^3', sequelize: '^6.37.0', umzug: '^3' },
   }),
   'tsconfig.base.json': JSON.stringify({
-    compilerOptions: { module: 'commonjs', target: 'es2022', paths: { '@town/records': ['./libs/records/src/index.ts'] } },
+    compilerOptions: {
+      module: 'commonjs',
+      target: 'es2022',
+      paths: { '@town/records': ['./libs/records/src/index.ts'] },
+    },
   }),
   ...library('libs/records', {
     'src/index.ts': `import { DataTypes, Sequelize } from 'sequelize';

@@ -1,6 +1,7 @@
 // A workspace gets one set-up for each database.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { globSync } from 'tinyglobby';
 import { describe, expect, test } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
@@ -71,7 +72,9 @@ describe('the migration', () => {
 
   test('has the shape of its neighbour in a folder that the configuration names', async () => {
     const { cwd, migrate } = open({ ...nxWorkspace, ...umzugList('database/steps') });
-    const services = [{ name: 'loans', root: 'apps/loans', migrations: { tool: 'sequelize', directory: 'database/steps' } }];
+    const services = [
+      { name: 'loans', root: 'apps/loans', migrations: { tool: 'sequelize', directory: 'database/steps' } },
+    ];
     writeFileSync(path.join(cwd, 'outboxify.json'), JSON.stringify({ services }));
     expect((await migrate('loans')).text).toContain('RunnableMigration<QueryInterface> = {');
   });
@@ -83,7 +86,9 @@ describe('the migration', () => {
     expect(JSON.stringify((await migrate('loans')).reasons)).toContain(`the other migrations are in '${folder}'`);
   });
 
-  const withoutMigrations = Object.fromEntries(Object.entries(nxWorkspace).filter(([file]) => !file.startsWith(folder)));
+  const withoutMigrations = Object.fromEntries(
+    Object.entries(nxWorkspace).filter(([file]) => !file.startsWith(folder)),
+  );
 
   test.each([
     [
@@ -113,7 +118,8 @@ describe('the migration', () => {
   test('is a to-do for a list that cannot be extended', async () => {
     const { migrate } = open({
       ...withoutMigrations,
-      [`${folder}/001-shelf.ts`]: "export const up = async ({ context: queryInterface }) => queryInterface.dropTable('a');\n",
+      [`${folder}/001-shelf.ts`]:
+        "export const up = async ({ context: queryInterface }) => queryInterface.dropTable('a');\n",
       'libs/records/src/steps.ts':
         "import { up as shelf } from './migrations/001-shelf';\nexport const migrations = [{ name: 'shelf', up: shelf }];\n",
     });
@@ -143,6 +149,41 @@ describe('the migration', () => {
     expect(file).toContain('apps/fines/migrations/');
     expect(reasons).toContainEqual({ code: 'register-migration', message: expect.stringContaining('a guess') });
   });
+});
+
+test("a library takes the runtime's modules from the package", async () => {
+  const { cwd, run, read, migrate } = open({
+    ...nxWorkspace,
+    ...library('libs/post', {
+      'src/index.ts': `import { Queue } from 'bullmq';
+
+const queue = new Queue('letters');
+
+export async function post(title: string) {
+  await queue.add('letter', { title });
+}
+`,
+    }),
+    ...application(
+      'loans',
+      `import { post } from '../../../libs/post/src';
+
+export async function lend(title: string) {
+  await Book.create({ title });
+  await post(title);
+}
+`,
+    ),
+  });
+  await run('init', '--runtime', 'package');
+  await migrate('loans');
+  expect(await run('rewrite', 'lend', '--to', 'dual-publish', '--write')).toMatchObject({ outcome: 'written' });
+  const generated = globSync('libs/post/src/outbox/**/*.ts', { cwd });
+  expect(generated.map(read).join('').split('\n').length).toBeLessThan(100);
+  expect(read('libs/post/src/outbox/buses/bullmq.ts')).toContain("export * from '@outboxify/runtime/buses/bullmq';");
+  expect(await run('update')).toMatchObject({ outcome: 'nothing-to-do' });
+  expect(await run('rewrite', 'lend', '--undo', '--write')).toMatchObject({ outcome: 'written' });
+  expect(read('libs/post/src/index.ts')).not.toContain('outbox');
 });
 
 describe('applications that share a package.json', () => {

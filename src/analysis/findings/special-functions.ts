@@ -16,6 +16,7 @@ const GENERATED = [
   { file: 'outbox-event', name: 'outboxEvent', kind: 'outbox-event' },
   { file: 'scope/explicit/transaction', name: 'transaction', kind: 'transaction' },
   { file: 'register-database', name: 'registerDatabase', kind: 'join-pool' },
+  { file: 'register-shared', name: 'registerDatabase', kind: 'join-pool' },
   { file: 'scope', name: 'withOutbox', kind: 'with-outbox' },
   { file: 'scope', name: 'dualPublish', kind: 'dual-publish' },
   { file: 'scope', name: 'storeOnly', kind: 'outbox-only' },

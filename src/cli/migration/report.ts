@@ -96,7 +96,7 @@ export function describeEdits(
       ]
     : [];
   const purpose =
-    joinExports(code)[0]?.stem === 'register-database'
+    joinExports(code)[0]?.names.includes('registerDatabase') === true
       ? `registerDatabase, ${registrationNotice}`
       : `joinPool, so that the queries of a rewritten handler can share the outbox's transaction. ${hooksNotice}`;
   const tests = joinedIn.filter(isTestFile);

@@ -57,6 +57,11 @@ export function isHookless(workspace: Workspace, service: ServiceConfig): boolea
 /** With this export of its entry, a service's `registerDatabase` joins the pool. */
 export const joinsPool = { stem: 'join-registered', names: ['joinsPool'] } as const satisfies Exported;
 
+/** Returns that export for a service. A pool that other packages use too has a join of its own. */
+export function chooseJoinExport(workspace: Workspace, service: ServiceConfig): Exported {
+  return sharedPoolOf(workspace, service) === null ? joinsPool : { ...joinsPool, stem: 'join-shared' };
+}
+
 export const LOST_JOIN =
   "MikroORM 7 cannot be joined, so the service's scopes protect no event and its claims skip no copy. Go back to MikroORM 6. Or undo the rewrites and inboxes, remove the call of 'joinPool', and run them again.";
 
@@ -86,8 +91,15 @@ export function renderJoinFiles(
 }
 
 /** Returns `registerDatabase` and all that it imports. */
-export function renderRegistrationFiles(workspace: Workspace, service: ServiceConfig, tables: TablesConfig): NewFile[] {
-  return renderWithImports({ service, tables, style: codeStyleOf(workspace, service) }, ['register-database.ts']);
+export function renderRegistrationFiles(
+  workspace: Workspace,
+  service: ServiceConfig,
+  tables: TablesConfig,
+  pool = sharedPoolOf(workspace, service),
+): NewFile[] {
+  const surroundings = { service, tables, style: codeStyleOf(workspace, service) };
+  if (pool === null) return renderWithImports(surroundings, ['register-database.ts']);
+  return withPoolName(renderWithImports(surroundings, ['register-shared.ts']), pool);
 }
 
 /** Returns the export of `joinPool` or else of `registerDatabase`, if these files have it. */
@@ -95,7 +107,8 @@ export function joinExports(code: readonly NewFile[]): readonly Exported[] {
   const has = (name: string): boolean => code.some(({ file }) => endsLikeModule(file, name));
   const stem = ['join-shared', 'join'].find(has);
   if (stem !== undefined) return [{ stem, names: ['joinPool'] }];
-  return has('register-database') ? [{ stem: 'register-database', names: ['registerDatabase'] }] : [];
+  const ofRegistration = ['register-shared', 'register-database'].find(has);
+  return ofRegistration === undefined ? [] : [{ stem: ofRegistration, names: ['registerDatabase'] }];
 }
 
 export function withPoolName(files: readonly NewFile[], pool: string): NewFile[] {

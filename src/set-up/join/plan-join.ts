@@ -33,6 +33,7 @@ interface Project {
 }
 
 const STEMS = { joinPool: 'join', registerDatabase: 'register-database' };
+const SHARED_STEMS = { joinPool: 'join-shared', registerDatabase: 'register-shared' };
 
 /** What joins the pool of a service. */
 export interface JoinPlan {
@@ -42,7 +43,7 @@ export interface JoinPlan {
   readonly libraryFiles: () => readonly NewFile[];
   /** The name of the pool, if other packages use it too. */
   readonly sharedPool: string | null;
-  /** The function that gets the pool. One that other packages use is always joined. */
+  /** The function that gets the pool. One that another package has passed to `joinPool` stays joined. */
   readonly call: PoolCall;
   /** The call gets a name that holds the pool, and does not wrap the place that makes it. */
   readonly isByName: boolean;
@@ -57,9 +58,10 @@ export function planJoin(project: Project, service: ServiceConfig, wanted: PoolC
   if (typeof sites === 'string') return sites;
   const sharing = findSharing(code, sites);
   if (typeof sharing === 'string') return sharing;
-  const call = sharing.pool === null ? wanted : 'joinPool';
+  const call = sharing.isJoined ? 'joinPool' : wanted;
   const getter = sites.find(callsGetter);
-  if (getter !== undefined && call === 'joinPool') return `the pool of ${describe(getter.node)} may not exist at once`;
+  if (getter !== undefined && (call === 'joinPool' || sharing.pool !== null))
+    return `the pool of ${describe(getter.node)} may not exist at once`;
   const needed = withoutCovered(code, sharing.open);
   const verdict = new Verdict({});
   const edits = new ScopeEdits(code, verdict);
@@ -68,7 +70,7 @@ export function planJoin(project: Project, service: ServiceConfig, wanted: PoolC
     for (const site of [...needed, ...replicas]) {
       const isOwn = canImportOutbox(project.workspace, service, fileOf(site.node));
       addCall(edits.set, site, call);
-      edits.need(site.node, call, isOwn && sharing.pool !== null ? 'join-shared' : STEMS[call]);
+      edits.need(site.node, call, (isOwn && sharing.pool !== null ? SHARED_STEMS : STEMS)[call]);
     }
     if (sharing.pool !== null) for (const scope of findScopes(code)) edits.load(scope, 'join-shared');
     return { kind: 'edits', edits: edits.finish(), followUps: [] };
@@ -159,7 +161,7 @@ function notesOn(code: Code, joined: readonly Site[], sharedPool: string | null,
   if (sharedPool !== null && sharedPool !== root)
     notes.push({
       code: 'pool-shared',
-      message: `'${name}' gets its pool from '${sharedPool}'. Rebuild that package. Services on one database share its tables, so create those only once.`,
+      message: `'${name}' gets its pool from '${sharedPool}'. Rebuild that package. Services on one database share its tables.`,
     });
   return notes;
 }

@@ -6,7 +6,12 @@ import { formatChanges, formatNewChanges } from '../../editing/format.js';
 import { projectOf } from '../../editing/project.js';
 import { findPoolPlace, findUnsupported, planJoin } from './plan-join.js';
 import { removeEnlist } from './remove-enlist.js';
-import { adviseNamingPool, joinsPool, renderJoinFiles, renderRegistrationFiles } from '../../outbox-code/node/join.js';
+import {
+  adviseNamingPool,
+  chooseJoinExport,
+  renderJoinFiles,
+  renderRegistrationFiles,
+} from '../../outbox-code/node/join.js';
 import { callsRegistration, isJoined, isRegistered } from '../../workspace/joins.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
@@ -34,6 +39,8 @@ export interface Join {
   readonly notes?: readonly Reason[];
 }
 
+const RENDERERS = { joinPool: renderJoinFiles, registerDatabase: renderRegistrationFiles };
+
 export async function prepareJoin(
   analyser: Analyser,
   context: Project,
@@ -43,10 +50,11 @@ export async function prepareJoin(
 ): Promise<Join> {
   const { workspace } = context;
   if (call === 'joinPool' && isRegistered(workspace, service)) {
-    const code = renderSupportFiles(workspace, service, tables, 'join-registered.ts');
-    return { changes: planEntry(workspace, service, [joinsPool]), code, obstacle: null };
+    const exported = chooseJoinExport(workspace, service);
+    const code = renderSupportFiles(workspace, service, tables, `${exported.stem}.ts`);
+    return { changes: planEntry(workspace, service, [exported]), code, obstacle: null };
   }
-  const code = (call === 'joinPool' ? renderJoinFiles : renderRegistrationFiles)(workspace, service, tables);
+  const code = RENDERERS[call](workspace, service, tables);
   // The call may have been written before its file.
   const withCode = overlay(workspace, new Map(code.map(({ file, content }) => [file, content])));
   if (call === 'joinPool' ? isJoined(withCode, service) : callsRegistration(workspace, service))
@@ -65,7 +73,7 @@ export async function prepareJoin(
   );
   return {
     changes: [...(await formatChanges(workspace, planned.changes)), ...added, ...recordLibraries(context, added)],
-    code: planned.sharedPool === null ? code : renderJoinFiles(workspace, service, tables, planned.sharedPool),
+    code: planned.sharedPool === null ? code : RENDERERS[planned.call](workspace, service, tables, planned.sharedPool),
     obstacle: null,
     notes: planned.notes,
   };

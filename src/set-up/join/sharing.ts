@@ -13,7 +13,9 @@ import { findInjectedSites, findSites, type Site } from './sites.js';
 interface Sharing {
   /** Null if the service has its pool to itself. */
   readonly pool: string | null;
-  /** The sites that no other service has joined yet. */
+  /** True if another service has passed that pool to `joinPool`. */
+  readonly isJoined: boolean;
+  /** The sites that no other service has joined or registered yet. */
   readonly open: readonly Site[];
 }
 
@@ -29,13 +31,16 @@ export function findSharing(code: Code, sites: readonly Site[]): Sharing | strin
 function toSharing(code: Code, sites: readonly Site[]): Sharing | string {
   const { workspace, service, services } = code.context;
   const pools = new Set<string>();
+  let isJoined = false;
   for (const { node } of sites) {
-    const imported = importOf(code, node.getSourceFile(), 'joinPool');
+    const join = importOf(code, node.getSourceFile(), 'joinPool');
+    const imported = join ?? importOf(code, node.getSourceFile(), 'registerDatabase');
     if (imported !== null) {
       const pool = 'file' in imported ? sharedPoolOf(workspace, { outbox: joinPath(imported.file, '..') }) : null;
+      isJoined ||= pool !== null && join !== null;
       if (pool !== null) pools.add(pool);
       else if (!canImportOutbox(workspace, service, fileOf(node)))
-        return `${describe(node)} is passed to 'joinPool' for another service alone`;
+        return `${describe(node)} is passed to '${join === null ? 'registerDatabase' : 'joinPool'}' for another service alone`;
     } else if (!canImportOutbox(workspace, service, fileOf(node))) {
       const library = findLibrary(workspace, service, fileOf(node), services);
       if (typeof library === 'string') return library.replace(/\.$/, '');
@@ -44,7 +49,7 @@ function toSharing(code: Code, sites: readonly Site[]): Sharing | string {
   }
   if (pools.size > 1) return `it gets pools from several libraries: ${[...pools].join(', ')}`;
   const [pool = hasPartner(code, sites) ? service.root : null] = pools;
-  return { pool, open: sites.filter((site) => !isDone(site)) };
+  return { pool, isJoined, open: sites.filter((site) => !isDone(site)) };
 }
 
 function isDone({ kind, node }: Site): boolean {

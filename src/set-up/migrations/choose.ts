@@ -29,7 +29,9 @@ export function toolProject(
 ): ToolProject {
   const own = projectAt(workspace, service);
   const at = (root: string): ToolProject =>
-    root === service.root ? own : projectAt(workspace, { root, outbox: joinPath(sourceFolder(workspace, root), 'outbox') });
+    root === service.root
+      ? own
+      : projectAt(workspace, { root, outbox: joinPath(sourceFolder(workspace, root), 'outbox') });
   // TypeORM's folder is found through its data source, wherever that is.
   const hasMigrations = (root: string): boolean => {
     const project = at(root);

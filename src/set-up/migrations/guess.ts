@@ -30,7 +30,8 @@ export function explainGuess({ tool, found }: ChosenTool, project: ToolProject, 
   // A tool that is run in a package looks into its default folder.
   const runner = RUNNERS[tool.id];
   const isDefault =
-    workspace.read(joinPath(root, 'package.json')) !== null && (runner === undefined || project.dependencies.has(runner));
+    workspace.read(joinPath(root, 'package.json')) !== null &&
+    (runner === undefined || project.dependencies.has(runner));
   return isConfigured || isDefault ? null : `no migration and no settings of ${tool.title} were found`;
 }
 

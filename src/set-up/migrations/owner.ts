@@ -25,7 +25,10 @@ export function findMigratingProject(
     () => connecting.filter(hasMigrations),
     // A library without a connection has the schema for the connection of its users.
     () => libraries.filter((each) => !connects(each) && hasMigrations(each)),
-    () => others.filter((each) => connecting.length > 0 && hasMigrations(each) && !connects(each) && usesSameConnection(each)),
+    () =>
+      others.filter(
+        (each) => connecting.length > 0 && hasMigrations(each) && !connects(each) && usesSameConnection(each),
+      ),
   ];
   for (const find of preferences) {
     const [only, another] = find();

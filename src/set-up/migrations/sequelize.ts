@@ -46,7 +46,9 @@ export const sequelizeTool: MigrationTool = {
     const method = (way: string, note: string, statements: readonly string[]): string[] => {
       const body = [
         `${outer}// ${note}`,
-        ...statements.map((each) => `${outer}await ${argument.connection}.query(${sqlLiteral(each, style, levels)})${end}`),
+        ...statements.map(
+          (each) => `${outer}await ${argument.connection}.query(${sqlLiteral(each, style, levels)})${end}`,
+        ),
       ];
       if (exports !== 'functions') return [`${indent}async ${way}(${parameter}) {`, ...body, `${indent}},`];
       const target = isEsm ? `export const ${way}` : `exports.${way}`;

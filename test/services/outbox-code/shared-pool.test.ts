@@ -68,6 +68,11 @@ await db.destroy();
 `,
 };
 
+function install(cwd: string): void {
+  symlinkSync(path.join(repository, 'node_modules/knex'), path.join(cwd, 'node_modules/knex'));
+  for (const name of ['db', 'stock', 'shop']) symlinkSync(`../packages/${name}`, path.join(cwd, 'node_modules', name));
+}
+
 it.skipIf(!postgres.available)(
   "commits the scopes of two packages together on a library's pool, in any order of loading",
   async () => {
@@ -80,7 +85,9 @@ it.skipIf(!postgres.available)(
       ['shop', 'place'],
       ['stock', 'reserve'],
     ]) {
-      expect(await run('migration', 'outbox', '--service', name, '--write')).toMatchObject({ outcome: 'written' });
+      expect(await run('migration', 'outbox', '--service', name, '--form', 'captured', '--write')).toMatchObject({
+        outcome: 'written',
+      });
       expect(await run('rewrite', handler, '--to', 'dual-publish', '--write')).toMatchObject({
         outcome: 'written',
         reasons: [],
@@ -93,9 +100,7 @@ it.skipIf(!postgres.available)(
     expect(await run('update')).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
     expect((await run('check')).problems).toEqual([]);
 
-    symlinkSync(path.join(repository, 'node_modules/knex'), path.join(cwd, 'node_modules/knex'));
-    for (const name of ['db', 'stock', 'shop'])
-      symlinkSync(`../packages/${name}`, path.join(cwd, 'node_modules', name));
+    install(cwd);
     const database = await createDatabase('postgresql', postgres.url);
     onTestFinished(() => database.drop());
     for (const first of ['db', 'shop/src/outbox/runtime/join-shared.js']) {
@@ -119,3 +124,52 @@ it.skipIf(!postgres.available)(
     expect(readFileSync(path.join(cwd, 'packages/shop/src/outbox/index.js'), 'utf8')).toContain('/join-shared');
   },
 );
+
+/** Loads the named modules in their order, runs each handler, and prints whether Node's sockets are hooked. */
+const runEach = `import { Socket } from 'node:net';
+const { write } = Socket.prototype;
+for (const name of process.argv.slice(3)) await import(name);
+const [{ db }, { reserve }, { place, cancel }] = [await import('db'), await import('stock'), await import('shop')];
+await reserve('a');
+await place('a', 1);
+await cancel('a');
+console.log(Socket.prototype.write === write ? 'no hooks' : 'hooks');
+await db.destroy();
+`;
+
+it.skipIf(!postgres.available)("hooks a library's pool only while a package has a scope", async () => {
+  const cwd = temporaryProject({ ...files, 'test/run.mjs': runEach });
+  const run = async (...args: string[]) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
+  const write = async (...args: string[]) =>
+    expect(await run(...args, '--write')).toMatchObject({ outcome: 'written' });
+  const database = await createDatabase('postgresql', postgres.url);
+  onTestFinished(() => database.drop());
+  const expectInEachOrder = async (hooks: string, stored: readonly string[]): Promise<void> => {
+    const outboxes = ['shop', 'stock'].map((name) => `${name}/src/outbox/index.js`);
+    for (const order of [outboxes, outboxes.toReversed()].flatMap((each) => [
+      each,
+      each.toSpliced(1, 0, 'db'),
+      ['db', ...each],
+    ])) {
+      await database.reset();
+      const output = await promisify(execFile)(process.execPath, ['test/run.mjs', database.url, ...order], { cwd });
+      expect({ order, ...output }).toEqual({ order, stdout: `reserved\nplaced\ncancelled\n${hooks}\n`, stderr: '' });
+      expect((await database.rows('outbox')).map((row) => row['message_type']).sort()).toEqual(stored);
+    }
+    expect((await run('check')).problems.filter(({ rule }) => rule !== 'new-dual-write')).toEqual([]);
+  };
+
+  for (const name of ['shop', 'stock']) await write('migration', 'outbox', '--service', name);
+  expect(readFileSync(path.join(cwd, 'packages/db/src/index.js'), 'utf8')).toContain('db = registerDatabase(knex(');
+  for (const handler of ['reserve', 'place'])
+    await write('rewrite', handler, '--to', 'dual-publish', '--form', 'explicit');
+  install(cwd);
+  await expectInEachOrder('no hooks', ['placed', 'reserved']);
+
+  await write('rewrite', 'cancel', '--to', 'dual-publish', '--form', 'captured');
+  await expectInEachOrder('hooks', ['cancelled', 'placed', 'reserved']);
+  expect(await run('update')).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
+
+  await write('rewrite', 'cancel', '--undo');
+  await expectInEachOrder('no hooks', ['placed', 'reserved']);
+});

@@ -89,7 +89,8 @@ export const notices: Readonly<Record<string, string>> = {
   'recovery-in-workers':
     "Recovery runs in your Messenger workers. Without a worker, run 'bin/console app:outbox:dispatch'.",
   'register-entity': "The ORM's configuration lists its entities, and could not be edited. Add the new entity there.",
-  'register-migration': "The project may not run the new migration yet: its folder is a guess, or TypeORM's data source lists each migration.",
+  'register-migration':
+    "The project may not run the new migration yet: its folder is a guess, or TypeORM's data source lists each migration.",
   'registry-dependency':
     "package.json takes outboxify from a registry, but it is not published on npm. Unless the registry is your own, that package is somebody else's.",
   'route-captured':

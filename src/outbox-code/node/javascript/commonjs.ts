@@ -1,7 +1,7 @@
 import { ts } from '../../../core/typescript.js';
 import { applyTextEdits, type TextEdit } from './edits.js';
 
-/** Turns an ES module into plain CommonJS. Templates have named exports only, and no cycles of imports. */
+/** Turns an ES module into plain CommonJS. Templates have named exports only, or nothing but one `export *`, and no cycles of imports. */
 export function toCommonJs(text: string): string {
   const source = ts.createSourceFile('template.js', text, ts.ScriptTarget.Latest, true, ts.ScriptKind.JS);
   const names = source.statements.flatMap(exportedNames);
@@ -14,6 +14,7 @@ function editsOf(statement: ts.Statement): readonly TextEdit[] {
   if (ts.isImportDeclaration(statement)) return replace(toRequire(statement));
   if (ts.isExportDeclaration(statement)) {
     const from = statement.moduleSpecifier?.getText();
+    if (statement.exportClause === undefined) return replace(`module.exports = require(${from ?? ''});`);
     return replace(from === undefined ? '' : `const ${toPattern(specifiersOf(statement))} = require(${from});`);
   }
   const keyword = exportKeyword(statement);

@@ -10,7 +10,7 @@ import type { CodemodResult, NewFile } from '../../../../core/outcome.js';
 import type { MessageRecord, RewriteRecord, Sender } from '../../../../core/rewrite-record.js';
 import { codeFile, findCodeFile } from '../../../../outbox-code/common/language.js';
 import { isRecovered, readRecovery } from '../../../../outbox-code/node/recovery.js';
-import { joinsPool } from '../../../../outbox-code/node/join.js';
+import { chooseJoinExport } from '../../../../outbox-code/node/join.js';
 import { hooksNotice } from '../../../../outbox-code/node/runtime-notes.js';
 import { isJoined } from '../../../../workspace/joins.js';
 import type { HandlerFindings } from '../../../engine/codemod.js';
@@ -165,7 +165,8 @@ function addJoin({ code, verdict, edits }: Rewrite, scopes: readonly PlannedEdit
       ({ state }) => state.findings.every(({ kind }) => kind === 'lost-event') && !state.steps.some(isOfTransaction),
     );
   if (isOnlyGap) return;
-  edits.load(first.state.region.fn, joinsPool.stem, joinsPool.names[0]);
+  const { stem, names } = chooseJoinExport(workspace, service);
+  edits.load(first.state.region.fn, stem, names[0]);
   verdict.notes.add(ADDS_JOIN);
 }
 

@@ -411,7 +411,7 @@ export class ScopeEdits implements RegionEdits {
         return names
           .filter((name) => !name.startsWith('routes/'))
           .flatMap((name) => renderSupportFiles(workspace, service, tables, name));
-      return renderLibraryFiles(workspace, owner, tables, names);
+      return renderLibraryFiles(workspace, { library: owner, service }, tables, names);
     });
     return [...new Map(files.map((each) => [each.file, each])).values()];
   }
@@ -436,7 +436,7 @@ export class ScopeEdits implements RegionEdits {
     const { service } = this.code.context;
     // The file has a scope, so it imports the entry, and that loads all that it exports.
     if (layoutOf(service).hasEntry) {
-      if (stem === 'join-shared') return;
+      if (name === 'join-shared') return;
       getOrMake(this.used, service.outbox, () => ({ owner: service, stems: new Set<string>() })).stems.add(stem);
       this.exported.push({ stem, names: [name] });
       return;
