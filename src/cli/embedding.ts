@@ -17,6 +17,8 @@ export interface Embedding {
   readonly onAttach?: (attachments: readonly Attachment[]) => void;
   /** True if a menu follows the command, and says what is next. */
   readonly hasMenu?: boolean;
+  /** True if long lines are broken between words, to fit the terminal. */
+  readonly wrapsLines?: boolean;
   /** Returns whether to repeat a failed push or pull request. The command then does not fail for it. */
   readonly shouldRetry?: (error: ToolError, branch: string) => Promise<boolean>;
 }

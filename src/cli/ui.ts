@@ -1,4 +1,5 @@
 import { escapeControlCharacters } from '../core/control-characters.js';
+import { wrapProse } from '../report/prose.js';
 import { createStyle, type TextStyle } from '../report/text.js';
 import { getEmbedding } from './embedding.js';
 
@@ -62,20 +63,24 @@ export function createUi({ quiet = false, color }: UiOptions = {}): Ui {
     stderr.write(harmless(`${text}\n`));
   };
   const { filter = (text) => text } = getEmbedding();
+  const toLines = (text: string): string => {
+    const width = getEmbedding().wrapsLines === true ? stdout.columns : 0;
+    return width > 0 ? wrapProse(harmless(`${text}\n`), width) : harmless(`${text}\n`);
+  };
   return {
     print(text) {
       clearProgress();
       const shown = filter(text, 'result');
-      if (shown !== null) stdout.write(harmless(`${shown}\n`));
+      if (shown !== null) stdout.write(toLines(shown));
     },
     note(text) {
       clearProgress();
       const shown = filter(text, 'note');
-      if (!quiet && shown !== null) stderr.write(harmless(`${shown}\n`));
+      if (!quiet && shown !== null) stderr.write(toLines(shown));
     },
     error(text) {
       clearProgress();
-      stderr.write(harmless(`${text}\n`));
+      stderr.write(toLines(text));
     },
     progress(text) {
       clearProgress();

@@ -1,7 +1,8 @@
 import { POOL_PLACE } from '../core/config.js';
 import type { NextStep, StepId } from '../plan/next.js';
+import { count } from '../report/figures.js';
 import { printable } from '../report/text.js';
-import { DATABASES } from './question.js';
+import { chooseAmong, DATABASES } from './question.js';
 import { chooseSaving, placeOf } from './saving.js';
 import type { ProjectView, Session } from './session.js';
 
@@ -20,6 +21,22 @@ export function isSetUp({ id }: NextStep): boolean {
   return SET_UP.includes(id);
 }
 
+/** Asks which service to set up, if several need it. Null: the person goes back. */
+async function chooseServices({ asker }: Session, { steps, facts }: ProjectView): Promise<readonly string[] | null> {
+  const names = steps.flatMap(({ id, targets }) => (id === 'outbox-table' ? targets.map(({ name }) => name) : []));
+  if (names.length < 2) return names;
+  const countHandlers = (name: string): number =>
+    facts.services.find(({ config }) => config.name === name)?.handlers.length ?? 0;
+  const each = names.toSorted((a, b) => countHandlers(b) - countHandlers(a)).map((name) => [name]);
+  return chooseAmong(asker, 'Which service? You can set up the others later.', {
+    items: [...each, names],
+    labelOf: ([name = '', other]) =>
+      other === undefined
+        ? `${printable(name)} (${count(countHandlers(name), 'handler')})`
+        : `All ${names.length} services`,
+  });
+}
+
 function tasksOf(view: ProjectView, takesPackage: boolean): readonly Task[] {
   return SET_UP.flatMap((id) => view.steps.filter((step) => step.id === id)).flatMap(({ id, title, targets }) => {
     const flags = id === 'init' && takesPackage ? ['--runtime', 'package'] : [];
@@ -34,9 +51,14 @@ export async function setUp(session: Session, view: ProjectView): Promise<void> 
   const { print, style, git, done, flags } = session;
   const pending = (await git?.pendingSetUp()) ?? null;
   if (pending !== null && (await resumeOnBranch(session, pending))) return;
+  const services = await chooseServices(session, view);
+  if (services === null) return;
   const runtime = view.steps.some(({ id }) => id === 'init') ? view.chooseRuntime() : null;
   const takesPackage = runtime?.form === 'package';
-  const all = [...tasksOf(view, takesPackage), ...(await ciTask(session, view))];
+  const chosen = tasksOf(view, takesPackage).filter(
+    ({ service }) => service === undefined || services.includes(service),
+  );
+  const all = [...chosen, ...(await ciTask(session, view))];
   print(['The set-up changes no handler and no database:', ...all.map(({ title }) => `  - ${title}`)].join('\n'));
   if (runtime !== null) print(runtime.explanation);
   if (takesPackage) print('If there is a lock file, your package manager updates it, and installs nothing.');
@@ -48,7 +70,7 @@ export async function setUp(session: Session, view: ProjectView): Promise<void> 
     complete.push({ ...task, args });
   }
   // Services share the configuration and perhaps the runtime, so each branch stays checked out and the next starts from it.
-  for (const { service, branch, tasks } of toCommits(complete)) {
+  for (const { service, branch, tasks } of toCommits(complete, view.facts.services.length > 1)) {
     const title = `Set-up of ${service ?? 'the project'}`;
     print(`\n${style.bold(title)}`);
     const kept = await session.runSetUp({ service, tasks, saving, branch });
@@ -87,7 +109,7 @@ interface Commit {
  * The configuration goes with the first service. The baseline and the CI job follow apart: the baseline grows with the
  * project, and the job needs it.
  */
-function toCommits(tasks: readonly Task[]): readonly Commit[] {
+function toCommits(tasks: readonly Task[], hasSeveralServices: boolean): readonly Commit[] {
   const services = [...new Set(tasks.flatMap(({ service }) => service ?? []))];
   if (services.length === 0) return [{ service: null, branch: 'set-up', tasks }];
   const ownerOf = (task: Task): string | undefined => (isInit(task) ? services[0] : task.service);
@@ -95,7 +117,7 @@ function toCommits(tasks: readonly Task[]): readonly Commit[] {
   return [
     ...services.map((service) => ({
       service,
-      branch: services.length === 1 ? 'set-up' : `set-up-${service}`,
+      branch: hasSeveralServices ? `set-up-${service}` : 'set-up',
       tasks: tasks.filter((task) => ownerOf(task) === service),
     })),
     ...(ofCheck.length === 0 ? [] : [{ service: null, branch: 'set-up-check', tasks: ofCheck }]),

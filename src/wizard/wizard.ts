@@ -75,22 +75,19 @@ async function confirmWorkTree({ git, print, style, asker }: Session): Promise<b
 /** Returns what can be done, in the order of the migration. */
 function actionsOf(session: Session, view: ProjectView, tried: ReadonlySet<string>): readonly Action[] {
   const setUpStep = view.steps.find(isSetUp);
+  const isFurther = setUpStep?.id === 'outbox-table' && view.facts.services.some(({ outbox }) => outbox.hasCode);
+  const setUpAction: Action = {
+    value: 'set-up',
+    label: isFurther ? 'Set up another service' : 'Set up the project',
+    about: isFurther ? 'Its outbox.' : 'Configuration, outbox, baseline and CI job.',
+    run: () => setUp(session, view),
+  };
   return [
-    ...(setUpStep === undefined
-      ? []
-      : [
-          {
-            value: 'set-up',
-            label: 'Set up the project',
-            about: 'Configuration, outbox, baseline and CI job.',
-            run: () => setUp(session, view),
-          },
-        ]),
     ...view.steps
-      .filter((step) => !isSetUp(step) && step.id !== 'plan')
-      .flatMap((step) => stepActions(session, view, { step, tried })),
+      .filter((step) => step === setUpStep || (!isSetUp(step) && step.id !== 'plan'))
+      .flatMap((step) => (step === setUpStep ? setUpAction : stepActions(session, view, { step, tried }))),
     // Before the set-up, the first reason for every refusal is the missing table.
-    ...(setUpStep === undefined || tried.has('set-up')
+    ...(setUpStep === undefined || isFurther || tried.has('set-up')
       ? [...refusalActions(session, view), ...planningActions(view)]
       : []),
   ];

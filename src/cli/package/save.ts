@@ -1,4 +1,6 @@
 import path from 'node:path';
+import { listSubjects } from '../../core/note.js';
+import { onlyWritesManifest } from '../../set-up/sharing/deploy-scripts.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import type { Packing } from '../../set-up/sharing/runtime-dependency.js';
 import { queryGit } from '../../workspace/git.js';
@@ -30,7 +32,7 @@ export async function saveWithPackage(
   { changes, description, packings, earlier = [] }: Request,
 ): Promise<ChangeOutcome> {
   const { cwd } = context;
-  const unmended = packings.flatMap(describeUnmended);
+  const unmended = packings.flatMap((packing) => describeUnmended(context, packing));
   if (packings.length === 0 || options.write !== true) {
     const saved = await withoutOnDisk(cwd, { earlier, changes }, (all) =>
       saveChanges(context, options, all, description),
@@ -67,11 +69,17 @@ export async function saveWithPackage(
   return { ...outcome, reasons: [...toDo, ...updates.flatMap(({ local }) => local ?? [])] };
 }
 
-function describeUnmended({ tarball, unmended = [] }: Packing): Reason[] {
-  if (tarball === null || unmended.length === 0) return [];
-  const places = unmended.map((file) => `'${file}'`).join(', ');
-  const message = `Make '${tarball}' available to each install in ${places}. outboxify could not, and an install without it fails.`;
-  return [{ code: 'dependency-added', message }];
+function describeUnmended({ workspace }: CommandContext, { tarball, unmended = [] }: Packing): Reason[] {
+  if (tarball === null) return [];
+  const quote = (file: string): string => `'${file}'`;
+  const builds = unmended.filter((file) => onlyWritesManifest(workspace, file));
+  const installs = unmended.filter((file) => !builds.includes(file));
+  const ofInstalls = `An install now needs the file '${tarball}', because package.json names it. Check ${installs.map(quote).join(', ')}: wherever package.json is copied for an install, copy that file too, to the same relative path.`;
+  const ofBuilds = `With ${listSubjects(builds.map(quote))}, the build writes a package.json into its output. If you install dependencies from that one, first copy '${tarball}' into the same folder. Otherwise there is nothing to do.`;
+  return [...(installs.length > 0 ? [ofInstalls] : []), ...(builds.length > 0 ? [ofBuilds] : [])].map((message) => ({
+    code: 'dependency-added',
+    message,
+  }));
 }
 
 async function pack(

@@ -11,6 +11,8 @@ import { chainAll } from '../../workspace/changes.js';
 import { diskSink, dryRunSink } from '../../workspace/sink.js';
 import { withExemptions } from '../exemptions.js';
 import { isPushed } from '../../workspace/branches.js';
+import { shellWord } from '../../core/invocation.js';
+import { currentBranch } from '../../workspace/git.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
 import { wantsCommit } from '../git/flags.js';
@@ -87,8 +89,21 @@ export async function runAll(
     throw error;
   }
   print();
+  if (run === makeBranches && options.pr !== true && options.format !== 'json')
+    for (const line of adviseMerging([...rows.values()], await currentBranch(cwd))) context.out.note(line);
   for (const line of describeUnusedByAll(options)) context.out.note(line);
   return rows.size > 0 && countRows(rows, 'asks', 'refused') === rows.size ? exitCode.findings : exitCode.ok;
+}
+
+/** A stacked branch brings those below it, so any order works. */
+function adviseMerging(rows: readonly Row[], current: string | null): readonly string[] {
+  const branches = rows.flatMap(({ status, branch }) => (status === 'in-flight' ? [] : (branch ?? [])));
+  if (branches.length === 0) return [];
+  return [
+    `\nThe commits are on new branches, and '${current ?? 'HEAD'}' is unchanged. To merge them into it:`,
+    ...branches.map((branch) => `  git merge --no-edit ${shellWord(branch)}`),
+    "With '--branch <name>', all commits go to one branch instead.",
+  ];
 }
 
 async function findRowInFlight({ context, open }: Pick<Run, 'context' | 'open'>, job: Job): Promise<Row | null> {

@@ -56,7 +56,7 @@ export async function runWizard(options: WizardOptions): Promise<ExitCode> {
     refused: [],
   };
   try {
-    await withEmbedding({ shouldRetry: (error, branch) => askToRetry(session, error, branch) }, () =>
+    await withEmbedding({ wrapsLines: true, shouldRetry: (error, branch) => askToRetry(session, error, branch) }, () =>
       sharingWorkspaces(() => keepingAnalyses(() => runSession(session))),
     );
   } catch (error) {

@@ -52,7 +52,7 @@ export async function readView(context: CommandContext, plansAll = false): Promi
   const branches = (await findPendingBranches(context.cwd)).filter(({ rewrites }) => rewrites.length > 0);
   const pending = branches.flatMap(({ rewrites }) => rewrites);
   const { rewriteOf } = await previewsOf(context, analysis);
-  const steps = nextSteps(progress)
+  const steps = withRewritesFirst(nextSteps(progress), facts)
     .flatMap((step) => withoutPending(step, facts, pending))
     .map((step) => markUnplanned(step, progress))
     .map((step) => (step.id === 'dual-publish' ? orderRewrites(step, facts, rewriteOf) : step));
@@ -133,6 +133,15 @@ function subjectOf({ handlers, subscribers }: ProjectFacts, step: NextStep['id']
       : handlers.find(({ subject }) => subject === name);
   if (found === undefined) throw new Error(`The step '${step}' has no subject '${name}'.`);
   return found;
+}
+
+/** Once a service has its outbox, its handlers come before the set-up of another. */
+function withRewritesFirst(steps: readonly NextStep[], { services }: ProjectFacts): readonly NextStep[] {
+  const at = steps.findIndex(({ id }) => id === 'outbox-table');
+  const [table, rewrites] = at < 0 ? [] : steps.slice(at);
+  if (table === undefined || rewrites?.id !== 'dual-publish' || services.every(({ outbox }) => !outbox.hasCode))
+    return steps;
+  return steps.toSpliced(at, 2, rewrites, table);
 }
 
 function withoutPending(step: NextStep, facts: ProjectFacts, pending: readonly PendingRewrite[]): readonly NextStep[] {

@@ -6,6 +6,8 @@ import { hasCodeFor } from '../../outbox-code/node/variants.js';
 import { packagePlace, usesPackage } from '../../workspace/runtime-package.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { Project } from '../project.js';
+import { listImages } from '../sharing/build-context.js';
+import { onlyWritesManifest } from '../sharing/deploy-scripts.js';
 import { findPackageObstacle, planDependency } from '../sharing/runtime-dependency.js';
 import { withPlace } from '../sharing/shared-runtime.js';
 
@@ -51,7 +53,7 @@ export function chooseRuntime(workspace: Context['workspace'], all: readonly Ser
     form: 'package',
     explanation: `The runtime comes as a package, because ${cause}.`,
   });
-  const [first, ...more] = new Set(able.flatMap((service) => planDependency(workspace, service).unmended ?? []));
+  const [first, ...more] = new Set(able.flatMap((service) => listDoubtfulInstalls(workspace, service)));
   if (first === undefined) return asPackage('every install in this repository will find it');
   const needs = able.map((service) => listCopyNeeds(workspace, service));
   if (needs.every((each) => each.length > 0))
@@ -61,6 +63,13 @@ export function chooseRuntime(workspace: Context['workspace'], all: readonly Ser
     form: 'copy',
     explanation: `The runtime comes as a copy, because ${places} may install without a package's tarball.`,
   };
+}
+
+/** Where the repository has the images, they show whether anything installs from a package.json that a build writes. */
+function listDoubtfulInstalls(workspace: Context['workspace'], service: ServiceConfig): readonly string[] {
+  const { homes, unmended = [] } = planDependency(workspace, service);
+  const hasImage = homes.some((home) => listImages(workspace, home).length > 0);
+  return unmended.filter((file) => !hasImage || !onlyWritesManifest(workspace, file));
 }
 
 /** Returns why set-up refuses a service's Node or compiler. */

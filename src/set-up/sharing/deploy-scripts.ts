@@ -15,8 +15,9 @@ const MANIFEST = /\bpackage(?:(?:-lock|\{[^}]*\})?\.json|\*)|\byarn\.lock|\bpnpm
 const COPIES =
   /\b(?:[sn]?cp[xy]?|cpSync|mv|rsync|zip|tar|archive|x?copy\w*|put|upload)\b|\b(?:src|source|from|path|include\w*)\s*[:=(]/i;
 const LISTS = /^\s*(?:- )?["']?[\w./*-]+(?::\/\S+)?["']?,?\s*$/;
-const REPACKAGES =
-  /\bturbo\S* prune\b|generatePackageJson["']?\s*:\s*true|\bprune-lockfile\b|AWS::Serverless::Function/;
+const REPACKAGES = /\bturbo\S* prune\b|\bprune-lockfile\b|AWS::Serverless::Function/;
+/** Nx's builds write a package.json into their output. */
+const WRITES_MANIFEST = /^(?!\s*\/\/).*generatePackageJson["']?\s*:\s*true/m;
 /** These tools install in their own way, or have a lock file that outboxify does not update. */
 const OTHER_INSTALLER = /(?:^|\/)(?:serverless\.(?:ya?ml|[jt]s|json)|bun\.lockb?|deno\.lock|rush\.json)$/;
 /** The triggers and cache keys of a CI job name manifests without copying them. */
@@ -30,13 +31,20 @@ export function findPartialInstalls(workspace: Workspace, home: string): string[
     if (!isDeployScript(file) && !isOuterImage) return false;
     const text = readScript(workspace, file);
     if (text.includes('outboxify-runtime')) return false;
-    if (!isOuterImage && !OTHER_INSTALLER.test(file) && !copiesManifest(text)) return false;
+    if (!isOuterImage && !OTHER_INSTALLER.test(file) && !copiesManifest(text) && !WRITES_MANIFEST.test(text))
+      return false;
     if (isBeside(file)) return text.includes(path.basename(workspace.root)) || /^(?:\.\.\/)+[^/]+$/.test(file);
     const owner = foldersUp(joinPath(file, '..')).find(
       (each) => workspace.read(joinPath(each, 'package.json')) !== null,
     );
     return owner === undefined || isInFolder(home, owner) || findInstallFolder(workspace.root, owner) === root;
   });
+}
+
+/** True for the settings of a build that writes a package.json, and installs nothing itself. */
+export function onlyWritesManifest(workspace: Workspace, file: string): boolean {
+  const text = isDeployScript(file) ? readScript(workspace, file) : '';
+  return WRITES_MANIFEST.test(text) && !OTHER_INSTALLER.test(file) && !copiesManifest(text);
 }
 
 export function isDeployScript(file: string): boolean {
