@@ -236,6 +236,16 @@ export async function sell(source: DataSource, id: string) {
     expect(await listServices()).toEqual(['backend/apps/charts', 'backend/apps/tickets']);
   });
 
+  test('give the package to the larger one if they import each other', async () => {
+    const { run } = open({
+      ...ferries('CHARTS_DATABASE_URL'),
+      'backend/apps/charts/src/main.ts': "import '../../tickets/src/sales';\n",
+      'backend/apps/tickets/src/main.ts': "import '../../charts/src/main';\n",
+    });
+    const { config } = await run('init', '--runtime', 'package');
+    expect(config.services.map(({ runtimeImport }) => runtimeImport)).toEqual([undefined, '@outboxify/runtime']);
+  });
+
   test('are one service on one database', async () => {
     expect(await open(ferries('TICKETS_DATABASE_URL')).listServices()).toEqual(['backend']);
   });

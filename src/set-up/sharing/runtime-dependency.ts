@@ -11,7 +11,8 @@ import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
 import { packageName, packagePlace, usesPackage } from '../../workspace/runtime-package.js';
 import { recordedRuntime } from '../../workspace/shared-runtimes.js';
 import type { Change } from '../../workspace/sink.js';
-import type { Workspace } from '../../workspace/workspace.js';
+import { applicationRoots } from '../../workspace/services.js';
+import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import { isLoadedByOthers, withPlace, type Sharing } from './shared-runtime.js';
 import { listImages } from './build-context.js';
 import { mayBePublished } from './published.js';
@@ -129,7 +130,7 @@ export function findPackageObstacle(
     return `'${service.name}' has generated code already, which cannot be moved to the package.`;
   const holder = findSoleHolder(workspace, all);
   if (holder !== null && holder.root !== service.root)
-    return `'${service.name}' may load '${holder.name}', which needs the package, and that serves one service in a process.`;
+    return `'${service.name}' may load '${holder.name}', which gets the package, and that serves one service in a process.`;
   if (holder === null && all.length > 1 && service.root !== '.' && isLoadedByOthers(workspace, service))
     return `'${service.name}' can be loaded by another service, and the package serves one service in a process.`;
   return wouldPublishTarball(workspace, service) ? describePublished(service) : null;
@@ -139,8 +140,19 @@ export function findPackageObstacle(
 function findSoleHolder(workspace: Workspace, all: readonly ServiceConfig[]): ServiceConfig | null {
   const needsPackage = (each: ServiceConfig): boolean => usesPackage(each) || listCopyNeeds(workspace, each).length > 0;
   const [only, other] = all.length > 1 ? all.filter(hasCodeFor).filter(needsPackage) : [];
-  if (only === undefined || other !== undefined || only.root === '.') return null;
-  return isLoadedByOthers(workspace, only) && !wouldPublishTarball(workspace, only) ? only : null;
+  const holder = only ?? findLargestOfEntangled(workspace, all);
+  if (holder === undefined || other !== undefined || holder.root === '.') return null;
+  return isLoadedByOthers(workspace, holder) && !wouldPublishTarball(workspace, holder) ? holder : null;
+}
+
+/** Of applications that share a package.json and all import each other, one can still have the package. */
+function findLargestOfEntangled(workspace: Workspace, all: readonly ServiceConfig[]): ServiceConfig | undefined {
+  const applications = all.filter((each) => hasCodeFor(each) && applicationRoots(workspace).includes(each.root));
+  const homes = new Set(applications.map(({ root }) => findHome(workspace, root)));
+  if (applications.length < 2 || homes.size > 1) return undefined;
+  if (!applications.every((each) => isLoadedByOthers(workspace, each))) return undefined;
+  const countFiles = ({ root }: ServiceConfig): number => filesIn(workspace, root).length;
+  return applications.toSorted((a, b) => countFiles(b) - countFiles(a))[0];
 }
 
 /** A library may depend on the runtime from the team's own registry. */
