@@ -52,6 +52,10 @@ describe('services', () => {
 
 describe('the migration', () => {
   const folder = 'libs/records/src/migrations';
+  const ownDatabase = {
+    'apps/fines/src/db.ts':
+      "import { Sequelize } from 'sequelize';\nexport const own = new Sequelize(process.env.FINES_URL, { dialect: 'mariadb' });\n",
+  };
 
   test('of two applications is one, in the list of the library that connects them', async () => {
     const { cwd, run, read, migrate } = open(nxWorkspace);
@@ -138,12 +142,16 @@ describe('the migration', () => {
     expect((await migrate('loans')).file).toContain(`${root}/src/migrations/`);
   });
 
+  test.each([
+    ['its migrations', umzugList('db/migrations'), 'db/migrations/'],
+    ['its settings', { '.sequelizerc': "module.exports = { 'migrations-path': 'db/steps' };" }, 'db/steps/'],
+    ["another application's migrations", { ...ownDatabase, ...umzugList('apps/fines/migrations') }, 'apps/loans/'],
+  ])("looks at the workspace's root: %s", async (_, files, expected) => {
+    expect((await open({ ...withoutMigrations, ...files }).migrate('loans')).file).toContain(expected);
+  });
+
   test('stays with an application that has a connection of its own, and is called a guess', async () => {
-    const { run, migrate } = open({
-      ...nxWorkspace,
-      'apps/fines/src/db.ts':
-        "import { Sequelize } from 'sequelize';\nexport const own = new Sequelize(process.env.FINES_URL, { dialect: 'mariadb' });\n",
-    });
+    const { run, migrate } = open({ ...nxWorkspace, ...ownDatabase });
     expect((await run('init')).guesses).toMatchObject([{ service: 'fines', field: 'migrations' }]);
     const { file, reasons } = await migrate('fines');
     expect(file).toContain('apps/fines/migrations/');

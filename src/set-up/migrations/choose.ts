@@ -14,6 +14,7 @@ import { findMigratingProject } from './owner.js';
 import { migrationTools } from './registry.js';
 import type { FoundTool, MigrationTool, ToolProject } from './tool.js';
 import { isOnMongodb, PRISMA_ON_MONGODB } from '../../workspace/prisma.js';
+import { hasOwnConnection } from '../../workspace/standalone.js';
 import { sourceFolder } from '../../workspace/services.js';
 
 /** The tool that a service's migrations are for. */
@@ -25,21 +26,25 @@ export interface ChosenTool {
 /** What the tools look at: the service, or the other project of the workspace that has the migrations of its database. */
 export function toolProject(
   workspace: Workspace,
-  service: Pick<ServiceConfig, 'root' | 'outbox'> & Partial<Pick<ServiceConfig, 'database'>>,
+  service: Pick<ServiceConfig, 'root' | 'outbox'> & Partial<Pick<ServiceConfig, 'database' | 'orm'>>,
 ): ToolProject {
   const own = projectAt(workspace, service);
-  const at = (root: string): ToolProject =>
-    root === service.root
-      ? own
-      : projectAt(workspace, { root, outbox: joinPath(sourceFolder(workspace, root), 'outbox') });
-  // TypeORM's folder is found through its data source, wherever that is.
-  const hasMigrations = (root: string): boolean => {
-    const project = at(root);
-    return migrationTools.some(
-      (tool) => (project === own || tool.id !== 'typeorm') && (tool.find(project)?.files.length ?? 0) > 0,
-    );
+  const isAround = (root: string): boolean => isInFolder(service.root, root);
+  const at = (root: string): ToolProject => {
+    if (root === service.root) return own;
+    const outbox = isAround(root) ? service.outbox : joinPath(sourceFolder(workspace, root), 'outbox');
+    return projectAt(workspace, { root, outbox });
   };
-  return { ...at(findMigratingProject(workspace, service.root, hasMigrations)), database: service.database };
+  const findFolder = (root: string): string | null => {
+    const project = at(root);
+    const tools = migrationTools.filter(({ id }) => project === own || id !== 'typeorm');
+    const used = tools.find((tool) => (tool.find(project)?.files.length ?? 0) > 0);
+    return used?.find(project)?.directory ?? null;
+  };
+  const root = service.orm === 'doctrine' ? service.root : findMigratingProject(workspace, service.root, findFolder);
+  // TypeORM's folder is found through its data source, wherever that is.
+  const isUnrelated = service.orm === 'typeorm' && (isAround(root) || !hasOwnConnection(workspace, root));
+  return { ...(isUnrelated ? own : at(root)), database: service.database };
 }
 
 function projectAt(workspace: Workspace, { root, outbox }: Pick<ServiceConfig, 'root' | 'outbox'>): ToolProject {

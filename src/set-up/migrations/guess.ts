@@ -1,16 +1,11 @@
 // A migration is of no use in a folder that nothing runs, so set-up says when the project does not show that folder.
-import path from 'node:path';
 import type { MigrationToolId } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
-import { isInFolder, joinPath } from '../../workspace/paths.js';
+import { joinPath } from '../../workspace/paths.js';
 import { hasOwnConnection } from '../../workspace/standalone.js';
-import { filesIn } from '../../workspace/workspace.js';
 import type { ChosenTool } from './choose.js';
+import { findToolSettings } from './owner.js';
 import type { ToolProject } from './tool.js';
-
-/** The files that configure a migration tool. With one of them, the tool's default folder is no guess. */
-const SETTINGS =
-  /^(?:\.sequelizerc|knexfile\..*|.*\.prisma|(?:drizzle|mikro-orm|kysely)\.config\..*|database\.json|doctrine_migrations\..*)$/;
 
 /** These libraries have a default folder only with their command line. */
 const RUNNERS: Partial<Record<MigrationToolId, string>> = { sequelize: 'sequelize-cli', kysely: 'kysely-ctl' };
@@ -20,13 +15,14 @@ export function explainGuess({ tool, found }: ChosenTool, project: ToolProject, 
   const { workspace, root } = project;
   if (tool.id === 'typeorm') return null;
   if (found.files.length > 0) {
-    const isIndirect = root !== serviceRoot && isInFolder(found.directory, root) && !hasOwnConnection(workspace, root);
-    return isIndirect ? `'${root}' has migrations, but another project makes the connection` : null;
+    const isOfOther = root !== serviceRoot && found.directory === tool.find(project)?.directory;
+    const isIndirect = isOfOther && (hasOwnConnection(workspace, serviceRoot) || !hasOwnConnection(workspace, root));
+    return isIndirect ? 'the project that has this folder does not make the connection of the service' : null;
   }
   const detected = tool.find(project);
   if (detected !== null && detected.files.length > 0) return `the other migrations are in '${detected.directory}'`;
   if (found.directory !== tool.usual(project)) return null;
-  const isConfigured = filesIn(workspace, root).some((file) => SETTINGS.test(path.posix.basename(file)));
+  const isConfigured = findToolSettings(workspace, root).length > 0;
   // A tool that is run in a package looks into its default folder.
   const runner = RUNNERS[tool.id];
   const isDefault =

@@ -1,4 +1,5 @@
 // A database has one history of migrations, however many projects of a workspace use it.
+import path from 'node:path';
 import { findSpecifiers } from '../../core/import-specifiers.js';
 import { oncePerPair } from '../../core/memo.js';
 import { projectOf } from '../../editing/project.js';
@@ -8,27 +9,48 @@ import { librariesOf } from '../../workspace/prisma.js';
 import { hasOwnConnection } from '../../workspace/standalone.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 
+/** Returns the folder of a project's migrations, or null if it has none. */
+type FindFolder = (root: string) => string | null;
+
+/** The files that configure a migration tool. */
+const SETTINGS =
+  /^(?:knexfile\..*|.*\.prisma|(?:drizzle|mikro-orm|kysely)\.config\..*|database\.json|doctrine_migrations\..*)$/;
+
+/** Returns the folders below `root` that have the settings of a migration tool. */
+export function findToolSettings(workspace: Workspace, root: string): readonly string[] {
+  const listed = filesIn(workspace, root).filter((file) => SETTINGS.test(path.posix.basename(file)));
+  // The workspace lists no hidden files.
+  const hidden = workspace.read(joinPath(root, '.sequelizerc')) === null ? [] : [root];
+  return [...hidden, ...listed.map((file) => joinPath(file, '..'))];
+}
+
 /** Returns the root of the project with the migrations of a service's database. That is the service's own, unless just one other fits. */
-export function findMigratingProject(
-  workspace: Workspace,
-  root: string,
-  hasMigrations: (root: string) => boolean,
-): string {
-  const others = listProjects(workspace).filter((each) => !isInFolder(root, each));
-  if (others.length === 0 || hasMigrations(root)) return root;
+export function findMigratingProject(workspace: Workspace, root: string, findFolder: FindFolder): string {
+  const projects = listProjects(workspace).filter((each) => each !== root);
+  if (projects.length === 0 || findFolder(root) !== null) return root;
+  const hasMigrations = (each: string): boolean => findFolder(each) !== null;
   const connects = (each: string): boolean => hasOwnConnection(workspace, each);
+  const others = projects.filter((each) => !isInFolder(root, each));
   const libraries = findLibraries(workspace, root);
   const connecting = connects(root) ? [] : libraries.filter(connects);
   const usesSameConnection = (each: string): boolean =>
-    findLibraries(workspace, each).some((library) => connecting.includes(library));
+    !connects(each) && findLibraries(workspace, each).some((library) => connecting.includes(library));
+  // A package with a connection of its own is independent of the workspace around it.
+  const mayInherit = connecting.length > 0 || workspace.read(joinPath(root, 'package.json')) === null;
+  const outer = projects.filter((each) => mayInherit && isInFolder(root, each));
+  const isUnconfigured = [root, ...libraries].every((each) => findToolSettings(workspace, each).length === 0);
+  const hasOwnMigrations = (each: string): boolean => {
+    const folder = findFolder(each);
+    return folder !== null && others.every((other) => !isInFolder(folder, other));
+  };
   const preferences: readonly (() => readonly string[])[] = [
+    // The settings of the workspace may name a folder in a library.
+    () => outer.filter((each) => isUnconfigured && findToolSettings(workspace, each).includes(each)).slice(0, 1),
     () => connecting.filter(hasMigrations),
     // A library without a connection has the schema for the connection of its users.
     () => libraries.filter((each) => !connects(each) && hasMigrations(each)),
-    () =>
-      others.filter(
-        (each) => connecting.length > 0 && hasMigrations(each) && !connects(each) && usesSameConnection(each),
-      ),
+    () => outer.filter(hasOwnMigrations).slice(0, 1),
+    () => others.filter((each) => connecting.length > 0 && hasMigrations(each) && usesSameConnection(each)),
   ];
   for (const find of preferences) {
     const [only, another] = find();
