@@ -75,7 +75,7 @@ function describeUnmended({ workspace }: CommandContext, { tarball, unmended = [
   const builds = unmended.filter((file) => onlyWritesManifest(workspace, file));
   const installs = unmended.filter((file) => !builds.includes(file));
   const ofInstalls = `An install now needs the file '${tarball}', because package.json names it. Check ${installs.map(quote).join(', ')}: wherever package.json is copied for an install, copy that file too, to the same relative path.`;
-  const ofBuilds = `With ${listSubjects(builds.map(quote))}, the build writes a package.json into its output. If you install dependencies from that one, first copy '${tarball}' into the same folder. Otherwise there is nothing to do.`;
+  const ofBuilds = `With ${listSubjects(builds.map(quote))}, the build writes a package.json into its output. If you install dependencies from that one, first copy '${tarball}' into the same folder, and keep the lock file there: without it, the install asks the public registry for a package that is not ours. Otherwise there is nothing to do.`;
   return [...(installs.length > 0 ? [ofInstalls] : []), ...(builds.length > 0 ? [ofBuilds] : [])].map((message) => ({
     code: 'dependency-added',
     message,
