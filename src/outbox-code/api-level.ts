@@ -45,6 +45,7 @@ const FEATURES = {
   batchedStores: 12,
   phpDeadlocks: 12,
   publisherAtSend: 12,
+  rolledBackCommits: 12,
   singleStatement: 12,
 } as const;
 

@@ -1,13 +1,21 @@
 /** The limits of a protection that come of the handler's own `catch` blocks. */
 import { note, type Note } from '../../../core/note.js';
+import { ts } from '../../../core/typescript.js';
+import { supports } from '../../../outbox-code/api-level.js';
 import { listAlternatives } from '../../engine/questions/protection.js';
-import { describe, levelsOf, type TraceStep } from '../reading/code/steps.js';
+import { methodOf } from '../reading/code/method-name.js';
+import { describe, isUnder, levelsOf, type QueryStep, type TraceStep } from '../reading/code/steps.js';
+import { alwaysFails } from '../reading/code/uses.js';
 import { isInCatch } from '../reading/trace/flow.js';
+import { indexOf } from '../reading/trace/step-index.js';
+import { isUndoneWith } from '../rules/own-transactions.js';
+import type { PlanState } from '../rules/plan-state.js';
+import { catchesAt, statementsOf, type Catch } from './catches.js';
 import type { Draft } from './draft.js';
 import type { Part } from './regions.js';
 
 export function findCatchNotes(parts: readonly Part[]): readonly Note[] {
-  return describeSendsInCatch(parts.map(({ draft }) => draft));
+  return [...describeSendsInCatch(parts.map(({ draft }) => draft)), ...parts.flatMap(describeCaughtQuery)];
 }
 
 function describeCall(step: TraceStep): string {
@@ -23,4 +31,53 @@ function describeSendsInCatch(drafts: readonly Draft[]): readonly Note[] {
   if (calls.length === 0) return [];
   const text = `${listAlternatives(calls)} publishes in a 'catch'. If no write has succeeded just before, that event is stored by itself, and a crash until then loses it, as today.`;
   return [note('limit', text)];
+}
+
+/** After any error in a transaction, PostgreSQL answers its COMMIT with a rollback, and most libraries report success. */
+function describeCaughtQuery({ draft: { state, coverage }, protections }: Part): readonly Note[] {
+  const { workspace, service } = state.code.context;
+  if (service.database !== 'postgresql') return [];
+  return coverage.messages.flatMap(({ send, lastWrites }) => {
+    const [query] = send.isInTransaction ? [] : lastWrites.flatMap((write) => findCaughtQuery(state, write) ?? []);
+    if (query === undefined) return [];
+    // After other writes, the event may announce one of those.
+    const isRefused = protections.get(send.step) === 'all-writes' && supports(workspace, service, 'rolledBackCommits');
+    const outcome = isRefused
+      ? 'Today the event is still sent; now its publish throws.'
+      : 'The event is still sent, as today, and also after a crash.';
+    const text = `If ${describe(query.node)} fails and its 'catch' goes on, the database rolls back the whole transaction. ${outcome} Avoid that error, as with ON CONFLICT, or put a savepoint around the query.`;
+    return [note('warning', text)];
+  });
+}
+
+/** The rollback of a nested transaction leaves the one around it usable. */
+function opensSavepoint(node: ts.Node | null): boolean {
+  return node !== null && ts.isCallExpression(node) && /^(?:transaction|savepoint)$/.test(methodOf(node));
+}
+
+/** Returns a query of the write's transaction whose error may be caught before that ends. */
+function findCaughtQuery(state: PlanState, write: QueryStep): QueryStep | undefined {
+  if (!isUndoneWith(state, write, write)) return undefined;
+  const { queries, controls } = indexOf(state.steps);
+  const sharesTransaction = (query: QueryStep): boolean =>
+    query === write || isUndoneWith(state, query, write) || isUndoneWith(state, write, query);
+  const isCaught = (query: QueryStep): boolean => {
+    const levels = levelsOf(query);
+    const depth = levels.findIndex(({ frame }) => frame.kind === 'transaction' || opensSavepoint(frame.site));
+    return levels
+      .slice(0, depth < 0 ? undefined : depth + 1)
+      .flatMap(catchesAt)
+      .some((handler) => !controls.all.some((control) => isUnder(control, handler)) && mayGoOn(handler));
+  };
+  return queries.all.find(
+    (each) =>
+      /^(?:read|write)$/.test(each.action) && !opensSavepoint(each.node) && sharesTransaction(each) && isCaught(each),
+  );
+}
+
+/** True also for `if (error.code !== '23505') throw error`. */
+function mayGoOn(handler: Catch): boolean {
+  const { body } = handler;
+  const throws = (ts.isBlock(body) && alwaysFails(body)) || statementsOf(handler).some(ts.isThrowStatement);
+  return !throws && !/rollback/i.test(body.getText());
 }

@@ -1,6 +1,7 @@
 /**
  * A MongoDB cursor would die with the scope's transaction, so it runs outside. The runtime commits first if the cursor
- * could miss the write: for `aggregate`, and for `find` on the written collection.
+ * could miss the write: for `aggregate`, and for `find` on the written collection. It does the same for any other read
+ * of that collection that can fail, since an error would end the transaction.
  */
 import { ts } from '../../../core/typescript.js';
 import { findChain } from '../reading/code/chains.js';
@@ -13,6 +14,9 @@ import type { Wait } from './waits.js';
 
 const MAX_DEPTH = 8;
 
+/** An operator that does more than compare a field with a value, or an option that the server may refuse. */
+const MAY_FAIL = /\$(?!(?:eq|ne|gte?|lte?|n?in|and|or|exists)\b)\w+['"]?\s*:|\b(?:readConcern|hint)\s*[:(]/;
+
 /** Tells whether a read's cursor covers an earlier write. That is `possible` if the source does not show a collection. */
 export function classifyCursor(code: Code, steps: readonly TraceStep[], read: QueryStep): Wait {
   const { node, orm } = read;
@@ -22,7 +26,8 @@ export function classifyCursor(code: Code, steps: readonly TraceStep[], read: Qu
   const methods = findChain(code, node)?.links.map(({ method }) => method) ?? [methodOf(node)];
   // In `find().countDocuments()`, the later call decides.
   const operation = methods.findLast((method) => /^(?:find|aggregate|count|distinct)/.test(method));
-  if (writes.length === 0 || (operation !== 'find' && operation !== 'aggregate')) return 'none';
+  const isAffected = operation === 'find' || operation === 'aggregate' || MAY_FAIL.test(node.getText());
+  if (writes.length === 0 || !isAffected) return 'none';
   const own = findCollection(code, node, 0);
   const written = writes.map((write) => findCollection(code, write.node, 0));
   if (operation === 'aggregate' || (own !== null && written.includes(own))) return 'certain';

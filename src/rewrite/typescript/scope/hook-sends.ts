@@ -15,6 +15,7 @@ import type { PlanState } from '../rules/plan-state.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { calleeFunctions, endsOf } from '../reading/values/origins.js';
 import { levelAt } from './compensation.js';
+import { findsOrCreates } from './forced-commits.js';
 import { isAfterHook } from './hook-effects.js';
 import { listNestedHooks, listWriteHooks } from './triggered-hooks.js';
 
@@ -28,7 +29,7 @@ export function listHookCommits(state: PlanState, lastWrites: readonly QueryStep
     const callers = together.flatMap((write) => levelsOf(write).map(({ frame }) => frame.fn));
     const registrations = [...new Set([...hooks, ...callers])]
       .flatMap((fn) => listRegistrations(code, fn))
-      .filter(() => isInTransaction || /\.findOrCreate\(/.test(last.node.getText()));
+      .filter(() => isInTransaction || findsOrCreates(last));
     const sends = isInTransaction ? [] : hooks.filter(isAfterHook).flatMap((hook) => listSends(code, hook));
     return [...registrations.map(levelAt), ...sends.map((send) => levelsOf(send).at(-1) ?? send)];
   });

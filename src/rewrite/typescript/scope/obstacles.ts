@@ -19,7 +19,6 @@ import { checkForeignScopes } from '../rules/pool-rules.js';
 import { checkDatabase, withPoolLibrary } from '../rules/service-rules.js';
 import { listSharedPromises } from '../rules/shared-promises.js';
 import { backgroundCalls } from '../reading/trace/background.js';
-import { commonFrameOf } from '../reading/trace/branches.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { isInOtherStore } from '../reading/trace/separate-work.js';
 import { framesOf, indexOf } from '../reading/trace/step-index.js';
@@ -33,7 +32,7 @@ import { describeObservableHook, describeUnseenHook } from './hook-effects.js';
 import { listDroppedWork } from './late-calls.js';
 import { findLimiterObstacle } from './limiter-holds.js';
 import { holdsOutput } from './marker-places.js';
-import { mayPrecede, runsWith } from './order.js';
+import { endsBefore, mayPrecede, runsWith } from './order.js';
 import { findCoverage } from './protection.js';
 import type { Part } from './regions.js';
 import { hasUnseenOutput } from './unseen-output.js';
@@ -200,11 +199,6 @@ function listAnnounced(steps: readonly TraceStep[], writes: readonly TraceStep[]
 function precedesLastWrites({ hasLastWrites, messages }: Plan['coverage'], call: Level): boolean {
   const isLater = (write: QueryStep): boolean => endsBefore(call, write) && write.enlistment !== 'handle';
   return hasLastWrites && messages.every(({ lastWrites }) => lastWrites.every(isLater));
-}
-
-function endsBefore(call: Level, later: Level): boolean {
-  const [one, other] = commonFrameOf(call, later) ?? [];
-  return one !== undefined && other !== undefined && one.node.end <= other.node.pos;
 }
 
 function isSerializable(call: ts.Node): boolean {

@@ -32,6 +32,12 @@ export function precedes(steps: readonly TraceStep[], first: TraceStep, second: 
   return positionOf(first) < positionOf(second) && !cannotFollow(first, second);
 }
 
+/** Compares code that need not be a step, by its place in the innermost function that runs both. */
+export function endsBefore(call: Level, later: Level): boolean {
+  const [one, other] = commonFrameOf(call, later) ?? [];
+  return one !== undefined && other !== undefined && one.node.end <= other.node.pos;
+}
+
 /** Like `precedes`, but `second` may also be in a later round of a loop. */
 export function mayPrecede(steps: readonly TraceStep[], first: TraceStep, second: TraceStep): boolean {
   return precedes(steps, first, second) || sharesLoop(first, second);

@@ -25,6 +25,7 @@ import { isUndoneWith } from '../rules/own-transactions.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import type { Commits } from './commits.js';
 import { findCommitBetween } from './deferral.js';
+import { findsOrCreates } from './forced-commits.js';
 import { isAfterHook, listHookWrites, type HookEffect } from './hook-effects.js';
 import { listHookCommits } from './hook-sends.js';
 import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
@@ -62,7 +63,7 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
   const { steps } = state;
   const { barriers, writes } = commits;
   const followsWrite = ({ step }: Send): boolean => {
-    const earlier = writes.filter((write) => precedes(steps, write, step));
+    const earlier = writes.filter((write) => precedes(steps, write, step) && !findsOrCreates(write));
     return earlier.some((write) => runsWith(write, step, earlier));
   };
   const followsCommit = (send: Send): boolean => {

@@ -44,6 +44,7 @@ import { findUnjoinedWrites } from './unjoined-writes.js';
 import { isInUnheldBranch } from './unheld-branches.js';
 import { hasUnseenOutput } from './unseen-output.js';
 import { classifyWait } from './waits.js';
+import { findUnheldQuery } from './forced-commits.js';
 import { findWeakSpot } from './weak-spots.js';
 import { findWrittenScopes, isInCallOf, readOption, traceWrittenScope, type WrittenScope } from './written-scopes.js';
 
@@ -52,6 +53,8 @@ export interface Traced extends Hold {
   readonly scope: WrittenScope;
   /** Its outside calls, without those that belong to a send. */
   readonly calls: readonly ExternalStep[];
+  /** The calls whose effect on the transaction the tracer could not tell. */
+  readonly unclear: readonly Level[];
 }
 
 export function recheckNodeHandler(findings: HandlerFindings, context: CodemodContext): readonly ScopeFault[] {
@@ -84,7 +87,7 @@ export function toTraced(code: Code, scope: WrittenScope): Traced {
   const writes = all.all.filter((write) => isHeld(write) && isAwaited(state.steps, write, sends));
   const calls = externals.all.filter((call) => call.role !== 'broker' && isBarrier(state, sends, call));
   const points = externals.all.filter((step) => isCommit(code, step)).map((step) => ({ level: step, step }));
-  return { scope, state, sends, writes, calls, points };
+  return { scope, state, sends, writes, calls, points, unclear: state.unclear };
 }
 
 /** False for a query that the option `holdsOnly` leaves out of the scope's transaction. */
@@ -164,10 +167,12 @@ function findEarlyCommits({ scope, state, sends, writes, calls }: Traced): reado
   });
 }
 
-function findWeakSpots({ scope, state, sends, writes }: Traced): readonly ScopeFault[] {
+function findWeakSpots({ scope, state, sends, writes, unclear }: Traced): readonly ScopeFault[] {
   return listRegularSends(sends).flatMap((send) => {
     const stated = findStated(scope, send);
-    const spot = stated === 'gap' ? undefined : findWeakSpot(state, send, listLastWrites(state, writes, send));
+    if (stated === 'gap') return [];
+    const lastWrites = listLastWrites(state, writes, send);
+    const spot = findWeakSpot(state, send, lastWrites) ?? findUnheldQuery(state, send, lastWrites, unclear);
     if (spot === undefined || (stated === 'conditional' && !spot.isCertain)) return [];
     return toFault(scope, { cause: 'weak-spot', stated }, { ...toCulprit(spot.level), description: spot.cause });
   });

@@ -21,14 +21,13 @@ import {
   type QueryStep,
 } from '../reading/code/steps.js';
 import { methodOf } from '../reading/code/method-name.js';
-import { alwaysFails, useOf } from '../reading/code/uses.js';
+import { useOf } from '../reading/code/uses.js';
 import { findParallelCaller } from '../reading/region/parallel-callers.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
-import { isUndoneWith } from '../rules/own-transactions.js';
 import { runsInSeries } from '../reading/trace/callbacks.js';
 import { indexOf } from '../reading/trace/step-index.js';
-import { catchesAt } from './catches.js';
-import { precedes, runsWith } from './order.js';
+import { findEmptyTransaction, findForcedCommit } from './forced-commits.js';
+import { runsWith } from './order.js';
 import { pausesFirst, type Send } from './sends.js';
 
 export interface WeakSpot {
@@ -44,13 +43,13 @@ export function findWeakSpot(state: ScopeState, send: Send, lastWrites: readonly
   if (send.isInTransaction) return findLateWork(state, send, lastWrites);
   const transaction = findMongodbTransaction(state, send);
   if (transaction !== undefined) return transaction;
-  const ends = lastWrites.flatMap((write) => findReadAfterPrisma(state, write, send) ?? []);
+  const ends = lastWrites.flatMap((write) => findForcedCommit(state, write, send) ?? []);
   const [end] = ends;
   if (end !== undefined)
     return { ...end, isCertain: ends.length === lastWrites.length && ends.every(({ isCertain }) => isCertain) };
   const findForWrite = (write: QueryStep): WeakSpot | undefined =>
-    findParallelWrite(state, write, send) ?? findSharedFlush(state, write) ?? findCaughtQuery(state, write, send);
-  return lastWrites.flatMap((write) => findForWrite(write) ?? [])[0];
+    findParallelWrite(state, write, send) ?? findSharedFlush(state, write);
+  return lastWrites.flatMap((write) => findForWrite(write) ?? [])[0] ?? findEmptyTransaction(state, send);
 }
 
 /** Work that a transaction starts and does not await may publish after its commit. */
@@ -68,21 +67,6 @@ function findLateWork(
   if (level === undefined || ahead !== null) return undefined;
   const cause = `Your transaction does not wait for ${describe(level.node)}, so it may commit before that publishes.`;
   return { level, cause, isCertain: false };
-}
-
-/** A slow read would let Prisma's transaction expire, after the code has ended it. */
-function findReadAfterPrisma(state: ScopeState, write: QueryStep, { step }: Send): WeakSpot | undefined {
-  const { steps } = state;
-  if (write.orm.id !== 'prisma' || !levelsOf(write).some(({ frame }) => frame.kind === 'transaction')) return undefined;
-  const reads = indexOf(steps)
-    .queries.after(write)
-    .filter((each) => each.action === 'read' && precedes(steps, write, each) && precedes(steps, each, step))
-    .filter((each) => !isUndoneWith(state, write, each));
-  const certain = reads.find((read) => runsWith(read, step, reads));
-  const level = certain ?? reads[0];
-  if (level === undefined) return undefined;
-  const cause = `Prisma's transaction has a time limit, so it commits before ${describe(level.node)}. Move that read into the transaction, or behind the publish.`;
-  return { level, cause, isCertain: certain !== undefined };
 }
 
 /** The trace does not follow MongoDB's transactions, but the scan does. */
@@ -136,38 +120,6 @@ function findSharedFlush({ code, subject }: ScopeState, write: QueryStep): WeakS
   if (call === undefined) return undefined;
   const cause = `${describe(call)} runs in parallel with other calls, and ${describe(write.node)} commits the writes of all that share its entity manager. Run them one after another to protect each.`;
   return { level: write, cause, isCertain: false };
-}
-
-/** The rollback of a nested transaction leaves the one around it usable. */
-const SAVEPOINT = /^(?:transaction|savepoint)$/;
-
-/** After any error in a transaction, PostgreSQL answers its COMMIT with a rollback, and most libraries report success. */
-function findCaughtQuery(state: ScopeState, write: QueryStep, { step }: Send): WeakSpot | undefined {
-  if (state.code.context.service.database !== 'postgresql' || !isUndoneWith(state, write, write)) return undefined;
-  const { queries, controls } = indexOf(state.steps);
-  const sharesTransaction = (query: QueryStep): boolean =>
-    query === write || isUndoneWith(state, query, write) || isUndoneWith(state, write, query);
-  const isCaught = (query: QueryStep): boolean => {
-    const levels = levelsOf(query);
-    const depth = levels.findIndex(({ frame }) => frame.kind === 'transaction' || isCallOf(frame.site, SAVEPOINT));
-    return levels
-      .slice(0, depth < 0 ? undefined : depth + 1)
-      .flatMap(catchesAt)
-      .filter((handler) => !controls.all.some((control) => isUnder(control, handler)))
-      .some(({ body }) => !(ts.isBlock(body) && alwaysFails(body)) && !/\bthrow\b|rollback/i.test(body.getText()));
-  };
-  const level = queries
-    .before(step)
-    .find(
-      (each) =>
-        /^(?:read|write)$/.test(each.action) &&
-        !isCallOf(each.node, SAVEPOINT) &&
-        sharesTransaction(each) &&
-        isCaught(each),
-    );
-  if (level === undefined) return undefined;
-  const cause = `If ${describe(level.node)} fails and its 'catch' goes on, the database rolls back the whole transaction, but the event is still sent, as today.`;
-  return { level, cause, isCertain: false };
 }
 
 function isCallOf(node: ts.Node | null, method: RegExp): boolean {

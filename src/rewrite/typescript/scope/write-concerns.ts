@@ -2,8 +2,14 @@
 import { note, type Note } from '../../../core/note.js';
 import type { Code } from '../reading/code/code.js';
 import { sourcesWith } from '../reading/code/sources.js';
+import type { QueryStep } from '../reading/code/steps.js';
 
 const MAY_FAIL = /\bwtimeout(?:MS)?\s*[:(,}]|\bwriteConcern\b[^}]*\bw\s*:(?!\s*(?:1\b|['"`]majority))/;
+
+/** True if a write names such a concern itself. */
+export function hasFailingConcern({ orm, node }: QueryStep): boolean {
+  return /^mongo/.test(orm.id) && MAY_FAIL.test(node.getText());
+}
 
 export function findWriteConcernNotes(code: Code): readonly Note[] {
   const files = sourcesWith(code, MAY_FAIL).map(({ file }) => `'${file}'`);

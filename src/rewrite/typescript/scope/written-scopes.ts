@@ -55,7 +55,10 @@ export function readOption({ call }: WrittenScope, name: string): string | null 
  * Traces a scope's work as the planner does, but with each `commitSoFar()` as a step, and with the outside calls of a
  * helper one by one. Of those, it keeps the ones that others can observe and that the owner has not declared harmless.
  */
-export function traceWrittenScope(code: Code, scope: WrittenScope): ScopeState {
+export function traceWrittenScope(
+  code: Code,
+  scope: WrittenScope,
+): ScopeState & { readonly unclear: readonly Level[] } {
   const { work, findings } = scope;
   const verdict = new Verdict(code.context.answers);
   const statements: readonly ts.Node[] = work.body === undefined ? [] : [work.body];
@@ -87,7 +90,7 @@ export function traceWrittenScope(code: Code, scope: WrittenScope): ScopeState {
       .filter((call) => !isInCallOf(call, isHarmlessMarker))
       .map((call): ExternalStep => (step.role === 'broker' ? { ...call, role: 'broker' } : call));
   };
-  return { ...state, steps: steps.flatMap(toCalls) };
+  return { ...state, steps: steps.flatMap(toCalls), unclear: tracer.unclear };
 }
 
 /** False for a publish that has been added since the rewrite. To the scope, that is an outside call like any other. */

@@ -149,8 +149,6 @@ export const limits = {
   queuedMs: 500,
   /** How long a scope of one write trusts what it has read about a PostgreSQL database. */
   traitsMs: 10_000,
-  /** After this many transactions without a read, a scope of one write on MySQL begins at the session's own level. */
-  readlessScopes: 500,
   /** Without a statement for this long, a scope commits early, unless it has `idleMs`, and the transaction of a finished request counts as left open. */
   idleMs: 5_000,
   /** After this long, any transaction counts as left open, since its code may be waiting for the message's effect. */

@@ -13,6 +13,8 @@ export class LastWrite {
   doubt: Failure | null = null;
   /** Set in the state "lost", which is final. */
   loss: Failure | null = null;
+  /** PostgreSQL has answered the code's COMMIT with a rollback, after an error that the code caught, and nothing else is written. */
+  isRolledBack = false;
   /** Whether any write of the scope may have committed. */
   hasCommitted = false;
   private exists = false;
@@ -20,6 +22,19 @@ export class LastWrite {
   notePool(statement: Statement, pool: Pool): void {
     if (isWrite(statement) || !this.exists) this.pool = pool;
     this.exists ||= isWrite(statement);
+  }
+
+  /** Called at a write, which a message that follows may announce. */
+  forgetFailure(): void {
+    this.doubt = null;
+    this.isRolledBack = false;
+  }
+
+  /** Returns why a message would announce a write that the code only takes for committed. Unless `isOnlyWrite`, others may precede the scope. */
+  findFailure(isOnlyWrite: () => boolean): Failure | null {
+    if (this.doubt !== null || !this.isRolledBack || !isOnlyWrite()) return this.doubt;
+    const text = 'PostgreSQL has rolled the transaction back at its COMMIT, because one of its statements had failed.';
+    return { error: new Error(`${text} Its event is not sent.`) };
   }
 
   /** Throws the error of a loss, even if the code has had it before. */

@@ -20,16 +20,33 @@ export interface Commit {
   /** Empty unless the scope is traced. */
   readonly site: string;
   /** Set for a write in a transaction of another connection, which may still be open, or roll back. */
-  readonly outer?: OuterTransaction | null;
+  readonly outer: OuterTransaction | null;
   /** What the handler did before it, if that was watched. */
   readonly stacks: readonly Error[];
   /** Caches the line that those stacks lead to. */
   cause?: string;
 }
 
+export interface Measured {
+  /** Each has the note of whether it commits with the write that it announces. */
+  readonly rows: readonly NotedRow[];
+  /** Called once they are stored. Reports those that lack their stated protection. */
+  readonly report: () => void;
+}
+
+const weakestFirst = ['gap', 'conditional', 'last-write', 'all-writes'] as const;
+
+/** Only code that the rewrite has not seen causes these between the writes of a `last-write` patch. */
+const unforeseen: readonly EarlyReason[] = ['output', 'earlier-message'];
+
 export class ProtectionCheck {
   /** Null if the last write is held or has failed, or if there is none. */
   private commit: Commit | null = null;
+  /** The early commits that a further write has followed. That write may be a hook's, so it does not make up for them. */
+  private overtaken: readonly Commit[] = [];
+  /** Since the last write, the patch has stored a message or asked for a commit. So the next write is announced anew. */
+  private isAccountedFor = false;
+  private firstCommit: Commit | null = null;
   /** The level that has made the last write. */
   private writer: Frame | undefined;
   private hasSeenWrite = false;
@@ -43,11 +60,6 @@ export class ProtectionCheck {
     this.scope = scope;
   }
 
-  /** The commit that separates the last write from a message that is stored now, if there is one. */
-  get lastCommit(): Commit | null {
-    return this.commit?.outer?.hasCommitted === false ? null : this.commit;
-  }
-
   /** Called in the context of the code that writes. */
   noteWriter(): void {
     const frame = frames.getStore();
@@ -56,9 +68,19 @@ export class ProtectionCheck {
     this.hasSeenWrite = true;
   }
 
-  /** A later write takes the place of the one that has committed, whether or not it succeeds. */
+  /** Called before a write, whether or not that succeeds. */
   forgetCommit(): void {
+    const { commit, overtaken } = this;
+    if (this.isAccountedFor || commit?.reason === 'not-held') this.overtaken = [];
+    // The commit before a transaction is early only if that writes nothing.
+    else if (commit?.outer === null && commit.reason !== 'transaction')
+      this.overtaken = [...overtaken.filter(({ reason }) => reason !== commit.reason), commit];
     this.commit = null;
+    this.isAccountedFor = false;
+  }
+
+  noteCommitCall(): void {
+    this.isAccountedFor = true;
   }
 
   noteCommit(
@@ -68,11 +90,12 @@ export class ProtectionCheck {
     stacks: readonly Error[] = [],
   ): void {
     this.commit = { reason, site, outer, stacks };
+    if (outer === null) this.firstCommit ??= this.commit;
   }
 
   /** Called in the context of the code that publishes. A message that is stored with its write costs no stack. */
   notePublish(message: QuietMessage): void {
-    const isSuspect = this.commit !== null && this.findStated(message) !== 'gap';
+    const isSuspect = (this.commit !== null || this.overtaken.length > 0) && this.findStated(message) !== 'gap';
     if (isSuspect || isTracing()) this.stacks.set(message, captureStack());
   }
 
@@ -83,36 +106,44 @@ export class ProtectionCheck {
     return this.listSites(message).pop() ?? '';
   }
 
-  /** Returns the rows of some messages, each with the note of whether it commits with a write. */
-  toRows(messages: readonly QuietMessage[], isWithWrite: boolean): readonly NotedRow[] {
-    const { commit } = this;
-    return messages
-      .filter(({ rows }) => rows.length > 0)
-      .flatMap((message) => {
-        const [rows, level] = [rowsOf(message), this.findLevel(message)];
-        if (isWithWrite) return addCommitNote(rows, level, null);
-        this.expectsWrite ||= this.findStated(message) !== 'gap';
-        return addCommitNote(rows, level, commit ? { reason: commit.reason, cause: this.findCause(commit) } : noWrite);
-      });
+  /** Measures some messages that are about to be stored. `isWithWrite`: their transaction has a write. */
+  measure(messages: readonly QuietMessage[], isWithWrite: boolean): Measured {
+    const stored = messages.filter(({ rows }) => rows.length > 0);
+    const commits = new Map(stored.map((message) => [message, this.findSeparation(message, isWithWrite)]));
+    this.isAccountedFor ||= stored.some((message) => this.isListed(message));
+    const rows = stored.flatMap((message) => {
+      const commit = commits.get(message);
+      const withoutCommit = isWithWrite ? null : noWrite;
+      const separation = commit ? { reason: commit.reason, cause: this.findCause(commit) } : withoutCommit;
+      this.expectsWrite ||= !isWithWrite && this.findStated(message) !== 'gap';
+      return addCommitNote(rowsOf(message), this.findLevel(message), separation);
+    });
+    return { rows, report: () => commits.forEach((commit, message) => commit && this.report(message, commit)) };
   }
 
-  /** Reports the messages that were stored after `commit`, unless they are stated to have a gap. */
-  check(messages: readonly QuietMessage[], commit: Commit): void {
+  /** Returns the commit that separates a message from the write that it announces, if it is stored now. */
+  private findSeparation(message: QuietMessage, isWithWrite: boolean): Commit | null {
+    if (!isWithWrite && this.commit !== null) return this.commit;
+    const stated = this.findStated(message);
+    if (stated === 'gap' && this.isListed(message)) return this.firstCommit;
+    return this.overtaken.find(({ reason }) => stated !== 'last-write' || unforeseen.includes(reason)) ?? null;
+  }
+
+  /** Reports a message that was stored after `commit`, unless it is stated to have a gap. */
+  private report(message: QuietMessage, commit: Commit): void {
     const { reason, site } = commit;
-    for (const message of messages) {
-      const stated = this.findStated(message);
-      if (stated === 'gap') continue;
-      const sites = this.listSites(message);
-      if (sites.some(isInFailurePath)) continue;
-      const cause = this.findCause(commit);
-      const commitSite = reason === 'idle' || reason === 'output' ? cause : site;
-      const isConditional = stated === 'conditional';
-      const publish = sites[sites.length - 1];
-      for (const row of message.rows) {
-        reportUnprotected(nameOf(this.scope), row.type, reason, { publish, cause, isConditional });
-        findTracedRow(row)?.update({ afterEarlyCommit: reason, commitSite, sites });
-        if (isConditional) findTracedRow(row)?.update({ isConditional });
-      }
+    const stated = this.findStated(message);
+    if (stated === 'gap' || commit.outer?.hasCommitted === false) return;
+    const sites = this.listSites(message);
+    if (sites.some(isInFailurePath)) return;
+    const cause = this.findCause(commit);
+    const commitSite = reason === 'idle' || reason === 'output' ? cause : site;
+    const isConditional = stated === 'conditional';
+    const publish = sites[sites.length - 1];
+    for (const row of message.rows) {
+      reportUnprotected(nameOf(this.scope), row.type, reason, { publish, cause, isConditional });
+      findTracedRow(row)?.update({ afterEarlyCommit: reason, commitSite, sites });
+      if (isConditional) findTracedRow(row)?.update({ isConditional });
     }
   }
 
@@ -140,16 +171,19 @@ export class ProtectionCheck {
     return listLevels(frame).find((level) => aroundWrite.includes(level)) ?? frame;
   }
 
+  /** False for the message of code that the rewrite has not seen, such as a listener with a scope of its own. */
+  private isListed(message: QuietMessage): boolean {
+    return this.findLevel(message).options.events.some(({ type }) => type === message.rows[0]?.type);
+  }
+
   /** Reads the option `protection` of that level and of the publish's own. The weaker one counts. */
-  findStated(message: QuietMessage): 'protected' | 'conditional' | 'gap' {
+  findStated(message: QuietMessage): (typeof weakestFirst)[number] {
     const [row] = message.rows;
-    const level = this.findLevel(message);
-    if (row === undefined || !level.options.events.some(({ type }) => type === row.type)) return 'gap';
-    const stated = [level, message.frame].map(({ options: { protection } }) =>
+    if (row === undefined || !this.isListed(message)) return 'gap';
+    const stated = [this.findLevel(message), message.frame].map(({ options: { protection } }) =>
       typeof protection === 'object' ? protection[row.type] : protection,
     );
-    if (stated.includes('gap')) return 'gap';
-    return stated.includes('conditional') ? 'conditional' : 'protected';
+    return weakestFirst.find((each) => stated.includes(each)) ?? 'all-writes';
   }
 }
 

@@ -39,6 +39,7 @@ import { isUnmarked, mayHoldWrite } from './may-hold.js';
 import { QuietOuter } from './outer-messages.js';
 import type { OwnTransaction } from './own-transaction.js';
 import { ProtectionCheck } from './protection-check.js';
+import type { Measured } from './protection-check.js';
 import { QuietSends } from '../../core/capture/ordered-sends.js';
 import type { Stored } from '../../core/capture/ordered-sends.js';
 import { isWrite, QuietTransaction } from './transaction.js';
@@ -163,7 +164,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (!isWrite(statement)) return;
     this.outer.note(statement, null, true);
     this.protection.noteWriter();
-    this.lastWrite.doubt = null;
+    this.lastWrite.forgetFailure();
   }
 
   /** Knex runs the callback of a transaction that it could not begin. */
@@ -244,7 +245,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   private noteWriteApart(outer: OuterTransaction | null): void {
-    this.lastWrite.doubt = null;
+    this.lastWrite.forgetFailure();
     this.lastWrite.hasCommitted = true;
     this.protection.noteWriter();
     this.protection.noteCommit(this.holdsWrites ? 'connection' : 'not-held', undefined, outer);
@@ -272,7 +273,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   add(message: QuietMessage): void {
     this.sends.number(message);
     this.protection.notePublish(message);
-    if (this.lastWrite.doubt !== null && !isCalledInFailurePath()) this.onLoss(this.lastWrite.doubt.error);
+    const failure = this.lastWrite.findFailure(() => this.protection.findStated(message) === 'all-writes');
+    if (failure !== null && !isCalledInFailurePath()) this.onLoss(failure.error);
     this.usesDatabase = true;
     // Work that the handler has not awaited may publish after the end of the transaction that the handler ran in.
     const isLate = this.scope.quiet?.hasReturned === true && message.frame.options.inTransaction === true;
@@ -309,7 +311,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   /** Stores a message in a transaction on another connection, and sends it after that has committed. */
   private follow(outer: OuterTransaction, message: QuietMessage): void {
-    const rows = this.protection.toRows([message], true);
+    const { rows, report } = this.protection.measure([message], true);
+    report();
     let [isStored, isDue] = [true, true];
     const onFailure = (error: unknown): void => {
       // An aborted transaction cannot commit, so its message is not sent without a row either.
@@ -355,13 +358,15 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   async commit(reason: EarlyReason | null, site?: string): Promise<void> {
     const messages = this.waiting.takeAll();
     this.lastWrite.hasCommitted ||= this.hasBegun;
-    const earlierCommit = this.hasBegun ? null : this.protection.lastCommit;
+    const outer = this.hasBegun || this.isParallel || !this.isOpen ? null : this.outer.current;
+    // A message must not announce writes that are lost.
+    const due = this.lastWrite.loss === null ? messages : [];
+    const { rows, report } = this.protection.measure(due, this.hasBegun || outer !== null);
     if (reason !== null && this.hasBegun)
       this.noteCommit(reason, site ?? this.protection.findCommitSite(reason, messages), this.output.lines.stacks);
     try {
-      // A message must not announce writes that are lost.
-      const stored = await this.store(this.lastWrite.loss === null ? messages : []);
-      if (stored !== null && earlierCommit !== null) this.protection.check(messages, earlierCommit);
+      const stored = await this.store(due, rows, outer);
+      if (stored !== null) report();
       if (this.lastWrite.loss === null) this.sends.add(messages, stored);
     } finally {
       if (this.lastWrite.loss !== null) this.rejectPublishes(messages, this.lastWrite.loss.error);
@@ -386,9 +391,11 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   /** Stores the rows and commits. Resolves to null if no row is stored. Rejects only if writes are lost. */
-  private async store(messages: readonly QuietMessage[]): Promise<Stored | null> {
-    const outer = this.hasBegun || this.isParallel || !this.isOpen ? null : this.outer.current;
-    const rows = this.protection.toRows(messages, this.hasBegun || outer !== null);
+  private async store(
+    messages: readonly QuietMessage[],
+    rows: Measured['rows'],
+    outer: OuterTransaction | null,
+  ): Promise<Stored | null> {
     // The scope has met no statement of the transaction around it, whose connection may be the pool's last.
     if (
       this.lastWrite.pool === null &&
@@ -467,6 +474,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       // After an error, PostgreSQL answers COMMIT with a rollback.
       if (kind === 'rollBack' || (isAborted && shared.pool.dialect === 'postgresql')) {
         await rollBack();
+        this.lastWrite.isRolledBack = kind === 'commit' && own.hasWritten && !this.lastWrite.hasCommitted;
         return false;
       }
       await own.outer.run({ kind }, () => (isAborted ? shared.commit() : this.commitOwn(own, transaction)));
@@ -490,7 +498,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     await shared.restoreSettings(own.settings);
     const reason = own.findReasonToCommit();
     if (reason === null) return transaction.adopt(own);
-    const rows = this.protection.toRows(own.messages, true);
+    const { rows, report } = this.protection.measure(own.messages, true);
     let stored: Stored | null = rows.length === 0 ? null : this.storedIn(shared.pool);
     const onFailure = (error: unknown): void => {
       if (endsTransaction(shared.pool, error)) throw error;
@@ -499,6 +507,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     };
     if (stored !== null) await this.outer.run(own.outer, (handle) => insertCompleted(handle, rows)).catch(onFailure);
     await shared.commit();
+    if (stored !== null) report();
     if (rows.length === 0) this.noteCommit(reason);
     else this.noteCommit('earlier-message', this.protection.findCommitSite('earlier-message', own.messages));
     this.sends.add(own.messages.splice(0).map(logged), stored);
@@ -508,6 +517,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const site = isTracing() ? findOrigin(findOrigin).site : '';
     if (this.hasBegun) this.output.lines.noteCommitCall();
     if (this.isUncommitted || !this.turns.isFree) await this.commitInTurn('outside-call', site);
+    this.protection.noteCommitCall();
     await this.finishSends();
   }
 

@@ -12,7 +12,6 @@ import type { Traits } from '../connection/postgres-traits.js';
 import type { Work } from '../../core/connection/separate-connection.js';
 import type { SharedConnection } from '../connection/shared-connection.js';
 import { findTableWait } from '../connection/table-waits.js';
-import { nameOf } from '../../core/state/scope.js';
 import type { HeldOutput } from './held-output.js';
 import { LockLimit, lockTimeout } from '../../core/connection/lock-timeout.js';
 
@@ -41,9 +40,6 @@ const savepoint = 'SAVEPOINT outbox_kept';
 
 /** Checks deferred constraints as the write's own commit did. It cannot precede the write, whose triggers may count on the deferral. */
 const checkConstraints = 'SET CONSTRAINTS ALL IMMEDIATE';
-
-/** By the name of a scope: how many transactions it has begun, or -Infinity once it has read in one. */
-const withoutReads = new Map<string, number>();
 
 /**
  * Holds one write of a scope of one write, or one transaction of the code's own, that the original code would have committed by now. It is
@@ -115,7 +111,6 @@ export class QuietTransaction<Real extends Connection> {
     const { dialect } = this.shared.pool;
     this.reads += 1;
     this.hasSnapshot ||= !this.isReadCommitted;
-    if (dialect === 'mysql') withoutReads.set(nameOf(this.shared.scope), -Infinity);
     try {
       if (dialect === 'postgresql' && !this.hasSavepoint) await connection.sql?.control([savepoint]);
       this.hasSavepoint = true;
@@ -168,7 +163,7 @@ export class QuietTransaction<Real extends Connection> {
     const { shared } = this;
     const isMysql = shared.pool.dialect === 'mysql';
     // MySQL locks the rows that a write reads only above READ COMMITTED.
-    const wantsReadCommitted = isMysql && this.mayRead() && statement.readsRows !== true;
+    const wantsReadCommitted = isMysql && statement.readsRows !== true;
     shared.isReadCommitted = wantsReadCommitted && (await allowsReadCommitted(shared.pool, connection));
     this.hasSnapshot = traits?.level === 'repeatable read';
     this.isReadCommitted = shared.isReadCommitted || !isMysql;
@@ -183,17 +178,6 @@ export class QuietTransaction<Real extends Connection> {
       await this.endAfter(statement, error);
       throw error;
     }
-  }
-
-  /**
-   * On MySQL, READ COMMITTED costs a round trip. A scope that has never read after its write saves that. If it does so after
-   * all, its first read is still fresh, and it commits before the second.
-   */
-  private mayRead(): boolean {
-    const name = nameOf(this.shared.scope);
-    const count = (withoutReads.get(name) ?? 0) + 1;
-    withoutReads.set(name, count);
-    return count <= limits.readlessScopes;
   }
 
   /** Ends the transaction after a failed write, leaving the data as it would be without a transaction. */

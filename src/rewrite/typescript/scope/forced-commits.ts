@@ -1,0 +1,208 @@
+/**
+ * Finds the queries before which the runtime commits a held write, because they would behave differently in its transaction:
+ *
+ *   await Singer.findOrCreate({ where: { name } });  // on MySQL, this transaction has taken a snapshot
+ *   await Singer.findAll();                          // so it commits here, and this read is fresh
+ *
+ * It mirrors `findReasonToCommit` and `reasonToLeave` of the runtime. Timeouts and cursors are barriers (outside.ts).
+ */
+import { ts } from '../../../core/typescript.js';
+import { isInside } from '../../../editing/ast.js';
+import type { Code } from '../reading/code/code.js';
+import { methodOf } from '../reading/code/method-name.js';
+import { isInSources } from '../reading/code/sources.js';
+import { ancestorsOf, describe, isUnder, levelsOf, nodeIn, type Level, type QueryStep } from '../reading/code/steps.js';
+import { isOnMysql } from '../reading/queries/queries.js';
+import { findUnknownFunction, listSqlParts } from '../reading/queries/query-sql.js';
+import { indexOf } from '../reading/trace/step-index.js';
+import { follow } from '../reading/values/constants.js';
+import { isUndoneWith } from '../rules/own-transactions.js';
+import type { ScopeState } from '../writing/edits/scope-edits.js';
+import { endsBefore, isInLoop, loopsAround, precedes, runsWith } from './order.js';
+import type { Send } from './sends.js';
+import { listWriteHooks } from './triggered-hooks.js';
+import type { WeakSpot } from './weak-spots.js';
+import { hasFailingConcern } from './write-concerns.js';
+
+const MOVE_IT = 'Move that read before the write, or behind the publish.';
+
+/** `write` is a held write that can be the last one before the send. */
+export function findForcedCommit(state: ScopeState, write: QueryStep, { step }: Send): WeakSpot | undefined {
+  const { code, steps } = state;
+  if (hasFailingConcern(write)) {
+    const cause = `The write concern of ${describe(write.node)} can fail, and the code has to get that error.`;
+    return { level: write, cause, isCertain: true };
+  }
+  const reads = indexOf(steps)
+    .queries.after(write)
+    .filter((each) => each.action === 'read' && precedes(steps, write, each) && precedes(steps, each, step))
+    .filter((each) => !isUndoneWith(state, write, each));
+  const spots = reads.flatMap((read): WeakSpot[] => {
+    const toSpot = (cause: string, isCertain: boolean): WeakSpot[] => [{ level: read, cause, isCertain }];
+    const runsAlways = runsWith(read, step, reads);
+    const name = describe(read.node);
+    // A slow read would let Prisma's transaction expire, after the code has ended it.
+    if (write.orm.id === 'prisma' && levelsOf(write).some(({ frame }) => frame.kind === 'transaction'))
+      return toSpot(
+        `Prisma's transaction has a time limit, so it commits before ${name}. Move that read into the transaction, or behind the publish.`,
+        runsAlways,
+      );
+    const trait = describeTrait(code, read);
+    if (trait !== null)
+      return toSpot(`${name} ${trait}, so the write commits before it. ${MOVE_IT}`, runsWith(read, step));
+    const snapshot = findSnapshot(
+      state,
+      write,
+      reads.filter((each) => precedes(steps, each, read)),
+      read,
+    );
+    if (snapshot !== 'none')
+      return toSpot(
+        `The transaction of ${describe(write.node)} ${snapshot === 'certain' ? 'has' : 'may have'} taken a snapshot, so it commits before ${name}, which would miss newer rows. ${MOVE_IT}`,
+        snapshot === 'certain' && runsAlways,
+      );
+    if (!isOneOfMany(write, read, reads)) return [];
+    return toSpot(
+      `${name} runs in a loop or in parallel, and the write commits after 100 reads, or when one has waited half a second for another. ${MOVE_IT}`,
+      false,
+    );
+  });
+  return spots.find(({ isCertain }) => isCertain) ?? spots[0];
+}
+
+const LOCKING_CALL =
+  /\.(?:for(?:Update|Share|NoKeyUpdate|KeyShare)\(|for\(\s*['"`])|\block\s*:\s*(?:true\b|[\w.]*\bLOCK\.)/;
+const LOCKING_SQL = /\bfor\s+(?:no key update|update|key share|share)\b|\block in share mode\b/;
+const CLOCK = /\b(?:(?:now|transaction_timestamp)\s*\(|current_time(?:stamp)?\b|localtime(?:stamp)?\b)/;
+
+/** Says why a read cannot run in any held transaction, or returns null. */
+function describeTrait(code: Code, read: QueryStep): string | null {
+  const { database } = code.context.service;
+  if (database === 'mongodb') return null;
+  const parts = listSqlParts(code, read);
+  const has = (pattern: RegExp): boolean => parts.some((part) => pattern.test(part));
+  if (has(LOCKING_SQL) || LOCKING_CALL.test(read.node.getText())) return 'locks rows';
+  if (has(/^\s*(?:un)?listen\b/)) return 'needs a connection of its own';
+  if (database === 'postgresql' && has(CLOCK)) return 'reads the time, which stands still in a transaction';
+  const name = findUnknownFunction(parts);
+  return name === undefined ? null : `calls the function '${name}', which may write or lock`;
+}
+
+/** Sequelize opens a transaction for this call, which reads first, and writes only if it finds nothing. */
+export function findsOrCreates({ orm, node }: QueryStep): boolean {
+  return orm.id === 'sequelize' && node.getText().includes('.findOrCreate(');
+}
+
+/** True if TypeORM or MikroORM may open a transaction for a write. The runtime skips that for one row without hooks. */
+function mayOpenTransaction(state: ScopeState, write: QueryStep): boolean {
+  const { orm, node, frame } = write;
+  const method = ts.isCallExpression(node) ? methodOf(node) : '';
+  if (orm.id === 'mikro-orm') return /flush$/i.test(method);
+  if (orm.id !== 'typeorm' || !ts.isCallExpression(node)) return false;
+  if (method !== 'save') return /^(?:remove|softRemove|recover)$/.test(method);
+  const isList = (given: ts.Expression): boolean =>
+    /^\[|\.(?:map|filter|find|findBy)\(/.test(follow(state.code, { node: given, frame }).node.getText()) ||
+    /^[\w$.]+[^su]s$/.test(given.getText());
+  return (
+    node.arguments.some(isList) ||
+    listWriteHooks(state, write).length > 0 ||
+    isInSources(state.code, /\bcascade\s*:|\bManyToMany\b|\bmany-to-many\b/)
+  );
+}
+
+/** The libraries whose calls each send the one statement that the code has written. */
+const ONE_STATEMENT = /^(?:pg|mysql2|mariadb|knex|kysely|drizzle)$/;
+
+const STRICT_DEFAULT = /\bdefault_transaction_isolation\b|\bSESSION CHARACTERISTICS\b/i;
+
+/**
+ * Tells whether the write's transaction has a snapshot when `read` begins. On MySQL, the first read takes one, unless the
+ * runtime has begun the transaction and could choose READ COMMITTED.
+ */
+function findSnapshot(
+  state: ScopeState,
+  write: QueryStep,
+  earlierReads: readonly QueryStep[],
+  read: QueryStep,
+): 'certain' | 'possible' | 'none' {
+  const { code, steps } = state;
+  if (code.context.service.database === 'postgresql') return isInSources(code, STRICT_DEFAULT) ? 'possible' : 'none';
+  if (!isOnMysql(code)) return 'none';
+  const isOwn = isUndoneWith(state, write, write);
+  if (findsOrCreates(write)) return 'certain';
+  const readsRows = listSqlParts(code, write).some((part) => /\b(?:select|join)\b/.test(part));
+  if (!isOwn && !readsRows && !mayOpenTransaction(state, write)) return 'none';
+  const inside = indexOf(steps).queries.all.filter(
+    (each) =>
+      each.action === 'read' &&
+      (precedes(steps, each, write) ? isUndoneWith(state, each, write) : isUndoneWith(state, write, each)),
+  );
+  const before = [...inside, ...earlierReads];
+  if (before.some((each) => runsWith(each, read))) return 'certain';
+  const isExact = ONE_STATEMENT.test(write.orm.id) && before.length === 0 && !isRepeated(write, read);
+  return isExact ? 'none' : 'possible';
+}
+
+function isRepeated(write: QueryStep, read: QueryStep): boolean {
+  return loopsAround(read).some((loop) => !isInLoop(write, loop));
+}
+
+/** The reads of a hold take turns on one connection. */
+function isOneOfMany(write: QueryStep, read: QueryStep, reads: readonly QueryStep[]): boolean {
+  const startsWithAnother = levelsOf(read).some((level) =>
+    ancestorsOf(level)
+      .filter(ts.isArrayLiteralExpression)
+      .some((list) =>
+        reads.some((other) => {
+          const node = isUnder(other, level) ? undefined : nodeIn(other, level.frame);
+          return node !== undefined && node !== null && isInside(node, list) && !isAwaitedIn(node, list);
+        }),
+      ),
+  );
+  return startsWithAnother || isRepeated(write, read);
+}
+
+function isAwaitedIn(node: ts.Node, list: ts.Node): boolean {
+  return ts.findAncestor(node, (each) => (each === list ? 'quit' : ts.isAwaitExpression(each))) !== undefined;
+}
+
+/** The runtime commits a held write before a transaction, which then has to write something to commit with the event. */
+export function findEmptyTransaction(state: ScopeState, { step }: Send): WeakSpot | undefined {
+  const { steps } = state;
+  const { controls, writes } = indexOf(steps);
+  const earlier = writes.before(step).filter((write) => precedes(steps, write, step));
+  const openers = [
+    ...controls.before(step).filter(({ action }) => action === 'transaction'),
+    ...earlier.filter((write) => findsOrCreates(write) && !isUndoneWith(state, write, write)),
+  ];
+  const level = openers.find((opener) => {
+    const isBefore = (write: QueryStep): boolean =>
+      precedes(steps, write, opener) && !isUnder(write, opener) && !isUndoneWith(state, write, opener);
+    const later = earlier.filter((write) => isUnder(write, opener) || precedes(steps, opener, write));
+    const certain = later.filter((write) => !findsOrCreates(write));
+    return (
+      precedes(steps, opener, step) &&
+      earlier.some(isBefore) &&
+      !certain.some((write) => runsWith(write, opener, certain) || runsWith(write, step, certain))
+    );
+  });
+  if (level === undefined) return undefined;
+  const cause = `The earlier write commits before the transaction of ${describe(level.node)}, which may write nothing.`;
+  return { level, cause, isCertain: false };
+}
+
+/** Finds a statement between a write and its send that no scope can hold, such as DDL on MySQL. To a rewrite, it is an obstacle. */
+export function findUnheldQuery(
+  { code, verdict }: ScopeState,
+  { step, isInTransaction }: Send,
+  lastWrites: readonly QueryStep[],
+  unclear: readonly Level[],
+): WeakSpot | undefined {
+  if (isInTransaction || code.context.service.database === 'mongodb') return undefined;
+  const isUnsupported = ({ node }: Level): boolean =>
+    verdict.reasons.some((reason) => reason.code === 'query-unsupported' && reason.message.includes(describe(node)));
+  const level = unclear.find(
+    (call) => isUnsupported(call) && endsBefore(call, step) && lastWrites.some((write) => endsBefore(write, call)),
+  );
+  return level && { level, cause: `A scope cannot keep ${describe(level.node)} in its transaction.`, isCertain: false };
+}
