@@ -2,6 +2,7 @@
 'use strict';
 const Module = require('module');
 const vm = require('vm');
+const { watchDatabases } = require('./databases.cjs');
 const { watchNest } = require('./nest.cjs');
 const { withStandIns } = require('./plan.cjs');
 const { attach, isMock } = require('./publish.cjs');
@@ -86,6 +87,7 @@ function watchJest(names) {
       runtime = this;
       const exports = proceed();
       if (isNestBuilder(request)) watchNest(exports, names, this._environment.global);
+      watchDatabases(request, exports, this._environment.global);
       return exports;
     });
   patch(Module, '_load', (proceed, request) => {
@@ -155,6 +157,7 @@ function watchNode(names) {
   patch(Module, '_load', (proceed, request) => {
     const exports = proceed();
     if (isNestBuilder(request)) watchNest(exports, names, globalThis);
+    watchDatabases(request, exports, globalThis);
     return exports;
   });
   const compile = Module.prototype._compile;

@@ -2,6 +2,7 @@
 'use strict';
 const { AsyncLocalStorage } = require('async_hooks');
 const { randomBytes } = require('crypto');
+const { joinOwnDatabases } = require('./databases.cjs');
 
 /**
  * Set during the call of a stub, and with `isReplay` while the real wrapper runs after it.
@@ -25,16 +26,23 @@ function newId() {
     .replace(/^(.{8})(.{4}).(.{3}).(.{3})/, '$1-$2-4$3-8$4-');
 }
 
-/** Returns the client with the destination of its scope's route, if it is a mock that lacks one. Otherwise null. */
-function withDestination({ bus, call: { client, method, args }, routes }) {
-  const [field] = (bus.clientFields || []).filter((name) => name === 'name' || name === 'entityPath');
-  if (field === undefined || typeof Object(client)[field] === 'string') return null;
+/**
+ * Returns a mock as the runtime should read it: with the destination of its scope's route if it lacks one, and without the
+ * mock functions that `createMock` has for every setting. Null for any other client.
+ */
+function readMock({ bus, call: { client, method, args }, routes }) {
   if (!standIns.has(client) && !isMock(Object(client)[method])) return null;
+  const [field] = (bus.clientFields || []).filter((name) => name === 'name' || name === 'entityPath');
   const own = routes.filter(({ transport }) => transport === bus.transport);
   const route = own.find(({ type }) => type === args[0]) || own[0];
-  if (route === undefined || route.destinations.length === 0) return null;
+  const isNamed = field === undefined || typeof client[field] === 'string';
+  const destination = isNamed || route === undefined ? undefined : route.destinations[0];
+  const get = (_, name) => {
+    if (name === field && destination !== undefined) return destination;
+    return name !== method && isMock(client[name]) ? undefined : client[name];
+  };
   // The mock itself stays as it is, and still gets the call.
-  return Object.create(client, { [field]: { value: route.destinations[0] } });
+  return { client: new Proxy(Object.create(client), { get }), isNamedByRoute: destination !== undefined };
 }
 
 /** Returns what the client would, without calling it. */
@@ -51,15 +59,15 @@ function dropSend({ bus, call }, args, onSent) {
 
 /** See `Preload` in the runtime's `prove/trace.ts`. */
 function adapt(publish) {
-  const client = withDestination(publish);
-  const named =
-    client === null ? publish : { ...publish, call: { ...publish.call, client }, marks: { isNamedByRoute: true } };
+  const mock = readMock(publish);
+  const marks = mock !== null && mock.isNamedByRoute ? { isNamedByRoute: true } : publish.marks;
+  const named = mock === null ? publish : { ...publish, call: { ...publish.call, client: mock.client }, marks };
   const stubCall = stubCalls.getStore();
   if (stubCall === undefined) return named;
   stubCall.hasPublished = true;
   if (!stubCall.isReplay) return named;
-  const marks = { ...named.marks, isMocked: true, isReplayed: true };
-  return { ...named, marks, send: (args, onSent) => dropSend(named, args, onSent) };
+  const replayed = { ...marks, isMocked: true, isReplayed: true };
+  return { ...named, marks: replayed, send: (args, onSent) => dropSend(named, args, onSent) };
 }
 
 /** Returns what takes the place of the client that a wrapper makes, while it runs after its stub. Otherwise null. */
@@ -75,7 +83,8 @@ const loads = new Set();
 
 /** @type {(global: object) => void} Jest gives each test file a global object of its own. */
 function attach(global) {
-  global[Symbol.for('outboxify.preload.v1')] = { adapt, standIn, isLoading: () => loads.size > 0 };
+  global[Symbol.for('outboxify.preload.v1')] = {
+ adapt, standIn, isLoading: () => loads.size > 0, joinOwnDatabases: (joinPool) => joinOwnDatabases(global, joinPool) };
 }
 
 module.exports = { attach, isMock, loads, standIns, stubCalls };

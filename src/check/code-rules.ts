@@ -255,8 +255,9 @@ export const missingClient: CodeRule = {
   title: 'Recovery has no client for a route',
   severity: 'warning',
   problem:
-    "No call of `recoverWith` offers the client that a route names, so the service cannot send that route's stored events. No baseline accepts this. It is an error if the relay runs in the service.",
-  solution: "Where the service makes the client, add `recoverWith('<name>', (send) => send(client))`.",
+    "No call of `recoverWith` offers the client that a route names, or nothing names the variable that its own connection needs, so the service cannot send that route's stored events. No baseline accepts this. A missing call is an error if the relay runs in the service.",
+  solution:
+    "Where the service makes the client, add `recoverWith('<name>', (send) => send(client))`. Or set the variable, and list it in a file such as `.env.example`.",
 };
 
 export const untriedVersion: CodeRule = {

@@ -54,9 +54,21 @@ export function deliveryProblems({ services, subscribers }: ProjectFacts): reado
 /** A separate relay has clients of its own. */
 function clientProblems({ config, recovery }: ServiceFacts): readonly KeyedProblem[] {
   if (recovery === null || recovery.relay === 'process') return [];
-  return recovery.unoffered
+  const unset = recovery.unset.map(({ type, variable, file }): KeyedProblem => ({
+    rule: missingClient.id,
+    severity: missingClient.severity,
+    subject: 'code',
+    object: file,
+    file,
+    line: 1,
+    key: `${file}#${variable}`,
+    handler: config.name,
+    message: `Recovery needs ${variable} to send the stored events of '${type}' after a restart, and no other file of the project names that variable.`,
+    fix: `Set ${variable} in the environment of '${config.name}', and list it in a file such as .env.example. Or build the route's publisher from your own settings.`,
+  }));
+  const unoffered = recovery.unoffered
     .filter(({ takesNewest }) => takesNewest !== true)
-    .map(({ type, client, file }) => ({
+    .map(({ type, client, file }): KeyedProblem => ({
       rule: missingClient.id,
       severity: recovery.relay === 'inside' ? 'error' : missingClient.severity,
       subject: 'code',
@@ -68,6 +80,7 @@ function clientProblems({ config, recovery }: ServiceFacts): readonly KeyedProbl
       message: `No call of recoverWith offers the client '${client}', so '${config.name}' cannot send the stored events of '${type}'.`,
       fix: `Where the service makes that client, add recoverWith('${client}', (send) => send(client)).`,
     }));
+  return [...unoffered, ...unset];
 }
 
 function confirmProblems({ config, unconfirmedRoutes }: ServiceFacts): readonly KeyedProblem[] {

@@ -152,7 +152,9 @@ function judgeCrash({ on, crash }: Calls, { cite, protection, hasEvent = false }
   if (rows.includes('unreadable'))
     return notProved('its outbox rows could not be read back', "Let the tests' database user read the outbox.");
   const apart = on.flatMap((call) => findAllowedApart(call, cite));
-  const early = `${apart.length} of ${count(messagesOf(on).filter(hasRow).length, 'message')}`;
+  const stored = messagesOf(on).filter(hasRow).length;
+  const early = `${apart.length} of ${count(stored, 'message')}`;
+  const how = apart.length === stored ? 'committed early in each of these runs, as with a gap' : 'may commit early';
   const repeats = messagesOf(crash).filter(({ repeatedSends }) => repeatedSends !== undefined).length;
   const parts = [
     `${describeCompared(on)}, values not compared`,
@@ -160,9 +162,7 @@ function judgeCrash({ on, crash }: Calls, { cite, protection, hasEvent = false }
     ...(repeats > 0 ? [`${count(repeats, 'call')} repeated`] : []),
     ...describeConditions(on, cite),
     ...(protection === 'gap' ? [`its stated gap remains: ${CRASH_LEAVES.gap}`] : []),
-    ...(protection === 'conditional' && !hasEvent
-      ? [`its write may commit early: a crash could have lost ${early}`]
-      : []),
+    ...(protection === 'conditional' && !hasEvent ? [`its write ${how}: a crash could have lost ${early}`] : []),
   ];
   return { verdict: 'proved', rule: null, summary: parts.join('; '), details: [...new Set(apart)] };
 }

@@ -12,7 +12,7 @@ import { planAfterMove } from './engine/publish-first.js';
 import { withIntegrationEvents } from './php/integration/publish.js';
 import { withMove } from './php/integration/subscribe.js';
 import { planPhpInbox, planPhpRewrite } from './php/planner.js';
-import { planFurtherStores } from './php/explicit/further-events.js';
+import { planFurtherStores } from './php/further-stores.js';
 import { planFurtherEvents } from './php/scope/further-events.js';
 import { findPhpScopesWithoutOutcome } from './php/scope/released-scopes.js';
 import { planNodeInbox } from './typescript/inbox-planner.js';

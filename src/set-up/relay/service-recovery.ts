@@ -3,6 +3,7 @@ import { isOfTests } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { readRouteFiles } from '../../outbox-code/node/captured-routes.js';
 import { readCodeFile } from '../../outbox-code/common/language.js';
+import { settingsIn } from '../../outbox-code/node/publishers.js';
 import { isRecovered, readRecovery, type Recovery } from '../../outbox-code/node/recovery.js';
 import { findParts } from '../../outbox-code/node/relay-parts.js';
 import { readRoutes } from '../../outbox-code/node/routes.js';
@@ -19,6 +20,8 @@ export interface ServiceRecovery extends Recovery {
     readonly file: string;
     readonly takesNewest?: true;
   }[];
+  /** The routes whose own connection needs a variable that nothing else in the project names. */
+  readonly unset: readonly { readonly type: string; readonly variable: string; readonly file: string }[];
 }
 
 /** Returns null for a service without recovery. */
@@ -27,7 +30,13 @@ export function readServiceRecovery(workspace: Workspace, service: ServiceConfig
     const mode = readSymfonyRecoveryMode(workspace, service);
     if (mode === 'none') return null;
     const needsCutOver = needsSymfonyCutOver(workspace, service);
-    return { relay: mode === 'relay' ? 'inside' : 'none', needsCutOver, unrecoveredTypes: [], unoffered: [] };
+    return {
+      relay: mode === 'relay' ? 'inside' : 'none',
+      needsCutOver,
+      unrecoveredTypes: [],
+      unoffered: [],
+      unset: [],
+    };
   }
   const recovery = readRecovery(workspace, service);
   if (recovery === null) return null;
@@ -47,12 +56,35 @@ export function readServiceRecovery(workspace: Workspace, service: ServiceConfig
       ? []
       : [{ type, client, file, ...(takesNewest && { takesNewest }) }];
   });
+  const unset = routes.flatMap(({ file, type, text }) =>
+    settingsIn(/^recoverRoute\([^]*/m.exec(text)?.[0] ?? '')
+      .filter((variable) => !isNamed(workspace, variable))
+      .map((variable) => ({ type, variable, file })),
+  );
   // Once a relay runs, a route that is added later has no backlog.
   const hasBacklog =
     recovery.relay === 'process'
       ? findParts((name) => readCodeFile(workspace, service, name)).skipsCutOver !== true
       : recovery.relay === 'none' && unrecoveredTypes.length > 0;
-  return { relay: recovery.relay, needsCutOver: recovery.needsCutOver || hasBacklog, unrecoveredTypes, unoffered };
+  return {
+    relay: recovery.relay,
+    needsCutOver: recovery.needsCutOver || hasBacklog,
+    unrecoveredTypes,
+    unoffered,
+    unset,
+  };
+}
+
+/** The files in which a project reads or sets its variables. */
+const MAY_NAME = /\.(?:[cm]?[jt]s|ya?ml|toml|tf|service)$|(?:^|\/)(?:[\w.-]*\.env[\w.-]*|[\w.-]*Dockerfile[\w.-]*)$/;
+
+/** The generated files do not count, since they read the variable with `setting`. */
+function isNamed(workspace: Workspace, variable: string): boolean {
+  const use = new RegExp(String.raw`(?<!\bsetting\(\s*['"])\b${variable}\b`);
+  return workspace
+    .files()
+    .filter((file) => MAY_NAME.test(file) && !isOfTests(file) && !/(?:^|\/)(?:outbox|outbox-scope)\//.test(file))
+    .some((file) => use.test(workspace.read(file) ?? ''));
 }
 
 /** The call may stand in a library that the service shares with others. */

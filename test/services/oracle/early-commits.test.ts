@@ -6,6 +6,7 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import { earlyCommits } from '../../../src/cli/explain/ids/early-commits.js';
+import { READING_WORDS } from '../../../src/rewrite/typescript/reading/queries/query-sql.js';
 import { outboxify } from '../../cli/in-process.js';
 import { createDatabase } from '../../drivers/server.js';
 import { otherReasons, stacks } from '../../oracle/early-commits/cases.js';
@@ -72,6 +73,14 @@ it('has a case for each reason', () => {
   const reasons = stacks.flatMap(({ cases }) => cases.flatMap(([reason]) => reason ?? []));
 
   expect([...new Set([...reasons, ...Object.keys(otherReasons)])].sort()).toEqual(Object.keys(earlyCommits).sort());
+});
+
+it('takes the same functions for reads as the runtime does', () => {
+  const source = readFileSync('packages/runtime/src/scope/connection/classify-statement.ts', 'utf8');
+  const lists = /const harmless = new RegExp\(([^]*?),\n\);[^]*?const builtIn =\s*\/(.*)\/;/.exec(source);
+  const patterns = [new Function(`return ${lists[1]}`)(), lists[2]].map((each) => each.slice(4, -2));
+
+  expect(READING_WORDS.join('|')).toBe(patterns.join('|'));
 });
 
 it.for(stacks)('states, checks and measures what a kill leaves with $library', async (stack, context) => {

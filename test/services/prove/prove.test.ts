@@ -101,7 +101,7 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
         name: 'order',
         verdict: 'proved',
         summary: expect.stringMatching(
-          /; 1 of 1 outbox row deliverable; its write may commit early: a crash could have lost 1 of 1 message$/,
+          /; 1 of 1 outbox row deliverable; its write committed early in each .*: a crash could have lost 1 of 1 message$/,
         ),
         // The patch commits before the call, so the runtime does not have to.
         observed: { outsideCalls: [], earlyCommits: 0 },
@@ -159,7 +159,7 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
     );
     expect(stdout).toMatch(/ship +1 call +same statements.*row deliverable\n +the scope committed early \(session\)/);
     expect(stdout).toMatch(
-      /order +1 call +same statements.*may commit early.*\n +.* was stored after an early commit \(session\)/,
+      /order +1 call +same statements.*committed early in each.*\n +.* was stored after an early commit \(session\)/,
     );
     expect(stdout).toContain("'GET 127.0.0.1' left the process while the transaction was open");
     expect(code).toBe(1);

@@ -76,6 +76,54 @@ describe.skipIf(!postgres.available)('a default scope on PostgreSQL', () => {
     expect(kit.earlyCommits()).toBe(0);
   });
 
+  const lockingRead = () => kit.db.query('SELECT id FROM parts FOR UPDATE');
+  const foreignMessage = () => {
+    const events = [{ type: 'of.hook', transport: 'test', destinations: ['items'] }];
+    return kit.scope(async () => kit.publish('hook'), { ...quiet, events });
+  };
+  const ownMessage = async () => kit.publish('a');
+  const commit = () => kit.runtime.commitSoFar();
+
+  it.each([
+    ['all-writes', [lockingRead], 'statement'],
+    ['conditional', [lockingRead], 'statement'],
+    ['last-write', [lockingRead], undefined],
+    ['last-write', [foreignMessage], 'earlier-message'],
+    ['all-writes', [ownMessage], undefined],
+    ['gap', [ownMessage], 'earlier-message'],
+    ['conditional', [lockingRead, commit], undefined],
+  ])(
+    'measures %s against the first of two writes unless the patch plans a commit: %o',
+    async (stated, between, reason) => {
+      const work = async () => {
+        await insert('a');
+        for (const step of between) await step();
+        await insert('b');
+        kit.publish('b');
+      };
+      await kit.scope(work, { ...quiet, protection: stated === 'all-writes' ? undefined : stated });
+      const row = (await kit.database.rows('outbox')).find(({ payload }) => payload.id === 'b');
+      expect(row.delivery.commitNote.reason).toBe(reason);
+    },
+  );
+
+  it.each([
+    [undefined, []],
+    ['last-write', ['a']],
+  ])('with the protection %s, sends %j after a COMMIT that has rolled back', async (protection, sent) => {
+    const work = async () => {
+      const client = await kit.db.connect();
+      await client.query('BEGIN');
+      await client.query("INSERT INTO items (id) VALUES ('a')");
+      await client.query("INSERT INTO items (id) VALUES ('a')").catch(ignore);
+      await client.query('COMMIT').finally(() => client.release());
+      kit.publish('a');
+    };
+    const error = await kit.scope(work, { ...quiet, protection }).catch(({ message }) => message);
+    expect(await kit.state()).toEqual({ items: [], stored: sent, sent });
+    expect(error).toEqual(sent.length === 0 ? expect.stringContaining('rolled the transaction back') : undefined);
+  });
+
   it('stores a message with the write if a listener publishes it in the next turn of the event loop', async () => {
     await kit.scope(async () => {
       await insert('a');
@@ -297,19 +345,6 @@ describe.skipIf(!mariadb.available)('a default scope on MariaDB', () => {
       await own.commit().finally(() => own.release());
       expect(await amount()).toBe(3);
     }, quiet);
-  });
-
-  it('reads what others have committed even if it has never read before', async () => {
-    kit.runtime.limits.readlessScopes = 0;
-    const work = (id) => async () => {
-      await kit.db.query('INSERT INTO items (id) VALUES (?)', [id]);
-      const before = await amount();
-      expect(await addOne().then(() => amount())).toBe(before + 1);
-      kit.publish(id);
-    };
-    const events = [{ type: 'rarely.read', transport: 'test', destinations: ['items'] }];
-    for (const id of ['a', 'b']) await kit.scope(work(id), { ...quiet, events });
-    expect(kit.earlyCommits()).toBe(1);
   });
 
   it('leaves the locks of a write that reads rows as they are', async () => {

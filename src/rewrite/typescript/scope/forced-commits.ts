@@ -144,7 +144,9 @@ function findSnapshot(
 }
 
 function isRepeated(write: QueryStep, read: QueryStep): boolean {
-  return loopsAround(read).some((loop) => !isInLoop(write, loop));
+  const runsOnce = ({ frame, node }: Level): boolean =>
+    ts.isForOfStatement(node) && isUnder(read, { frame, node: node.expression });
+  return loopsAround(read).some((loop) => !isInLoop(write, loop) && !runsOnce(loop));
 }
 
 /** The reads of a hold take turns on one connection. */

@@ -147,6 +147,6 @@ function runsOnlySql(code: Code, step: TraceStep): boolean {
 }
 
 /** TypeORM's `save` runs its hooks inside a transaction of its own. */
-function hasOrmTransaction({ orm, node }: QueryStep): boolean {
+export function hasOrmTransaction({ orm, node }: QueryStep): boolean {
   return orm.id === 'typeorm' && /\.(?:save|remove|softRemove|recover)\(/.test(node.getText());
 }

@@ -3,7 +3,8 @@
  *
  *     afterCreate(order, { transaction }) { transaction.afterCommit(() => queue.add('index', { id: order.id })); }
  *
- * Such a send, like any callback of `afterCommit`, needs the write committed. So the handler's own message has a gap.
+ * Such a send, like any callback of `afterCommit` and any outside call that a hook waits for, needs the write committed.
+ * So the handler's own message has a gap.
  */
 import { ts } from '../../../core/typescript.js';
 import { type FunctionNode, callsIn, isFunctionNode } from '../../../editing/ast.js';
@@ -13,11 +14,14 @@ import { isCommitHook, stepsOf } from '../rules/hooks.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { indexOf } from '../reading/trace/step-index.js';
+import { findExits } from '../reading/values/exits.js';
 import { calleeFunctions, endsOf } from '../reading/values/origins.js';
 import { levelAt } from './compensation.js';
 import { findsOrCreates } from './forced-commits.js';
-import { isAfterHook } from './hook-effects.js';
-import { listNestedHooks, listWriteHooks } from './triggered-hooks.js';
+import { hasOrmTransaction, isAfterHook } from './hook-effects.js';
+import { runsWith } from './order.js';
+import { listNestedHooks, listOwnHooks, listWriteHooks } from './triggered-hooks.js';
+import { classifyWait, listCalls } from './waits.js';
 
 /** Returns the calls by which a hook or a callback commits the last writes before a message. */
 export function listHookCommits(state: PlanState, lastWrites: readonly QueryStep[]): readonly Level[] {
@@ -31,8 +35,27 @@ export function listHookCommits(state: PlanState, lastWrites: readonly QueryStep
       .flatMap((fn) => listRegistrations(code, fn))
       .filter(() => isInTransaction || findsOrCreates(last));
     const sends = isInTransaction ? [] : hooks.filter(isAfterHook).flatMap((hook) => listSends(code, hook));
-    return [...registrations.map(levelAt), ...sends.map((send) => levelsOf(send).at(-1) ?? send)];
+    const calls = isInTransaction ? [] : listCertainCalls(state, last);
+    return [...registrations.map(levelAt), ...[...sends, ...calls].map((step) => levelsOf(step).at(-1) ?? step)];
   });
+}
+
+/** Returns the outside calls that a write's own hooks wait for in each run, once it has been made. */
+function listCertainCalls(state: PlanState, write: QueryStep): readonly Level[] {
+  if (hasOrmTransaction(write)) return [];
+  return listOwnHooks(state.code, write)
+    .filter(isAfterHook)
+    .flatMap((hook) => {
+      const steps = stepsOf(state.code, hook);
+      const runsAlways = (call: Level): boolean => {
+        const { frame, node } = levelsOf(call).at(-1) ?? call;
+        const body = hook.body ?? hook;
+        return runsWith(call, { frame, node: body }) && findExits(hook, [body]).every(({ end }) => end >= node.end);
+      };
+      return indexOf(steps)
+        .externals.all.flatMap(listCalls)
+        .filter((call) => classifyWait({ ...state, steps }, call) === 'certain' && runsAlways(call));
+    });
 }
 
 /** Returns the publishes that the hooks of a scope's writes make after those writes. */

@@ -68,6 +68,11 @@ export function listWriteHooks(state: PlanState, write: QueryStep): readonly Fun
     .map(({ hook }) => hook);
 }
 
+/** Returns those that are known to belong to the write's model. */
+export function listOwnHooks(code: Code, write: QueryStep): readonly FunctionNode[] {
+  return listReachedHooks(code, null)(write).flatMap(({ hook, reach }) => (reach === 'own' ? hook : []));
+}
+
 /** Returns a function that lists the hooks which a write's model and operation do not rule out. */
 const listReachedHooks = oncePerView((code, _: null) =>
   oncePerObject((write: QueryStep): readonly { readonly hook: FunctionNode; readonly reach: Reach }[] => {

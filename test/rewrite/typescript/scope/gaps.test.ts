@@ -149,7 +149,7 @@ ${toFunctions({ lend: [`await ${write};\nawait given.$relatedQuery('books').wher
 });
 
 it.each([
-  ['typeorm', 'Loan', 'conditional'],
+  ['typeorm', 'Loan', 'gap'],
   ['typeorm', 'Book', 'all-writes'],
   ['mongoose', 'Loan', 'conditional'],
   ['mongoose', 'Book', 'all-writes'],
@@ -337,7 +337,7 @@ export const db = new Sequelize('postgres://');
 const Loan = db.define('Loan', {});
 const Entry = db.define('Entry', {});
 Loan.afterCreate(async () => { await Entry.create({}); });
-Loan.afterBulkUpdate(async () => { await fetch('/tell'); });
+Loan.afterBulkUpdate(async ({ tells }) => { if (tells) await fetch('/tell'); });
 Loan.addHook('afterFind', async () => { await fetch('/sign'); });
 ${toFunctions(handlers)}`;
   const { run } = await plannedProject(
@@ -357,7 +357,8 @@ it('finds a hook however it is registered, and counts it for its own model alone
     Listed: '{ afterCreate: [tell] }',
     Named: "%.addHook('afterCreate', 'tell', tell);",
     Constant: "const EVENT = 'afterCreate'; %.addHook(EVENT, tell);",
-    Looped: "for (const event of ['afterCreate']) %.addHook(event, async () => { await fetch('/tell'); });",
+    Looped:
+      "for (const event of ['afterCreate']) %.addHook(event, async ({ tells }) => { if (tells) await fetch('/tell'); });",
     Foreign: '%.afterCreate(syncToCrm);',
     Made: '%.afterCreate(makeHook());',
     Plain: '',
@@ -372,7 +373,7 @@ it('finds a hook however it is registered, and counts it for its own model alone
 import { Sequelize } from 'sequelize';
 import { makeHook, syncToCrm } from 'acme';
 export const db = new Sequelize('postgres://');
-const tell = async () => { await fetch('/tell'); };
+const tell = async ({ tells }) => { if (!tells) return; await fetch('/tell'); };
 ${models.join('\n')}
 ${toFunctions(Object.fromEntries(names.map((name) => [`add${name}`, [`await ${name}.create({});`]])))}`;
   const stated = await protectionsOf(

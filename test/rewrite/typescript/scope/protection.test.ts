@@ -436,7 +436,8 @@ exports.lend = async function lend(req) {
   it.each([
     ['removes a file', 'Loan.afterCreate((loan) => fs.rm(loan.id));', 'gap'],
     ['is named', "function forget(loan) { fs.rm(loan.id); }\nLoan.addHook('afterCreate', forget);", 'gap'],
-    ['makes a request', "Loan.afterCreate(() => fetch('/'));", 'conditional'],
+    ['makes a request', "Loan.afterCreate(() => fetch('/'));", 'gap'],
+    ['may make a request', "Loan.afterCreate((loan) => loan.tells && fetch('/'));", 'conditional'],
     ['writes', 'Loan.afterCreate(async () => { await Entry.create({}); });', 'last-write'],
   ])('does not state all-writes beside a hook that %s', async (_, hook, protection) => {
     expect(await patchOf(hook, 'await Loan.create({});')).toContain(`protection: '${protection}'`);

@@ -38,8 +38,8 @@ async function tellTwice(id) {\nawait mails.add('lent', { id });\nawait db('book
       ],
       caughtInside: [
         `await db.transaction(async (tx) => {\nawait ${saveIn};\nawait tx('log').insert({ id })${log};\n});\n${add}`,
-        'conditional',
-        'rolls back the whole',
+        'all-writes',
+        'now its publish throws',
       ],
       caughtSavepoint: [
         `await db.transaction(async (tx) => {\nawait ${saveIn};\nawait tx.transaction((inner) => inner('log').insert({ id }))${log};\n});\n${add}`,
@@ -125,6 +125,7 @@ describe.each(Object.entries(libraries))('with %s', async (_, { head, handlers, 
     expect(await listUntrue()).toEqual([]);
     app.write('src/loans.js', app.read('src/loans.js').replace(/: '(?:gap|conditional)'/g, ": 'all-writes'"));
     const messages = (await listUntrue()).map(({ message }) => message).join('\n');
-    for (const [name, [, , cause]] of Object.entries(handlers)) if (cause) expect(messages).toContain(`'${name}'`);
+    for (const [name, [, protection, cause]] of Object.entries(handlers))
+      if (cause && protection !== 'all-writes') expect(messages).toContain(`'${name}'`);
   });
 });

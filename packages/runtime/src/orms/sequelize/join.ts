@@ -2,7 +2,7 @@
 // connection.
 
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { currentTrace, inTrace } from '../../prove/trace.js';
+import { currentTrace, findPreload, inTrace } from '../../prove/trace.js';
 import type { Trace } from '../../prove/trace.js';
 import { afterCommit, commitSoFar } from '../../scope/api.js';
 import { ignore, isJoinable, joined, requireMember } from '../../core/connection/pool.js';
@@ -132,3 +132,5 @@ function deferHooks(prototype: Transaction): void {
     });
   };
 }
+
+findPreload()?.joinOwnDatabases?.(joinPool);

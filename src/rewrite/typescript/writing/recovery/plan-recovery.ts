@@ -15,6 +15,7 @@ import { ts } from '../../../../core/typescript.js';
 import { findIn } from '../../../../editing/ast.js';
 import { projectOf } from '../../../../editing/project.js';
 import { propertyNameOf } from '../../../../editing/reachable.js';
+import { settingsIn } from '../../../../outbox-code/node/publishers.js';
 import { isRecovered, withRecoveredRoute, type RouteWay } from '../../../../outbox-code/node/recovery.js';
 import type { NewRoute } from '../../../../outbox-code/node/route-file.js';
 import { isOfTests } from '../../../../workspace/paths.js';
@@ -24,7 +25,7 @@ import { isInSources } from '../../reading/code/sources.js';
 import { describe, isStoredCall, type PublishStep } from '../../reading/code/steps.js';
 import type { PlanState } from '../../rules/plan-state.js';
 import { findHome, mayBeMadeLate, runsInRequest, type Offer, type RecoveryEdits } from './offer.js';
-import { findRecipe } from './recipe.js';
+import { findCallersRecipe, findRecipe } from './recipe.js';
 import { canTakeNewest, clientName, throughClient, throughPublisher } from './ways.js';
 
 type State = Pick<PlanState, 'code' | 'steps' | 'verdict'> & { readonly edits: RecoveryEdits };
@@ -84,6 +85,11 @@ export function planRecovery(
   const hasPublisher = /^ +publisher:/m.test(file.content);
   const isOffered = !hasPublisher && code.context.recovery === undefined && publishes.some(reportsSend);
   const offeredWay = isOffered ? offerClients(state, route, publishes, offered) : null;
+  const variables = hasPublisher ? settingsIn(file.content) : [];
+  if (variables.length > 0)
+    verdict.notes.addAbout(`'${route.type}'`, (types) =>
+      note('deploy', `To send ${types}, recovery needs ${variables.join(' and ')} in the service's environment.`),
+    );
   if (isRecovered(file.content)) return file.content;
   if (offeredWay === null && unreported !== undefined) return file.content;
   const way = offeredWay ?? fallBack(state, route, first, file.file);
@@ -143,7 +149,7 @@ function offerClients(
 ): RouteWay | null {
   const { code, steps, verdict, edits } = state;
   const offers = publishes.flatMap((step) => {
-    const recipe = findRecipe(code, steps, step);
+    const recipe = findRecipe(code, steps, step) ?? findCallersRecipe(code, step);
     if (recipe === null) return [];
     const home = findHome(recipe);
     if (home === null || runsInRequest(home, step)) return [];

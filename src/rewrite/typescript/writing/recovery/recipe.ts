@@ -12,9 +12,19 @@
  */
 import { applyEdits } from '../../../../core/edit.js';
 import { ts } from '../../../../core/typescript.js';
-import { callsIn, enclosingFunction, findIn, isInside, statementOf, unwrap, walk } from '../../../../editing/ast.js';
+import {
+  callsIn,
+  enclosingFunction,
+  findIn,
+  isFunctionNode,
+  isInside,
+  statementOf,
+  unwrap,
+  walk,
+} from '../../../../editing/ast.js';
 import { assignedNames, declaredNames, findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { quoted, styleOf } from '../../../../editing/style.js';
+import { isInFolder, isOfTests } from '../../../../workspace/paths.js';
 import { testsClientState } from '../../reading/calls/client-publish.js';
 import { isLogging } from '../../reading/calls/observing-calls.js';
 import { isPlainFunction } from '../../reading/calls/package-publish.js';
@@ -31,7 +41,7 @@ import {
 } from '../../reading/code/steps.js';
 import { hasExit } from '../../reading/code/uses.js';
 import { callBusRewriter } from '../../reading/stacks/buses.js';
-import { follow, toPattern } from '../../reading/values/constants.js';
+import { follow, injectionsOf, toPattern } from '../../reading/values/constants.js';
 import { findPassedPublisher } from '../../reading/values/passed-publishers.js';
 import { findErrorEmitter, renderIdleListener } from './error-listeners.js';
 
@@ -102,6 +112,31 @@ export function findRecipe(code: Code, steps: readonly TraceStep[], step: Publis
   // Nest's clients connect by themselves.
   if (step.bus.needsToken !== true && steps.slice(0, steps.indexOf(step)).some(isMissed)) return null;
   return recipe;
+}
+
+/**
+ * Returns the recipe for a client that the handler is passed, as in `Exports.enqueue(this.queue)`. Null unless each
+ * caller passes a field with the same injected client.
+ */
+export function findCallersRecipe(code: Code, step: PublishStep): Recipe | null {
+  const { node, frame } = follow(code, { node: step.client, frame: step.frame });
+  const parameter = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  if (parameter === null || !ts.isParameter(parameter) || !isFunctionNode(parameter.parent)) return null;
+  if (frame === null || !isInside(frame.fn, parameter.parent)) return null;
+  const at = parameter.parent.parameters.indexOf(parameter);
+  const isOwn = (file: string): boolean => isInFolder(file, code.context.service.root) && !isOfTests(file);
+  const calls = code.callersOf(parameter.parent).filter((call) => isOwn(fileOf(call)));
+  const given = calls.flatMap((call) => call.arguments[at] ?? []);
+  const tokens = new Set(given.map((each) => (/^this\.\w+$/.test(each.getText()) ? tokenOf(each) : '')));
+  const [first] = given;
+  const fn = first === undefined ? null : enclosingFunction(first);
+  if (first === undefined || fn === null || given.length < calls.length || tokens.size > 1 || tokens.has(''))
+    return null;
+  return { before: [], client: first.getText(), after: [], fn, nodes: [first] };
+}
+
+function tokenOf(field: ts.Expression): string {
+  return injectionsOf(field)[0]?.getText() ?? '';
 }
 
 /** Turns `this.bus.channel` into `this.bus?.channel` if the function tests `this.bus`. Recovery lacks that guard. */

@@ -2,21 +2,21 @@
  * Rewrites a handler again whose explicit form has come to dispatch a further message, or to store one that has no route.
  * Its undo record takes the patch out in memory, so the new message passes every rule.
  */
-import { ToolError } from '../../../core/errors.js';
-import { isStorable, type Handler, type Stage } from '../../../core/finding.js';
-import { sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { readSymfonyRoutes } from '../../../outbox-code/symfony/whitelist.js';
-import type { CodemodContext, HandlerFindings, Planned } from '../../engine/codemod.js';
-import { planAfterEdits } from '../../engine/publish-first.js';
-import { isRefused } from '../../engine/results.js';
-import { furtherEventsStage, textAfter, undoRecords } from '../../engine/undo-records.js';
-import { ancestorsOf, contains, findAll, nameOf, ofType, type Located } from '../reading/source/nodes.js';
-import { parseFile } from '../reading/source/project.js';
-import { PhpCode } from '../reading/trace/code.js';
-import { anchorOf, findOutboxCalls } from '../reading/trace/regions.js';
-import { listTransportNames } from '../reading/trace/routing.js';
-import { needsOnlyTransaction } from '../rules/own-database.js';
-import { revertFile } from '../undo/file-undo.js';
+import { ToolError } from '../../core/errors.js';
+import { isStorable, type Handler, type Stage } from '../../core/finding.js';
+import { sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
+import { readSymfonyRoutes } from '../../outbox-code/symfony/whitelist.js';
+import type { CodemodContext, HandlerFindings, Planned } from '../engine/codemod.js';
+import { planAfterEdits } from '../engine/publish-first.js';
+import { isRefused } from '../engine/results.js';
+import { furtherEventsStage, textAfter, undoRecords } from '../engine/undo-records.js';
+import { ancestorsOf, contains, findAll, nameOf, ofType, type Located } from './reading/source/nodes.js';
+import { parseFile } from './reading/source/project.js';
+import { PhpCode } from './reading/trace/code.js';
+import { anchorOf, findOutboxCalls } from './reading/trace/regions.js';
+import { listTransportNames } from './reading/trace/routing.js';
+import { needsOnlyTransaction } from './rules/own-database.js';
+import { revertFile } from './undo/file-undo.js';
 
 /** Returns null unless the handler has such a patch of a rewrite, and the explicit form still fits. */
 export function planFurtherStores(
