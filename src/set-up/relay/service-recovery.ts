@@ -1,5 +1,5 @@
 import type { ServiceConfig } from '../../core/config.js';
-import { isOfTests } from '../../workspace/paths.js';
+import { isOfTests, joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { readRouteFiles } from '../../outbox-code/node/captured-routes.js';
 import { readCodeFile } from '../../outbox-code/common/language.js';
@@ -58,7 +58,7 @@ export function readServiceRecovery(workspace: Workspace, service: ServiceConfig
   });
   const unset = routes.flatMap(({ file, type, text }) =>
     settingsIn(/^recoverRoute\([^]*/m.exec(text)?.[0] ?? '')
-      .filter((variable) => !isNamed(workspace, variable))
+      .filter((variable) => !isNamed(workspace, service, variable))
       .map((variable) => ({ type, variable, file })),
   );
   // Once a relay runs, a route that is added later has no backlog.
@@ -75,16 +75,18 @@ export function readServiceRecovery(workspace: Workspace, service: ServiceConfig
   };
 }
 
-/** The files in which a project reads or sets its variables. */
-const MAY_NAME = /\.(?:[cm]?[jt]s|ya?ml|toml|tf|service)$|(?:^|\/)(?:[\w.-]*\.env[\w.-]*|[\w.-]*Dockerfile[\w.-]*)$/;
+/** The files in which a project reads or sets its variables. The workspace does not list the hidden ones. */
+const MAY_NAME = /\.(?:[cm]?[jt]s|ya?ml|toml|tf|env)$|Dockerfile[\w.-]*$/;
+const DOTENV = ['', '.dist', '.example', '.sample', '.template', '.local', '.local.sample', '.prod', '.production'];
 
-/** The generated files do not count, since they read the variable with `setting`. */
-function isNamed(workspace: Workspace, variable: string): boolean {
-  const use = new RegExp(String.raw`(?<!\bsetting\(\s*['"])\b${variable}\b`);
-  return workspace
+/** The generated files do not count: they read the variable, whether or not it is set. */
+function isNamed(workspace: Workspace, { root }: ServiceConfig, variable: string): boolean {
+  const listed = workspace
     .files()
-    .filter((file) => MAY_NAME.test(file) && !isOfTests(file) && !/(?:^|\/)(?:outbox|outbox-scope)\//.test(file))
-    .some((file) => use.test(workspace.read(file) ?? ''));
+    .filter((file) => MAY_NAME.test(file) && !isOfTests(file) && !/(?:^|\/)outbox(?:-scope)?\//.test(file));
+  const hidden = [root, '.'].flatMap((folder) => DOTENV.map((ending) => joinPath(folder, `.env${ending}`)));
+  const use = new RegExp(String.raw`(?<!\bsetting\(\s*['"])\b${variable}\b`);
+  return [...hidden, ...listed].some((file) => use.test(workspace.read(file) ?? ''));
 }
 
 /** The call may stand in a library that the service shares with others. */

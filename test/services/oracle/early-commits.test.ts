@@ -78,7 +78,7 @@ it('has a case for each reason', () => {
 it('takes the same functions for reads as the runtime does', () => {
   const source = readFileSync('packages/runtime/src/scope/connection/classify-statement.ts', 'utf8');
   const lists = /const harmless = new RegExp\(([^]*?),\n\);[^]*?const builtIn =\s*\/(.*)\/;/.exec(source);
-  const patterns = [new Function(`return ${lists[1]}`)(), lists[2]].map((each) => each.slice(4, -2));
+  const patterns = [new Function(`return (${lists[1]})`)(), lists[2]].map((each) => each.slice(4, -2));
 
   expect(READING_WORDS.join('|')).toBe(patterns.join('|'));
 });

@@ -50,7 +50,7 @@ it.skipIf(!postgres.available || !jest.available)(
     const cwd = temporaryProject(files);
     const database = await createDatabase('postgresql', postgres.url);
     onTestFinished(() => database.drop());
-    for (const command of ['init', 'migration outbox --tool sql --write', 'rewrite Office.enrol --write'])
+    for (const command of ['init', 'migration outbox --tool sql --write', 'rewrite --all --write'])
       expect((await outboxify(command.split(' '), { cwd })).code, command).toBe(0);
     linkPackages(cwd, ['test/tools']);
     const config = JSON.stringify({ transform: {}, setupFilesAfterEnv: ['./jest/setup.js'] });

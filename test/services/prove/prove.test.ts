@@ -157,7 +157,8 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
     expect(stdout).toMatch(
       /receive +1 call +LOSES: '.*' \(src\/depot.js:\d+\) was stored after an early commit \(session\).*lose 1 of 1 message/,
     );
-    expect(stdout).toMatch(/ship +1 call +same statements.*row deliverable\n +the scope committed early \(session\)/);
+    // A further write does not make up for that commit.
+    expect(stdout).toMatch(/ship +1 call +LOSES: .* was stored after an early commit \(session\)/);
     expect(stdout).toMatch(
       /order +1 call +same statements.*committed early in each.*\n +.* was stored after an early commit \(session\)/,
     );
