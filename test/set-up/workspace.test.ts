@@ -3,6 +3,8 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { describe, expect, test } from 'vitest';
+import { detectApiLevel } from '../../src/outbox-code/older-layouts/api-level.js';
+import { API_LEVEL } from '../../src/workspace/generated.js';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 import { application, library, nxWorkspace, umzugList } from './nx-workspace.js';
@@ -190,6 +192,9 @@ export async function lend(title: string) {
   expect(generated.map(read).join('').split('\n').length).toBeLessThan(100);
   expect(read('libs/post/src/outbox/buses/bullmq.ts')).toContain("export * from '@outboxify/runtime/buses/bullmq';");
   expect(await run('update')).toMatchObject({ outcome: 'nothing-to-do' });
+  // A stack of branches is planned before the library has its record of generated files.
+  const owner = { root: 'libs/post', outbox: 'libs/post/src/outbox', orm: null };
+  expect(detectApiLevel({ read: (file) => (generated.includes(file) ? read(file) : null) }, owner)).toBe(API_LEVEL);
   expect(await run('rewrite', 'lend', '--undo', '--write')).toMatchObject({ outcome: 'written' });
   expect(read('libs/post/src/index.ts')).not.toContain('outbox');
 });

@@ -11,10 +11,10 @@ export type CodeOwner = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime' | 'orm
 type Sign = readonly [level: number, files: readonly string[], text: RegExp, beside?: string];
 
 const LIBRARY: readonly Sign[] = [
-  [3, ['capture'], /notesSend|shared\/bus/],
+  [3, ['capture'], /notesSend|shared\/bus|@outboxify\/runtime\//],
   [3, ['buses/message'], /hashedAt/],
   [5, ['buses/event-id'], /isQuiet/],
-  [6, ['legacy-send'], /wasCalled|followConfirm/],
+  [6, ['legacy-send'], /wasCalled|followConfirm|@outboxify\/runtime\//],
 ];
 
 /** The folder `runtime/` came with level 3. */
