@@ -102,7 +102,7 @@ export function appendToList(file: string, { array, entries }: MigrationList, ad
   const end = usualLineEnd(text);
   const specifier = writeSpecifier(file, last, added);
   const isDefault = /^export default\b/m.test(added.text);
-  const isWhole = /^module\.exports = /m.test(added.text) || (exported === undefined && !isDefault);
+  const isWhole = /^module\.exports = class\b/m.test(added.text) || (exported === undefined && !isDefault);
   const required = `require(${specifier})${isDefault ? '.default' : ''}`;
   const isNamed = !isWhole && !isDefault;
   if (!ts.isIdentifier(last.reference))

@@ -196,6 +196,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     for (const tool of ['gh', 'glab']) writeFileSync(path.join(bin, tool), '#!/bin/sh\necho HTTP 401 >&2\nexit 1\n');
     const terminal = onTerminal([], root, env);
     await terminal.choose('What next?', 'Set up the project');
+    await terminal.choose('Which service?', 'All 2 services');
     await terminal.choose('Set it up?', 'Open a pull request');
     await namesNoPool(terminal);
     await namesNoPool(terminal);
