@@ -82,9 +82,11 @@ describe.each([
       shop = new Shop({ ...tillFiles, ...(hasListener && flushListener), ...(dialect === 'mariadb' && onMariadb) }, []);
       await runOk(shop.folder, ['migration', 'outbox', '--write'], url);
       for (const { name } of shapes) {
-        const wishes = dialect === 'mariadb' ? ({ form: 'explicit' } as const) : anyForm;
+        // On MySQL, no transaction may be put around the handler's own.
+        const needsScope = dialect === 'mariadb' && name === 'closure';
+        const wishes = dialect === 'mariadb' && !needsScope ? ({ form: 'explicit' } as const) : anyForm;
         const { reasons, record } = await shop.rewrite(`Till.${name}`, 'dual-publish', wishes);
-        expect([reasons, record?.form], name).toEqual([[], 'explicit']);
+        expect([reasons, record?.form === 'explicit'], name).toEqual([[], !needsScope]);
       }
       installStack(shop.folder, php.url);
       writeFileSync(path.join(shop.folder, 'call.php'), CALL);

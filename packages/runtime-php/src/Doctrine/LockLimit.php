@@ -93,7 +93,8 @@ final class LockLimit
             self::MARK .
                 "SET @outbox_table_wait = @@lock_wait_timeout, @outbox_row_wait = @@innodb_lock_wait_timeout,
                 SESSION lock_wait_timeout = $seconds,
-                SESSION innodb_lock_wait_timeout = IF(@@innodb_rollback_on_timeout, @@innodb_lock_wait_timeout, $seconds)",
+                SESSION innodb_lock_wait_timeout =
+                    IF(@@innodb_rollback_on_timeout, @@innodb_lock_wait_timeout, $seconds)",
         );
         try {
             return $insert();
