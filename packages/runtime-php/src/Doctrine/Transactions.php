@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Doctrine;
 
 use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\DBAL\Exception\RetryableException;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Events;
@@ -169,6 +170,27 @@ final class Transactions
         $connection->releaseSavepoint('outbox_row');
 
         return $result;
+    }
+
+    /** Runs $work in the open transaction. If PostgreSQL has aborted that by then, it undoes $work and returns true. */
+    public function undoIfAborted(callable $work): bool
+    {
+        $connection = $this->entityManager->getConnection();
+        $connection->createSavepoint('outbox_work');
+        try {
+            $work();
+            $connection->releaseSavepoint('outbox_work');
+
+            return false;
+        } catch (DriverException $error) {
+            if (HeldTransaction::TRANSACTION_ABORTED !== $error->getSQLState()) {
+                throw $error;
+            }
+            $connection->rollbackSavepoint('outbox_work');
+            $connection->releaseSavepoint('outbox_work');
+
+            return true;
+        }
     }
 
     /** Whether a transport is `doctrine://` on this connection, so that what it sends commits with the data. */

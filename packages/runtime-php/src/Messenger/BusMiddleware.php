@@ -8,12 +8,15 @@ use Outboxify\Bundle\Scope\StoredMessage;
 use Outboxify\Bundle\Settings;
 use Psr\Container\ContainerInterface;
 use Symfony\Component\DependencyInjection\Attribute\Autoconfigure;
+use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
 use Symfony\Component\Messenger\MessageBus;
 use Symfony\Component\Messenger\MessageBusInterface;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\SendMessageMiddleware;
 use Symfony\Component\Messenger\Middleware\StackInterface;
+use Symfony\Component\Messenger\Middleware\ValidationMiddleware;
 use Symfony\Component\Messenger\Stamp\BusNameStamp;
 use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
 use Symfony\Contracts\Service\ServiceSubscriberInterface;
@@ -29,7 +32,7 @@ use Symfony\Contracts\Service\ServiceSubscriberInterface;
 ]
 final class BusMiddleware implements ServiceSubscriberInterface
 {
-    public function __construct(private ContainerInterface $buses) {}
+    public function __construct(private ContainerInterface $buses, private ?EventDispatcherInterface $events = null) {}
 
     /** They are loaded on demand, since a bus may depend on the outbox. */
     public static function getSubscribedServices(): array
@@ -81,6 +84,19 @@ final class BusMiddleware implements ServiceSubscriberInterface
                 $ahead[] = $middleware;
             }
         }
+    }
+
+    /** Whether the share of store() has more than Symfony's own code: a middleware, a validator or a listener. */
+    public function runsApplicationCode(Envelope $envelope): bool
+    {
+        foreach ($this->listMiddleware($envelope->last(BusNameStamp::class)?->getBusName()) as $middleware) {
+            $isKnown = $middleware instanceof OutboxMiddleware || str_starts_with($middleware::class, 'Symfony\\');
+            if (!$isKnown || $middleware instanceof ValidationMiddleware) {
+                return true;
+            }
+        }
+
+        return true === $this->events?->hasListeners(SendMessageToTransportsEvent::class);
     }
 
     /** Runs the share of the dispatch, from the middleware that $stack has left. */

@@ -61,6 +61,13 @@ final class StoredMessage
         $this->replacement = $envelope->getMessage() === $message ? null : $envelope->getMessage();
     }
 
+    /** For a run of the middleware that has been rolled back, with all that it has stored. */
+    public function forgetRun(): void
+    {
+        [$this->id, $this->isQueued, $this->ranFor, $this->error] = [null, false, null, null];
+        [$this->senders, $this->traced] = [[], []];
+    }
+
     public function toEnvelope(object $message): Envelope
     {
         return new Envelope($this->replacement ?? $message, $this->stamps);

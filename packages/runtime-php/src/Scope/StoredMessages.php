@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Scope;
 
 use Outboxify\Bundle\Doctrine\LockLimit;
+use Outboxify\Bundle\Doctrine\Sql;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\Messenger\BusMiddleware;
 use Outboxify\Bundle\Messenger\ClosureMiddleware;
@@ -45,6 +46,7 @@ final class StoredMessages
         private Whitelist $whitelist,
         private BusMiddleware $middleware,
         private LockLimit $lockLimit,
+        private Sql $sql,
         private ?LoggerInterface $logger = null,
         private ?EventDispatcherInterface $events = null,
     ) {
@@ -69,7 +71,7 @@ final class StoredMessages
                 $tracer->noteDispatch($envelope, false);
             }
             if ($getsRow && $this->transports->isAsynchronous($envelope)) {
-                $this->storeBehindMiddleware($envelope, $stored);
+                $getsRow = $this->storeUnlessAborted($envelope, $stored);
             }
             if (null === $stored->ranFor) {
                 $this->storeAsGiven($envelope->with(...$stored->defaultStamps), $stored, $getsRow);
@@ -151,6 +153,28 @@ final class StoredMessages
         }
 
         return $this->transactions->level() > 0;
+    }
+
+    /**
+     * On PostgreSQL, a failed statement of a middleware aborts the transaction, even if the middleware catches it. Its
+     * run is then undone and left to the dispatch. Returns false if the message is to go without a row.
+     */
+    private function storeUnlessAborted(Envelope $envelope, StoredMessage $stored): bool
+    {
+        $store = fn() => $this->storeBehindMiddleware($envelope, $stored);
+        if (!$this->sql->isPostgresql() || !$this->middleware->runsApplicationCode($envelope)) {
+            $store();
+
+            return true;
+        }
+        if ($this->transactions->undoIfAborted($store)) {
+            $hasPassed = [] !== $stored->senders;
+            $stored->forgetRun();
+
+            return $hasPassed;
+        }
+
+        return true;
     }
 
     private function storeBehindMiddleware(Envelope $given, StoredMessage $stored): void
