@@ -32,6 +32,9 @@ final class StoredMessage
     /** Whether store() was given a DispatchAfterCurrentBusStamp. */
     public bool $isPostponed = false;
 
+    /** Whether listeners have been told of its send. */
+    public bool $isAnnounced = false;
+
     /** What the middleware has thrown. */
     public ?\Throwable $error = null;
 

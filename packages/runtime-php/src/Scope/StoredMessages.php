@@ -113,6 +113,10 @@ final class StoredMessages
 
             throw $stored->error;
         }
+        // What its listeners persist belongs to the open transaction, which has ended by the time of the send.
+        if ($isMoved && $this->transactions->level() > 0) {
+            $this->announceSend($stored->toEnvelope($message), $stored);
+        }
         if ($hasStamp && $stored->isPostponed) {
             $this->postponed[spl_object_id($stored)] = [$stored, $message];
         }
@@ -310,17 +314,12 @@ final class StoredMessages
     private function send(StoredMessage $stored, Envelope $given, bool $isMoved): Envelope
     {
         $envelope = [] === $stored->senders ? $given : $stored->toEnvelope($given->getMessage());
-        [$isSent, $isLate] = [false, false];
-        $send = function (array $messages) use (&$envelope, &$publish, &$isSent, &$isLate, $stored): void {
+        $send = function (array $messages) use (&$envelope, &$publish, $stored): void {
             $envelope = new Envelope($messages[0], array_merge(...array_values($envelope->all())));
             foreach ($stored->senders as $name => $sender) {
                 $sendOne = fn(): Envelope => $this->legacySends->send($envelope, $sender, (string) $name);
                 $envelope = $this->scopes->tracer->send([$stored->traced[$name]], $sendOne) ?? $envelope;
                 array_shift($publish->destinations);
-            }
-            $isSent = true;
-            if ($isLate) {
-                $this->announceSend($envelope, $stored);
             }
         };
         $publish = $this->toPublish($stored, [$envelope->getMessage()], $send);
@@ -329,19 +328,31 @@ final class StoredMessages
             $publish->send = $send;
             $this->quietScopes->sendStored($publish, $isMoved);
         }
-        $isLate = true;
-        if ($isSent || $isLeftToRelay || $stored->isQueued) {
-            $this->announceSend($envelope, $stored);
-        }
+        $this->announceSend($envelope, $stored);
 
         return null === $stored->error ? $envelope : throw $stored->error;
     }
 
-    /** From Symfony 7.4, Messenger dispatches this event after its own send. */
+    /** From Symfony 7.4, Messenger dispatches this event in each dispatch, also inside a caller's transaction. */
     private function announceSend(Envelope $envelope, StoredMessage $stored): void
     {
-        if ([] !== $stored->senders && class_exists(MessageSentToTransportsEvent::class)) {
-            $this->events?->dispatch(new MessageSentToTransportsEvent($envelope, $stored->senders));
+        $isHeard = true === $this->events?->hasListeners(MessageSentToTransportsEvent::class);
+        if (
+            !$isHeard ||
+            !class_exists(MessageSentToTransportsEvent::class) ||
+            $stored->isAnnounced ||
+            [] === $stored->senders
+        ) {
+            return;
+        }
+        $stored->isAnnounced = true;
+        try {
+            $this->quietScopes->commitAndSend(reason: 'outside-call');
+            $this->events->dispatch(new MessageSentToTransportsEvent($envelope, $stored->senders));
+        } catch (\Throwable $error) {
+            $this->withdrawRest($stored);
+
+            throw $error;
         }
     }
 
