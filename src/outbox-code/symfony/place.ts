@@ -48,6 +48,7 @@ const shared = [
   'Messenger/OutboxMiddleware.php',
   'Messenger/OutboxSendersLocator.php',
   'Messenger/PostponedFlush.php',
+  'Messenger/PostponedSentEvent.php',
   'Messenger/QuietSenders.php',
   'Messenger/ReceivedBodies.php',
   'Messenger/ReceivedEventIds.php',

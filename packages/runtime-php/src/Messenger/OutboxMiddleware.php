@@ -7,6 +7,7 @@ namespace Outboxify\Bundle\Messenger;
 use Outboxify\Bundle\Scope\QuietScopes;
 use Outboxify\Bundle\Scope\Scopes;
 use Outboxify\Bundle\Scope\StoredMessages;
+use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
@@ -31,6 +32,7 @@ final class OutboxMiddleware implements MiddlewareInterface
         private ?Deliveries $deliveries = null,
         private ?Redispatches $redispatches = null,
         private ?StoredMessages $storedMessages = null,
+        private ?EventDispatcherInterface $events = null,
     ) {}
 
     public function handle(Envelope $envelope, StackInterface $stack): Envelope
@@ -54,13 +56,19 @@ final class OutboxMiddleware implements MiddlewareInterface
         if ($this->scopes->tracer->isTracing($envelope->getMessage())) {
             $this->scopes->tracer->noteDispatch($envelope, $this->transports->reachesBroker($envelope));
         }
+        $sentEvent = null;
         if (null === $ofStored && $this->wouldLeaveScope($envelope)) {
             if ($this->depth > 0 && null !== $this->inner && $this->quietSenders?->isActive()) {
+                $sentEvent = PostponedSentEvent::create($stack, $this->events);
+                $stack = $sentEvent ?? $stack;
                 // A message for `doctrine://` has to stay in the transaction of that flush.
                 $isListed = null !== $this->scopes->findListing($envelope->getMessage());
                 $flush = $isListed ? ($stack = PostponedFlush::create($stack)) : null;
                 $this->quietSenders->postponed[$envelope->getMessage()] = fn(\Closure $send) => $this->postpone(
-                    static fn() => [$send(), $flush?->run($envelope)],
+                    static fn() => [
+                        null === $sentEvent ? $send() : $sentEvent->dispatchAfter($send),
+                        $flush?->run($envelope),
+                    ],
                 );
             }
             $envelope = $envelope->withoutAll(DispatchAfterCurrentBusStamp::class);
@@ -69,10 +77,16 @@ final class OutboxMiddleware implements MiddlewareInterface
         $taken = $this->quietSenders?->taken;
         ++$this->depth;
         try {
-            return $this->receivedIds->during(
+            $result = $this->receivedIds->during(
                 $envelope,
                 fn(): Envelope => $this->quietSenders?->during($envelope, $this->transports, $handle) ?? $handle(),
             );
+            // A message that went to `doctrine://` in a caller's transaction has no send left to wait for.
+            if (null !== $sentEvent) {
+                $this->postpone(static fn() => $sentEvent->dispatchAfter());
+            }
+
+            return $result;
         } catch (\Throwable $error) {
             if (
                 !isset($this->quietSenders->postponed[$envelope->getMessage()]) ||
