@@ -7,13 +7,13 @@ namespace Outboxify\Bundle\Doctrine;
 use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\ORM\EntityManagerInterface;
 
-/** @internal lets the insert of a message wait only briefly for a locked outbox */
+/** @internal lets the insert of a message, and recovery in a worker, wait only briefly for a locked outbox */
 final class LockLimit
 {
     /** Begins its statements. They leave no setting behind, so a held write and a trace ignore them. */
     public const MARK = '/* outbox lock limit */ ';
 
-    private const SECONDS = 2;
+    public const SECONDS = 2;
     private const POSTGRESQL_TIMEOUT = '55P03';
     private const MYSQL_TIMEOUT = 1205;
 
@@ -30,17 +30,9 @@ final class LockLimit
     public function run(callable $insert): mixed
     {
         try {
-            $result = $this->transactions->undoOnError(
-                fn(): mixed => match (true) {
-                    $this->sql->isPostgresql() => $this->runOnPostgresql($insert),
-                    $this->sql->isMysql() => $this->runOnMysql($insert),
-                    default => $insert(),
-                },
-            );
+            $result = $this->within($this->isLocked ? 0 : self::SECONDS, $insert);
         } catch (DriverException $error) {
-            $isTimeout =
-                self::POSTGRESQL_TIMEOUT === $error->getSQLState() || self::MYSQL_TIMEOUT === $error->getCode();
-            $this->isLocked = $this->isLocked || $isTimeout;
+            $this->isLocked = $this->isLocked || self::isTimeout($error);
 
             throw $error;
         }
@@ -49,24 +41,43 @@ final class LockLimit
         return $result;
     }
 
-    private function runOnPostgresql(callable $insert): mixed
+    /** Like run(), for any statements. With null they wait as long as the session does. */
+    public function within(?int $seconds, callable $work): mixed
+    {
+        return null === $seconds
+            ? $work()
+            : $this->transactions->undoOnError(
+                fn(): mixed => match (true) {
+                    $this->sql->isPostgresql() => $this->runOnPostgresql($seconds, $work),
+                    $this->sql->isMysql() => $this->runOnMysql($seconds, $work),
+                    default => $work(),
+                },
+            );
+    }
+
+    public static function isTimeout(DriverException $error): bool
+    {
+        return self::POSTGRESQL_TIMEOUT === $error->getSQLState() || self::MYSQL_TIMEOUT === $error->getCode();
+    }
+
+    private function runOnPostgresql(int $seconds, callable $work): mixed
     {
         $connection = $this->entityManager->getConnection();
         // A setting of the session could stay behind in a pooler's connection.
         if ($this->transactions->isIdle()) {
-            return $this->transactions->run(fn(): mixed => $this->runOnPostgresql($insert));
+            return $this->transactions->run(fn(): mixed => $this->runOnPostgresql($seconds, $work));
         }
         $before = $connection->fetchOne(
             self::MARK .
                 "SELECT kept, set_config('lock_timeout', ?, true)
                 FROM (SELECT current_setting('lock_timeout') AS kept OFFSET 0) AS settings",
-            [$this->isLocked ? '1ms' : self::SECONDS . 's'],
+            [0 === $seconds ? '1ms' : "{$seconds}s"],
         );
         $restore = static fn() => $connection->fetchOne(self::MARK . "SELECT set_config('lock_timeout', ?, true)", [
             $before,
         ]);
         try {
-            $result = $insert();
+            $result = $work();
         } catch (\Throwable $error) {
             try {
                 // A scope that holds a write has undone only the insert. Elsewhere, the rollback restores the setting.
@@ -83,21 +94,21 @@ final class LockLimit
         return $result;
     }
 
-    private function runOnMysql(callable $insert): mixed
+    private function runOnMysql(int $seconds, callable $work): mixed
     {
         $connection = $this->entityManager->getConnection();
         // Only MariaDB runs that comment. MySQL's least is a second.
-        $seconds = $this->isLocked ? '1 /*M! - 1 */' : self::SECONDS;
+        $limit = 0 === $seconds ? '1 /*M! - 1 */' : $seconds;
         // With `innodb_rollback_on_timeout`, the end of a wait for a row would undo the application's write.
         $connection->executeStatement(
             self::MARK .
                 "SET @outbox_table_wait = @@lock_wait_timeout, @outbox_row_wait = @@innodb_lock_wait_timeout,
-                SESSION lock_wait_timeout = $seconds,
+                SESSION lock_wait_timeout = $limit,
                 SESSION innodb_lock_wait_timeout =
-                    IF(@@innodb_rollback_on_timeout, @@innodb_lock_wait_timeout, $seconds)",
+                    IF(@@innodb_rollback_on_timeout, @@innodb_lock_wait_timeout, $limit)",
         );
         try {
-            return $insert();
+            return $work();
         } finally {
             if ($connection->isConnected()) {
                 $connection->executeStatement(

@@ -6,6 +6,7 @@ namespace Outboxify\Bundle\Relay;
 
 use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Purgeable;
 use Outboxify\Bundle\RecoveryMode;
 use Outboxify\Bundle\Storage\Backlog;
@@ -33,6 +34,7 @@ final class Recovery
         private EntityManagerInterface $entityManager,
         private Backlog $backlog,
         private BacklogWatch $watch,
+        private LockLimit $lockLimit,
         private ?LoggerInterface $logger = null,
         private ?Purgeable $inbox = null,
     ) {}
@@ -49,10 +51,12 @@ final class Recovery
                 ? $this->recover($options, $shouldStop, $isLastTry)
                 : $this->relayAndRecover($options, $shouldStop, $isLastTry);
 
-            return $count + $this->purgeIfDue() + $this->purgeInboxIfDue();
+            return $count + $this->purgeIfDue($options) + $this->purgeInboxIfDue($options);
         } catch (DriverException $error) {
             // The connection may be lost. The next query, which may be a handler's, opens a new one.
-            $this->entityManager->getConnection()->close();
+            if (!LockLimit::isTimeout($error)) {
+                $this->entityManager->getConnection()->close();
+            }
 
             throw $error;
         }
@@ -72,7 +76,19 @@ final class Recovery
 
     private function recover(RelayOptions $options, \Closure $shouldStop, bool $isLastTry): int
     {
-        // These two are the only queries while there is nothing to do.
+        [$count, $hasUnsent] = $this->lockLimit->within($options->lockWaitSeconds, fn() => $this->poll($options));
+        if (!$hasUnsent) {
+            return $count;
+        }
+        $expired = $this->lockLimit->within($options->lockWaitSeconds, fn() => $this->giveUpExpired($options));
+
+        return $count + ($expired ?: $this->relay->relayBatch($options, $shouldStop, $isLastTry));
+    }
+
+    /** @return array{int, bool} the number of rows that need no send, and whether others do */
+    private function poll(RelayOptions $options): array
+    {
+        // These two are the only queries of the outbox while there is nothing to do.
         $backlogs = $this->backlog->findDestinations();
         $this->watch->notePoll($backlogs);
         $rows = $this->table->findNoted(self::ROWS_PER_STATEMENT, $options->graceMs, $this->relay->skippedTypes());
@@ -80,12 +96,8 @@ final class Recovery
         $settled = array_filter($routed, static fn(array $row): bool => !LegacyNotes::isUnconfirmed($row['note']));
         $this->table->close(array_column($settled, 'id'), $options->clearsSent);
         $unconfirmed = \count($routed) - \count($settled);
-        if (0 === $unconfirmed && [] === $backlogs) {
-            return \count($rows);
-        }
-        $handled = $this->giveUpExpired($options) ?: $this->relay->relayBatch($options, $shouldStop, $isLastTry);
 
-        return \count($rows) - $unconfirmed + $handled;
+        return [\count($rows) - $unconfirmed, $unconfirmed > 0 || [] !== $backlogs];
     }
 
     /** Returns the number of rows that it found. An old row may come from a restored dump. */
@@ -109,7 +121,7 @@ final class Recovery
     }
 
     /** Passes through the table with one batch in each turn. */
-    private function purgeInboxIfDue(): int
+    private function purgeInboxIfDue(RelayOptions $options): int
     {
         if (null === $this->inbox || Outages::now() < $this->purgeInboxAt) {
             return 0;
@@ -120,7 +132,10 @@ final class Recovery
             return 0;
         }
         try {
-            [$count, $last] = $this->inbox->purgeBatch($days, self::ROWS_PER_STATEMENT, $this->inboxPurgedUpTo);
+            [$count, $last] = $this->lockLimit->within(
+                $options->lockWaitSeconds,
+                fn() => $this->inbox->purgeBatch($days, self::ROWS_PER_STATEMENT, $this->inboxPurgedUpTo),
+            );
         } catch (DriverException $error) {
             // The inbox's migration may not have run yet, which must not hold up the outbox.
             $this->logger?->warning('Recovery cannot purge the inbox: {error}', ['error' => $error->getMessage()]);
@@ -135,14 +150,17 @@ final class Recovery
         return $count;
     }
 
-    private function purgeIfDue(): int
+    private function purgeIfDue(RelayOptions $options): int
     {
         if (!RecoveryMode::isPresent() || Outages::now() < $this->purgeAt) {
             return 0;
         }
         // A purge that fails, as without the right to delete, must not fail each turn.
         $this->purgeAt = Outages::now() + self::PURGE_INTERVAL_IN_SECONDS;
-        $count = $this->table->purgeSent(self::ROWS_PER_STATEMENT, RecoveryMode::keepSentDays());
+        $count = $this->lockLimit->within(
+            $options->lockWaitSeconds,
+            fn() => $this->table->purgeSent(self::ROWS_PER_STATEMENT, RecoveryMode::keepSentDays()),
+        );
         if (self::ROWS_PER_STATEMENT === $count) {
             $this->purgeAt = 0;
         }

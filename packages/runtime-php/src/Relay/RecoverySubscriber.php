@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Relay;
 
+use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\RecoveryMode;
 use Psr\Container\ContainerInterface;
@@ -58,6 +59,8 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
         }
         try {
             $this->options ??= $this->start();
+            // A lock that has outlasted one wait must not cost another between each two messages.
+            $this->options->lockWaitSeconds = 0 === $this->failures ? LockLimit::SECONDS : 0;
             $isDone = $this->takeTurn($this->options);
             $this->failures = 0;
             $isIdle = $isDone && Outages::now() >= $this->alertUntil;

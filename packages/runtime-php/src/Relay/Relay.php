@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Relay;
 
+use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Messenger\OtherServerException;
 use Outboxify\Bundle\Messenger\SendError;
 use Outboxify\Bundle\Routing\Whitelist;
@@ -80,6 +81,7 @@ final class Relay
         private ?Leader $leader = null,
         private ?Backlog $backlog = null,
         private ?BacklogWatch $watch = null,
+        private ?LockLimit $lockLimit = null,
     ) {}
 
     /** Throws if the options cannot work. */
@@ -120,6 +122,10 @@ final class Relay
             }
 
             return $this->repository->withLocks(function () use ($options, $shouldStop, $leader): int {
+                // Before any send: a batch that gave up its marks would repeat its messages.
+                if (null !== $options->lockWaitSeconds) {
+                    $this->lockLimit?->within($options->lockWaitSeconds, [$this->table, 'reserveForWrites']);
+                }
                 $rows = false === $leader?->take() ? [] : $this->fetch($options->batchSize, $options);
                 [$sent, $dropped] = [[], []];
                 foreach ($rows as $at => [$row, $aggregate]) {

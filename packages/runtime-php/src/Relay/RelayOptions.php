@@ -13,6 +13,9 @@ final class RelayOptions
     /** Only the first failure of an outage is logged. */
     public bool $logsOutageOnce;
 
+    /** How long to wait for a locked table; null in a process that has nothing else to do. */
+    public ?int $lockWaitSeconds = null;
+
     private function __construct(
         public \DateTimeImmutable $cutOverAt,
         public int $batchSize,

@@ -134,6 +134,12 @@ final class DoctrineOutboxRepository implements OutboxRepository
         $this->connection()->fetchOne('SELECT 1');
     }
 
+    /** Takes the table lock of a writer, so that no later statement of the transaction waits for one. */
+    public function reserveForWrites(): void
+    {
+        $this->connection()->executeStatement("UPDATE {$this->table()} SET attempts = attempts WHERE 1 = 0");
+    }
+
     public function fetchPending(int $limit, \DateTimeInterface $cutOverAt, array $exceptTypes = []): array
     {
         return $this->lock(
