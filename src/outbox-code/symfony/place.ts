@@ -29,6 +29,7 @@ const shared = [
   'Command/NumberOption.php',
   'Doctrine/HeldTransaction.php',
   'Doctrine/HoldingConnection.php',
+  'Doctrine/InsertId.php',
   'Doctrine/LastWrite.php',
   'Doctrine/LockLimit.php',
   'Doctrine/LostSavepoints.php',

@@ -201,8 +201,8 @@ final class HeldTransaction
         }
     }
 
-    /** Commits, and lets everything pass from now on. A failure is left in $loss. */
-    public function end(): void
+    /** Commits, and lets everything pass from now on. A failure is left in $loss. Returns the last $insertId. */
+    public function end(): int|string|null
     {
         try {
             if ($this->isNested) {
@@ -211,7 +211,9 @@ final class HeldTransaction
             $this->commit();
         } catch (\Throwable) {
         }
-        [$this->driver, $this->insertId] = [null, null];
+        [$insertId, $this->driver, $this->insertId] = [$this->insertId, null, null];
+
+        return $insertId;
     }
 
     /** For a driver that has PostgreSQL prepare a statement at once, where an error aborts the transaction. */

@@ -62,12 +62,13 @@ final class HoldingConnection
         $held->onLoss = static fn() => self::setDriver($connection, self::guardConnects($connector, $held));
         $end = static function () use ($held, $wrapper, $connection, $driver, $connector): void {
             $held->onLoss = null;
-            $held->end();
+            $insertId = $held->end();
             if (null !== $held->loss) {
                 self::setDriver($connection, $connector);
             }
             if (null !== $wrapper->get()) {
                 self::replace($connection, $wrapper->get(), $driver);
+                InsertId::keep($connection, $insertId);
             }
         };
 
@@ -131,7 +132,7 @@ final class HoldingConnection
     }
 
     /** DBAL has no public way to add a middleware to a connection. */
-    private static function replace(Connection $connection, DriverConnection $old, DriverConnection $new): object
+    public static function replace(Connection $connection, DriverConnection $old, DriverConnection $new): object
     {
         $swap = static fn(?object $each): ?object => $each === $old ? $new : $each;
         (function () use ($swap): void {

@@ -4,7 +4,9 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Scope;
 
+use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Doctrine\HeldTransaction;
+use Outboxify\Bundle\Doctrine\InsertId;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\Messenger\CapturingSender;
 use Outboxify\Bundle\Messenger\AfterCommitSubscriber;
@@ -47,6 +49,7 @@ final class Scopes
         private ?LoggerInterface $logger = null,
         ?Tracer $tracer = null,
         ?EventDispatcherInterface $events = null,
+        private ?EntityManagerInterface $entityManager = null,
     ) {
         $this->tracer = $tracer ?? new Tracer();
         $this->stored = new \WeakMap();
@@ -156,9 +159,13 @@ final class Scopes
     /** Hides the outbox's own statements from the trace, and from a default scope that is still open. */
     public function runAside(\Closure $work): mixed
     {
-        $held = $this->held;
-
-        return $this->tracer->untraced(null === $held ? $work : static fn() => $held->aside($work));
+        return $this->tracer->untraced(
+            fn(): mixed => match (true) {
+                null !== $this->held => $this->held->aside($work),
+                null !== $this->entityManager => InsertId::keepDuring($this->entityManager->getConnection(), $work),
+                default => $work(),
+            },
+        );
     }
 
     public function afterCommit(callable $call): void
