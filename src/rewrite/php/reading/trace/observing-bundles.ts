@@ -12,9 +12,9 @@ import { listensTo } from './flush-listeners.js';
 
 /** In an attribute, an annotation, or a factory of metadata. */
 const MERCURE_OPTION = /\bmercure['"]?\s*(?::|=>?)(?!\s*false\b)|\bwithMercure\(/;
-/** In YAML or XML. The hub's own configuration has that key at the top. */
+/** In YAML or XML. The hub's own configuration has that key at the top, where a mapping may have its class. */
 const MAPPED_OPTION =
-  /\b(?:[oO]perations|resources?)\b[^]*(?:[ \t{,]mercure['"]?\s*[:=](?!\s*['"]?false\b)|<mercure\b|name="mercure")/;
+  /(?:\b(?:[oO]perations|resources?)\b|^['"]?\\*\w+\\[\w\\]+['"]?:)[^]*(?:[ \t{,]mercure['"]?\s*[:=](?!\s*['"]?false\b)|<mercure\b|name="mercure")/m;
 
 /** Returns the name of a package or class that updates a search index, purges an HTTP cache or broadcasts after a flush. */
 export const findFlushObserver = oncePerService((code: PhpCode): string | null => {
