@@ -18,6 +18,7 @@ import type { ScopePlan } from '../rules/plan-state.js';
 import { bodyOf, contains, describe, findAll, isClosure, nameOf, type Located } from '../reading/source/nodes.js';
 import type { Region } from '../reading/source/region.js';
 import { PhpCode } from '../reading/trace/code.js';
+import { listensToSends } from '../reading/trace/middleware.js';
 import { findOutboxCalls } from '../reading/trace/regions.js';
 import {
   isInside,
@@ -93,7 +94,9 @@ function recheckHandler(
     plan,
     pairings.map(({ publish }) => publish),
   );
-  const scopes = written.flatMap((scope) => toPlanned(handler, scope, pairings) ?? []);
+  const scopes = written
+    .map((scope) => ({ ...scope, isTogether: scope.isTogether && !listensToSends(code) }))
+    .flatMap((scope) => toPlanned(handler, scope, pairings) ?? []);
   const protections = whole.isAlwaysInTransaction ? [] : findProtections(plan, scopes, barriers);
   return scopes.flatMap((scope) => {
     const { stated } = scope;
