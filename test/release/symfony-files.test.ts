@@ -103,7 +103,7 @@ describe('the explicit form of 0.11.0', () => {
       .map(({ message }) => message);
   };
 
-  it('fails the check on MariaDB until an update has mended its deadlocks', async () => {
+  it('fails the check on MariaDB until it has been updated and redone', async () => {
     const project = copyProject({ release: eleventhSymfonyRelease, isRewritten: true });
     editFile(project, 'outboxify.json', (text) => text.replace('"postgresql"', '"mariadb"'));
     editFile(project, 'config/packages/doctrine.yaml', (text) =>
@@ -111,7 +111,13 @@ describe('the explicit form of 0.11.0', () => {
     );
 
     expect(await listUnsafe(project, 'check')).toContainEqual(expect.stringMatching(/Renovation.begin.*deadlock/));
-    expect(await listUnsafe(project, 'update', '--write')).toEqual([]);
+    const named = await listUnsafe(project, 'update', '--write');
+    expect(named).toContainEqual(expect.stringMatching(/Renovation.begin.*snapshot isolation/));
+    expect(await listUnsafe(project, 'check')).toEqual(named.map(() => expect.stringContaining('snapshot isolation')));
+    for (const name of named.map((message) => message.split("'")[1])) {
+      await runOk(project, ['rewrite', name, '--undo', '--write']);
+      await runOk(project, ['rewrite', name, '--to', 'dual-publish', '--write']);
+    }
     expect(await listUnsafe(project, 'check')).toEqual([]);
   });
 

@@ -104,7 +104,14 @@ export class Shop {
         : findings && (await prepareRewrite(input, findings, to, { gate: [], form: 'captured', ...wishes }));
     const file = (to === 'inbox' ? subscriber : finding?.handler)?.file;
     if (prepared == null || file === undefined) throw new Error(`the scan has nothing called '${name}' for ${to}`);
-    const subject = { name, file, destination: null, stage: to, id: null };
+    const subject = {
+      name,
+      file,
+      destination: null,
+      stage: to,
+      id: null,
+      form: wishes.form === 'explicit' ? wishes.form : undefined,
+    };
     if (prepared.changes.length > 0)
       this.write([...prepared.changes, recordUndo(workspace, subject, prepared.changes)]);
     return { ...prepared, followUps: prepared.followUps.map(toSentence) };

@@ -141,7 +141,14 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
     nameAfter: subjectAfter(name, to, handler),
     label: name === id ? handler.name : name,
     service,
-    about: { name: handler.name, file: handler.file, destination: null, stage: to, id: name === id ? id : null },
+    about: {
+      name: handler.name,
+      file: handler.file,
+      destination: null,
+      stage: to,
+      id: name === id ? id : null,
+      ...(options.form === 'explicit' && isPhp(handler.file) && { form: 'explicit' }),
+    },
     subject: `outbox: ${findings.every(needsOnlyTransaction) ? 'one transaction in' : to} ${handler.name} (${[...new Set(findings.map(eventLabel))].join(', ')})`,
     async prepare(onProgress, defersVerification) {
       // Without a codemod the gate does not matter: the rewrite is refused, with what to do by hand.

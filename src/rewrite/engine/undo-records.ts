@@ -48,6 +48,8 @@ export interface UndoSubject {
   readonly stage: string;
   /** Id of the finding, for a handler that has no name of its own; else null. */
   readonly id: string | null;
+  /** Set if the user asked for this form, and was told what it risks. */
+  readonly form?: 'explicit' | undefined;
 }
 
 /** A rewrite that can be undone. */
@@ -94,10 +96,13 @@ export function toUndoFile({ file, before, after }: Change): UndoFile {
   return { file, before, afterHash: hash(after ?? ''), patch };
 }
 
-export function recordText({ name, file, destination, stage, id }: UndoSubject, files: readonly UndoFile[]): string {
+export function recordText(
+  { name, file, destination, stage, id, form }: UndoSubject,
+  files: readonly UndoFile[],
+): string {
   // An object, because formatters leave it as it is and would put a short array on one line.
   const stored = Object.fromEntries(files.map((each) => [each.file, toStored(each)]));
-  return `${JSON.stringify({ schemaVersion: 2, name, file, destination, stage, id, files: stored }, null, 2)}\n`;
+  return `${JSON.stringify({ schemaVersion: 2, name, file, destination, stage, id, form, files: stored }, null, 2)}\n`;
 }
 
 function toStored({ file, before, afterHash, patch, stored }: UndoFile): StoredEdit | string {
@@ -230,6 +235,7 @@ function parseRecord(workspace: Workspace, path: string): UndoRecord {
     destination: typeof destination === 'string' ? destination : null,
     stage,
     id: typeof id === 'string' ? id : null,
+    ...(property(record, 'form') === 'explicit' && { form: 'explicit' }),
     files,
   };
 }

@@ -127,6 +127,7 @@ describe('the explicit form', () => {
     ['a resource that turns it off', 'all-writes', { ...resource('mercure: false'), ...mapped('mercure: false') }],
     ['an attribute', 'gap', resource('mercure: true')],
     ['a mapping', 'gap', mapped('mercure: { private: true }')],
+    ['a mapping of the class alone', 'gap', { 'config/api/book.yaml': 'App\\Entity\\Book:\n  mercure: true' }],
     ['a default', 'gap', { 'config/packages/defaults.yaml': 'api_platform: { defaults: { mercure: true } }' }],
   ])('with API Platform and Mercure, and %s, states %s', async (_, protection, files) => {
     const bundles = {
@@ -167,6 +168,29 @@ describe('the explicit form', () => {
     const shop = open({ name: '', outcome: '', body: PLAIN }, 'dual-publish');
     await shop.rewrite('Subject.run', 'dual-publish', anyForm);
     const added = service('Hook', `public function ${event}(): void { ${code} }`);
+    shop.write(Object.entries(added).map(([file, after]) => ({ file, before: null, after })));
+
+    expect(await listFaults(shop)).toEqual(['unsafe-scope']);
+  });
+
+  it('fails the check once a listener makes a scope send the first of two messages at once', async () => {
+    const body = lines(PLAIN, '$this->bus->dispatch(new OrderPlaced(1));');
+    const shop = open({ name: '', outcome: '', body }, 'dual-publish');
+    await shop.rewrite('Subject.run', 'dual-publish', { form: 'captured' });
+    expect(await listFaults(shop)).toEqual([]);
+    const added = service('Wake', 'public function __invoke(MessageSentToTransportsEvent $event): void {}');
+    shop.write(Object.entries(added).map(([file, after]) => ({ file, before: null, after })));
+
+    expect(await listFaults(shop)).toEqual(['protection-untrue']);
+  });
+
+  it("fails the check on MySQL once a caller reads the id that a 'store' resets", async () => {
+    const body = lines("$this->db->insert('log', []);", SEND);
+    const shop = open({ name: '', outcome: '', body, files: onMariadb }, 'dual-publish');
+    await run(shop.folder, ['rewrite', 'Subject.run', '--to', 'dual-publish', '--form', 'explicit', '--write']);
+    expect(shop.read('Subject')).toContain('->store(');
+    expect(await listFaults(shop)).toEqual([]);
+    const added = service('Desk', 'public function accept($subject) { $subject->run(); $this->db->lastInsertId(); }');
     shop.write(Object.entries(added).map(([file, after]) => ({ file, before: null, after })));
 
     expect(await listFaults(shop)).toEqual(['unsafe-scope']);

@@ -8,7 +8,7 @@ import type { ScopePlan } from '../rules/plan-state.js';
 import { canHoldCommits } from '../rules/runtime.js';
 import type { Dispatch } from './dispatches.js';
 
-const MYSQL_RISK =
+export const MYSQL_RISK =
   "On MySQL, a read that the flush makes before it writes, as of a lazy association, now fixes what the transaction sees. With MariaDB's snapshot isolation, a concurrent change of the row then fails the write.";
 
 /** A scope opens no transaction around a flush, so it is the default there. */
@@ -21,16 +21,22 @@ export function guardMysqlTransaction({ code, verdict }: ScopePlan, steps: reado
   verdict.notes.add(`${MYSQL_RISK} A scope does not have that risk.`);
 }
 
-/** Each statement resets the id of the last insert. A flush ends with one of its own, so only a bare insert leaves it. */
 export function guardInsertId({ code, steps }: ScopePlan, { publish }: Dispatch): void {
-  const write = steps.findLast((step) => isWrite(step) && mayPrecede(step, publish));
-  if (!code.isOnMysql || write?.kind !== 'statement') return;
-  const reader = code.project.sourcesMentioning('lastInsertId').find(({ path }) => !code.isGenerated(path));
+  const reader = findInsertIdReader(
+    code,
+    steps.filter((step) => mayPrecede(step, publish)),
+  );
   if (reader !== undefined)
-    refuse(
-      'transaction-shape',
-      `'${reader.path}' reads 'lastInsertId()', which the insert of the message would reset.`,
-    );
+    refuse('transaction-shape', `'${reader}' reads 'lastInsertId()', which the insert of the message would reset.`);
+}
+
+/**
+ * Returns a file that may read the id which these steps leave. Each statement resets the id of the last insert. A flush
+ * ends with one of its own, so only a bare insert leaves it.
+ */
+export function findInsertIdReader(code: PhpCode, steps: readonly TraceStep[]): string | undefined {
+  if (!code.isOnMysql || steps.findLast(isWrite)?.kind !== 'statement') return undefined;
+  return code.project.sourcesMentioning('lastInsertId').find(({ path }) => !code.isGenerated(path))?.path;
 }
 
 /**

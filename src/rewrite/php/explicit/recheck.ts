@@ -6,20 +6,21 @@ import { hasSymfonyCode } from '../../../outbox-code/common/php-application.js';
 import { contextFor, type RewriteInput } from '../../engine/context.js';
 import type { FaultCause, ScopeFault } from '../../engine/scope-faults.js';
 import type { UndoRecord } from '../../engine/undo-records.js';
-import { describe, findAll, isCall, nameOf, ofType, spanOf, type Located } from '../reading/source/nodes.js';
+import { contains, describe, findAll, isCall, nameOf, ofType, spanOf, type Located } from '../reading/source/nodes.js';
 import { PhpCode } from '../reading/trace/code.js';
 import { flushListeners } from '../reading/trace/flush-listeners.js';
 import { findFlushObserver } from '../reading/trace/observing-bundles.js';
 import { findOutboxCalls } from '../reading/trace/regions.js';
-import type { TraceStep } from '../reading/trace/steps.js';
+import { levelsOf, type Level, type TraceStep } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
-import { breaksAfterDeadlock } from './mysql.js';
+import { canHoldCommits } from '../rules/runtime.js';
+import { breaksAfterDeadlock, findInsertIdReader, MYSQL_RISK } from './mysql.js';
 import { findEarlyFailure, findEarlyListenersCall, staysInProcess } from './surroundings.js';
 
 /** Only its record tells whether the rewrite has added a transaction, where the flush committed at once before. */
 export function recheckExplicitForm(
   input: RewriteInput,
-  { name, file: path }: UndoRecord,
+  { name, file: path, form }: UndoRecord,
   addsTransaction: boolean,
 ): readonly ScopeFault[] {
   const code = new PhpCode(contextFor(input, path, {}));
@@ -41,6 +42,14 @@ export function recheckExplicitForm(
   const idRead = findCalls(/^lastInsertId$/).find(({ start }) => code.isOnMysql && start > (store?.end ?? Infinity));
   if (idRead !== undefined)
     return toFault('unfit-patch', idRead, "Its 'store' resets what 'lastInsertId()' then reads.");
+  if (store !== undefined && code.isOnMysql) {
+    const isEarlier = (level: Level): boolean =>
+      level.file === file && contains({ start: method.start, end: store.start }, level.node);
+    const earlier = traceBody(code, { file, node: method }).filter((step) => levelsOf(step).some(isEarlier));
+    const reader = findInsertIdReader(code, earlier);
+    if (reader !== undefined)
+      return toFault('unfit-patch', store, `Its 'store' resets the 'lastInsertId()' that '${reader}' may read.`);
+  }
   const [transaction] = addsTransaction ? findCalls(/^(?:wrapInTransaction|transactional)$/) : [];
   if (transaction === undefined) return [];
   const observer = findFlushObserver(code);
@@ -48,8 +57,9 @@ export function recheckExplicitForm(
   const call = observer === null ? store && describeListenersCall(code) : `a listener of ${observer}`;
   if (call != null) return toFault('observed-flush', transaction, call);
   const opener = { file, node: transaction };
+  const needsScope = code.isOnMysql && store !== undefined && form !== 'explicit' && canHoldCommits(code.context);
   return [
-    ...toFault('unfit-patch', transaction, describeUnfitTransaction(code, opener)),
+    ...toFault('unfit-patch', transaction, describeUnfitTransaction(code, opener) ?? (needsScope ? MYSQL_RISK : null)),
     ...toFault('unmended-deadlock', transaction, needsUpdate(code, opener) ? describe(opener) : null),
   ];
 }
