@@ -18,7 +18,22 @@ const PRELUDE = String.raw`
 
 const hasNewMessenger = !['5.4', '6.4'].includes(inject('symfony'));
 
+/** Runs what a scenario has put into `$GLOBALS['middleware']`. */
+const MIDDLEWARE = String.raw`<?php
+namespace Acme\Shop;
+use Symfony\Component\Messenger\{Envelope, Middleware\MiddlewareInterface, Middleware\StackInterface};
+final class Scripted implements MiddlewareInterface {
+  public function handle(Envelope $envelope, StackInterface $stack): Envelope {
+    $next = fn () => $stack->next()->handle($envelope, $stack);
+    return isset($GLOBALS['middleware']) ? $GLOBALS['middleware']($next) ?? $envelope : $next();
+  }
+}`;
+
 function prepare(root) {
+  writeFileSync(`${root}/src/Scripted.php`, MIDDLEWARE);
+  editFile(root, 'config/packages/framework.yaml', (text) =>
+    text.replace('event.bus: ~', String.raw`event.bus: { middleware: [Acme\Shop\Scripted] }`),
+  );
   editFile(root, 'src/ScenarioCommand.php', (text) =>
     text.replace('private Inbox $inbox,', '$& private \\Psr\\EventDispatcher\\EventDispatcherInterface $events,'),
   );
@@ -124,6 +139,90 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
         [1, 0],
         [1, 1],
       ]);
+    });
+
+    const AUDIT = String.raw`
+      $this->events->addListener(Symfony\Component\Messenger\Event\MessageSentToTransportsEvent::class, function ($event) {
+        $message = $event->getEnvelope()->getMessage();
+        if ($message instanceof Call) return;
+        $GLOBALS['heard'][] = $id = $message->orderId;
+        $this->em->persist(new Purchase(100 + $id));
+      });
+      $later = new DispatchAfterCurrentBusStamp();
+      $handle = fn (Closure $work) => $this->attempt(fn () => $this->commandBus->dispatch(new Call($work)));`;
+
+    it.runIf(hasNewMessenger).each([
+      ['without a stamp', '$this->send($message)'],
+      ["with the rewrite's stamp", '$this->send($message, $later)'],
+    ])("saves what a listener persists for a dispatch in the bus's transaction, %s", async (_, dispatch) => {
+      await run(`${AUDIT} $handle(fn () => [$this->save(1), $store($message = new OrderPlaced(1)), ${dispatch}]);`);
+
+      expect([await shop.purchases(), shop.sent().length]).toEqual([[1, 101], 1]);
+    });
+
+    it.runIf(hasNewMessenger).each([
+      ['a broker', 'OrderPlaced', 'dualPublish([OrderPlaced::class], $work)'],
+      ['doctrine://', 'Reminder', 'transactional($work)'],
+    ])("tells listeners of a scope's postponed message for %s only if it is sent", async (_, message, call) => {
+      const heard = await run(`${AUDIT}
+        $publish = function (int $id) use ($later) {
+          $work = fn () => [$this->save($id), $this->commandBus->dispatch(new ${message}($id), [$later])];
+          $this->outbox->scope()->${call};
+        };
+        $handle(fn () => $publish(1));
+        $handle(fn () => [$publish(2), throw new DomainException()]);
+        return $GLOBALS['heard'];`);
+
+      expect([heard, await shop.purchases()]).toEqual([[1], [1, 101]]);
+    });
+
+    it.each([
+      ['keeps the message back', 'return $fails() ? null : $next();', 0],
+      ['goes on', '$fails(); return $next();', 1],
+      ['has sent the message', '$sent = $next(); $fails(); return $sent;', 1],
+    ])('keeps the writes if a middleware catches a failed statement and %s', async (_, code, count) => {
+      await run(`
+        $this->save(1);
+        $fails = fn () => $this->attempt(fn () => $db->insert('purchase', ['id' => 1]));
+        $GLOBALS['middleware'] = function ($next) use ($db, $fails) { $db->insert('purchase', ['id' => 3]); ${code} };
+        $placed = new OrderPlaced(2);
+        $this->outbox->transactional(fn () => [$this->save(2), $store($placed)]);
+        $this->send($placed);`);
+
+      expect(await shop.purchases()).toEqual([1, 2, 3]);
+      expect(shop.sent()).toHaveLength(count);
+      expect(await shop.rows()).toMatchObject(shop.sent().map(({ eventId }) => ({ id: eventId, status: 'sent' })));
+    });
+
+    it('lets a worker handle its messages while the outbox is locked', async () => {
+      const lock = dialect === 'mariadb' ? 'LOCK TABLES outbox WRITE' : 'BEGIN; LOCK TABLE outbox';
+      const code = await run(`
+        foreach (range(1, 8) as $id) $this->send(new Reminder($id));
+        $other->executeStatement('${lock}');
+        $noPauses = 'OUTBOX_IDLE_MAX_MS=1 OUTBOX_BROKER_WAIT_MS=1 OUTBOX_BROKER_WAIT_MAX_MS=1';
+        exec("$noPauses timeout -s KILL 12 ".PHP_BINARY.' bin/console messenger:consume database --limit=8 2>&1', $output, $code);
+        return $code;`);
+
+      expect(code).toBe(0);
+    });
+
+    it("leaves the id of a scope's insert to its caller, until the next statement", async () => {
+      const ids = await run(`
+        $db->executeStatement('CREATE TEMPORARY TABLE counted (id SERIAL PRIMARY KEY, n int)');
+        $prepared = $db->prepare('INSERT INTO counted (n) VALUES (1)');
+        $insert = fn () => $this->outbox->scope()->dualPublish(
+          [OrderPlaced::class],
+          fn () => [$db->insert('counted', ['n' => 1]), $this->send(new OrderPlaced(1))],
+        );
+        $idAfter = fn (Closure $work) => (int) [$work(), $db->lastInsertId()][1];
+        $ids = array_map($idAfter, [$insert, $insert, fn () => $prepared->executeStatement()]);
+        $ids[] = $db->transactional(fn () => $idAfter($insert));
+        $insert();
+        $db->insert('purchase', ['id' => 1]);
+        $this->attempt(function () use ($db, &$last) { $last = $db->lastInsertId(); });
+        return [...$ids, (int) $last];`);
+
+      expect(ids).toEqual([1, 2, 3, 4, dialect === 'mariadb' ? 0 : 5]);
     });
 
     it.runIf(hasNewMessenger)('takes no lock for a message that deduplicates itself before its commit', async () => {
