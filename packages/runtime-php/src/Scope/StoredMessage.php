@@ -32,6 +32,9 @@ final class StoredMessage
     /** Whether store() was given a DispatchAfterCurrentBusStamp. */
     public bool $isPostponed = false;
 
+    /** Whether listeners have been told of its send. */
+    public bool $isAnnounced = false;
+
     /** What the middleware has thrown. */
     public ?\Throwable $error = null;
 
@@ -59,6 +62,13 @@ final class StoredMessage
     {
         $this->stamps = array_merge(...array_values($envelope->all()));
         $this->replacement = $envelope->getMessage() === $message ? null : $envelope->getMessage();
+    }
+
+    /** For a run of the middleware that has been rolled back, with all that it has stored. */
+    public function forgetRun(): void
+    {
+        [$this->id, $this->isQueued, $this->ranFor, $this->error] = [null, false, null, null];
+        [$this->senders, $this->traced] = [[], []];
     }
 
     public function toEnvelope(object $message): Envelope

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Scope;
 
 use Outboxify\Bundle\Doctrine\LockLimit;
+use Outboxify\Bundle\Doctrine\Sql;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\Messenger\BusMiddleware;
 use Outboxify\Bundle\Messenger\ClosureMiddleware;
@@ -45,6 +46,7 @@ final class StoredMessages
         private Whitelist $whitelist,
         private BusMiddleware $middleware,
         private LockLimit $lockLimit,
+        private Sql $sql,
         private ?LoggerInterface $logger = null,
         private ?EventDispatcherInterface $events = null,
     ) {
@@ -69,7 +71,7 @@ final class StoredMessages
                 $tracer->noteDispatch($envelope, false);
             }
             if ($getsRow && $this->transports->isAsynchronous($envelope)) {
-                $this->storeBehindMiddleware($envelope, $stored);
+                $getsRow = $this->storeUnlessAborted($envelope, $stored);
             }
             if (null === $stored->ranFor) {
                 $this->storeAsGiven($envelope->with(...$stored->defaultStamps), $stored, $getsRow);
@@ -111,6 +113,10 @@ final class StoredMessages
 
             throw $stored->error;
         }
+        // What its listeners persist belongs to the open transaction, which has ended by the time of the send.
+        if ($isMoved && $this->transactions->level() > 0) {
+            $this->announceSend($stored->toEnvelope($message), $stored);
+        }
         if ($hasStamp && $stored->isPostponed) {
             $this->postponed[spl_object_id($stored)] = [$stored, $message];
         }
@@ -151,6 +157,28 @@ final class StoredMessages
         }
 
         return $this->transactions->level() > 0;
+    }
+
+    /**
+     * On PostgreSQL, a failed statement of a middleware aborts the transaction, even if the middleware catches it. Its
+     * run is then undone and left to the dispatch. Returns false if the message is to go without a row.
+     */
+    private function storeUnlessAborted(Envelope $envelope, StoredMessage $stored): bool
+    {
+        $store = fn() => $this->storeBehindMiddleware($envelope, $stored);
+        if (!$this->sql->isPostgresql() || !$this->middleware->runsApplicationCode($envelope)) {
+            $store();
+
+            return true;
+        }
+        if ($this->transactions->undoIfAborted($store)) {
+            $hasPassed = [] !== $stored->senders;
+            $stored->forgetRun();
+
+            return $hasPassed;
+        }
+
+        return true;
     }
 
     private function storeBehindMiddleware(Envelope $given, StoredMessage $stored): void
@@ -286,17 +314,12 @@ final class StoredMessages
     private function send(StoredMessage $stored, Envelope $given, bool $isMoved): Envelope
     {
         $envelope = [] === $stored->senders ? $given : $stored->toEnvelope($given->getMessage());
-        [$isSent, $isLate] = [false, false];
-        $send = function (array $messages) use (&$envelope, &$publish, &$isSent, &$isLate, $stored): void {
+        $send = function (array $messages) use (&$envelope, &$publish, $stored): void {
             $envelope = new Envelope($messages[0], array_merge(...array_values($envelope->all())));
             foreach ($stored->senders as $name => $sender) {
                 $sendOne = fn(): Envelope => $this->legacySends->send($envelope, $sender, (string) $name);
                 $envelope = $this->scopes->tracer->send([$stored->traced[$name]], $sendOne) ?? $envelope;
                 array_shift($publish->destinations);
-            }
-            $isSent = true;
-            if ($isLate) {
-                $this->announceSend($envelope, $stored);
             }
         };
         $publish = $this->toPublish($stored, [$envelope->getMessage()], $send);
@@ -305,19 +328,31 @@ final class StoredMessages
             $publish->send = $send;
             $this->quietScopes->sendStored($publish, $isMoved);
         }
-        $isLate = true;
-        if ($isSent || $isLeftToRelay || $stored->isQueued) {
-            $this->announceSend($envelope, $stored);
-        }
+        $this->announceSend($envelope, $stored);
 
         return null === $stored->error ? $envelope : throw $stored->error;
     }
 
-    /** From Symfony 7.4, Messenger dispatches this event after its own send. */
+    /** From Symfony 7.4, Messenger dispatches this event in each dispatch, also inside a caller's transaction. */
     private function announceSend(Envelope $envelope, StoredMessage $stored): void
     {
-        if ([] !== $stored->senders && class_exists(MessageSentToTransportsEvent::class)) {
-            $this->events?->dispatch(new MessageSentToTransportsEvent($envelope, $stored->senders));
+        $isHeard = true === $this->events?->hasListeners(MessageSentToTransportsEvent::class);
+        if (
+            !$isHeard ||
+            !class_exists(MessageSentToTransportsEvent::class) ||
+            $stored->isAnnounced ||
+            [] === $stored->senders
+        ) {
+            return;
+        }
+        $stored->isAnnounced = true;
+        try {
+            $this->quietScopes->commitAndSend(reason: 'outside-call');
+            $this->events->dispatch(new MessageSentToTransportsEvent($envelope, $stored->senders));
+        } catch (\Throwable $error) {
+            $this->withdrawRest($stored);
+
+            throw $error;
         }
     }
 
