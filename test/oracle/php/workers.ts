@@ -60,11 +60,15 @@ function listLabels(block, suffixes = ['']) {
 
 const summarize = ({ sent, ...rest }) => ({ ...rest, sent: sent.map(({ step }) => step).sort() });
 
-/** A deadlock in a nested transaction of its own breaks the original's connection. The bundle may mend that. */
+/**
+ * After a deadlock in a nested transaction, the original reports a missing savepoint, and its connection may stay broken.
+ * The bundle reports the deadlock. All else must be the same.
+ */
 function isAsBefore(original, rewritten) {
   const [before, after] = [summarize(original), summarize(rewritten)];
-  const isMended = before.isBroken && !after.isBroken && after.errors.at(-1) === DEADLOCK;
-  return isDeepStrictEqual(before, isMended ? { ...after, errors: before.errors, isBroken: true } : after);
+  const hadFault = before.isBroken || before.errors.at(-1) === 'a missing savepoint';
+  const isMended = hadFault && !after.isBroken && after.errors.at(-1) === DEADLOCK;
+  return isDeepStrictEqual(before, isMended ? { ...after, errors: before.errors, isBroken: before.isBroken } : after);
 }
 
 /**

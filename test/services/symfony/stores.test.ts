@@ -12,7 +12,7 @@ const PRELUDE = String.raw`
   $store = fn (object $message, object ...$stamps) => $this->outbox->store($message, $stamps, alsoSends: true);
   $delays = fn () => array_map(
     fn (array $row) => (int) round((strtotime($row[0]) - strtotime($row[1])) / 3600),
-    $db->fetchAllNumeric('SELECT available_at, created_at FROM messenger_messages ORDER BY id'),
+    $db->fetchAllNumeric('SELECT available_at, created_at FROM messenger_messages WHERE delivered_at IS NULL ORDER BY id'),
   );
   [$hour, $day] = [new DelayStamp(3_600_000), new DelayStamp(86_400_000)];`;
 

@@ -82,6 +82,10 @@ final class Worker
     {
         $isWrapper = $error instanceof HandlerFailedException || $error instanceof DelayedMessageHandlingException;
 
+        if (str_contains($error->getMessage(), '1305 SAVEPOINT') && !$isWrapper) {
+            return ['a missing savepoint'];
+        }
+
         return [$error::class, ...($isWrapper ? self::listClasses($error->getPrevious()) : [])];
     }
 }

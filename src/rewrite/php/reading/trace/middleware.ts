@@ -28,9 +28,16 @@ export const ownMiddleware = oncePerService((code: PhpCode): readonly Located[] 
   );
 });
 
-/** A middleware that looks for a worker's stamps is taken to act only there. */
-export function actsAtDispatch({ file }: Located): boolean {
-  return !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text);
+/** An `if` that tests for a worker's stamp, and whether its first statement only passes the envelope on. */
+const WORKER_TEST = /\bif\s*\((.*\b(?:Received|ConsumedByWorker)Stamp::class.*)\)\s*\{?\s*(return \$\w+->next\(\))?/g;
+const IS_ABSENT = /^\s*(?:!|(?:null|\[\])\s*===?)|[^!=]===?\s*(?:null|\[\])\s*$/;
+
+/** A middleware that looks for a worker's stamps is taken to act only there, unless its work is where they are absent. */
+export function actsAtDispatch({ file: { text } }: Located): boolean {
+  const worksWithout = [...text.matchAll(WORKER_TEST)].some(
+    ([, condition = '', passesOn]) => IS_ABSENT.test(condition) === (passesOn === undefined),
+  );
+  return worksWithout || !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(text);
 }
 
 /** From Symfony 7.4, a listener can hear that a message was sent. A scope commits and sends before it does. */
