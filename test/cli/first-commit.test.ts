@@ -259,8 +259,12 @@ test("the to-dos name what is not mended, then the install, and git keeps the ta
   );
   standIn('yarn', 'echo "# locked" >> yarn.lock');
   await run('init --runtime package');
-  expect(await run(migrate)).toMatch(/Make .*'deploy.sh'[^]*Run 'yarn install'. outboxify has only updated/);
-  expect(git('log', '-1', '--format=%b').replace(/\s+/g, ' ')).toMatch(/^Before you merge: - Make .*'deploy.sh'/);
+  expect(await run(migrate)).toMatch(
+    /needs the file .*Check 'deploy.sh'[^]*Run 'yarn install'. outboxify has only updated/,
+  );
+  expect(git('log', '-1', '--format=%b').replace(/\s+/g, ' ')).toMatch(
+    /^Before you merge: - An install now needs .*Check 'deploy.sh'/,
+  );
   writeFileSync(path.join(cwd, tarball), 'a\r\nb');
   expect(git('hash-object', tarball)).toBe(git('hash-object', '--no-filters', tarball));
 });

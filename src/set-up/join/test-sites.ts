@@ -5,7 +5,7 @@ import type { Code } from '../../rewrite/typescript/reading/code/code.js';
 import { importsOf } from '../../rewrite/typescript/reading/code/sources.js';
 import { findOtherKindOf } from '../../rewrite/typescript/reading/pools/pool-kinds.js';
 import { keyOf } from '../../rewrite/typescript/reading/values/origins.js';
-import { isInFolder } from '../../workspace/paths.js';
+import { hasTestName, isInFolder } from '../../workspace/paths.js';
 import { serviceOf } from '../../workspace/services.js';
 import { cannotImportOutbox, toSite, type Site } from './sites.js';
 
@@ -20,7 +20,9 @@ export function findTestSites(code: Code): readonly Site[] {
   for (const file of code.project.filesMentioning('forRoot')) {
     const isOwn = isInFolder(file, service.root) && serviceOf(services, file)?.name === service.name;
     const source = isOwn && !cannotImportOutbox(code, file) ? code.project.source(file) : null;
-    if (source === null || !isTestFile(file) || STAND_IN.test(source.text) || !loadsHandler(code, file)) continue;
+    if (source === null || !isTestFile(file) || STAND_IN.test(source.text)) continue;
+    // Any test may import a module of the tests' own.
+    if (hasTestName(file) && !loadsHandler(code, file)) continue;
     walk(source, (node) => {
       if (!ts.isCallExpression(node) || !ts.isArrayLiteralExpression(node.parent)) return;
       const list = node.parent.parent;

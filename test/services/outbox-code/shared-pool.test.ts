@@ -137,8 +137,18 @@ console.log(Socket.prototype.write === write ? 'no hooks' : 'hooks');
 await db.destroy();
 `;
 
+/** Takes the library's event for lost, and has it recovered. */
+const recover = `for (const name of process.argv.slice(3)) await import(name);
+const [{ db }, { recoverOnce }] = [await import('db'), await import('stock/src/outbox/index.js'), await import('stock')];
+const longAgo = new Date(Date.now() - 600_000);
+const unsent = { status: 'pending', last_error: 'legacy publish: not confirmed' };
+await db('outbox').update({ ...unsent, occurred_at: longAgo, available_at: longAgo });
+await recoverOnce();
+await db.destroy();
+`;
+
 it.skipIf(!postgres.available)("hooks a library's pool only while a package has a scope", async () => {
-  const cwd = temporaryProject({ ...files, 'test/run.mjs': runEach });
+  const cwd = temporaryProject({ ...files, 'test/run.mjs': runEach, 'test/recover.mjs': recover });
   const run = async (...args: string[]) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
   const write = async (...args: string[]) =>
     expect(await run(...args, '--write')).toMatchObject({ outcome: 'written' });
@@ -155,6 +165,14 @@ it.skipIf(!postgres.available)("hooks a library's pool only while a package has 
       const output = await promisify(execFile)(process.execPath, ['test/run.mjs', database.url, ...order], { cwd });
       expect({ order, ...output }).toEqual({ order, stdout: `reserved\nplaced\ncancelled\n${hooks}\n`, stderr: '' });
       expect((await database.rows('outbox')).map((row) => row['message_type']).sort()).toEqual(stored);
+      const recovered = await promisify(execFile)(process.execPath, ['test/recover.mjs', database.url, ...order], {
+        cwd,
+      });
+      expect({ order, ...recovered }).toEqual({
+        order,
+        stdout: 'reserved\n',
+        stderr: expect.stringMatching(/^outbox: recovered 'reserved' .*\n$/),
+      });
     }
     expect((await run('check')).problems.filter(({ rule }) => rule !== 'new-dual-write')).toEqual([]);
   };
