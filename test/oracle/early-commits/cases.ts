@@ -118,12 +118,5 @@ export const stacks = [
   },
 ].map((stack) => ({ ...stack, head: head[stack.library] }));
 
-/** The reasons that no statement of a handler causes, with the test that covers each. */
-export const otherReasons = {
-  contention: 'no longer reported',
-  'earlier-message': 'rewrite/several-messages',
-  inbox: 'oracle/oracle',
-  'not-held': 'rewrite/gap-answers',
-  'outside-call': 'rewrite/hook-jobs',
-  'scope-end': 'rewrite/unawaited-work',
-};
+/** The reasons that come of a message, of the patch or of an older runtime, and not of a query or a wait. */
+export const otherReasons = ['contention', 'earlier-message', 'inbox', 'not-held', 'outside-call', 'scope-end'];

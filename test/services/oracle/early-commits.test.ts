@@ -72,7 +72,7 @@ exports.queue = new Queue(process.env.QUEUE, { connection: { url: process.env.RE
 it('has a case for each reason', () => {
   const reasons = stacks.flatMap(({ cases }) => cases.flatMap(([reason]) => reason ?? []));
 
-  expect([...new Set([...reasons, ...Object.keys(otherReasons)])].sort()).toEqual(Object.keys(earlyCommits).sort());
+  expect([...new Set([...reasons, ...otherReasons])].sort()).toEqual(Object.keys(earlyCommits).sort());
 });
 
 it('takes the same functions for reads as the runtime does', () => {
