@@ -1,33 +1,32 @@
-// A test's own Sequelize has not passed through the service's `joinPool`. This file joins it, so that scopes see its writes.
+// A test's own Sequelize has not passed through the service's `joinPool` or `registerDatabase`. This file passes it on.
 'use strict';
 const path = require('path');
 
-const TEST_FILE = /(?:^|[\\/])(?:tests?|__tests__|spec|e2e|jest|vitest)[\\/]|[.-](?:test|spec)\.|(?:jest|vitest|tests?)[.-]setup|setup-?(?:jest|vitest|tests?)/i;
+const TEST_FILE =
+  /(?:^|[\\/])(?:tests?|__tests__|spec|e2e|jest|vitest)[\\/]|[.-](?:test|spec)\.|(?:jest|vitest|tests?)[.-]setup|setup-?(?:jest|vitest|tests?)/i;
 
 /** By the global object of a test file. Either may come first. */
 const states = new WeakMap();
 const watched = new WeakSet();
 
 function stateOf(global) {
-  if (!states.has(global)) states.set(global, { waiting: [], joinPool: null });
+  if (!states.has(global)) states.set(global, { databases: [], joins: [] });
   return states.get(global);
 }
 
-function joinWaiting({ waiting, joinPool }) {
-  if (joinPool === null) return;
-  for (const database of waiting.splice(0))
-    try {
-      joinPool(database);
-    } catch {
-      // It is of another kind than the service's, such as SQLite. The proof then says that the scope saw no write.
-    }
+function tryJoin(join, database) {
+  try {
+    join(database);
+  } catch {
+    // It is of another kind than the service's, such as SQLite. The proof then says that the scope saw no write.
+  }
 }
 
-/** @type {(global: object, joinPool: Function) => void} The runtime calls this when it loads. */
-function joinOwnDatabases(global, joinPool) {
-  const state = stateOf(global);
-  state.joinPool = state.joinPool || joinPool;
-  joinWaiting(state);
+/** @type {(global: object, join: Function) => void} The runtime passes its `joinPool` and `registerDatabase` as they load. */
+function joinOwnDatabases(global, join) {
+  const { databases, joins } = stateOf(global);
+  joins.push(join);
+  for (const database of databases) tryJoin(join, database);
 }
 
 /** One that the service itself makes and does not join stays as it is in production. */
@@ -49,8 +48,9 @@ function watchDatabases(request, exports, global) {
   watched.add(exports);
   exports.afterInit((sequelize) => {
     if (!isMadeByTest()) return;
-    stateOf(global).waiting.push(sequelize);
-    joinWaiting(stateOf(global));
+    const { databases, joins } = stateOf(global);
+    databases.push(sequelize);
+    for (const join of joins) tryJoin(join, sequelize);
   });
 }
 

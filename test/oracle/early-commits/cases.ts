@@ -6,7 +6,9 @@ const head = {
   sequelize: `const { Sequelize, DataTypes } = require('sequelize');
 const db = new Sequelize(process.env.DATABASE_URL.replace('mysql:', 'mariadb:'), { dialect: 'mariadb', logging: false });
 const Item = db.define('Item', { id: { type: DataTypes.STRING, primaryKey: true } }, { tableName: 'items', timestamps: false });
-module.exports = { db, Item };`,
+const Hooked = db.define('Hooked', { id: { type: DataTypes.STRING, primaryKey: true } }, { tableName: 'items', timestamps: false });
+Hooked.afterCreate(async () => { await Item.findOrCreate({ where: { id: 'seed' } }); });
+module.exports = { db, Item, Hooked };`,
   typeorm: `const { DataSource, EntitySchema } = require('typeorm');
 const columns = { id: { type: String, primary: true }, amount: { type: Number, default: 0 } };
 const Item = new EntitySchema({ name: 'Item', tableName: 'items', columns });
@@ -94,6 +96,7 @@ export const stacks = [
         'await Item.findAndCountAll();',
       ],
       ['statement', 'await Item.create({ id });', 'await Item.findAll({ lock: true });'],
+      ['transaction', 'await Hooked.create({ id });', ''],
       ['transaction', 'await Item.create({ id });', "await Item.findOrCreate({ where: { id: 'seed' } });"],
     ],
   },

@@ -22,7 +22,7 @@ const servers = {
 };
 const drivers = { knex: ['pg'], sequelize: ['mariadb'], typeorm: ['mysql2'] };
 
-const toHandler = (name, write, next) => `const { db, Item } = require('./db');
+const toHandler = (name, write, next) => `const { db, Item, Hooked } = require('./db');
 const { queue } = require('./queue');
 
 exports.${name} = async function ${name}(id) {

@@ -26,7 +26,7 @@ class Office {
   }
   async enrol(id) {
     await Item.create({ id });
-    await Item.count();
+    // read
     await this.queue.add('enrolled', { id });
   }
 }
@@ -44,24 +44,24 @@ it('announces a singer', async () => {
 });`,
 };
 
-it.skipIf(!postgres.available || !jest.available)(
-  "proves a handler with a test's own Sequelize, and a queue whose every member is a mock",
-  async () => {
-    const cwd = temporaryProject(files);
-    const database = await createDatabase('postgresql', postgres.url);
-    onTestFinished(() => database.drop());
-    for (const command of ['init', 'migration outbox --tool sql --write', 'rewrite --all --write'])
-      expect((await outboxify(command.split(' '), { cwd })).code, command).toBe(0);
-    linkPackages(cwd, ['test/tools']);
-    const config = JSON.stringify({ transform: {}, setupFilesAfterEnv: ['./jest/setup.js'] });
-    const command = [process.execPath, path.join(jest.url, 'jest/bin/jest.js'), '--config', config];
+it.skipIf(!postgres.available || !jest.available).each([
+  ['a scope', 'await Item.count();', 'same statements and message fields'],
+  ['the explicit form', '', 'stored in a transaction that had a write'],
+])("proves %s with a test's own Sequelize, and a queue whose every member is a mock", async (_, read, compared) => {
+  const cwd = temporaryProject({ ...files, 'src/office.js': files['src/office.js'].replace('// read', read) });
+  const database = await createDatabase('postgresql', postgres.url);
+  onTestFinished(() => database.drop());
+  for (const command of ['init', 'migration outbox --tool sql --write', 'rewrite --all --write'])
+    expect((await outboxify(command.split(' '), { cwd })).code, command).toBe(0);
+  linkPackages(cwd, ['test/tools']);
+  const config = JSON.stringify({ transform: {}, setupFilesAfterEnv: ['./jest/setup.js'] });
+  const command = [process.execPath, path.join(jest.url, 'jest/bin/jest.js'), '--config', config];
 
-    const { stdout, stderr } = await outboxify(['prove', '--', ...command], {
-      cwd,
-      env: { DATABASE_URL: database.url, TMPDIR: temporaryProject({}) },
-    });
+  const { stdout, stderr } = await outboxify(['prove', '--', ...command], {
+    cwd,
+    env: { DATABASE_URL: database.url, TMPDIR: temporaryProject({}) },
+  });
 
-    expect(stdout, stderr).toContain('same statements and message fields');
-    expect(stdout).toContain('1 of 1 outbox row deliverable');
-  },
-);
+  expect(stdout, stderr).toContain(compared);
+  expect(stdout).toContain('1 of 1 outbox row deliverable');
+});

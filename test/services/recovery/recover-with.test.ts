@@ -129,11 +129,14 @@ it.each([
 });
 
 it.each([
-  ['this.queue', true],
-  ["new Queue('exports')", false],
-])('lends the queue that a caller passes as %s, or else names the variable that it needs', async (given, isLent) => {
-  const source = `import { InjectQueue } from '@nestjs/bullmq';
-import { Injectable } from '@nestjs/common';
+  ['this.queue', '', true],
+  ['this.queue', '{ scope: Scope.REQUEST }', false],
+  ["new Queue('exports')", '', false],
+])(
+  'lends the queue that a caller passes as %s %s, or names the variable that it needs',
+  async (given, scope, isLent) => {
+    const source = `import { InjectQueue } from '@nestjs/bullmq';
+import { Injectable, Scope } from '@nestjs/common';
 import { Queue } from 'bullmq';
 import { db } from './db';
 export class Exports {
@@ -142,7 +145,7 @@ export class Exports {
     await queue.add('started', { id });
   }
 }
-@Injectable()
+@Injectable(${scope})
 export class Desk {
   constructor(@InjectQueue('exports') private readonly queue: Queue) {}
   request(id: number) {
@@ -150,16 +153,17 @@ export class Desk {
   }
 }
 `;
-  const packages = [...nestPackages, '@nestjs/bullmq', 'bullmq'];
-  const { agree, read, write, run } = await project({ ...nest('', {}), 'src/loans.ts': source }, packages);
-  const listWarnings = async () => (await run('check')).problems.filter(({ rule }) => rule === 'missing-client');
+    const packages = [...nestPackages, '@nestjs/bullmq', 'bullmq'];
+    const { agree, read, write, run } = await project({ ...nest('', {}), 'src/loans.ts': source }, packages);
+    const listWarnings = async () => (await run('check')).problems.filter(({ rule }) => rule === 'missing-client');
 
-  expect((await agree('Exports.start')).includes('REDIS_URL')).toBe(!isLent);
-  expect(read('src/loans.ts').includes("recoverWith('bullmq', (send) => send(this.queue))")).toBe(isLent);
-  expect(await listWarnings()).toMatchObject(isLent ? [] : [{ message: expect.stringContaining('REDIS_URL') }]);
-  write('.env.example', 'REDIS_URL=\n');
-  expect(await listWarnings()).toEqual([]);
-});
+    expect((await agree('Exports.start')).includes('REDIS_URL')).toBe(!isLent);
+    expect(read('src/loans.ts').includes("recoverWith('bullmq', (send) => send(this.queue))")).toBe(isLent);
+    expect(await listWarnings()).toMatchObject(isLent ? [] : [{ message: expect.stringContaining('REDIS_URL') }]);
+    write('.env.example', 'REDIS_URL=\n');
+    expect(await listWarnings()).toEqual([]);
+  },
+);
 
 it('does not call a handler protected while no code offers its client', async () => {
   const files = script(`${head}\nconst producer = kafka.producer();`, { lend: send('producer') });

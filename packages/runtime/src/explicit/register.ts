@@ -2,6 +2,7 @@
 import { hasServer } from '../common/active-handles.js';
 import { isTestRun } from '../common/mocks.js';
 import { processWide } from '../common/process-wide.js';
+import { findPreload } from '../prove/trace.js';
 import { log } from '../telemetry/logger.js';
 import { ignore, poolBelow, resolved } from '../core/connection/pool.js';
 import type { Connection, Pool } from '../core/connection/pool.js';
@@ -114,3 +115,5 @@ function findRegistered(mayConnect = false): readonly Pool[] {
     return isTestRun ? state === 'connected' : mayConnect || state !== 'closed';
   });
 }
+
+findPreload()?.joinOwnDatabases?.((database) => recognize(database) && registerDatabase(database));

@@ -77,7 +77,7 @@ interface Preload {
   adapt<Publish>(publish: Publish): Publish & { readonly marks: Step };
   /** True while it loads a mocked module's original. That time must not count as the handler being idle. */
   isLoading(): boolean;
-  /** Has the databases that a test makes itself joined. The preload of an older release lacks it. */
+  /** Passes the databases that a test makes itself to a function. The preload of an older release lacks it. */
   joinOwnDatabases?(joinPool: (database: unknown) => unknown): void;
 }
 

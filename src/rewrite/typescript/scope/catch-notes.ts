@@ -4,7 +4,7 @@ import { ts } from '../../../core/typescript.js';
 import { supports } from '../../../outbox-code/api-level.js';
 import { listAlternatives } from '../../engine/questions/protection.js';
 import { methodOf } from '../reading/code/method-name.js';
-import { describe, isUnder, levelsOf, type QueryStep, type TraceStep } from '../reading/code/steps.js';
+import { ancestorsOf, describe, isUnder, levelsOf, type QueryStep, type TraceStep } from '../reading/code/steps.js';
 import { alwaysFails } from '../reading/code/uses.js';
 import { isInCatch } from '../reading/trace/flow.js';
 import { indexOf } from '../reading/trace/step-index.js';
@@ -43,9 +43,9 @@ function describeCaughtQuery({ draft: { state, coverage }, protections }: Part):
     // After other writes, the event may announce one of those.
     const isRefused = protections.get(send.step) === 'all-writes' && supports(workspace, service, 'rolledBackCommits');
     const outcome = isRefused
-      ? 'Today the event is still sent; now its publish throws.'
+      ? 'Today the event of a write that is lost like that is still sent; now its publish throws.'
       : 'The event is still sent, as today, and also after a crash.';
-    const text = `If ${describe(query.node)} fails and its 'catch' goes on, the database rolls back the whole transaction. ${outcome} Avoid that error, as with ON CONFLICT, or put a savepoint around the query.`;
+    const text = `If ${describe(query.node)} fails and the code goes on, the database rolls back the whole transaction. ${outcome} Avoid that error, as with ON CONFLICT, or put a savepoint around the query.`;
     return [note('warning', text)];
   });
 }
@@ -64,15 +64,19 @@ function findCaughtQuery(state: PlanState, write: QueryStep): QueryStep | undefi
   const isCaught = (query: QueryStep): boolean => {
     const levels = levelsOf(query);
     const depth = levels.findIndex(({ frame }) => frame.kind === 'transaction' || opensSavepoint(frame.site));
-    return levels
-      .slice(0, depth < 0 ? undefined : depth + 1)
-      .flatMap(catchesAt)
-      .some((handler) => !controls.all.some((control) => isUnder(control, handler)) && mayGoOn(handler));
+    const inside = levels.slice(0, depth < 0 ? undefined : depth + 1);
+    const goesOn = (handler: Catch): boolean =>
+      !controls.all.some((control) => isUnder(control, handler)) && mayGoOn(handler);
+    return inside.flatMap(catchesAt).some(goesOn) || inside.flatMap(ancestorsOf).some(isAllSettled);
   };
   return queries.all.find(
     (each) =>
       /^(?:read|write)$/.test(each.action) && !opensSavepoint(each.node) && sharesTransaction(each) && isCaught(each),
   );
+}
+
+function isAllSettled(node: ts.Node): boolean {
+  return ts.isCallExpression(node) && methodOf(node) === 'allSettled';
 }
 
 /** True also for `if (error.code !== '23505') throw error`. */

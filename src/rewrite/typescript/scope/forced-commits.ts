@@ -11,16 +11,27 @@ import { isInside } from '../../../editing/ast.js';
 import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { isInSources } from '../reading/code/sources.js';
-import { ancestorsOf, describe, isUnder, levelsOf, nodeIn, type Level, type QueryStep } from '../reading/code/steps.js';
+import {
+  ancestorsOf,
+  describe,
+  isQuery,
+  isUnder,
+  levelsOf,
+  nodeIn,
+  type Level,
+  type QueryStep,
+} from '../reading/code/steps.js';
 import { isOnMysql } from '../reading/queries/queries.js';
 import { findUnknownFunction, listSqlParts } from '../reading/queries/query-sql.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { follow } from '../reading/values/constants.js';
+import { stepsOf } from '../rules/hooks.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
+import { hasOrmTransaction, isAfterHook } from './hook-effects.js';
 import { endsBefore, isInLoop, loopsAround, precedes, runsWith } from './order.js';
 import type { Send } from './sends.js';
-import { listWriteHooks } from './triggered-hooks.js';
+import { listNestedHooks, listWriteHooks } from './triggered-hooks.js';
 import type { WeakSpot } from './weak-spots.js';
 import { hasFailingConcern } from './write-concerns.js';
 
@@ -67,7 +78,24 @@ export function findForcedCommit(state: ScopeState, write: QueryStep, { step }: 
       false,
     );
   });
-  return spots.find(({ isCertain }) => isCertain) ?? spots[0];
+  return spots.find(({ isCertain }) => isCertain) ?? spots[0] ?? findCommitInHook(state, write);
+}
+
+/** The same for the queries of the hooks that follow a write. Inside a transaction of the code, they commit nothing. */
+function findCommitInHook(state: ScopeState, write: QueryStep): WeakSpot | undefined {
+  const { code } = state;
+  if (isUndoneWith(state, write, write) || hasOrmTransaction(write)) return undefined;
+  const direct = listWriteHooks(state, write).filter(isAfterHook);
+  const commitsFirst = (query: QueryStep): boolean =>
+    query.action === 'transaction' ||
+    findsOrCreates(query) ||
+    (query.action === 'read' && describeTrait(code, query) !== null);
+  const query = [...direct, ...listNestedHooks(state, write, direct)]
+    .flatMap((hook) => stepsOf(code, hook).filter(isQuery))
+    .find(commitsFirst);
+  if (query === undefined) return undefined;
+  const cause = `A hook of ${describe(write.node)} may run ${describe(query.node)}, before which the write commits.`;
+  return { level: write, cause, isCertain: false };
 }
 
 const LOCKING_CALL =

@@ -41,6 +41,11 @@ async function tellTwice(id) {\nawait mails.add('lent', { id });\nawait db('book
         'all-writes',
         'now its publish throws',
       ],
+      settledInside: [
+        `await db.transaction(async (tx) => {\nawait ${saveIn};\nawait Promise.allSettled([tx('log').insert({ id })]);\n});\n${add}`,
+        'all-writes',
+        'now its publish throws',
+      ],
       caughtSavepoint: [
         `await db.transaction(async (tx) => {\nawait ${saveIn};\nawait tx.transaction((inner) => inner('log').insert({ id }))${log};\n});\n${add}`,
         /write$/,

@@ -26,6 +26,30 @@ export function startsWherever(code: Code, other: Class, user: Class): boolean {
   return roots.length > 0 && roots.every(constructsOther);
 }
 
+/** True for a provider that Nest makes only for a request: it has that scope, or injects one that has. */
+export function isMadeForRequest(code: Code, provider: Class): boolean {
+  return listRequestScoped(code, null).has(provider.name?.text ?? '');
+}
+
+const REQUEST_SCOPE = /\bScope\.REQUEST\b|@Inject\((?:REQUEST|CONTEXT)\)/;
+
+/** Returns the names of those providers. */
+const listRequestScoped = oncePerService((code: Code, _key: null): ReadonlySet<string> => {
+  if (!isInSources(code, REQUEST_SCOPE)) return new Set();
+  const providers = findInSources(code, /@(?:Injectable|Controller|Resolver|Processor)\(/, ts.isClassDeclaration).map(
+    (each) => {
+      const parameters = each.members.filter(ts.isConstructorDeclaration).flatMap(({ parameters }) => [...parameters]);
+      const head = [...decoratorsOf(each), ...parameters].map((node) => node.getText()).join();
+      return { name: each.name?.text ?? '', head, injected: parameters.map(({ type }) => type?.getText()) };
+    },
+  );
+  const names = new Set(providers.filter(({ head }) => REQUEST_SCOPE.test(head)).map(({ name }) => name));
+  // The loop also visits the names that it adds.
+  for (const scoped of names)
+    for (const { name, injected } of providers) if (injected.includes(scoped)) names.add(name);
+  return names;
+});
+
 /** Returns the modules that list a class unconditionally. */
 export function findModulesOf(code: Code, provider: Class): readonly Class[] {
   return listModules(code, null).filter((module) =>

@@ -24,6 +24,7 @@ import { INTERNAL_ERROR } from '../../../engine/internal-error.js';
 import { isInSources } from '../../reading/code/sources.js';
 import { describe, isStoredCall, type PublishStep } from '../../reading/code/steps.js';
 import type { PlanState } from '../../rules/plan-state.js';
+import { isMadeForRequest } from './nest-modules.js';
 import { findHome, mayBeMadeLate, runsInRequest, type Offer, type RecoveryEdits } from './offer.js';
 import { findCallersRecipe, findRecipe } from './recipe.js';
 import { canTakeNewest, clientName, throughClient, throughPublisher } from './ways.js';
@@ -153,6 +154,7 @@ function offerClients(
     if (recipe === null) return [];
     const home = findHome(recipe);
     if (home === null || runsInRequest(home, step)) return [];
+    if (!('self' in home) && isMadeForRequest(code, home)) return [];
     if (!edits.canImportInto(recipe.fn)) return [];
     return [{ step, recipe, home }];
   });
