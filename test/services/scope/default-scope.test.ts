@@ -119,9 +119,8 @@ describe.skipIf(!postgres.available)('a default scope on PostgreSQL', () => {
       await client.query('COMMIT').finally(() => client.release());
       kit.publish('a');
     };
-    const error = await kit.scope(work, { ...quiet, protection }).catch(({ message }) => message);
+    await kit.scope(work, { ...quiet, protection });
     expect(await kit.state()).toEqual({ items: [], stored: sent, sent });
-    expect(error).toEqual(sent.length === 0 ? expect.stringContaining('rolled the transaction back') : undefined);
   });
 
   it('stores a message with the write if a listener publishes it in the next turn of the event loop', async () => {

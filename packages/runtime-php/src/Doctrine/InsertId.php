@@ -70,7 +70,7 @@ final class InsertId
                 return (int) $this->leave()->exec($sql);
             }
 
-            /** A statement that was prepared earlier goes past this wrapper, so an id of the driver is the newer one. */
+            /** A statement that was prepared earlier goes past this wrapper, so the driver's id is newer. */
             public function lastInsertId($name = null): int|string
             {
                 try {

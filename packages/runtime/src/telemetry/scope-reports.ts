@@ -122,6 +122,12 @@ export function reportEscapedOutput(scope: string): void {
   );
 }
 
+export function reportRolledBack(scope: string): void {
+  log.error(
+    `a message of '${scope}' is not sent, because its write is lost: a statement of its transaction failed, so PostgreSQL answered the COMMIT with a rollback. Look for code that catches that error and goes on.`,
+  );
+}
+
 export function reportMissingUpdate(): void {
   if (!isDue('missing-update', Infinity)) return;
   log.warn(

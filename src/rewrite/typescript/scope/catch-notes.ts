@@ -41,9 +41,9 @@ function describeCaughtQuery({ draft: { state, coverage }, protections }: Part):
     const [query] = send.isInTransaction ? [] : lastWrites.flatMap((write) => findCaughtQuery(state, write) ?? []);
     if (query === undefined) return [];
     // After other writes, the event may announce one of those.
-    const isRefused = protections.get(send.step) === 'all-writes' && supports(workspace, service, 'rolledBackCommits');
-    const outcome = isRefused
-      ? 'Today the event of a write that is lost like that is still sent; now its publish throws.'
+    const isDropped = protections.get(send.step) === 'all-writes' && supports(workspace, service, 'rolledBackCommits');
+    const outcome = isDropped
+      ? 'The event of a write that is lost like that is no longer sent, which is logged.'
       : 'The event is still sent, as today, and also after a crash.';
     const text = `If ${describe(query.node)} fails and the code goes on, the database rolls back the whole transaction. ${outcome} Avoid that error, as with ON CONFLICT, or put a savepoint around the query.`;
     return [note('warning', text)];

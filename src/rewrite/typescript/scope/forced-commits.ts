@@ -23,6 +23,7 @@ import {
 } from '../reading/code/steps.js';
 import { isOnMysql } from '../reading/queries/queries.js';
 import { findUnknownFunction, listSqlParts } from '../reading/queries/query-sql.js';
+import { flowOf } from '../reading/trace/flow.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { follow } from '../reading/values/constants.js';
 import { stepsOf } from '../rules/hooks.js';
@@ -49,7 +50,11 @@ export function findForcedCommit(state: ScopeState, write: QueryStep, { step }: 
     .filter((each) => each.action === 'read' && precedes(steps, write, each) && precedes(steps, each, step))
     .filter((each) => !isUndoneWith(state, write, each));
   const spots = reads.flatMap((read): WeakSpot[] => {
-    const toSpot = (cause: string, isCertain: boolean): WeakSpot[] => [{ level: read, cause, isCertain }];
+    // A read that nothing awaits may come after the publish.
+    const isAwaited = flowOf(read, true).detached.every((work) => isUnder(step, work));
+    const toSpot = (cause: string, isCertain: boolean): WeakSpot[] => [
+      { level: read, cause, isCertain: isCertain && isAwaited },
+    ];
     const runsAlways = runsWith(read, step, reads);
     const name = describe(read.node);
     // A slow read would let Prisma's transaction expire, after the code has ended it.

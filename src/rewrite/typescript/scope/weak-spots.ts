@@ -21,9 +21,11 @@ import {
   type QueryStep,
 } from '../reading/code/steps.js';
 import { methodOf } from '../reading/code/method-name.js';
+import { isInSources } from '../reading/code/sources.js';
 import { useOf } from '../reading/code/uses.js';
 import { findParallelCaller } from '../reading/region/parallel-callers.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
+import { isUndoneWith } from '../rules/own-transactions.js';
 import { runsInSeries } from '../reading/trace/callbacks.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { findEmptyTransaction, findForcedCommit } from './forced-commits.js';
@@ -48,7 +50,7 @@ export function findWeakSpot(state: ScopeState, send: Send, lastWrites: readonly
   if (end !== undefined)
     return { ...end, isCertain: ends.length === lastWrites.length && ends.every(({ isCertain }) => isCertain) };
   const findForWrite = (write: QueryStep): WeakSpot | undefined =>
-    findParallelWrite(state, write, send) ?? findSharedFlush(state, write);
+    findParallelWrite(state, write, send) ?? findSharedFlush(state, write) ?? findCheckedCommit(state, write);
   return lastWrites.flatMap((write) => findForWrite(write) ?? [])[0] ?? findEmptyTransaction(state, send);
 }
 
@@ -119,6 +121,14 @@ function findSharedFlush({ code, subject }: ScopeState, write: QueryStep): WeakS
   const call = handler === null ? undefined : findParallelCaller(code, handler);
   if (call === undefined) return undefined;
   const cause = `${describe(call)} runs in parallel with other calls, and ${describe(write.node)} commits the writes of all that share its entity manager. Run them one after another to protect each.`;
+  return { level: write, cause, isCertain: false };
+}
+
+/** Under `all-writes`, the runtime drops a message that follows a COMMIT which has rolled back. This code may report just that. */
+function findCheckedCommit(state: ScopeState, write: QueryStep): WeakSpot | undefined {
+  const checksCommit = isInSources(state.code, /\bcommand\s*[!=]==?\s*['"`](?:COMMIT|ROLLBACK)/);
+  if (!checksCommit || !isUndoneWith(state, write, write)) return undefined;
+  const cause = `The code tests how a COMMIT was answered, so the event may also follow a rollback of ${describe(write.node)}.`;
   return { level: write, cause, isCertain: false };
 }
 

@@ -456,7 +456,7 @@ test('only the hooks of the written model and operation count, until one of them
   });
   const { findings } = JSON.parse((await outboxify(['scan', '--format', 'json'], { cwd })).stdout);
   const asked = findings.map(({ handler, rewrite }) => [handler.name, rewrite.protection]);
-  expect(Object.fromEntries(asked)).toEqual({ place: 'all-writes', change: 'conditional', audit: 'conditional' });
+  expect(Object.fromEntries(asked)).toEqual({ place: 'all-writes', change: 'conditional', audit: 'gap' });
 });
 
 test.each([
@@ -480,8 +480,8 @@ exports.place = async function place(order) {\nawait Order.create(order);\nawait
   await outboxify(['migration', 'outbox', '--form', 'captured', '--write', '--tool', 'sql'], { cwd });
   const command = ['rewrite', 'place', '--to', 'dual-publish', '--format', 'json'];
   const quiet = JSON.parse((await outboxify(command, { cwd })).stdout);
-  if (body.includes('queue.add')) expect(quiet.questions).toMatchObject([{ id: 'gap:src/orders.js:place' }]);
-  else expect(quiet.patch).toContain(body.includes('Audit') ? "protection: 'last-write'" : "protection: 'conditional'");
+  if (body.includes('Audit')) expect(quiet.patch).toContain("protection: 'last-write'");
+  else expect(quiet.questions).toMatchObject([{ id: 'gap:src/orders.js:place' }]);
   const { stdout } = await outboxify([...command, '--answer', 'gap=close'], { cwd });
   const { reasons = [], questions = [], patch } = JSON.parse(stdout);
   expect(questions.length > 0 ? questions.map(({ id }) => id.split(':')[0]) : reasons.map(({ code }) => code)).toEqual(

@@ -39,12 +39,12 @@ async function tellTwice(id) {\nawait mails.add('lent', { id });\nawait db('book
       caughtInside: [
         `await db.transaction(async (tx) => {\nawait ${saveIn};\nawait tx('log').insert({ id })${log};\n});\n${add}`,
         'all-writes',
-        'now its publish throws',
+        'is no longer sent',
       ],
       settledInside: [
         `await db.transaction(async (tx) => {\nawait ${saveIn};\nawait Promise.allSettled([tx('log').insert({ id })]);\n});\n${add}`,
         'all-writes',
-        'now its publish throws',
+        'is no longer sent',
       ],
       caughtSavepoint: [
         `await db.transaction(async (tx) => {\nawait ${saveIn};\nawait tx.transaction((inner) => inner('log').insert({ id }))${log};\n});\n${add}`,
@@ -133,4 +133,21 @@ describe.each(Object.entries(libraries))('with %s', async (_, { head, handlers, 
     for (const [name, [, protection, cause]] of Object.entries(handlers))
       if (cause && protection !== 'all-writes') expect(messages).toContain(`'${name}'`);
   });
+});
+
+it('states less where the code tests the answer to its COMMIT, so that a report of a rollback is sent', async () => {
+  const source = `const queue = new (require('bullmq').Queue)('loans');
+const pool = new (require('pg').Pool)();
+exports.lend = async function lend(id) {
+  const client = await pool.connect();
+  await client.query('BEGIN');
+  await client.query('INSERT INTO loans VALUES ($1)', [id]);
+  const { command } = await client.query('COMMIT');
+  client.release();
+  await queue.add('lent', { isLost: command === 'ROLLBACK' });
+};`;
+  const manifest = JSON.stringify({ dependencies: { knex: '*', pg: '*', bullmq: '*' } });
+  const app = await plannedProject({ 'package.json': manifest, 'src/loans.js': source }, []);
+
+  expect((await app.run('scan')).findings).toMatchObject([{ rewrite: { protection: 'conditional' } }]);
 });

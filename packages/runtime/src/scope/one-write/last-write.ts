@@ -30,13 +30,6 @@ export class LastWrite {
     this.isRolledBack = false;
   }
 
-  /** Returns why a message would announce a write that the code only takes for committed. Unless `isOnlyWrite`, others may precede the scope. */
-  findFailure(isOnlyWrite: () => boolean): Failure | null {
-    if (this.doubt !== null || !this.isRolledBack || !isOnlyWrite()) return this.doubt;
-    const text = 'PostgreSQL has rolled the transaction back at its COMMIT, because one of its statements had failed.';
-    return { error: new Error(`${text} Its event is not sent.`) };
-  }
-
   /** Throws the error of a loss, even if the code has had it before. */
   throwLoss(): void {
     if (this.loss !== null) throw this.loss.error;

@@ -10,7 +10,7 @@ import { isTracing, traceEarlyCommit } from '../../prove/trace.js';
 import { isConnectionLost, isInAbortedTransaction } from '../../store/shared/database-errors.js';
 import { deleteRows } from '../../store/update-rows.js';
 import { log } from '../../telemetry/logger.js';
-import { isPlanned, reportStoreFailure, reportUnstored } from '../../telemetry/scope-reports.js';
+import { isPlanned, reportRolledBack, reportStoreFailure, reportUnstored } from '../../telemetry/scope-reports.js';
 import type { EarlyReason } from '../../telemetry/scope-reports.js';
 import { endsTransaction, watchOwner } from '../connection/outer-transaction.js';
 import type { OuterTransaction } from '../connection/outer-transaction.js';
@@ -273,8 +273,11 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   add(message: QuietMessage): void {
     this.sends.number(message);
     this.protection.notePublish(message);
-    const failure = this.lastWrite.findFailure(() => this.protection.findStated(message) === 'all-writes');
-    if (failure !== null && !isCalledInFailurePath()) this.onLoss(failure.error);
+    if (this.lastWrite.doubt !== null && !isCalledInFailurePath()) this.onLoss(this.lastWrite.doubt.error);
+    if (this.announcesRollBack(message)) {
+      reportRolledBack(nameOf(this.scope));
+      return message.caller?.resolve();
+    }
     this.usesDatabase = true;
     // Work that the handler has not awaited may publish after the end of the transaction that the handler ran in.
     const isLate = this.scope.quiet?.hasReturned === true && message.frame.options.inTransaction === true;
@@ -284,6 +287,12 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const placeOrDrop = (): void =>
       transaction.hasRolledBack && !isReport ? message.caller?.resolve() : this.place(message);
     return transaction.committing === null ? placeOrDrop() : void transaction.committing.then(placeOrDrop);
+  }
+
+  /** Under any protection but `all-writes`, a message may announce a write from before the scope. */
+  private announcesRollBack(message: QuietMessage): boolean {
+    if (!this.lastWrite.isRolledBack || message.isCall === true || message.isMade === true) return false;
+    return this.protection.findStated(message) === 'all-writes' && !isCalledInFailurePath();
   }
 
   /** Lets a message wait for the commit that it belongs to. */
