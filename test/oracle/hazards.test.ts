@@ -103,7 +103,7 @@ describe.skipIf(!postgres.available)('the oracle of hazards', { timeout: 600_000
     });
     expect({ failures, refusals }).toEqual({ failures: [], refusals: [] });
     const protections = covered.filter((each) => /^(?:all-writes|last-write|conditional|gap)$/.test(each));
-    expect(protections).toEqual(['last-write', 'conditional', 'conditional', 'conditional', 'all-writes']);
+    expect(protections).toEqual(['last-write', 'gap', 'conditional', 'conditional', 'all-writes']);
   });
 
   it('waits for the withdrawal of a publish that fails after the handler has returned', async () => {

@@ -122,7 +122,7 @@ describe("the check on a team's database", () => {
   it.skipIf(!isHere.postgresql).each([
     ['commit', 'scope/one-transaction/defer', 'run: (onSent) =>', 'run() {}, unused: (onSent) =>'],
     ['rollback', 'orms/join', 'joinDriverPool(poolBelow(pool));', ''],
-    ['quiet', 'scope/one-write/quiet-scope', '.toRows(messages,', '.toRows([],'],
+    ['quiet', 'scope/one-write/quiet-scope', '.measure(due,', '.measure([],'],
     ['duplicate', 'store/rows', "String(rows[0]?.first).startsWith('t')", 'true'],
     ['relay', 'store/postgresql/row-store', "SET status = 'sent'", "SET status = 'pending'"],
   ])('fails if %s is broken', async (name, stem, right, wrong) => {
