@@ -324,18 +324,24 @@ export function describeQuiet(
       });
     });
 
-    it('commits when the work waits for something else, and goes on', async () => {
-      const work = async () => {
-        await queries.insert('a');
-        await vi.waitUntil(async () => (await items()).length > 0, { timeout: 30_000, interval: 5 });
-        await queries.insert('b');
-        await publish('b');
-      };
-      await scope(work, { idleMs: undefined });
-      expect(await state()).toEqual({ items: ['a', 'b'], stored: ['b'], sent: ['b'] });
-      // The message has committed with its last write.
-      expect(earlyCommits()).toBe(0);
-    });
+    it.each([
+      ['last-write', 0],
+      [undefined, 1],
+    ])(
+      'commits when the work waits for something else, and goes on, with the protection %s',
+      async (protection, count) => {
+        const work = async () => {
+          await queries.insert('a');
+          await vi.waitUntil(async () => (await items()).length > 0, { timeout: 30_000, interval: 5 });
+          await queries.insert('b');
+          await publish('b');
+        };
+        await scope(work, { idleMs: undefined, protection });
+        expect(await state()).toEqual({ items: ['a', 'b'], stored: ['b'], sent: ['b'] });
+        // The message has committed with its last write alone.
+        expect(earlyCommits()).toBe(count);
+      },
+    );
 
     it('reports a message that follows the commit of its write', async () => {
       const work = async () => {

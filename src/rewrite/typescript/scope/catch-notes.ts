@@ -45,7 +45,7 @@ function describeCaughtQuery({ draft: { state, coverage }, protections }: Part):
     const outcome = isDropped
       ? 'The event of a write that is lost like that is no longer sent, which is logged.'
       : 'The event is still sent, as today, and also after a crash.';
-    const text = `If ${describe(query.node)} fails and the code goes on, the database rolls back the whole transaction. ${outcome} Avoid that error, as with ON CONFLICT, or put a savepoint around the query.`;
+    const text = `If ${describe(query.node)} fails and its error is caught, the database rolls back the whole transaction. ${outcome} Avoid that error, as with ON CONFLICT, or put a savepoint around the query.`;
     return [note('warning', text)];
   });
 }
