@@ -67,7 +67,8 @@ export const drizzle = (hasPostgresJs = false): Stack => ({
         },
       },
       roots: [db],
-      close: () => pool.end(),
+      // Without a limit, Postgres.js 3 waits forever for a query whose connection was lost.
+      close: () => (hasPostgresJs ? pool.end({ timeout: 5 }) : pool.end()),
     };
   },
 });
