@@ -1,7 +1,7 @@
 import type { GivenNote } from './note.js';
 import type { Edit } from './edit.js';
 import type { Span } from './place.js';
-import type { RewriteRecord } from './rewrite-record.js';
+import type { PlannedMessages, RewriteRecord } from './rewrite-record.js';
 
 /** Why a command changes nothing, or a gate is not met. The code is one of the documented ids. */
 export interface Reason {
@@ -87,6 +87,7 @@ export type CodemodResult =
       /** What the rewrite gives with the recommended answers, if only questions are open. */
       readonly protection?: Protection;
       readonly protections?: Protections | undefined;
+      readonly record?: PlannedMessages | undefined;
       /** The answers that were used so far, if only questions are open. */
       readonly answers?: Readonly<Record<string, string>>;
       /** Empty if answers to the questions are all that is missing. */

@@ -24,13 +24,19 @@ export type RecordedOption = 'withdraw' | 'sendFirst' | 'defer' | 'commitSoFar';
 /** Who sends a message that the handler has not. `same-database`: its queue commits with the write. `none`: it gets no row. */
 export type Sender = 'recovery' | 'relay' | 'same-database' | 'none';
 
+/** What a plan that still has open questions would record with the recommended answers. */
+export type PlannedMessages = Pick<RewriteRecord, 'form' | 'messages'>;
+
 export interface MessageRecord {
+  /** The id of its finding. Missing for a message that the scan pairs with no write. */
+  readonly finding?: string | undefined;
   /** The name of the job or event. Null if only the runtime knows it. */
   readonly name: string | null;
   readonly bus: string;
   /** Set for a job. */
   readonly queue?: string | null;
-  /** The handler's line that leads to the publish, before the rewrite. */
+  /** The handler's file, and its line that leads to the publish, before the rewrite. */
+  readonly file: string;
   readonly line: number;
   /** The writes that it can commit with. Empty if they were not traced. */
   readonly writes: readonly CitedCode[];
@@ -43,11 +49,17 @@ export interface MessageRecord {
 }
 
 /** Returns what a scan knows of a message. A planner adds the writes and the cause. */
-export function recordMessage({ publish }: Finding, protection: Protection, sender: Sender): MessageRecord {
+export function recordMessage(
+  { id, handler, publish }: Finding,
+  protection: Protection,
+  sender: Sender,
+): MessageRecord {
   const event = findEventName(publish);
   return {
+    finding: id,
     ...(publish.bus === 'bullmq' ? { name: publish.job ?? null, queue: event } : { name: event }),
     bus: busLabel(publish),
+    file: handler.file,
     line: (publish.path[0] ?? publish).line,
     writes: [],
     protection,
@@ -64,6 +76,11 @@ export function recordOutboxOnly(findings: readonly Finding[], hasScope: boolean
   const scope = findings.some((each) => each.protection !== undefined) ? 'default-scope' : 'one-transaction';
   const protection = weakestOf(messages.map((each) => each.protection)) ?? 'gap';
   return { form: hasScope ? scope : 'explicit', options: [], sharedEdits: [], protection, messages };
+}
+
+/** Returns the form as `--form` and the configuration name it. */
+export function nameForm({ form }: PlannedMessages): 'explicit' | 'captured' {
+  return form === 'outbox-event' || form === 'explicit' ? 'explicit' : 'captured';
 }
 
 /** Whether helpers store all messages already, so that a crash leaves what it left before. */

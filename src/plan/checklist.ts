@@ -1,6 +1,7 @@
 import { escapeControlCharacters } from '../core/control-characters.js';
 import { invocation, shellWord } from '../core/invocation.js';
 import type { Protection, Question, Reason } from '../core/outcome.js';
+import { formatCause, type Cause } from '../core/causes.js';
 import { CRASH_LEAVES } from '../core/protection.js';
 import { bearsCopies, type Finding, type Subscriber } from '../core/finding.js';
 import { describeOtherProtections } from '../core/record-words.js';
@@ -39,6 +40,10 @@ export interface RewriteVerdict {
   readonly questions?: readonly Question[];
   /** What a crash can leave after the rewrite to dual-publish. */
   readonly protection?: Protection | undefined;
+  /** Why that protection, or the one that a rewritten handler has, is `conditional` or `gap`. */
+  readonly causes?: readonly Cause[] | undefined;
+  /** The form of the rewrite to dual-publish. */
+  readonly form?: 'explicit' | 'captured' | undefined;
 }
 
 export interface ChecklistInput {
@@ -292,7 +297,11 @@ function protectionLines(
   const messages = handler.findings.map((each) => recordMessage(each, each.protection ?? stated, sender));
   const better = describeOtherProtections({ protection: stated, messages }, code);
   const limit = stated === 'gap' && isRewritable && better.length === 0 ? ` With that gap, it is ${OUTAGE_ONLY}.` : '';
-  return [[`Protection: ${code(stated)}, ${CRASH_LEAVES[stated]}.${limit}`, ...better].join(' ')];
+  const [cause] = handler.findings
+    .filter((each) => (each.protection ?? rewriteOf(each).protection) === stated)
+    .flatMap((each) => rewriteOf(each).causes ?? []);
+  const why = cause === undefined ? '' : ` ${text(formatCause(cause))}`;
+  return [[`Protection: ${code(stated)}, ${CRASH_LEAVES[stated]}.${why}${limit}`, ...better].join(' ')];
 }
 
 /** The first thing that stands against a rewrite besides the missing table, which has a line of its own. */

@@ -107,7 +107,9 @@ export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object
       possible: rewrite.possible,
       reasons: rewrite.reasons,
       ...(rewrite.questions?.length ? { questions: rewrite.questions } : {}),
+      ...(rewrite.form === undefined ? {} : { form: rewrite.form }),
       ...(protection === undefined ? {} : { protection }),
+      ...(rewrite.causes?.length ? { causes: rewrite.causes } : {}),
     },
   };
 }

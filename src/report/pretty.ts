@@ -1,3 +1,4 @@
+import { formatCause, type Cause } from '../core/causes.js';
 import { busLabel, isForOutbox, type Finding, type Handler, type Write } from '../core/finding.js';
 import { groupBy } from '../core/group.js';
 import { describeMessage } from '../core/jobs.js';
@@ -22,6 +23,8 @@ export interface PrettyOptions {
   readonly urlOf?: (place: Place) => string;
   /** Whether to name the command that rewrites a finding's handler. Missing: no command is named. */
   readonly hasCodemod?: (finding: Finding) => boolean;
+  /** Why a rewritten handler can still lose a finding's event. */
+  readonly causesOf?: ((finding: Finding) => readonly Cause[]) | undefined;
   /** What blocks most handlers of a service. */
   readonly obstacles?: readonly string[];
   /** The line that says what to do next. */
@@ -95,6 +98,9 @@ function handlerBlock(findings: readonly Finding[], layout: Layout): string {
     return [
       ...headLines(at === 0 ? printable(finding.handler.name) : '', finding, layout),
       ...bodyLines(group, layout),
+      ...(layout.causesOf?.(finding) ?? [])
+        .slice(0, 1)
+        .flatMap((cause) => beside('    ', printable(formatCause(cause)), layout)),
       ...nextLines(finding, commands.lastIndexOf(command) === at ? command : null, layout),
     ];
   });

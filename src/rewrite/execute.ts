@@ -11,7 +11,7 @@ import type { ServiceConfig } from '../core/config.js';
 import { brokerFindingOf, isNotification, type Finding, type Subscriber } from '../core/finding.js';
 import { toNote, type Note } from '../core/note.js';
 import type { CodemodResult, Protection, Protections, Question, Reason } from '../core/outcome.js';
-import type { RewriteRecord } from '../core/rewrite-record.js';
+import type { PlannedMessages, RewriteRecord } from '../core/rewrite-record.js';
 import { encodingProblems } from '../editing/encoding.js';
 import { formatChanges, formatNewChanges, lintChanges, takeStyleNotes } from '../editing/format.js';
 import { fitLines } from '../editing/line-length.js';
@@ -112,7 +112,7 @@ function planForUser(findings: HandlerFindings, to: RewriteStage, context: Codem
 /** Returns a context for a scope if the explicit form, which nobody has asked for, has failed its verification. */
 function withScope(failed: Prepared, result: CodemodResult, context: CodemodContext): CodemodContext | null {
   const isExplicit = result.kind === 'edits' && /^(?:outbox-event|explicit)$/.test(result.record?.form ?? '');
-  return isExplicit && failed.failedVerification === true && context.form === null
+  return isExplicit && failed.failedVerification === true && (context.form ?? context.service.form ?? null) === null
     ? { ...context, form: 'captured' }
     : null;
 }
@@ -306,6 +306,8 @@ export interface RewritePreview {
   readonly snippet?: string;
   readonly protection?: Protection | undefined;
   readonly protections?: Protections | undefined;
+  /** Set for a rewrite to dual-publish that is not refused. */
+  readonly record?: PlannedMessages | undefined;
   readonly needsNoOutbox?: true;
   /** Unified diff; empty when it is not possible. */
   readonly patch: string;
@@ -326,7 +328,9 @@ export function previewRewrite(
   const to = (subject ?? finding).stage === 'legacy' ? 'dual-publish' : 'outbox-only';
   const plan = hasPatch ? planForUser : planRewrite;
   const { result, codemod } = plan(findings, to, contextFor(input, finding.handler.file, wishes));
-  const shown = preview(input.workspace, result, finding.handler, hasPatch);
+  const planned = preview(input.workspace, result, finding.handler, hasPatch);
+  const isOffered = to === 'dual-publish' && planned.reasons.length === 0 && 'record' in result;
+  const shown = isOffered ? { ...planned, record: result.record } : planned;
   if (codemod === PLAIN_TRANSACTION) return { ...shown, needsNoOutbox: true };
   return 'protections' in result ? { ...shown, protections: result.protections } : shown;
 }

@@ -3,6 +3,9 @@ import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { nearestNames } from '../../core/nearest.js';
 import type { ScanResult } from '../../core/report.js';
 import { handlerSubject, subscriberSubject } from '../../core/subject.js';
+import { isSource } from '../../editing/project.js';
+import { isPhp } from '../../rewrite/engine/languages.js';
+import type { Workspace } from '../../workspace/workspace.js';
 import { describeDelivery } from '../../plan/recovery.js';
 import { toJsonFinding, toJsonSafe, toJsonSubscriber } from '../../report/json.js';
 import { version } from '../../workspace/package.js';
@@ -38,15 +41,19 @@ export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
   if (rule) return printRule({ out: createUi(options) }, options, rule);
   const context = await openContext(options);
   const { out, workspace } = context;
-  if (kind && !isProject(workspace)) return printRule(context, options, kind);
+  if (kind && (!isProject(workspace) || !mayDefine(workspace, kind.id))) return printRule(context, options, kind);
   // A rule that is misspelt has nothing to do with the folder.
   if (!isProject(workspace) && nearestNames(options.subject, ruleIds()).length > 0)
     throw unknownSubject({ findings: [], safe: [], subscribers: [] }, options.subject);
   assertProject(context);
   assertServices(context);
+  // A function of the project can be called 'send' or 'order', too. The text does not wait for that analysis.
+  const isPrinted = kind && options.format !== 'json';
+  if (isPrinted) printRule(context, options, kind);
   const analysis = await analyseProject(context);
-  // A function of the project can be called 'send' or 'order', too.
-  if (kind && !hasFunction(analysis.result, kind.id)) return printRule(context, options, kind);
+  if (kind && !hasFunction(analysis.result, kind.id))
+    return isPrinted ? exitCode.ok : printRule(context, options, kind);
+  if (isPrinted) out.print('');
   const subject = findSubject(analysis.result, options.subject);
   if (subject.findings.length > 0) out.progress('Planning and checking the rewrite…');
   const preview = await createPreview(
@@ -57,7 +64,6 @@ export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
   );
   if (options.format === 'json') out.print(JSON.stringify(toJson(subject, preview), null, 2));
   else printSubject(subject, { context, preview, analysis });
-  if (kind && options.format !== 'json') out.print(`\n${ruleText(kind, out.style)}`);
   return exitCode.ok;
 }
 
@@ -65,6 +71,19 @@ function printRule({ out }: Pick<CommandContext, 'out'>, { format }: ExplainOpti
   const text = [rule, ...otherMeanings(rule)].map((each) => ruleText(each, out.style)).join('\n\n');
   out.print(format === 'json' ? JSON.stringify({ schemaVersion: 1, rule }, null, 2) : text);
   return exitCode.ok;
+}
+
+/** True if some source seems to define a function or a method of that name. */
+function mayDefine(workspace: Workspace, name: string): boolean {
+  const head = String.raw`(?:async\b|function\b|\(|<|\w+\s*=>|[\w.]+\(\s*(?:async\b|function\b|\())`;
+  const definition = new RegExp(
+    String.raw`\bfunction\W+${name}\b|\b${name}['"]?\s*(?::[^=\n]+=|[:=])\s*${head}|(?:^|[{,;]|\b(?:async|public|private|protected|static))\s*${name}\s*[(<]`,
+    'm',
+  );
+  return workspace.files().some((file) => {
+    const text = isSource(file) || isPhp(file) ? (workspace.read(file) ?? '') : '';
+    return text.includes(name) && definition.test(text);
+  });
 }
 
 function hasFunction({ findings, safe, subscribers }: ScanResult, name: string): boolean {

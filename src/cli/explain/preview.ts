@@ -13,7 +13,10 @@ import type { CommandContext } from '../context.js';
 import { isDatabaseOpen } from '../init/database.js';
 import { withWrittenOrms } from '../../set-up/add-table/written-orm.js';
 import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
-import type { Protections, Reason } from '../../core/outcome.js';
+import { listCauses } from '../../core/causes.js';
+import type { Reason } from '../../core/outcome.js';
+import { nameForm } from '../../core/rewrite-record.js';
+import type { RewritePreview } from '../../rewrite/execute.js';
 import type { RewriteInput } from '../../rewrite/engine/context.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 import { findOldLibraries } from '../../outbox-code/node/floor.js';
@@ -27,7 +30,7 @@ export interface Preview extends RewriteVerdict {
   readonly patch: string;
 }
 
-type HandlerPreview = Preview & { readonly protections?: Protections | undefined };
+type HandlerPreview = Preview & Pick<RewritePreview, 'protections' | 'record'>;
 
 export type PreviewOf = (finding: Finding) => Preview;
 
@@ -71,6 +74,8 @@ export async function createPreview(
     return found;
   };
   const setUpRefusalsOf = await expectSetUp({ workspace, config }, 'outbox');
+  const { findStatedCauses } = await import('../../rewrite/stated-causes.js');
+  const statedCausesOf = await findStatedCauses({ analysis, workspace, config });
   /** One rewrite takes all findings of a handler. */
   const known = new Map<string, HandlerPreview>();
   const previewOf = (finding: Finding): HandlerPreview => {
@@ -112,12 +117,26 @@ export async function createPreview(
   return (finding) => {
     const isShared = isPhp(finding.handler.file) || brokerFindingOf(analysis.result.findings, finding) !== undefined;
     const key = isShared ? keyOf(finding) : finding.id;
-    const { protections, ...found } = getOrMake(known, key, () => previewOf(finding));
-    const protection = found.protection === undefined ? undefined : protections?.[finding.id];
-    // A helper's message in the same scope is no finding of this handler, but lowers what its patch states.
-    const isLowered = found.protection === 'last-write' && !Object.values(protections ?? {}).includes('last-write');
-    return protection === undefined || isLowered ? found : { ...found, protection };
+    const preview = selectFinding(
+      getOrMake(known, key, () => previewOf(finding)),
+      finding,
+    );
+    return finding.protection === undefined ? preview : { ...preview, causes: statedCausesOf(finding) };
   };
+}
+
+/** Returns what the preview of a handler says of one of its findings. */
+function selectFinding({ protections, record, ...found }: HandlerPreview, { id }: Finding): Preview {
+  const own = found.protection === undefined ? undefined : protections?.[id];
+  // A helper's message in the same scope is no finding of this handler, but lowers what its patch states.
+  const isLowered = found.protection === 'last-write' && !Object.values(protections ?? {}).includes('last-write');
+  const protection = own === undefined || isLowered ? found.protection : own;
+  if (record === undefined || protection === undefined)
+    return protection === undefined ? found : { ...found, protection };
+  const alike = record.messages.filter((each) => each.protection === protection);
+  const ofFinding = alike.filter(({ finding }) => finding === id);
+  const causes = listCauses(ofFinding.length > 0 ? ofFinding : alike);
+  return { ...found, protection, causes, form: nameForm(record) };
 }
 
 const ASSUMED = "The service's database was not found, so this assumes PostgreSQL: 'outboxify init' asks for it.";

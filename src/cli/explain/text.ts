@@ -1,6 +1,7 @@
 import { busLabel, type Entry, type Finding, type SafePublish, type Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
-import { canLoseEvent } from '../../core/protection.js';
+import { formatCause } from '../../core/causes.js';
+import { canLoseEvent, CRASH_LEAVES } from '../../core/protection.js';
 import { observedLines, proofSentence } from '../../plan/proof-text.js';
 import type { ProofState } from '../../plan/proofs.js';
 import { findingSentence } from '../../report/annotation.js';
@@ -50,6 +51,7 @@ export function findingText(
     ...(proof === undefined
       ? []
       : [section('Proof', [proofSentence(proof, printable), ...observedLines(proof).map(printable)], style)]),
+    ...protectionSections(finding, rewrite, style),
     rewriteSection(finding, { rewrite, subject, style }),
   ].join('\n\n');
 }
@@ -112,6 +114,19 @@ function witnessLines({ witness, stage, protection }: Finding, style: TextStyle)
       ? style.red(`${number}  ✗ ${printable(text)}`)
       : style.green(`${number}  ✓ ${printable(text)}`);
   });
+}
+
+function protectionSections(finding: Finding, rewrite: Preview, style: TextStyle): readonly string[] {
+  const protection = finding.protection ?? rewrite.protection;
+  if (protection === undefined) return [];
+  const lines = [
+    ...(rewrite.form === undefined
+      ? []
+      : [rewrite.form === 'explicit' ? 'The rewrite writes the explicit form.' : 'The rewrite writes a scope.']),
+    `${protection}: ${CRASH_LEAVES[protection]}.`,
+    ...(rewrite.causes ?? []).map((cause) => printable(formatCause(cause))),
+  ];
+  return [section(finding.stage === 'legacy' ? 'Protection after the rewrite' : 'Protection', lines, style)];
 }
 
 function rewriteSection({ stage }: Finding, { rewrite, subject, style }: FindingTextOptions): string {

@@ -1,9 +1,10 @@
+import { formatCause, listCauses } from '../../core/causes.js';
 import { listSubjects, mergeNotes, textsOf, toSentence, type Note, type NoteKind } from '../../core/note.js';
 import { groupBy } from '../../core/group.js';
 import { invocation } from '../../core/invocation.js';
 import type { Protection, Question, Reason, RiskList } from '../../core/outcome.js';
 import { CRASH_LEAVES } from '../../core/protection.js';
-import { protectsNothingMore, type RewriteRecord } from '../../core/rewrite-record.js';
+import { nameForm, protectsNothingMore, type RewriteRecord } from '../../core/rewrite-record.js';
 import { oneLine } from '../git/description.js';
 import { wantsCommit } from '../git/flags.js';
 import type { ChangeOptions } from '../options.js';
@@ -66,7 +67,15 @@ interface Results {
 
 export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Results): void {
   if (options.format === 'json') {
-    const results = rows.map(({ record: _, ...row }) => ({ ...row, notes: row.notes?.map(toSentence) }));
+    const results = rows.map(({ record, ...row }) => {
+      const causes = listCauses(record?.messages ?? []);
+      return {
+        ...row,
+        ...(record !== undefined && row.protection !== undefined && { form: nameForm(record) }),
+        ...(causes.length > 0 && { causes }),
+        notes: row.notes?.map(toSentence),
+      };
+    });
     out.print(JSON.stringify({ results, left }, null, 2));
     return;
   }
@@ -95,7 +104,7 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
   if (rows.some(({ alone }) => alone !== undefined))
     legend.push('alone: its result without the other changes of this list, which edit code that it runs.');
   if (legend.length > 0) out.print(`\n${legend.join('\n')}`);
-  for (const line of remarkLines(remarks)) out.print(line);
+  for (const line of [...causeLines(rows), ...remarkLines(remarks)]) out.print(line);
   for (const { name, notes = [] } of rows)
     for (const text of textsOf(notes, 'observed')) out.print(`\n${oneLine(name)}: ${text}`);
   if (rows.some(({ status }) => status === 'asks')) out.print(`\n${IF_NONE_FITS}`);
@@ -112,6 +121,18 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
     out.note(
       "Nothing was written. Add '--branch' for one branch each, '--pr' for one pull request each, or '--write' for all at once.",
     );
+}
+
+/** Gives the first cause of each `conditional` and `gap`, once for all rows that have it. */
+function causeLines(rows: readonly Row[]): readonly string[] {
+  const entries = rows.flatMap(({ name, label = name, record, protection }) => {
+    const [cause] = listCauses(record?.messages.filter((each) => each.protection === protection) ?? []);
+    return cause === undefined ? [] : { label, text: `(${protection ?? ''}): ${formatCause(cause)}` };
+  });
+  const lines = [...groupBy(entries, ({ text }) => text)].map(([text, own]) =>
+    oneLine(`${listSubjects(own.map(({ label }) => label))} ${text}`),
+  );
+  return lines.length === 0 ? [] : ['', ...lines];
 }
 
 /** Without a commit message, the terminal has to say what changes too. */

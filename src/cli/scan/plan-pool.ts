@@ -67,8 +67,8 @@ export function groupByHandler(findings: readonly Finding[]): Handlers {
 export function toVerdicts(findings: readonly Finding[], previewOf: PreviewOf): Verdicts {
   return new Map(
     findings.map((finding) => {
-      const { possible, reasons, questions, protection } = previewOf(finding);
-      return [finding.id, { possible, reasons, questions, protection }];
+      const { possible, reasons, questions, protection, causes, form } = previewOf(finding);
+      return [finding.id, { possible, reasons, questions, protection, causes, form }];
     }),
   );
 }

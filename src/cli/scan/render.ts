@@ -1,6 +1,8 @@
 import type { Place } from '../../core/place.js';
+import { canLoseEvent } from '../../core/protection.js';
 import type { ScanResult } from '../../core/report.js';
 import type { Format } from '../../report/format.js';
+import type { PrettyOptions } from '../../report/pretty.js';
 import { configFileName } from '../../workspace/config.js';
 import { version } from '../../workspace/package.js';
 import type { CommandContext } from '../context.js';
@@ -28,6 +30,7 @@ export async function render({ result, analysis }: Scan, { format, context, urlO
         style,
         read: (file) => context.workspace.read(file),
         hasCodemod,
+        causesOf: await findCauses(context, { result, analysis }),
         obstacles: await findCommonObstacles(context, { result, analysis }),
         next: adviseNext(await nextFirstStep(context, result.findings, { hasConfig }))[0] ?? null,
         urlOf: hasLinks ? urlOf : undefined,
@@ -41,6 +44,13 @@ export async function render({ result, analysis }: Scan, { format, context, urlO
     default:
       return renderAnnotations(result, { format, tool, cwd: context.cwd });
   }
+}
+
+/** Loads the planner only for a project that has a rewritten handler which can lose an event. */
+async function findCauses({ workspace, config }: CommandContext, scan: Scan): Promise<PrettyOptions['causesOf']> {
+  if (!scan.result.findings.some(({ protection }) => canLoseEvent(protection))) return undefined;
+  const { findStatedCauses } = await import('../../rewrite/stated-causes.js');
+  return findStatedCauses({ workspace, config, analysis: await scan.analysis() });
 }
 
 async function renderAnnotations(

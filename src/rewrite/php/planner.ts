@@ -6,7 +6,7 @@
 import { isNotification, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
-import { isBetter, servesCaller } from '../engine/form-choice.js';
+import { isBetter, OWN_FORM_ADVICE, servesCaller, withAdvice } from '../engine/form-choice.js';
 import { isRefused } from '../engine/results.js';
 import { chooseInbox, inPlaceOfClaim, INBOX_CLAIM } from '../engine/inbox-kind.js';
 import { explainHook, findHookObstacle, findOutsideFlush } from '../engine/php-hooks.js';
@@ -104,6 +104,10 @@ function chooseScope(findings: HandlerFindings, to: RewriteStage, context: Codem
     );
     const stores = isRefused(plain.result) ? planStores() : plain;
     return isRefused(stores.result) ? plain : stores;
+  }
+  if (context.form === null && context.service.form === 'explicit') {
+    const stores = planStores();
+    return isRefused(stores.result) ? withAdvice(stores, OWN_FORM_ADVICE) : stores;
   }
   if (wantsOneTransaction(findings[0].handler, context)) return attempt(SCOPE_CODEMOD, planWithGapAnswer);
   const planScope = (): Planned => {

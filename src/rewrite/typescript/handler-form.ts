@@ -2,10 +2,10 @@
  * Chooses the form of a handler's rewrite. It is the explicit one if that fits, protects no less than a scope, asks no
  * more, and lowers no caller's protection. `--form` and the service's `form` overrule this.
  */
-import type { CodemodResult, Reason } from '../../core/outcome.js';
+import type { CodemodResult } from '../../core/outcome.js';
 import { hasMikroOrm7 } from '../../outbox-code/node/join.js';
 import type { CodemodContext, HandlerFindings, Planned } from '../engine/codemod.js';
-import { isBetter, servesCaller } from '../engine/form-choice.js';
+import { isBetter, OWN_FORM_ADVICE, servesCaller, withAdvice } from '../engine/form-choice.js';
 import { PUBLISH_FIRST } from '../engine/questions/protection.js';
 import { isMove, isRefused } from '../engine/results.js';
 import { planExplicitForm } from './dual-publish-explicit.js';
@@ -26,8 +26,10 @@ export function planInBestForm(findings: HandlerFindings, context: CodemodContex
   if (isScopeUnsafe) return withAdvice(explicit, NO_SCOPE);
   if (isRefused(explicit.result)) {
     const mayMove = Object.values(answers).includes(PUBLISH_FIRST);
-    const scope = form === null || mayMove ? planScope() : null;
-    if (scope === null || (form !== null && !isMove(scope.result))) return explicit;
+    const isRequired = (form ?? service.form) === 'explicit';
+    const scope = !isRequired || mayMove ? planScope() : null;
+    if (scope === null || (isRequired && !isMove(scope.result)))
+      return form === null ? withAdvice(explicit, OWN_FORM_ADVICE) : explicit;
     return wanted === 'explicit' ? withReason(scope, explicit.result) : scope;
   }
   if (wanted === 'explicit' || (explicit.result.kind === 'edits' && explicit.result.protection === 'all-writes'))
@@ -42,13 +44,4 @@ function withReason(scope: Planned, refusal: CodemodResult): Planned {
   const reason = refusal.kind === 'blocked' ? refusal.reasons[0] : refusal.reason;
   const text = `This is a scope, since the explicit form does not fit. ${reason?.message ?? ''}`;
   return { ...scope, result: { ...result, followUps: [...result.followUps, text] } };
-}
-
-function withAdvice(planned: Planned, advice: string): Planned {
-  const { result } = planned;
-  const extend = (reason: Reason): Reason => ({ ...reason, message: `${reason.message} ${advice}` });
-  if (result.kind === 'edits') return planned;
-  if (result.kind !== 'blocked') return { ...planned, result: { ...result, reason: extend(result.reason) } };
-  const reasons = result.reasons.map((each, at) => (at === 0 ? extend(each) : each));
-  return { ...planned, result: { ...result, reasons } };
 }

@@ -41,8 +41,15 @@ type PlannedScope = WrittenScope & Commits;
 /** The kinds of barrier that reach outside. Before the others, the runtime commits by itself. */
 const OUTSIDE_CALLS = /^(?:external|library|publish|lock|unlock|cache-read)$/;
 
-/** Returns the faults of the default scopes in some files. If they have any, this analyses the project once more. */
-export function recheckPhpScopes(input: RewriteInput, files: readonly string[]): readonly ScopeFault[] {
+/**
+ * Returns the faults of the default scopes in some files, if each stated `stated` or else what it does. If the files have
+ * any scopes, this analyses the project once more.
+ */
+export function recheckPhpScopes(
+  input: RewriteInput,
+  files: readonly string[],
+  stated?: WrittenScope['stated'],
+): readonly ScopeFault[] {
   const written = files
     .map((file) => ({ file, text: input.workspace.read(file) ?? '' }))
     .map(({ file, text }) => ({ file, text, scopes: findWrittenScopes(file, text) }))
@@ -53,7 +60,7 @@ export function recheckPhpScopes(input: RewriteInput, files: readonly string[]):
     written.map(({ file, text, scopes }) => withoutScopes(file, text, scopes)),
   );
   const analysis = analyseState('proposed', workspace, input.config);
-  const all = written.flatMap(({ scopes }) => scopes);
+  const all = written.flatMap(({ scopes }) => scopes).map((scope) => ({ ...scope, stated: stated ?? scope.stated }));
   const scopesOf = ({ handler }: Finding): readonly WrittenScope[] =>
     all.filter(({ closure }) => isWithin(closure, handler.span));
   // Earlier releases left each mail as it was.

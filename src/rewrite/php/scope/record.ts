@@ -54,8 +54,8 @@ export function recordMessages(
   const weaker = messages
     .filter((own) => found.every(({ protection }) => isWeaker(own.protection, protection)))
     .map((own): MessageRecord => {
-      const { line } = cite(rootOf(own.pairing.publish));
-      return { name: null, bus: 'messenger', line, sender: findSender(plan), ...trace([own]) };
+      const { file, line } = cite(rootOf(own.pairing.publish));
+      return { name: null, bus: 'messenger', file, line, sender: findSender(plan), ...trace([own]) };
     });
   return [...found, ...weaker];
 }

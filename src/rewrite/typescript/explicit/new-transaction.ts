@@ -189,7 +189,7 @@ export function passHandle(state: FormState, host: TraceFrame, write: QueryStep,
   const binding = readBinding(state, host, write);
   const { frame, database, suffix, parameter, method } = binding;
   if (parameter === null && method !== null) {
-    checkArgumentTests(state.code, fileOf(write.node), method);
+    checkArgumentTests(state, fileOf(write.node), method);
     checkNotWrapped(write.node, findModelWrapper(state.code, database, method));
   }
   const name = frame === host ? handle : provideHandle(state, host, { ...binding, handle, isPassedOn: false });
@@ -202,7 +202,7 @@ function provideHandle(state: FormState, host: TraceFrame, binding: Passing): st
   const { code, edits } = state;
   const { frame, parameter, handle } = binding;
   const { fn, parent } = frame;
-  const call = readPlainCall(code, frame);
+  const call = readPlainCall(state, frame);
   const name = parameter?.name.getText() ?? chooseName(fn, 'tx');
   if (parameter === null) {
     checkNewParameter(code, fn);

@@ -182,7 +182,7 @@ function placeInCallback(
   const { code, edits } = state;
   const owner = own.opener.frame;
   const { fn } = owner;
-  const call = readPlainCall(code, owner);
+  const call = readPlainCall(state, owner);
   const returned = checkOwner(state, own);
   const present = fn.parameters.findIndex(({ name }) => name.getText() === CALLBACK);
   if (present < 0) checkNewParameter(code, fn);

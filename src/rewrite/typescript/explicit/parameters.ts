@@ -9,11 +9,13 @@ import type { Code } from '../reading/code/code.js';
 import { findInSources, importsOf } from '../reading/code/sources.js';
 import { describe, fileOf, type TraceFrame } from '../reading/code/steps.js';
 import { calleeFunctions } from '../reading/values/origins.js';
+import type { PlanState } from '../rules/plan-state.js';
 import { checkArgumentTests } from './project-tests.js';
 import { findWrapper } from './wrappers.js';
 
 /** Returns the call that runs a frame's function, and refuses unless it can take a further argument. */
-export function readPlainCall(code: Code, { site, fn, kind }: TraceFrame): ts.CallExpression {
+export function readPlainCall(state: PlanState, { site, fn, kind }: TraceFrame): ts.CallExpression {
+  const { code } = state;
   const isPlain =
     kind === 'call' && site !== null && ts.isCallExpression(site) && !site.arguments.some(ts.isSpreadElement);
   if (!isPlain || calleeFunctions(code, site).length !== 1 || /\.(?:call|apply)$/.test(site.expression.getText()))
@@ -24,7 +26,7 @@ export function readPlainCall(code: Code, { site, fn, kind }: TraceFrame): ts.Ca
   const [decorator] = decoratorsOf(fn);
   if (decorator !== undefined) refuse('helper-decorated', `${describe(decorator)} would run inside the transaction.`);
   checkNotWrapped(site, findWrapper(code, site, fn));
-  checkArgumentTests(code, fileOf(site), /[\w$]*$/.exec(site.expression.getText())?.[0] ?? '');
+  checkArgumentTests(state, fileOf(site), /[\w$]*$/.exec(site.expression.getText())?.[0] ?? '');
   return site;
 }
 

@@ -1,7 +1,9 @@
 /** Finds the project's tests that a handle, as a further argument or in place of a mock, would break. */
+import { note } from '../../../core/note.js';
 import { isTestFile } from '../../../editing/project.js';
 import { refuse } from '../../engine/refusal.js';
 import type { Code } from '../reading/code/code.js';
+import type { PlanState } from '../rules/plan-state.js';
 import { importedAs } from '../writing/project-tests/publish-tests.js';
 
 const ASSERTS_ARGUMENTS = /called\w*With|\.mock\.calls|\.args\b|\bverify\(/i;
@@ -16,14 +18,26 @@ export function hasMockingTests(code: Code, file: string): boolean {
   return listTests(code, file).some((test) => /mock|stub|\.fn\(|useValue/i.test(code.project.text(test) ?? ''));
 }
 
-/** Refuses if a test of `file` may compare the arguments with which that file calls a method. */
-export function checkArgumentTests(code: Code, file: string, method: string): void {
+/**
+ * Looks for a test of `file` that may compare the arguments with which that file calls a method. By default a scope,
+ * which passes no handle, then takes the handler. If the user has asked for this form, that test is a task.
+ */
+export function checkArgumentTests(
+  { code, verdict }: Pick<PlanState, 'code' | 'verdict'>,
+  file: string,
+  method: string,
+): void {
   const name = new RegExp(String.raw`(?<![\w$])${method.replaceAll('$', '\\$')}(?![\w$(])`);
   const test = listTests(code, file).find((each) => {
     const text = code.project.text(each) ?? '';
     const relevant = text.replace(ASSERTS_ON_METHOD, (assertion, other) => (other === method ? assertion : ''));
     return ASSERTS_ARGUMENTS.test(relevant) && name.test(text);
   });
-  if (test !== undefined)
-    refuse('helper-not-plain', `'${test}' may compare the arguments of '${method}', which would get one more.`);
+  if (test === undefined) return;
+  const fact = `'${test}' may compare the arguments of '${method}'`;
+  const { form, service } = code.context;
+  if ((form ?? service.form) !== 'explicit') refuse('helper-not-plain', `${fact}, which would get one more.`);
+  verdict.notes.add(
+    note('task', `${fact}, which now gets the transaction too. Run that test, and let it expect that.`),
+  );
 }

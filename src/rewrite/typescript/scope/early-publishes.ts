@@ -93,18 +93,23 @@ export function askForOrder([{ handler }]: HandlerFindings, { publish, write }: 
 export function leaveEarlyPublishes(result: CodemodResult, early: readonly Finding[], orderId: string): CodemodResult {
   if (early.length === 0 || (result.kind !== 'edits' && result.kind !== 'blocked')) return result;
   const protections = { ...result.protections, ...Object.fromEntries(early.map(({ id }) => [id, 'gap'] as const)) };
-  if (result.kind === 'blocked') return { ...result, protection: result.protection && 'gap', protections };
-  const notes = early.map(({ publish }) => {
+  const describeEarly = ({ publish }: Finding): string => {
     const { file, line } = publish.path[0] ?? publish;
-    return adviseAnswer(
-      'task',
-      `The publish at ${file}:${line} comes before its write, so it stays as it is and is not stored. If its message may wait for that write`,
-      orderId,
-      'commit-first',
-    );
-  });
-  const unstored = early.map((finding) => recordMessage(finding, 'gap', 'none'));
-  const record = result.record && { ...result.record, messages: [...result.record.messages, ...unstored] };
+    return `The publish at ${file}:${line} comes before its write, so it stays as it is and is not stored.`;
+  };
+  const unstored = early.map((finding) => ({
+    ...recordMessage(finding, 'gap', 'none'),
+    cause: { calls: [], facts: [describeEarly(finding)] },
+  }));
+  const messages = [...(result.record?.messages ?? []), ...unstored];
+  if (result.kind === 'blocked') {
+    const record = result.record && { ...result.record, messages };
+    return { ...result, protection: result.protection && 'gap', protections, record };
+  }
+  const notes = early.map((finding) =>
+    adviseAnswer('task', `${describeEarly(finding)} If its message may wait for that write`, orderId, 'commit-first'),
+  );
+  const record = result.record && { ...result.record, messages };
   return {
     ...result,
     record,

@@ -10,7 +10,6 @@ import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import type { Code } from '../reading/code/code.js';
-import { isInSources } from '../reading/code/sources.js';
 import { isInFailurePath, isQuery, isUnder, levelsOf, type Level, type QueryStep } from '../reading/code/steps.js';
 import { alwaysFails, hasExit } from '../reading/code/uses.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
@@ -22,6 +21,7 @@ import { catchesAround, findErrorName, statementsOf, type Catch } from './catche
 import { classifyCall, findCleanUp, type Hold } from './holds.js';
 import { isInSeparateScope } from './inner-scopes.js';
 import { listCalls } from './waits.js';
+import { isPlainFailure } from './wrapped-errors.js';
 
 /** Returns a held write whose failed commit would miss the handling that its own error gets. */
 export function findHandledWrite({ state, writes }: Pick<Hold, 'state' | 'writes'>): QueryStep | undefined {
@@ -135,21 +135,15 @@ function hasEffect(state: ScopeState, { node }: Level, handler: Catch): boolean 
   );
 }
 
-/** Errors that only fail the request, as the commit's own does. The framework answers either way. */
-const PLAIN_FAILURE =
-  /^(?:Error|InternalServer\w+|(?:Http|BadRequest|Conflict|NotFound|UnprocessableEntity)Exception)$/;
-
 /** True for `throw new RetryLater(error)`. A caller or a library may act on that class, and not on the commit's own error. */
-function translatesError({ code }: ScopeState, root: ts.Node): boolean {
+function translatesError({ code, region }: ScopeState, root: ts.Node): boolean {
   const isTranslation = (node: ts.Node): boolean => {
     const isRejection = ts.isCallExpression(node) && node.expression.getText() === 'Promise.reject';
     const [given] = isRejection ? node.arguments : ts.isThrowStatement(node) ? [node.expression] : [];
     if (given === undefined) return false;
     const error = unwrap(given);
     if (ts.isIdentifier(error)) return findVariable(error, error.text)?.initializer !== undefined;
-    if (passesOtherErrors(code, error)) return false;
-    const name = ts.isNewExpression(error) ? error.expression.getText() : '';
-    return !PLAIN_FAILURE.test(name) || (name !== 'Error' && isInSources(code, `instanceof ${name}`));
+    return !passesOtherErrors(code, error) && !isPlainFailure(code, error, region.statements[0] ?? region.fn);
   };
   return [root, ...listCalled(code, root)].some((each) => findIn(each, isTranslation) !== undefined);
 }

@@ -12,6 +12,7 @@ import { unansweredPackages } from '../../../adapters/outside-effects.js';
 import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
+import { changesLoader } from '../reading/calls/data-loaders.js';
 import { findPackage } from '../reading/calls/outside-effects.js';
 import {
   describe,
@@ -145,6 +146,10 @@ function toLateCall(hold: Hold, step: TraceStep, place: Level): LateCall | null 
   const calls = [...new Set([step, ...inner])].flatMap((each): readonly Level[] =>
     each.kind === 'external' ? listCalls(each) : [each],
   );
+  const isLoadedLater = indexOf(steps).externals.all.some(
+    (each) => listCalls(each).some(({ role }) => role === 'loader') && (each === step || mayPrecede(steps, step, each)),
+  );
+  if (isLoadedLater && calls.some((call) => changesLoader(code, call.node))) return null;
   if (earlyValues.some((value) => calls.some((call) => isUnder(call, { ...late, node: value })))) return null;
   const writes =
     inner.some(isWrite) ||

@@ -7,7 +7,7 @@
  */
 import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { findIn, isInside, type FunctionNode } from '../../../editing/ast.js';
+import { findIn, isInside } from '../../../editing/ast.js';
 import { getOrCompare, type Compared } from '../reading/code/limits.js';
 import {
   ancestorsOf,
@@ -24,7 +24,7 @@ import {
 import { cannotFollow, commonFrameOf } from '../reading/trace/branches.js';
 import { runsInSeries } from '../reading/trace/callbacks.js';
 import { indexOf } from '../reading/trace/step-index.js';
-import { findExits } from '../reading/values/exits.js';
+import { listReturns } from '../reading/values/exits.js';
 
 /** True if `first` comes before `second` in the trace, and one run can reach both. */
 export function precedes(steps: readonly TraceStep[], first: TraceStep, second: TraceStep): boolean {
@@ -83,7 +83,7 @@ function everyGuard(step: Level, other: Level, test: (guard: Level) => boolean):
       if (!isAroundBoth && !test({ frame, node })) return false;
     }
     if (isCommonFrame) break;
-    const maySkipStep = !ALWAYS_ENTERED.has(frame.kind) || firstExitEnd(frame.fn) <= level.node.pos;
+    const maySkipStep = !ALWAYS_ENTERED.has(frame.kind) || mayReturnFirst(level, other);
     if (maySkipStep && !test({ frame, node: frame.fn })) return false;
   }
   return true;
@@ -107,10 +107,10 @@ function isOptional(node: ts.Node): boolean {
   return ts.isCaseOrDefaultClause(node) || ts.isCatchClause(node);
 }
 
-/** Where the first `return` of a function ends; infinity if it has none. */
-const firstExitEnd = oncePerObject((fn: FunctionNode): number =>
-  Math.min(...findExits(fn, fn.body === undefined ? [] : [fn.body]).map(({ end }) => end)),
-);
+/** True if a function may return before a node in it, and its caller still reach `other`. */
+function mayReturnFirst({ frame, node }: Level, other: Level): boolean {
+  return listReturns(frame.fn).some((exit) => exit.end <= node.pos && frame.rejects?.(exit, other) !== true);
+}
 
 /**
  * True if `step` runs whenever `other` does, errors aside. With `alternatives`, an `if` whose other branch has one of those steps

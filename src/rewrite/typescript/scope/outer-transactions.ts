@@ -7,11 +7,20 @@
  * The scope then begins with a probe: a query in that transaction that reads nothing. If the transaction's handle is not
  * known there, the scope goes around the transaction, provided that the handler opens it.
  */
+import { transactionsOf, type TransactionSite, type Write } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, findPropertyValue, isAsync, nodesBelow } from '../../../editing/ast.js';
+import {
+  enclosingFunction,
+  findIn,
+  findPropertyValue,
+  isAsync,
+  isFunctionNode,
+  nodesBelow,
+} from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { indentAt, quoted } from '../../../editing/style.js';
+import { isInSources } from '../reading/code/sources.js';
 import { fileOf, rangeOf, type QueryStep, type TraceStep } from '../reading/code/steps.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import type { PlanState } from '../rules/plan-state.js';
@@ -43,14 +52,29 @@ function mayMissTransaction(state: PlanState, publish: TraceStep): boolean {
   const { steps } = state;
   const writes = listUncommitted(state);
   const probe = findProbe(state);
+  const isAmbient = hasAmbientTransaction(state);
   const isInTransaction = (query: QueryStep): boolean =>
     writes.includes(query) ||
     query.action === 'transaction' ||
+    (isAmbient && joinsByItself(query)) ||
     (probe !== undefined && toProbe(state, query) === probe);
   const earlier = indexOf(steps).queries.all.filter(
     (query) => precedes(steps, query, publish) && isInTransaction(query),
   );
   return !earlier.some((query) => runsWith(query, publish, earlier));
+}
+
+/** True if the open transactions are Sequelize's with a callback, which `useCLS` gives to every query in that. */
+function hasAmbientTransaction({ code, findings }: PlanState): boolean {
+  const open = findings.flatMap(({ writes }) => writes).filter(({ order }) => order !== 'committed');
+  const hasCallback = (site: TransactionSite | null): boolean =>
+    site !== null && code.callAt(site.span)?.arguments.some(isFunctionNode) === true;
+  const isAmbient = (write: Write): boolean => write.orm === 'sequelize' && transactionsOf(write).every(hasCallback);
+  return open.length > 0 && open.every(isAmbient) && isInSources(code, '.useCLS(');
+}
+
+function joinsByItself({ orm, node, action }: QueryStep): boolean {
+  return orm.id === 'sequelize' && /^(?:read|write)$/.test(action) && !/\btransaction\b/.test(node.getText());
 }
 
 function listUncommitted({ steps, findings }: PlanState): readonly QueryStep[] {

@@ -45,7 +45,7 @@ export function recordMessages(part: Part, findSender: FindSender): readonly Mes
     .filter(([, own]) => found.every(({ protection }) => isWeaker(own, protection)))
     .map(([step]): MessageRecord => {
       const { queue: _, ...message } = toRecord(part.findings[0], [step]);
-      return { ...message, name: null, bus: step.bus.file, line: citeInHandler(step).line };
+      return { ...message, finding: undefined, name: null, bus: step.bus.file, line: citeInHandler(step).line };
     });
   return [...found, ...weaker];
 }
@@ -96,7 +96,8 @@ function findCause(part: Part, covered: readonly MessageCoverage[], protection: 
   const gaps = part.gaps.filter(({ node }) => !isOwnDraft || nodes.has(node));
   if (protection === 'conditional') {
     const spots = covered.flatMap(({ weakSpot }) => weakSpot?.cause ?? []);
-    const facts = [gaps.find(({ cause }) => cause !== null)?.cause ?? [], spots[0] ?? [], draft.doubt ?? []].flat();
+    const explained = gaps.find(({ cause }) => cause !== null)?.cause;
+    const facts = [explained ?? [], spots[0] ?? [], draft.doubt ?? [], describeSkippedWrite(part, covered)].flat();
     return { calls: gaps.map(({ node }) => cite(node)), facts };
   }
   const hasFact = obstacle !== null || gaps.some(({ isCertain }) => isCertain);
@@ -108,6 +109,14 @@ function findCause(part: Part, covered: readonly MessageCoverage[], protection: 
       ...(obstacle === null ? [] : [`The write has to commit by itself. ${obstacle}`]),
     ],
   };
+}
+
+/** Says what becomes of a run that skips the writes of a scope which could not begin at an earlier one. */
+function describeSkippedWrite({ rejected, obstacle }: Part, covered: readonly MessageCoverage[]): readonly string[] {
+  const [write] = covered.flatMap(({ hasLastWrite, lastWrites }) => (hasLastWrite ? [] : lastWrites));
+  if (rejected === undefined || write === undefined) return [];
+  const fact = `If a run skips ${formatCode(cite(write.node))} and still publishes, its last write is an earlier one, which commits by itself.`;
+  return [obstacle === null ? fact : `${fact} ${obstacle}`];
 }
 
 /** Whether a helper with a scope of its own always writes before it publishes, so that no write of the handler is the last. */

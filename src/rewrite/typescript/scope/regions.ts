@@ -79,14 +79,15 @@ export function chooseProtectedPart(code: Code, fn: FunctionNode, findings: Hand
  * are others.
  */
 export function toPart(findings: HandlerFindings, draft: Draft, held: Held, obstacle: string | null): Part {
-  const protectionOf = ({ protection, hasLastWrite }: MessageCoverage): Protection => {
-    if (held === 'none' || (held === 'later-ones' && !hasLastWrite)) return 'gap';
+  const protectionOf = ({ protection, hasLastWrite, lastWrites }: MessageCoverage): Protection => {
+    if (held === 'none' || (held === 'later-ones' && lastWrites.length === 0 && !hasLastWrite)) return 'gap';
+    const mayMissWrite = held === 'later-ones' && !hasLastWrite;
     const isWhole =
       held === 'all' &&
       !draft.lateCalls.some(({ writes }) => writes) &&
       draft.unclear.length === 0 &&
       !findings.some(({ writes }) => writes.some(isInOtherStore));
-    const limit = draft.doubt === null ? (isWhole ? protection : 'last-write') : 'conditional';
+    const limit = draft.doubt === null && !mayMissWrite ? (isWhole ? protection : 'last-write') : 'conditional';
     const weakest = weakestOf([protection, limit]) ?? limit;
     // An older runtime does not know that word.
     return weakest === 'conditional' && !holdsOutput(draft.state.code) ? 'gap' : weakest;

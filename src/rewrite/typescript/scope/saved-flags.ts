@@ -67,6 +67,10 @@ function isReadAfterError(code: Code, flag: Flag, place: ts.Node, depth = 0): bo
     if (ts.isCallExpression(host) && isInside(place, host.expression))
       return /^(?:catch|finally)$/.test(methodOf(host)) && host.arguments.some(isRead);
     if (!ts.isTryStatement(host) || !isInside(place, host.tryBlock)) return false;
+    // The error of a commit arrives where the code waits or publishes.
+    const mayGetError = (each: ts.Node): boolean =>
+      ts.isAwaitExpression(each) || code.resolved(each)?.effects.publish === true;
+    if (findIn(host.tryBlock, mayGetError) === undefined) return false;
     const handler = host.catchClause?.block;
     if (isRead(handler) || isRead(host.finallyBlock)) return true;
     if (handler === undefined || alwaysFails(handler) || handler.statements.some(ts.isReturnStatement)) return false;

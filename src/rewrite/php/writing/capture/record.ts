@@ -11,7 +11,6 @@ import { sendsStoredMessages } from '../../rules/runtime.js';
 
 type Planned = Omit<RewriteRecord, 'sharedEdits'>;
 
-/** A result with only questions gets just the protection. */
 export function withRecord(
   plan: Plan,
   result: CodemodResult,
@@ -19,7 +18,8 @@ export function withRecord(
   protections?: Protections,
 ): CodemodResult {
   const { protection } = planned;
-  if (result.kind === 'blocked' && result.reasons.length === 0) return { ...result, protection, protections };
+  if (result.kind === 'blocked' && result.reasons.length === 0)
+    return { ...result, protection, protections, record: planned };
   if (result.kind !== 'edits') return result;
   const record = { ...planned, sharedEdits: listSharedEdits(result.edits, plan.subject.file, plan.code.context) };
   return { ...result, protection, protections, record, followUps: [...describeRecord(record), ...result.followUps] };

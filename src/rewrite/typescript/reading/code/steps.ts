@@ -22,11 +22,13 @@ export interface TraceFrame {
   readonly site: ts.Expression | null;
   readonly kind: FrameKind;
   /** For a callback: the argument of `site` that stands for `fn`. */
-  readonly argument?: ts.Expression;
+  readonly argument?: ts.Expression | undefined;
   /** `fn` is a callback in `storeAhead`, and `site` registers it. */
   readonly isAhead?: boolean;
   /** Set when `fn` turns out to call itself, so that its steps repeat as in a loop. */
   isRecursive?: boolean;
+  /** True if the caller tests the result, so that no run reaches `later` after this `return` of `fn`. */
+  readonly rejects?: (exit: ts.ReturnStatement, later: Level) => boolean;
   /** For the root: the statements of the region. */
   readonly statements?: readonly ts.Node[];
   /**

@@ -4,8 +4,11 @@
  */
 import { ts } from '../../../../core/typescript.js';
 import { baseOf, decoratorNames, isFunctionNode, unwrap, type FunctionNode } from '../../../../editing/ast.js';
+import { findVariable } from '../../../../editing/scope.js';
+import { mayGuess } from '../../../engine/guesses.js';
 import { oncePerView, type Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
+import { findInSources, oncePerService } from '../code/sources.js';
 import { injectionsOf } from '../values/constants.js';
 import { endsOf } from '../values/origins.js';
 
@@ -27,7 +30,46 @@ export function findModel(code: Code, value: ts.Node, depth = 0): Model | null {
     /^(?:getRepository|withRepository|InjectRepository|InjectModel)$/.test(methodOf(call)),
   );
   const [model] = given?.arguments ?? [];
-  return model === undefined ? null : findModel(code, model, depth + 1);
+  return model === undefined ? findInRegistry(code, end) : findModel(code, model, depth + 1);
+}
+
+/** Finds `Boat` for `db.Boat` and `const { Boat } = require('./models')`, where Sequelize has loaded all models by name. */
+function findInRegistry(code: Code, value: ts.Expression): Model | null {
+  if (code.context.service.orm !== 'sequelize') return null;
+  const variable = ts.isIdentifier(value) ? findVariable(value, value.text) : null;
+  const isLocal = variable !== null && (!ts.isBindingElement(variable) || variable.propertyName !== undefined);
+  const name = ts.isPropertyAccessExpression(value) ? value.name.text : ts.isIdentifier(value) ? value.text : '';
+  if (isLocal || !/^[A-Z]\w*$/.test(name)) return null;
+  const [model, other] = listModelsNamed(code, name);
+  return model !== undefined && other === undefined && mayGuess(code.context, 'database-name') ? model : null;
+}
+
+const listModelsNamed = oncePerService((code, name: string): readonly Model[] => {
+  const isNamed = (node: ts.Node): node is Model =>
+    (ts.isClassLike(node) ? isModelClass(code, node) : ts.isCallExpression(node) && methodOf(node) === 'define') &&
+    nameOfModel(node as Model) === name;
+  return findInSources(code, new RegExp(String.raw`(?:\bclass |\.define\(\s*['"])${name}\b`), isNamed);
+});
+
+/** The methods by which a row saves, deletes or reads itself. Any other may be that of an association. */
+const ROW_METHODS = /^(?:save|update|destroy|restore|increment|decrement|reload|\$query)$/;
+const ROW_FINDERS = /^(?:findOne|findByPk|findById|create|build)$/;
+
+/** Returns the model of a row on which a query is made: `this` in a model, a typed parameter, or the result of a finder. */
+export function findModelOfRow(code: Code, root: ts.Expression): Model | null {
+  const { parent } = root;
+  if (!ts.isPropertyAccessExpression(parent) || !ROW_METHODS.test(parent.name.text)) return null;
+  const [end, other] = endsOf(code, root);
+  if (end === undefined || other !== undefined) return null;
+  if (end.kind === ts.SyntaxKind.ThisKeyword) {
+    const owner = ts.findAncestor(end, (node) => ts.isFunctionLike(node) && !ts.isArrowFunction(node))?.parent;
+    return owner !== undefined && ts.isClassLike(owner) ? findModel(code, owner) : null;
+  }
+  if (ts.isNewExpression(end)) return findModel(code, end.expression);
+  if (ts.isCallExpression(end)) return ROW_FINDERS.test(methodOf(end)) ? findModelOfReceiver(code, end) : null;
+  const type = ts.isIdentifier(end) ? findVariable(end, end.text) : null;
+  const name = type !== null && ts.isParameter(type) ? type.type : undefined;
+  return name !== undefined && ts.isTypeReferenceNode(name) ? findModel(code, name.typeName) : null;
 }
 
 /** Returns `repository` for TypeORM's `repository.extend({ … })`, and for `this` in one of those methods. */

@@ -10,7 +10,14 @@ import { methodOf } from '../code/method-name.js';
 import { findInSources, isInSources } from '../code/sources.js';
 import type { QueryStep } from '../code/steps.js';
 import { keyOf, propertiesOf } from '../values/origins.js';
-import { findModel, findModelOfReceiver, nameOfModel, withBaseClasses, type Model } from './model-definitions.js';
+import {
+  findModel,
+  findModelOfReceiver,
+  findModelOfRow,
+  nameOfModel,
+  withBaseClasses,
+  type Model,
+} from './model-definitions.js';
 
 /** `unknown`: the source does not show the query's model. */
 export type Reach = 'own' | 'possible' | 'none' | 'unknown';
@@ -26,7 +33,7 @@ const RELATION = /\b(?:belongsTo(?:Many)?|has(?:One|Many)|(?:One|Many)To(?:One|M
 const MAX_INCLUDE_DEPTH = 6;
 
 export function findReach(code: Code, query: Query, model: Model): Reach {
-  const own = findModel(code, findRepositoryCall(query.node) ?? query.root);
+  const own = findModel(code, findRepositoryCall(query.node) ?? query.root) ?? findModelOfRow(code, query.root);
   if (own === null) return 'unknown';
   if (withBaseClasses(code, own).includes(model)) return 'own';
   const isReached = (each: Model | null): boolean => each === null || sharesRows(code, each, model);

@@ -39,7 +39,7 @@ export interface CallbackWork {
 /** Adds `chain` or `callbacks` to the region of a non-async function that uses a promise chain or callback style. */
 export function toSyncRegion(code: Code, region: StatementRegion, anchors: readonly ts.Node[]): StatementRegion {
   if (isAsync(region.fn)) return region;
-  const chain = findDiscardedChain(region, anchors);
+  const chain = findHandledChain(region, anchors);
   if (chain !== null) return { ...region, chain };
   const [first] = region.statements;
   const statements = [first, ...region.list.statements.filter(({ pos }) => pos >= first.end)] as const;
@@ -76,11 +76,12 @@ export function rootFrame(fn: FunctionNode, statements: readonly ts.Node[]): Tra
   return { parent: null, site: null, kind: 'root', fn, statements };
 }
 
-/** In `save().then(publish).then(answer).catch(next);`, returns the calls up to the last write or publish. */
-function findDiscardedChain({ statements }: StatementRegion, anchors: readonly ts.Node[]): ts.Expression | null {
+/** In `save().then(publish).then(answer).catch(next);`, returned or not, finds the calls up to the last write or publish. */
+function findHandledChain({ statements }: StatementRegion, anchors: readonly ts.Node[]): ts.Expression | null {
   const [statement] = statements;
-  if (statements.length > 1 || !ts.isExpressionStatement(statement)) return null;
+  if (statements.length > 1 || !(ts.isExpressionStatement(statement) || ts.isReturnStatement(statement))) return null;
   const { expression } = statement;
+  if (expression === undefined) return null;
   const links = linksAround(ts.isVoidExpression(expression) ? expression.expression : expression, anchors);
   const found = links.pop();
   // A failed commit must not become an unhandled rejection.

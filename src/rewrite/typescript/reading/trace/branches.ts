@@ -11,7 +11,7 @@ import { findIn, isInside } from '../../../../editing/ast.js';
 import { countComparisons } from '../code/limits.js';
 import { ancestorsOf, levelsOf, sharesLoop, type TraceFrame, type Level } from '../code/steps.js';
 import { hasExit, useOf } from '../code/uses.js';
-import { targetOf } from '../values/exits.js';
+import { alwaysExits, listReturns, targetOf } from '../values/exits.js';
 import { haveOppositeGuards } from '../values/guards.js';
 
 /**
@@ -58,8 +58,36 @@ export function cannotFollow(first: Level, second: Level): boolean {
   if (meeting === null) return false;
   const [one, other] = meeting;
   if (getOrMake(knownExclusions(one.frame, one.node), other.node, () => excludes(one, other))) return true;
-  return one.node !== other.node && listFailingCallers(first.frame, first.node).has(one.frame) && !isCaught(one, other);
+  if (one.node === other.node) return false;
+  const fails = listFailingCallers(first.frame, first.node).has(one.frame);
+  return (fails || returnsRejectedResult(first, one.frame, other)) && !isCaught(one, other);
 }
+
+/**
+ * True if a step lies on a branch of a helper whose result keeps the code in `common` from reaching `later`, as in
+ * `if (isLate) { await markLate(); return null; }`. An error must not lead to another result.
+ */
+function returnsRejectedResult(step: Level, common: TraceFrame, later: Level): boolean {
+  const levels = levelsOf(step);
+  const below = levels.slice(
+    0,
+    levels.findIndex(({ frame }) => frame === common),
+  );
+  return below.some(({ frame, node }, at) => {
+    const exits = listReturnsBehind(frame, node);
+    if (exits === null || !exits.every((exit) => frame.rejects?.(exit, later) === true)) return false;
+    return !below.slice(at).some((level) => ancestorsOf(level).some((each) => mayStopError(each, level.node)));
+  });
+}
+
+/** Returns the `return` statements of the innermost branch around a node that no run leaves otherwise. Null if there is none. */
+const listReturnsBehind = oncePerPair((frame: TraceFrame, node: ts.Node): readonly ts.ReturnStatement[] | null => {
+  const { fn } = frame;
+  const isBranch = (each: ts.Node): boolean => each !== fn.body && ts.isBlock(each) && alwaysExits(each);
+  const branch = ancestorsOf({ frame, node }).find((each) => isBranch(each) && !hasJump(each));
+  const exits = branch === undefined ? [] : listReturns(fn).filter((exit) => isInside(exit, branch));
+  return exits.length === 0 ? null : exits;
+});
 
 /**
  * Returns the frames whose call fails if a node below it has run, as after `catch (error) { cleanUp(); throw error; }`

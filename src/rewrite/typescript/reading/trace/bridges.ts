@@ -13,6 +13,7 @@ import { isSameSpan, isWithin } from '../../../../core/place.js';
 import type { ts } from '../../../../core/typescript.js';
 import type { FunctionNode } from '../../../../editing/ast.js';
 import { Verdict } from '../../../engine/verdict.js';
+import { hasUnfollowedSaga, isDirectSaga } from '../calls/sagas.js';
 import type { Code } from '../code/code.js';
 import { describe, isPublish, type TraceFrame, type TraceStep } from '../code/steps.js';
 
@@ -47,11 +48,11 @@ export function findBridgeListeners(
       publishedEvents.includes(destination) ||
       listeners.some((listener) => bridgeSpans.some((inner) => isWithin(inner, listener.span))),
   );
-  const sagas = code.project.filesMentioning('@Saga(', code.context.service.root);
-  const isHeardBySaga = (name: string): boolean => sagas.some((file) => code.project.source(file)?.text.includes(name));
-  // A null destination is an event of unknown name. Nest's sagas subscribe through RxJS, so they are not among the
-  // listeners.
-  if (bridgedEvents.some(({ destination }) => destination === null || isHeardBySaga(destination)))
+  // A null destination is an event of unknown name. A saga's command goes to its handler alone.
+  const isCommand = isDirectSaga(code, node.parent);
+  const isUnfollowed = ({ destination, listeners }: (typeof deliveries)[number]): boolean =>
+    destination === null || (!isCommand && hasUnfollowedSaga(code, destination, listeners));
+  if (bridgedEvents.some(isUnfollowed))
     verdict.refuse('bridge', {
       cause: `Not all listeners of ${describe(node)} can be followed, and they would run before the commit.`,
       advice: 'Publish to the broker in the handler itself.',

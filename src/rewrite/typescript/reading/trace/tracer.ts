@@ -19,12 +19,15 @@ import { mayGuess } from '../../../engine/guesses.js';
 import { callbackQuestion } from '../../../engine/questions/calls.js';
 import { questionId, Verdict } from '../../../engine/verdict.js';
 import { findClientPublish, isPlainRequest } from '../calls/client-publish.js';
+import { changesLoader, findOwnBatches } from '../calls/data-loaders.js';
 import { resolvesCallerPromise, isSetUp } from '../calls/external-calls.js';
 import { listOwnLimiterWork } from '../calls/limiters.js';
 import { asyncOptionOf, listenerKind } from '../calls/listeners.js';
 import { isLoaderCall } from '../calls/loaders.js';
+import { withOwnListeners } from '../calls/other-applications.js';
 import { findPackagePublish } from '../calls/package-publish.js';
 import { followArgument } from '../calls/passed-promises.js';
+import { isDirectSaga } from '../calls/sagas.js';
 import { resolveSubscriberRole } from '../calls/subscriber-answers.js';
 import { findGetters, isKeptConnect, isLazyRelation, isPlainList } from '../calls/waits.js';
 import { isNewPromise } from '../code/bluebird.js';
@@ -66,6 +69,7 @@ import { listCallPaths, type CallPath } from './call-paths.js';
 import { awaitedCallback, callbackKind, continuesPromise, fillsLocalList } from './callbacks.js';
 import { collapseSteps } from './collapse.js';
 import { findMissedEffect } from './missed-effects.js';
+import { isResultRejected } from './rejected-results.js';
 import { findCallbackAhead } from './stored-ahead.js';
 
 /** The call limit for a trace with `isBounded: false`, which stops there instead of refusing. */
@@ -355,6 +359,7 @@ export class Tracer {
     }
     if (!ts.isCallExpression(node)) return void node.forEachChild((child) => this.visit(child, frame));
     if (generated !== null) return this.visitGenerated(generated, node, frame);
+    if (this.isForDefaultScope && isDirectSaga(this.code, node)) return this.visitSaga(node, frame);
     const [before, othersBefore] = [this.steps.length, this.otherWrites.length];
     for (const operand of operands) this.visitAction(operand, frame);
     if (isRejected) this.steps.push({ kind: 'throw', node, frame });
@@ -567,7 +572,15 @@ export class Tracer {
     const { isTransactional, decorator } = readDecorators(fn);
     // With a joined pool, a `@Transactional()` without options becomes a savepoint in the scope's transaction.
     const isAmbient = this.code.isJoined && isTransactional;
-    const frame = { parent, fn, site, kind: isAmbient ? 'transaction' : kind, argument, isRecursive: false };
+    const frame: TraceFrame = {
+      parent,
+      fn,
+      site,
+      kind: isAmbient ? 'transaction' : kind,
+      argument,
+      isRecursive: false,
+      rejects: (exit, later) => isResultRejected(this.code, frame, exit, later),
+    };
     const startsLater = this.code.isJoined && asyncOptionOf(this.code, frame) !== null;
     if (kind === 'then' || kind === 'catch' || startsLater) this.steps.push({ kind: 'await', node: fn.body, frame });
     for (const { initializer } of fn.parameters) if (initializer !== undefined) this.visit(initializer, frame);
@@ -588,8 +601,18 @@ export class Tracer {
       });
   }
 
+  /** Traces the callback of each operator, and then the handlers of the commands that it returns. */
+  private visitSaga(pipe: ts.CallExpression, frame: TraceFrame): void {
+    for (const operator of pipe.arguments.filter(ts.isCallExpression)) {
+      for (const callback of operator.arguments.filter(isCallback)) this.enter(callback, operator, frame, 'listener');
+      const call = this.code.resolved(operator);
+      if (call?.deliveries !== undefined) this.visitListeners(call, operator, frame);
+    }
+  }
+
   /** Listeners run inside the transaction only if one of them passes the event on to a broker. */
-  private visitListeners(call: ResolvedCall, node: ts.CallExpression, frame: TraceFrame): void {
+  private visitListeners(given: ResolvedCall, node: ts.CallExpression, frame: TraceFrame): void {
+    const call = withOwnListeners(this.code, given);
     const { deliveries = [] } = call;
     // A command bus awaits the one handler of a command, like a call.
     const isCommand =
@@ -683,8 +706,25 @@ export class Tracer {
     if (role === null || (callbacks.length > 0 && callbackKind(this.code, node, 0) !== null)) return;
     if (role === 'other' && isHandedQuery(this.code, node)) return this.addRead(node, frame);
     const isLoader = role === 'other' && isLoaderCall(this.code, node);
+    if (role === 'other' && this.isForDefaultScope && this.visitDataLoader(node, frame, isLoader)) return;
     this.steps.push({ kind: 'external', role: isLoader ? 'loader' : role, node, frame });
     this.collapse(before, node, frame);
+  }
+
+  /** Traces a change to a loader's memory, and a `load` that only reads for this request. False for any other call. */
+  private visitDataLoader(node: ts.CallExpression, frame: TraceFrame, isLoad: boolean): boolean {
+    if (!isLoad && !changesLoader(this.code, node)) return false;
+    this.contextSensitiveCalls += 1;
+    const batches = findOwnBatches(this.code, node, frame);
+    if (batches === null && !isLoad) this.steps.push({ kind: 'external', role: 'other', wait: 'none', node, frame });
+    if (batches === null || !isLoad) return !isLoad;
+    const before = this.steps.length;
+    for (const batch of batches) this.enter(batch, node, frame, 'then');
+    const onlyReads = this.steps
+      .slice(before)
+      .every((step) => (isQuery(step) ? step.action === 'read' : step.kind === 'await' || step.kind === 'throw'));
+    if (!onlyReads) this.steps.splice(before);
+    return onlyReads;
   }
 
   /** Corrects the role guessed from a call's text with what the call stack shows. Null means no outside effect. */

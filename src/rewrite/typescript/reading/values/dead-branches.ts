@@ -21,6 +21,8 @@ import { evaluate, isNeverKnown, isTruthy } from './known-values.js';
 interface Cases {
   readonly test: ts.Expression;
   readonly labels: readonly ts.Expression[];
+  /** Set if `default` leads there too: the labels that lead elsewhere. */
+  readonly otherLabels?: readonly ts.Expression[];
 }
 
 /**
@@ -30,12 +32,13 @@ interface Cases {
 export function isRuledOut(code: Code, node: ts.Node, frame: TraceFrame): boolean {
   if (frame.parent === null) return false;
   const { guards, cases } = listDecidable(code, node);
-  const isMissed = ({ test, labels }: Cases): boolean => {
+  const isMissed = ({ test, labels, otherLabels }: Cases): boolean => {
     const tested = evaluate(code, test, frame);
-    return labels.every((each) => {
+    const matches = (each: ts.Expression): boolean | null => {
       const label = evaluate(code, each, frame);
-      return tested?.kind === 'constant' && label?.kind === 'constant' && label.value !== tested.value;
-    });
+      return tested?.kind === 'constant' && label?.kind === 'constant' ? label.value === tested.value : null;
+    };
+    return labels.every((each) => matches(each) === false) && (otherLabels?.some((each) => matches(each)) ?? true);
   };
   return guards.some(({ test, holds }) => isTruthy(evaluate(code, test, frame)) === !holds) || cases.some(isMissed);
 }
@@ -52,13 +55,15 @@ const listCases: (node: ts.Node) => readonly Cases[] = oncePerObject((node: ts.N
 );
 
 function readCase(node: ts.Node): readonly Cases[] {
-  if (!ts.isCaseClause(node)) return [];
-  // A `case` is also entered through the cases above it that fall through. If `default` is among them, any value may
-  // enter.
+  if (!ts.isCaseOrDefaultClause(node)) return [];
+  // A `case` is also entered through the cases above it that fall through.
   const upToHere = node.parent.clauses.filter(({ pos }) => pos <= node.pos);
   const stopsFallThrough = ({ statements }: ts.CaseOrDefaultClause): boolean =>
     statements.some((each) => ts.isBreakStatement(each) || alwaysExits(each));
   const entries = upToHere.slice(upToHere.slice(0, -1).findLastIndex(stopsFallThrough) + 1);
-  if (!entries.every(ts.isCaseClause)) return [];
-  return [{ test: node.parent.parent.expression, labels: entries.map(({ expression }) => expression) }];
+  const toLabels = (clauses: readonly ts.CaseOrDefaultClause[]): readonly ts.Expression[] =>
+    clauses.filter(ts.isCaseClause).map(({ expression }) => expression);
+  const cases = { test: node.parent.parent.expression, labels: toLabels(entries) };
+  if (entries.every(ts.isCaseClause)) return [cases];
+  return [{ ...cases, otherLabels: toLabels(node.parent.clauses.filter((each) => !entries.includes(each))) }];
 }

@@ -3,8 +3,17 @@
  * move into the callback of a scope, a `return` would leave only that callback, and a `break` would not compile, so the
  * rewrite has to carry each exit over. For that it also has to know whether a `return` passes on a promise.
  */
+import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, isAsync, isInside, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
+import {
+  enclosingFunction,
+  findIn,
+  isAsync,
+  isInside,
+  unwrap,
+  walk,
+  type FunctionNode,
+} from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { isPromise } from '../code/bluebird.js';
 import { findChain } from '../code/chains.js';
@@ -28,6 +37,11 @@ export function findExits(fn: FunctionNode, statements: readonly ts.Node[]): rea
   return exits;
 }
 
+/** Returns the `return` statements of a function, in their order. */
+export const listReturns = oncePerObject((fn: FunctionNode): readonly ts.ReturnStatement[] =>
+  findExits(fn, fn.body === undefined ? [] : [fn.body]).filter(ts.isReturnStatement),
+);
+
 /** Returns the loop, `switch` or labelled statement that a `break` or `continue` refers to. */
 export function targetOf(jump: ts.BreakOrContinueStatement): ts.Node {
   const isTarget = (node: ts.Node): boolean => {
@@ -43,6 +57,11 @@ export function alwaysExits(statement: ts.Statement | undefined): boolean {
   if (statement === undefined) return false;
   if (ts.isBlock(statement)) return alwaysExits(statement.statements.at(-1));
   if (ts.isIfStatement(statement)) return [statement.thenStatement, statement.elseStatement].every(alwaysExits);
+  if (ts.isSwitchStatement(statement)) {
+    const { clauses } = statement.caseBlock;
+    const breaks = findIn(statement, (node) => ts.isBreakStatement(node) && targetOf(node) === statement);
+    return clauses.some(ts.isDefaultClause) && breaks === undefined && alwaysExits(clauses.at(-1)?.statements.at(-1));
+  }
   if (ts.isTryStatement(statement))
     return [statement.tryBlock, statement.catchClause?.block ?? statement.tryBlock].every(alwaysExits);
   return ts.isReturnStatement(statement) || ts.isThrowStatement(statement) || ts.isBreakOrContinueStatement(statement);

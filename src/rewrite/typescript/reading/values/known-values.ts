@@ -4,10 +4,11 @@
  *
  *     db.transaction((trx) => save(order, { trx }));   // in `save`, `options.trx` is an object
  *     save(order);                                     // in `save`, `options?.trx` is undefined
+ *     notify({ kind: Kind.Paid });                     // in `notify`, `'tag' in notice` is false
  */
 import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
-import { decoratorsOf, enclosingFunction, findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';
+import { decoratorsOf, enclosingFunction, findPropertyValue, isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { assignmentsOf } from '../../../../editing/outline.js';
 import { assignedNames, findVariable } from '../../../../editing/scope.js';
 import { mayGuess } from '../../../engine/guesses.js';
@@ -17,13 +18,20 @@ import { methodOf } from '../code/method-name.js';
 import { levelsOf, type TraceFrame } from '../code/steps.js';
 import { follow } from './constants.js';
 import { listGuards, toPresence } from './guards.js';
+import { isUnchangedAt } from './object-uses.js';
+import { keyOf } from './origins.js';
+import { readPrimitive, toConstant, type Constant } from './primitives.js';
 
 /** What is known of a value, or null if nothing is. Of a `truthy` one nothing else is known. */
-export type Known =
-  | { readonly kind: 'constant'; readonly value: string | boolean | null | undefined }
-  | { readonly kind: 'literal'; readonly node: ts.ObjectLiteralExpression; readonly frame: TraceFrame }
-  | { readonly kind: 'truthy' }
-  | null;
+export type Known = Constant | Literal | { readonly kind: 'truthy' } | null;
+
+interface Literal {
+  readonly kind: 'literal';
+  readonly node: ts.ObjectLiteralExpression;
+  readonly frame: TraceFrame;
+  /** No code can have changed it on its way here. */
+  readonly isIntact: boolean;
+}
 
 const TRUTHY: Known = { kind: 'truthy' };
 const UNDEFINED: Known = { kind: 'constant', value: undefined };
@@ -58,14 +66,15 @@ export const isNeverKnown: (code: Code, node: ts.Expression) => boolean = oncePe
   const node = unwrap(written);
   if (endsInTransactionName(node)) return false;
   if (ts.isPropertyAccessExpression(node)) {
-    const owner = ts.isIdentifier(node.expression) ? findVariable(node, node.expression.text) : null;
-    const mayBeOption = owner !== null && ts.isParameter(owner) && isOnlyRead(owner);
-    return !mayBeOption && (!ts.isOptionalChain(node) || isNeverKnown(code, node.expression));
+    const owner = unwrap(node.expression);
+    const mayBeIntact = ts.isOptionalChain(node) || (ts.isIdentifier(owner) && isUnchangedAt(code, owner));
+    return readPrimitive(code, node) === null && (!mayBeIntact || isNeverKnown(code, owner));
   }
   if (ts.isAwaitExpression(node)) return !opensTransaction(code, unwrap(node.expression));
   if (ts.isCallExpression(node)) return !opensTransaction(code, node);
   if (ts.isPrefixUnaryExpression(node)) return isNeverKnown(code, node.operand);
   if (ts.isBinaryExpression(node)) {
+    if (node.operatorToken.kind === ts.SyntaxKind.InKeyword) return isNeverKnown(code, node.right);
     const mayTakeRight = /^(?:\|\||\?\?)$/.test(node.operatorToken.getText());
     return isNeverKnown(code, node.left) && (!mayTakeRight || isNeverKnown(code, node.right));
   }
@@ -77,17 +86,11 @@ export const isNeverKnown: (code: Code, node: ts.Expression) => boolean = oncePe
   );
 });
 
-function toConstant(value: string | boolean | null): Known {
-  return { kind: 'constant', value };
-}
-
 function evaluateOnce(code: Code, node: ts.Expression, frame: TraceFrame): Known {
-  if (ts.isStringLiteralLike(node)) return toConstant(node.text);
-  if (node.kind === ts.SyntaxKind.TrueKeyword) return toConstant(true);
-  if (node.kind === ts.SyntaxKind.FalseKeyword) return toConstant(false);
-  if (node.kind === ts.SyntaxKind.NullKeyword) return toConstant(null);
-  if (ts.isIdentifier(node)) return node.text === 'undefined' ? UNDEFINED : evaluateVariable(code, node, frame);
-  if (ts.isObjectLiteralExpression(node)) return { kind: 'literal', node, frame };
+  const primitive = readPrimitive(code, node);
+  if (primitive !== null) return primitive;
+  if (ts.isIdentifier(node)) return evaluateVariable(code, node, frame);
+  if (ts.isObjectLiteralExpression(node)) return { kind: 'literal', node, frame, isIntact: true };
   if (ts.isAwaitExpression(node)) return opensTransaction(code, unwrap(node.expression)) ? TRUTHY : null;
   if (ts.isCallExpression(node)) return opensTransaction(code, node) ? TRUTHY : null;
   if (ts.isBinaryExpression(node)) return evaluateBinary(code, node, frame);
@@ -103,8 +106,7 @@ function evaluateOnce(code: Code, node: ts.Expression, frame: TraceFrame): Known
   if (!ts.isPropertyAccessExpression(node)) return null;
   const holder = evaluate(code, node.expression, frame);
   if (isNullish(holder)) return ts.isOptionalChain(node) ? UNDEFINED : null;
-  const owner = ts.isIdentifier(node.expression) ? findVariable(node, node.expression.text) : null;
-  return readTransaction(code, holder, node.name.text, frame) ?? readOption(code, holder, node.name.text, owner, frame);
+  return readTransaction(code, holder, node.name.text, frame) ?? readOption(code, holder, node.name.text);
 }
 
 function isNullish(known: Known): boolean {
@@ -113,8 +115,12 @@ function isNullish(known: Known): boolean {
 
 function evaluateBinary(code: Code, node: ts.BinaryExpression, frame: TraceFrame): Known {
   const operator = node.operatorToken.getText();
-  if (!/^(?:&&|\|\||\?\?|[=!]==?)$/.test(operator)) return null;
+  if (!/^(?:&&|\|\||\?\?|[=!]==?|in)$/.test(operator)) return null;
   const [left, right] = [evaluate(code, node.left, frame), evaluate(code, node.right, frame)];
+  if (operator === 'in') {
+    const has = left?.kind === 'constant' ? hasProperty(right, String(left.value)) : null;
+    return has === null ? null : toConstant(has);
+  }
   if (operator === '&&') return left && (isTruthy(left) ? right : left);
   if (operator === '||' || operator === '??') {
     // `given ?? await db.transaction()` is a transaction either way.
@@ -188,41 +194,33 @@ function readTransaction(code: Code, holder: Known, name: string, frame: TraceFr
       if (!lacksIt) return isTruthy(readTransaction(code, spread, name, frame)) ? TRUTHY : null;
     } else if (!ts.isIdentifier(property.name)) return null;
     else if (property.name.text !== name) continue;
-    else if (ts.isShorthandPropertyAssignment(property)) return evaluate(code, property.name, holder.frame);
-    else return ts.isPropertyAssignment(property) ? evaluate(code, property.initializer, holder.frame) : null;
+    else {
+      const written = findPropertyValue(property);
+      const value = written ? evaluate(code, written, holder.frame) : null;
+      return value?.kind === 'literal' ? { ...value, isIntact: false } : value;
+    }
   }
   return UNDEFINED;
 }
 
-/** Returns a property of options that nothing can have changed: the call spells them out, and its function only reads them. */
-function readOption(code: Code, holder: Known, name: string, owner: ts.Node | null, frame: TraceFrame): Known {
-  if (holder?.kind !== 'literal' || owner === null || !ts.isParameter(owner) || owner.parent !== frame.fn) return null;
-  const { parent, properties } = holder.node;
-  if ((parent !== frame.site && parent !== owner) || !/^\w+$/.test(name) || name in {}) return null;
-  const isPlain = (each: ts.ObjectLiteralElementLike): boolean =>
-    ts.isShorthandPropertyAssignment(each) || (ts.isPropertyAssignment(each) && ts.isIdentifier(each.name));
-  if (!properties.every(isPlain) || !isOnlyRead(owner)) return null;
-  const property = properties.findLast((each) => each.name?.getText() === name);
-  if (property === undefined) return UNDEFINED;
-  const value = ts.isPropertyAssignment(property) ? evaluate(code, property.initializer, holder.frame) : null;
-  return value?.kind === 'constant' ? value : null;
+/** Returns a property of a literal that nothing can have changed. An object in it is only known to be there. */
+function readOption(code: Code, holder: Known, name: string): Known {
+  const has = hasProperty(holder, name);
+  if (has !== true || holder?.kind !== 'literal') return has === false ? UNDEFINED : null;
+  const property = holder.node.properties.findLast((each) => keyOf(each) === name);
+  const written = property && findPropertyValue(property);
+  const value = written ? evaluate(code, written, holder.frame) : null;
+  return value?.kind === 'literal' ? TRUTHY : value;
 }
 
-/** True if a parameter is destructured, or if each use only tests or copies one of its properties. */
-const isOnlyRead = oncePerObject(({ name, parent: fn }: ts.ParameterDeclaration): boolean => {
-  const isRead = ({ parent: member }: ts.Node): boolean => {
-    if (!ts.isPropertyAccessExpression(member)) return false;
-    const { parent } = member;
-    if (ts.isPrefixUnaryExpression(parent)) return parent.operator === ts.SyntaxKind.ExclamationToken;
-    if (ts.isBinaryExpression(parent)) return /^(?:&&|\|\||\?\?|[=!]==?)$/.test(parent.operatorToken.getText());
-    if (ts.isCallExpression(parent)) return parent.expression !== member;
-    return ts.isIfStatement(parent) || ts.isConditionalExpression(parent) || ts.isVariableDeclaration(parent);
-  };
-  const names = [name.getText(), 'arguments'];
-  const mayChangeIt = (node: ts.Node): boolean =>
-    ts.isIdentifier(node) && node !== name && names.includes(node.text) && !isRead(node);
-  return findIn(fn, mayChangeIt) === undefined;
-});
+/** Returns null unless the literal spells out all of its keys. A method or an accessor could change it. */
+function hasProperty(holder: Known, name: string): boolean | null {
+  if (holder?.kind !== 'literal' || !holder.isIntact || !/^\w+$/.test(name) || name in {}) return null;
+  const isPlain = (each: ts.ObjectLiteralElementLike): boolean =>
+    ts.isShorthandPropertyAssignment(each) || (ts.isPropertyAssignment(each) && !ts.isComputedPropertyName(each.name));
+  const { properties } = holder.node;
+  return properties.every(isPlain) ? properties.some((each) => keyOf(each) === name) : null;
+}
 
 function mayHave({ properties }: ts.ObjectLiteralExpression, name: string): boolean {
   return properties.some((each) => each.name === undefined || !ts.isIdentifier(each.name) || each.name.text === name);
@@ -234,7 +232,10 @@ function evaluateVariable(code: Code, name: ts.Identifier, frame: TraceFrame): K
   if (declaration === null || fn === null || mayBeReassigned(code, name, fn)) return null;
   let owner: TraceFrame | null = frame;
   while (owner !== null && owner.fn !== fn) owner = owner.parent;
-  return owner === null ? null : evaluateDeclaration(code, declaration, owner);
+  const known = owner === null ? null : evaluateDeclaration(code, declaration, owner);
+  return known?.kind === 'literal' && known.isIntact && !isUnchangedAt(code, name)
+    ? { ...known, isIntact: false }
+    : known;
 }
 
 /** False for the first `trx` in `if (!trx) trx = await db.transaction()`, which precedes every assignment. */
@@ -267,7 +268,7 @@ function evaluateElement(code: Code, element: ts.BindingElement, frame: TraceFra
   if (!ts.isObjectBindingPattern(pattern)) return null;
   const holder = evaluateDeclaration(code, pattern.parent, frame);
   const key = (propertyName ?? name).getText();
-  return readTransaction(code, holder, key, frame) ?? readOption(code, holder, key, pattern.parent, frame);
+  return readTransaction(code, holder, key, frame) ?? readOption(code, holder, key);
 }
 
 /** Returns what is passed for a parameter. Only a direct call is certain to pass its arguments unchanged. */
@@ -280,9 +281,9 @@ function evaluateArgument(code: Code, parameter: ts.ParameterDeclaration, frame:
   // TypeScript's `this` parameter and a spread both shift the positions of the arguments.
   if (kind !== 'call' || fn.parameters[0]?.name.getText() === 'this' || site.arguments.some(ts.isSpreadElement))
     return null;
+  const name = ts.isPropertyDeclaration(fn.parent) ? fn.parent.name : ts.getNameOfDeclaration(fn);
   const isDirect =
-    methodOf(site) === ts.getNameOfDeclaration(fn)?.getText() ||
-    follow(code, { node: site.expression, frame: parent }).node === fn;
+    methodOf(site) === name?.getText() || follow(code, { node: site.expression, frame: parent }).node === fn;
   if (!isDirect) return null;
   const argument = site.arguments[position];
   return argument === undefined ? UNDEFINED : evaluate(code, argument, parent);

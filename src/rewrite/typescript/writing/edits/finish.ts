@@ -111,11 +111,14 @@ export function finishRewrite(
   if (verdict.reasons.length === 0) checkOutbox(context, verdict);
   const { reasons, questions, answered: answers } = verdict;
   if (reasons.length > 0) return { kind: 'blocked', reasons, questions, snippet: renderSnippet(findings, context) };
-  if (questions.length > 0) return { kind: 'blocked', reasons, questions, snippet: null, protection, answers };
+  const hasRecovery = readRecovery(context.workspace, context.service) !== null;
+  if (questions.length > 0) {
+    const record = { form, messages: recordMessages(() => (hasRecovery ? 'recovery' : 'relay')) };
+    return { kind: 'blocked', reasons, questions, snippet: null, protection, answers, record };
+  }
   const routes = new Map(
     scopes.flatMap(({ events }) => events.flatMap(({ file }) => (file === null ? [] : [[file.file, file] as const]))),
   );
-  const hasRecovery = readRecovery(context.workspace, context.service) !== null;
   const unrecovered = hasRecovery ? addToRecovery(scopes, routes) : [];
   if (findCodeFile(context.workspace, context.service, 'relay/relay') !== null && routes.size > 0)
     verdict.notes.add(note('task', "Run 'outboxify relay --write' to add the new route to the relay's whitelist."));
