@@ -47,7 +47,7 @@ import { findProbe, needsProbe } from './outer-transactions.js';
 import { withSharedState } from './outside.js';
 import { findCoverage, type Coverage } from './protection.js';
 import { findUnreadPublisher, type Send } from './sends.js';
-import { listBranchChoices, withoutBranches } from './unheld-branches.js';
+import { isDeadEnd, listBranchChoices, withoutBranches, withoutWritesIn } from './unheld-branches.js';
 
 export interface Draft {
   /** Its verdict and its edits are scratch copies. */
@@ -123,8 +123,11 @@ function withUnheldBranches(reading: TracedRegion, findings: HandlerFindings, bl
     return blocked;
   for (const branches of listBranchChoices(reading.state)) {
     const state = { ...reading.state, steps: withoutBranches(steps, branches) };
-    const draft = toDraft({ ...reading, state, plans: new Map() }, findings);
+    const losesNothing = branches.every((branch) => isDeadEnd(reading.state, branch));
+    const held = losesNothing ? withoutWritesIn(findings, branches) : findings;
+    const draft = toDraft({ ...reading, state, plans: new Map() }, held);
     if (draft.obstacle !== null || draft.coverage.protection === 'gap') continue;
+    if (losesNothing) return { ...draft, unheldBranches: branches };
     const conditions = listAlternatives(
       branches.map(({ node }) => describe((node.parent as ts.IfStatement).expression)),
     );

@@ -9,10 +9,14 @@
  *   }
  *   await queue.add('placed', { id });
  */
+import type { Finding } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
+import type { HandlerFindings } from '../../engine/codemod.js';
 import { ancestorsOf, isPublish, isUnder, levelsOf, type Level, type TraceStep } from '../reading/code/steps.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
+import { leadsTo } from '../reading/trace/background.js';
+import { cannotFollow } from '../reading/trace/branches.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { canCommitAt } from './commit-places.js';
 import { loopsAround, precedes, runsWith } from './order.js';
@@ -30,21 +34,39 @@ export function listBranchChoices(state: ScopeState): readonly (readonly Level[]
   const branches = new Map<ts.Node, Level>();
   for (const step of steps) {
     const isBetween = precedes(steps, write, step) && precedes(steps, step, publish);
-    const branch = isBetween && !isUndoneWith(state, write, step) ? findBranch(step, write) : undefined;
+    const branch = isBetween && !isUndoneWith(state, write, step) ? listBranches(step, write).at(-1) : undefined;
     if (branch !== undefined && canLeave(state, branch)) branches.set(branch.node, branch);
   }
-  const all = [...branches.values()].slice(0, MAX_BRANCHES);
-  const hasBothArms = new Set(all.map(({ node }) => node.parent)).size < all.length;
-  return [...all.map((branch) => [branch]), ...(all.length > 1 && !hasBothArms ? [all] : [])];
+  return [...toChoices(listDeadEnds(state, write)), ...toChoices([...branches.values()].slice(0, MAX_BRANCHES))];
 }
 
-/** Returns the outermost branch around a step that the write is not in. */
-function findBranch(step: Level, write: Level): Level | undefined {
+function toChoices(branches: readonly Level[]): readonly (readonly Level[])[] {
+  const hasBothArms = new Set(branches.map(({ node }) => node.parent)).size < branches.length;
+  return [...branches.map((branch) => [branch]), ...(branches.length > 1 && !hasBothArms ? [branches] : [])];
+}
+
+/** True for a branch after which no run publishes. What it commits costs no message its protection. */
+export function isDeadEnd({ steps }: ScopeState, branch: Level): boolean {
+  const start = { frame: branch.frame, node: findFirstStatement(branch) };
+  return indexOf(steps).publishes.all.every((publish) => cannotFollow(start, publish));
+}
+
+/** Returns those that write, outside the transactions of the code. */
+function listDeadEnds(state: ScopeState, last: Level): readonly Level[] {
+  const branches = indexOf(state.steps)
+    .writes.all.filter((write) => !isUndoneWith(state, write, write))
+    .flatMap((write) => listBranches(write, last).findLast((branch) => isDeadEnd(state, branch)) ?? [])
+    .filter((branch) => canLeave(state, branch));
+  return [...new Map(branches.map((branch) => [branch.node, branch])).values()].slice(0, MAX_BRANCHES);
+}
+
+/** Returns the branches around a step that the write is not in, innermost first. */
+function listBranches(step: Level, write: Level): readonly Level[] {
   const isBranch = ({ node }: Level): boolean =>
     ts.isIfStatement(node.parent) && node.parent.expression !== node && !ts.isIfStatement(node);
   return levelsOf(step)
     .flatMap((level) => ancestorsOf(level).map((node) => ({ frame: level.frame, node })))
-    .findLast((branch) => isBranch(branch) && !isUnder(write, branch));
+    .filter((branch) => isBranch(branch) && !isUnder(write, branch));
 }
 
 function canLeave(state: ScopeState, branch: Level): boolean {
@@ -62,6 +84,14 @@ export function findFirstStatement({ node }: Level): ts.Node {
 
 export function withoutBranches(steps: readonly TraceStep[], branches: readonly Level[]): readonly TraceStep[] {
   return steps.filter((step) => !branches.some((branch) => isUnder(step, branch)));
+}
+
+export function withoutWritesIn([first, ...rest]: HandlerFindings, branches: readonly Level[]): HandlerFindings {
+  const narrow = (finding: Finding): Finding => ({
+    ...finding,
+    writes: finding.writes.filter((write) => !branches.some(({ node }) => leadsTo(node, write))),
+  });
+  return [narrow(first), ...rest.map(narrow)];
 }
 
 /** True for a step in such a branch of a scope that stands in the code. */

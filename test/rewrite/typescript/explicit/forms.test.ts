@@ -43,7 +43,7 @@ describe('the form', () => {
   it.each([
     ['captured', 'fits', 'dual-publish-scope all-writes'],
     ['explicit', 'asks', 'asks entry'],
-    ['explicit', 'reads', 'dual-publish-scope all-writes'],
+    ['explicit', 'reads', 'publisher-does-more'],
   ])('in a service with the form %s, %s gets %s', async (form, name, outcome) => {
     expect(openPlanner(await setUp(files, ['knex', 'pg'], '--form', form)).outcome(name)).toBe(outcome);
   });
@@ -190,8 +190,12 @@ describe('handlers that share a repository and a publisher', () => {
     const { cwd } = await openNestService();
     writeFileSync(path.join(cwd, 'src/lend.spec.ts'), "import './lend';\nexpect(shelf.put).toHaveBeenCalledWith(1);\n");
     const planner = openPlanner(cwd);
-    expect(planner.outcome('lend', { form: 'explicit' })).toBe('helper-not-plain');
     expect(planner.outcome('lend')).toBe('dual-publish-scope all-writes');
+    const asked = await outboxify(['rewrite', 'lend', '--to', 'dual-publish', '--form', 'explicit'], { cwd });
+    expect(asked.stdout + asked.stderr).toMatch(
+      /'src\/lend.spec.ts' may compare the arguments of 'put'[^]*Run that test/,
+    );
+    expect(asked.code).toBe(0);
   });
 });
 
@@ -225,8 +229,8 @@ export async function lend(id: number): Promise<void> {
 
 it.each([
   ['queue.add', 'dual-publish-direct all-writes'],
-  ['shelf.save', 'helper-not-plain'],
-])('beside a test that compares the arguments of %s, the explicit form is %s', async (subject, outcome) => {
+  ['shelf.save', 'dual-publish-scope all-writes'],
+])('beside a test that compares the arguments of %s, the default is %s', async (subject, outcome) => {
   const [file, text] = toFile('lend', `await shelf.save(id);\n${send}`, "const shelf = require('./shelf');\n");
   const files = {
     [file]: text,
@@ -235,7 +239,7 @@ it.each([
     'src/shelf.js': `const { db } = require('./db');\nexports.save = async function (id) {\n${save}\n};\n`,
     'src/lend.test.js': `const { lend } = require('./lend');\nconst shelf = { save: jest.fn() };\nexpect(${subject}).toHaveBeenCalledWith(1);\n`,
   };
-  expect(openPlanner(await setUp(files, ['knex', 'pg'])).outcome('lend', { form: 'explicit' })).toBe(outcome);
+  expect(openPlanner(await setUp(files, ['knex', 'pg'])).outcome('lend')).toBe(outcome);
 });
 
 it('gives way to a scope with recovery if it does not compile', async () => {

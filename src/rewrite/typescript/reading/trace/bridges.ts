@@ -19,13 +19,14 @@ import { describe, isPublish, type TraceFrame, type TraceStep } from '../code/st
 
 /**
  * Returns the listeners that an emit call runs, or null if none is a bridge. Refuses the rewrite if some listeners
- * cannot be followed.
+ * cannot be followed. Only a default scope follows sagas.
  */
 export function findBridgeListeners(
   code: Code,
   findings: readonly Finding[],
   { deliveries = [], span, node }: ResolvedCall & { readonly node: ts.Node },
   verdict: Verdict,
+  followsSagas: boolean,
 ): readonly FunctionNode[] | null {
   // Where each finding's call path continues after this emit: a place inside a bridge.
   const bridgeSpans = findings.flatMap(({ publish }) =>
@@ -51,7 +52,7 @@ export function findBridgeListeners(
   // A null destination is an event of unknown name. A saga's command goes to its handler alone.
   const isCommand = isDirectSaga(code, node.parent);
   const isUnfollowed = ({ destination, listeners }: (typeof deliveries)[number]): boolean =>
-    destination === null || (!isCommand && hasUnfollowedSaga(code, destination, listeners));
+    destination === null || (!isCommand && hasUnfollowedSaga(code, destination, followsSagas ? listeners : []));
   if (bridgedEvents.some(isUnfollowed))
     verdict.refuse('bridge', {
       cause: `Not all listeners of ${describe(node)} can be followed, and they would run before the commit.`,
@@ -75,7 +76,7 @@ export function findBridgesOfHelper(
   const findings = code.context.analysis.result.findings
     .filter(isForOutbox)
     .filter(({ publish }) => publish.path.some(({ span }) => isSameSpan(span, emit.span)));
-  const bridges = findBridgeListeners(code, findings, emit, verdict);
+  const bridges = findBridgeListeners(code, findings, emit, verdict, true);
   if (bridges === null || bridges.length !== emit.deliveries?.flatMap(({ listeners }) => listeners).length) return null;
   const onlyPublishes = (fn: FunctionNode): boolean =>
     trace({ parent: null, site: null, kind: 'root', fn, statements: [fn.body ?? fn] }, verdict).every(

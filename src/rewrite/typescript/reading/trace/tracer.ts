@@ -626,7 +626,7 @@ export class Tracer {
         frame,
       );
     const emit = { ...call, node };
-    let listeners = findBridgeListeners(this.code, this.findings, emit, this.verdict);
+    let listeners = findBridgeListeners(this.code, this.findings, emit, this.verdict, this.isForDefaultScope);
     if (this.isForDefaultScope)
       listeners ??= findBridgesOfHelper(this.code, emit, (root, verdict) =>
         new Tracer(this.code, [], verdict).trace(root),
