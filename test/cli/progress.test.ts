@@ -34,6 +34,13 @@ test('a slow scan shows phase, count and service on standard error, and erases t
   expect(stdout).not.toContain('Reading files');
 });
 
+test('explain describes a kind of question without an analysis', async () => {
+  pretendSlowTerminal({});
+  const { stdout, stderr } = await outboxify(['explain', 'entry', '--no-color'], { cwd });
+  expect(stdout).toMatch(/^entry /);
+  expect(stderr).not.toContain('Analysing');
+});
+
 test('the line changes at most ten times a second', async () => {
   expect((await scan({ step: 0 })).stderr.split(ERASE)).toHaveLength(2);
 });

@@ -60,7 +60,7 @@ test.each([
   expect(plan('hold').possible).toBe(true);
 });
 
-test('a handler that has spent its budget gets the plain plan, which still commits before a file is written', async () => {
+test('a handler that has spent its budget gets the plain plan, which still commits before a file or a request', async () => {
   const levels = [1, 2, 3, 4, 5, 6].map(
     (at) => `async function level${at}(id) { ${`await level${at - 1}(id);`.repeat(9)} }`,
   );
@@ -68,11 +68,13 @@ test('a handler that has spent its budget gets the plain plan, which still commi
     "import { rm } from 'fs/promises';\nasync function level0(id) { await pool.query('SELECT 1'); }",
     ...levels,
     'async function tidy(id) { await level6(id); await rm(id); }',
+    "async function tell(id) { await level6(id); void fetch('/seen', { method: 'POST' }); }",
+    handler('rebook', `${write} await tell(id);`),
     handler('book', `${write} await level6(id);`),
     handler('cancel', `${write} await tidy(id);`),
   );
   expect(plan('book')).toMatchObject({ possible: true, protection: 'conditional' });
-  expect(plan('cancel')).toMatchObject({ possible: false, protection: 'gap' });
+  for (const name of ['cancel', 'rebook']) expect(plan(name)).toMatchObject({ possible: false, protection: 'gap' });
 });
 
 test('the rewrite names a handler that has spent its budget, and no other', async () => {

@@ -1,6 +1,7 @@
 // A message is judged on its own path: what no run that publishes can meet is no obstacle, and anything else still is.
 import { beforeAll, describe, expect, it } from 'vitest';
 import { outboxify } from '../../../cli/in-process.js';
+import { temporaryProject } from '../../../project.js';
 import { nest, nestPackages, plannedProject, save } from '../publish-kit.js';
 
 const add = "await queue.add('lent', { id });";
@@ -174,6 +175,7 @@ describe('a scope', () => {
     expect(previews.untested.causes[0].message).toMatch(/^If a run skips 'db\('loans'\)[^]*'db\('owners'\)/);
     const [before] = places(previews.hasKey.causes);
     expect(await print('explain', 'hasKey')).toMatch(new RegExp(`conditional: .*\\n.*${before}`));
+    expect(await print('rewrite', '--all')).toMatch(new RegExp(`hasKey.* \\(conditional\\): .*${before}`));
     await rewrite('hasKey');
     expect(places((await run('explain', 'hasKey')).findings[0].rewrite.causes)).toContain(findPlace());
     expect(await print('scan', 'src/hasKey.ts')).toContain(`(${findPlace()})`);
@@ -254,4 +256,35 @@ module.exports = db;`,
     close: 'all-writes',
     charge: 'conditional',
   });
+});
+
+it('leaves out the listeners of another application, unless this one loads them', async () => {
+  const application = (name: string, rest: string) => ({
+    [`apps/${name}/package.json`]: JSON.stringify({
+      name,
+      dependencies: Object.fromEntries(
+        [...nestPackages, '@nestjs/cqrs', 'knex', 'pg', 'bullmq'].map((each) => [each, '*']),
+      ),
+    }),
+    [`apps/${name}/src/main.ts`]: `import { NestFactory } from '@nestjs/core';
+import { EventBus, EventsHandler } from '@nestjs/cqrs';
+import { Queue } from 'bullmq';
+import knex from 'knex';
+const db = knex({ client: 'pg' });
+const queue = new Queue('loans');
+${rest}
+NestFactory.create(class {});`,
+  });
+  const lending = `class Lent { constructor(readonly id: number) {} }
+@EventsHandler(Lent) export class Forwarder { async handle({ id }: Lent) { ${add} } }
+export class Loans { constructor(private bus: EventBus) {} async lend(id) { ${save} this.bus.publish(new Lent(id)); } }`;
+  const watching = `export class Watcher { constructor(bus: EventBus) { bus.subscribe(async () => { ${post} }); } }`;
+  const protectionWith = async (imports: string) => {
+    const cwd = temporaryProject({ ...application('desk', imports + lending), ...application('watch', watching) });
+    const { stdout } = await outboxify(['scan', '--format', 'json'], { cwd });
+    return byHandler(JSON.parse(stdout).findings).lend.protection;
+  };
+
+  expect(await protectionWith('')).toBe('all-writes');
+  expect(await protectionWith("import { Watcher } from '../../watch/src/main';\n")).toBe('gap');
 });

@@ -9,7 +9,7 @@
  */
 import { outsideClients, isOutsideClient, type OutsideEffect } from '../../../../adapters/outside-effects.js';
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, isAsync, isFunctionNode, unwrap } from '../../../../editing/ast.js';
+import { callsIn, enclosingFunction, isAsync, isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { mayGuess } from '../../../engine/guesses.js';
 import { oncePerView, type Code } from '../code/code.js';
@@ -125,6 +125,18 @@ export function startsProcess(code: Code, call: ts.Node): boolean {
 export function isOnKnownClient(code: Code, call: ts.CallExpression): boolean {
   return isOutsideClient(findPackage(code, call) ?? '');
 }
+
+/** True if the functions that a call reaches use such a client. It needs no trace. */
+export const reachesKnownClient = oncePerView((code, call: ts.Node): boolean => {
+  const reached = new Set(calleeFunctions(code, call));
+  // The loop also visits the functions that it adds.
+  for (const fn of reached)
+    for (const inner of callsIn(fn)) {
+      if (isOnKnownClient(code, inner)) return true;
+      for (const callee of calleeFunctions(code, inner)) reached.add(callee);
+    }
+  return false;
+});
 
 /** True for `sink[level]` in `sink[level](entry)`. */
 function isComputedMethod(node: ts.Node): node is ts.ElementAccessExpression {

@@ -25,6 +25,7 @@ import { listOwnLimiterWork } from '../calls/limiters.js';
 import { asyncOptionOf, listenerKind } from '../calls/listeners.js';
 import { isLoaderCall } from '../calls/loaders.js';
 import { withOwnListeners } from '../calls/other-applications.js';
+import { reachesKnownClient } from '../calls/outside-effects.js';
 import { findPackagePublish } from '../calls/package-publish.js';
 import { followArgument } from '../calls/passed-promises.js';
 import { isDirectSaga } from '../calls/sagas.js';
@@ -536,7 +537,9 @@ export class Tracer {
     follow();
     if (this.actionsLeft < 0) {
       lists.forEach((list, at) => list.splice(lengths[at] ?? 0));
-      this.steps.push({ kind: 'external', role: 'other', node, frame });
+      // It may tell others of the write without waiting for them, which `check` would find.
+      const mayTell = reachesKnownClient(this.code, node);
+      this.steps.push({ kind: 'external', role: 'other', node, frame, ...(mayTell && { wait: 'none' }) });
       if (this.code.resolved(node)?.effects.write === true) this.unclear.push({ frame, node });
     }
     [this.paths, this.actionsLeft] = [paths, Infinity];
