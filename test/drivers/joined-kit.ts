@@ -7,7 +7,13 @@ import { createDatabase } from './server.js';
 const bus = {
   transport: 'test',
   read: ({ args }, newId) => ({
-    messages: [{ id: newId(), payload: JSON.stringify(args[0]), delivery: { destination: 'items', encoding: 'json' } }],
+    messages: [
+      {
+        id: newId(),
+        payload: JSON.stringify(args[0]),
+        delivery: { destination: 'items', name: args[1], encoding: 'json' },
+      },
+    ],
     args,
     result: undefined,
   }),
@@ -25,7 +31,8 @@ export function useJoinedPool({ orm, engine, url, tool = undefined, hasPostgresJ
     db: null,
     sent: [],
     scope: (work, options = {}) => kit.runtime.withOutbox({ stage: 'dual-publish', events, ...options }, work),
-    publish: (id) => kit.runtime.capture(bus, { send: ({ id }) => kit.sent.push(id) }).send({ id }),
+    publish: (id, name?: string) =>
+      kit.runtime.capture(bus, { send: ({ id }) => kit.sent.push(id) }).send({ id }, name),
     /** The early commits since the test began. */
     earlyCommits: (reason = '') =>
       countOf(kit.runtime, 'early_commits', reason) - countOf(before, 'early_commits', reason),

@@ -123,6 +123,55 @@ describe.skipIf(!postgres.available)('a default scope on PostgreSQL', () => {
     expect(await kit.state()).toEqual({ items: [], stored: sent, sent });
   });
 
+  describe('after an earlier commit', () => {
+    /** PostgreSQL rolls back the transaction of 'lost'. */
+    const save = async (id) => {
+      const client = await kit.db.connect();
+      await client.query('BEGIN');
+      await client.query('INSERT INTO items (id) VALUES ($1)', [id]);
+      if (id === 'lost') await client.query('SELECT 1 / 0').catch(ignore);
+      await client.query('COMMIT').finally(() => client.release());
+    };
+
+    it('sends no message for the turns of a loop whose COMMIT has rolled back', async () => {
+      const work = async () => {
+        for (const id of ['a', 'lost', 'lost', 'b', 'lost']) {
+          await save(id);
+          kit.publish(id);
+        }
+      };
+      await kit.scope(work, quiet);
+      await kit.expectOnly('a', 'b');
+    });
+
+    it.each([
+      ['a transaction', save],
+      ['a plain write', insert],
+    ])('sends a message that may announce %s before the COMMIT that has rolled back', async (_, write) => {
+      const work = async () => {
+        await save('a');
+        kit.publish('a');
+        await write('b');
+        await save('lost');
+        kit.publish('b');
+      };
+      await kit.scope(work, quiet);
+      await kit.expectOnly('a', 'b');
+    });
+
+    it('sends a message of another name than the one that the committed write has had', async () => {
+      const work = async () => {
+        await save('a');
+        kit.publish('a', 'created');
+        await save('lost');
+        kit.publish('lost', 'created');
+        kit.publish('a', 'imported');
+      };
+      await kit.scope(work, quiet);
+      expect(await kit.state()).toEqual({ items: ['a'], stored: ['a', 'a'], sent: ['a', 'a'] });
+    });
+  });
+
   it('stores a message with the write if a listener publishes it in the next turn of the event loop', async () => {
     await kit.scope(async () => {
       await insert('a');

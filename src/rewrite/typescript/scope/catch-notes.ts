@@ -43,7 +43,7 @@ function describeCaughtQuery({ draft: { state, coverage }, protections }: Part):
     // After other writes, the event may announce one of those.
     const isDropped = protections.get(send.step) === 'all-writes' && supports(workspace, service, 'rolledBackCommits');
     const outcome = isDropped
-      ? 'The event of a write that is lost like that is no longer sent, which is logged.'
+      ? 'The event of a write that is lost like that is no longer sent, which is logged. It is still sent if an earlier write has committed without an event of that name, since it may announce that write.'
       : 'The event is still sent, as today, and also after a crash.';
     const text = `If ${describe(query.node)} fails and its error is caught, the database rolls back the whole transaction. ${outcome} Avoid that error, as with ON CONFLICT, or put a savepoint around the query.`;
     return [note('warning', text)];

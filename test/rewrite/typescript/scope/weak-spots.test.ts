@@ -46,6 +46,11 @@ async function tellTwice(id) {\nawait mails.add('lent', { id });\nawait db('book
         'all-writes',
         'is no longer sent',
       ],
+      caughtInLoop: [
+        `for (const id of flag) {\nawait db.transaction(async (tx) => {\nawait ${saveIn};\nawait tx('log').insert({ id })${log};\n});\n${add}\n}`,
+        'all-writes',
+        'It is still sent if an earlier write',
+      ],
       caughtSavepoint: [
         `await db.transaction(async (tx) => {\nawait ${saveIn};\nawait tx.transaction((inner) => inner('log').insert({ id }))${log};\n});\n${add}`,
         /write$/,

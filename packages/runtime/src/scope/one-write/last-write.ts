@@ -1,4 +1,6 @@
 import type { Pool, Statement } from '../../core/connection/pool.js';
+import type { Delivery } from '../../message/delivery.js';
+import type { OutboxRow } from '../../store/shared/types.js';
 import { isWrite } from './transaction.js';
 
 interface Failure {
@@ -13,11 +15,13 @@ export class LastWrite {
   doubt: Failure | null = null;
   /** Set in the state "lost", which is final. */
   loss: Failure | null = null;
-  /** PostgreSQL has answered the code's COMMIT with a rollback, after an error that the code caught, and nothing else is written. */
+  /** PostgreSQL has answered the code's COMMIT with a rollback, after an error that the code caught, and no write has followed. */
   isRolledBack = false;
   /** Whether any write of the scope may have committed. */
   hasCommitted = false;
   private exists = false;
+  /** The kinds of message published since the last write that may have committed. Null before the first such write. */
+  private announced: Set<string> | null = null;
 
   notePool(statement: Statement, pool: Pool): void {
     if (isWrite(statement) || !this.exists) this.pool = pool;
@@ -30,6 +34,21 @@ export class LastWrite {
     this.isRolledBack = false;
   }
 
+  /** Called at a write outside the code's own transaction, and at the commit of one that has written. */
+  noteKeptWrite(): void {
+    this.announced = new Set();
+  }
+
+  notePublish(rows: readonly OutboxRow[]): void {
+    if (this.pool?.dialect === 'postgresql') for (const row of rows) this.announced?.add(toKind(row));
+  }
+
+  /** True if a write may have committed that has had no such message yet. In a loop, each earlier turn has had its own. */
+  mayAnnounceKeptWrite(rows: readonly OutboxRow[]): boolean {
+    const { announced } = this;
+    return announced === null ? this.hasCommitted : rows.some((row) => !announced.has(toKind(row)));
+  }
+
   /** Throws the error of a loss, even if the code has had it before. */
   throwLoss(): void {
     if (this.loss !== null) throw this.loss.error;
@@ -39,6 +58,12 @@ export class LastWrite {
   refuseAfterLoss(statement: Statement): void {
     if (!mayCleanUp(statement)) this.throwLoss();
   }
+}
+
+/** One route can carry messages of several destinations and names. */
+function toKind({ type, delivery = '{}' }: OutboxRow): string {
+  const { destination, name } = JSON.parse(delivery) as Partial<Delivery>;
+  return JSON.stringify([type, destination, name]);
 }
 
 /** True for a statement that a `finally` may need: it ends a transaction, releases a lock or resets the session. */

@@ -165,6 +165,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     this.outer.note(statement, null, true);
     this.protection.noteWriter();
     this.lastWrite.forgetFailure();
+    if (this.own === null) this.lastWrite.noteKeptWrite();
   }
 
   /** Knex runs the callback of a transaction that it could not begin. */
@@ -246,6 +247,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   private noteWriteApart(outer: OuterTransaction | null): void {
     this.lastWrite.forgetFailure();
+    this.lastWrite.noteKeptWrite();
     this.lastWrite.hasCommitted = true;
     this.protection.noteWriter();
     this.protection.noteCommit(this.holdsWrites ? 'connection' : 'not-held', undefined, outer);
@@ -278,6 +280,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       reportRolledBack(nameOf(this.scope));
       return message.caller?.resolve();
     }
+    this.lastWrite.notePublish(message.rows);
     this.usesDatabase = true;
     // Work that the handler has not awaited may publish after the end of the transaction that the handler ran in.
     const isLate = this.scope.quiet?.hasReturned === true && message.frame.options.inTransaction === true;
@@ -292,6 +295,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   /** Under any protection but `all-writes`, a message may announce a write from before the scope. */
   private announcesRollBack(message: QuietMessage): boolean {
     if (!this.lastWrite.isRolledBack || message.isCall === true || message.isMade === true) return false;
+    if (this.lastWrite.mayAnnounceKeptWrite(message.rows)) return false;
     return this.protection.findStated(message) === 'all-writes' && !isCalledInFailurePath();
   }
 
@@ -483,9 +487,10 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       // After an error, PostgreSQL answers COMMIT with a rollback.
       if (kind === 'rollBack' || (isAborted && shared.pool.dialect === 'postgresql')) {
         await rollBack();
-        this.lastWrite.isRolledBack = kind === 'commit' && own.hasWritten && !this.lastWrite.hasCommitted;
+        this.lastWrite.isRolledBack = kind === 'commit' && own.hasWritten;
         return false;
       }
+      if (own.hasWritten) this.lastWrite.noteKeptWrite();
       await own.outer.run({ kind }, () => (isAborted ? shared.commit() : this.commitOwn(own, transaction)));
       return true;
     } catch (error) {
