@@ -6,6 +6,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { terminalAsker } from '../../dist/src/wizard/ask.js';
 import { npm } from '../pack/install.js';
 import { temporaryProject } from '../project.js';
+import { nxWorkspace } from '../set-up/nx-workspace.js';
 import { outboxify } from './in-process.js';
 import { orderProject, subscriberSource } from './project.js';
 import { createRepository } from './repository.js';
@@ -291,4 +292,14 @@ test('a copy passes a hook that allows no warning of ESLint', async () => {
   const staged = committed().filter((file) => file.endsWith('.js'));
   expect(staged.join()).toContain('/runtime/');
   expect((await new ESLint({ cwd }).lintFiles(staged)).flatMap(({ messages }) => messages)).toEqual([]);
+});
+
+test('the commit of a second service on the same database claims no change of the table', async () => {
+  const { run, git } = open(temporaryProject(nxWorkspace));
+  await run('init --commit');
+  await run('migration outbox --service loans --commit');
+  expect(git('log', '-1', '--format=%s')).toBe('outbox: add the outbox table of loans');
+  await run('migration outbox --service fines --commit');
+  expect(git('log', '-1', '--format=%s')).toBe('outbox: set up fines for the existing outbox table');
+  expect(git('log', '-1', '--format=%b')).not.toMatch(/(?:Adds|Updates) the outbox table/);
 });

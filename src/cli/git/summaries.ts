@@ -78,7 +78,7 @@ export function migrationSummary(
   table: string,
   service: string,
   {
-    isNew,
+    change,
     notes = [],
     howToMigrate,
     edits = () => [],
@@ -88,16 +88,22 @@ export function migrationSummary(
     /** Set if the commit adds it. */
     readonly configFile?: string | undefined;
     readonly runtime?: string | undefined;
-    readonly isNew: boolean;
+    /** What happens to the table. A further service on the same database only gets the code. */
+    readonly change: 'add' | 'update' | 'none';
     readonly howToMigrate?: string;
     /** What changes in the team's own code. */
     readonly edits?: (quote: (text: string) => string) => readonly string[];
     readonly notes?: readonly string[];
   },
 ): Description {
-  const subject = `${table}: ${isNew ? 'add' : 'update'} the ${table} table of ${service}`;
-  const description = summary(subject, `${table}-table-${service}`, (quote) => [
-    `${isNew ? 'Adds' : 'Updates'} the ${table} table of ${quote(service)} and the code that goes with it.`,
+  const action =
+    change === 'none'
+      ? `set up ${service} for the existing ${table} table`
+      : `${change} the ${table} table of ${service}`;
+  const description = summary(`${table}: ${action}`, `${table}-table-${service}`, (quote) => [
+    change === 'none'
+      ? `Adds the code with which ${quote(service)} uses the ${table} table. The table stays as it is.`
+      : `${change === 'add' ? 'Adds' : 'Updates'} the ${table} table of ${quote(service)} and the code that goes with it.`,
     ...edits(quote),
     ...(configFile === undefined ? [] : [describeConfig(configFile, quote)]),
     ...(runtime === undefined

@@ -78,7 +78,7 @@ async function save(context: CommandContext, options: MigrationOptions, setUp: S
   const { service, plan, changes, dependency, packageNotes, compilerNotes, followUps, otherNotes } = setUp;
   const earlier = wantsCommit(options) && changes.length > 0 ? await findUncommittedInit(context) : [];
   const summary = migrationSummary(options.table, service.name, {
-    isNew: !plan.isThere,
+    change: plan.isThere ? (plan.altersTable === true ? 'update' : 'none') : 'add',
     howToMigrate: plan.howToMigrate,
     edits: (quote) => describeEdits(plan, service, quote),
     notes: [...packageNotes, ...compilerNotes].map(({ message }) => message),

@@ -189,7 +189,7 @@ export function tableBranches(
 ): readonly OpenBranch[] {
   const migrations = ['outbox', 'inbox']
     .filter((table) => reasons.some(({ code }) => code === `no-${table}`))
-    .map((table) => migrationSummary(table, job.service, { isNew: true }));
+    .map((table) => migrationSummary(table, job.service, { change: 'add' }));
   return open.filter((each) =>
     migrations.some(
       ({ subject, branch }) =>

@@ -64,6 +64,8 @@ export interface MigrationPlan {
   readonly joinedIn?: readonly string[];
   /** Whether the project has the table already. */
   readonly isThere: boolean;
+  /** Whether the plan has a migration that changes that table. */
+  readonly altersTable?: boolean;
 }
 
 /**
@@ -120,6 +122,7 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
       ],
       howToMigrate: howToMigrate(tool, project),
       isThere: true,
+      altersTable: column.changes.length > 0,
       ...beside,
     };
   }
@@ -160,6 +163,7 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
     ],
     howToMigrate: howToMigrate(tool, project),
     isThere: live !== null,
+    altersTable: live !== null && written.length + model.changes.length > 0,
     ...beside,
   };
 }
