@@ -217,17 +217,23 @@ function notCommitted(): Error {
   return new Error('The database has rolled the scope back after an error.');
 }
 
+/** The connections of mariadb 3.0 cannot remove a listener, so each keeps its first one. */
+const keptListeners = new WeakMap<object, { isLost: boolean }>();
+
 /** Without a listener, a connection that is lost between two statements would end the process. */
 function listenForErrors(raw: object, release: (isBroken: boolean) => void): (isBroken: boolean) => void {
   const emitter = raw as Partial<NodeJS.EventEmitter>;
-  let isLost = false;
-  const onError = (): void => void (isLost = true);
+  const kept = keptListeners.get(raw);
+  if (kept !== undefined) return (isBroken) => release(isBroken || kept.isLost);
+  const state = { isLost: false };
+  const onError = (): void => void (state.isLost = true);
   // Each borrower may add listeners of its own.
   emitter.setMaxListeners?.(0);
   emitter.on?.('error', onError);
+  if (emitter.removeListener === undefined) keptListeners.set(raw, state);
   return (isBroken) => {
-    release(isBroken || isLost);
-    if (!isLost) emitter.removeListener?.('error', onError);
+    release(isBroken || state.isLost);
+    if (!state.isLost) emitter.removeListener?.('error', onError);
   };
 }
 
