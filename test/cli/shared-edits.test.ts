@@ -208,7 +208,9 @@ describe.skipIf(process.platform === 'win32')('a client that Nest injects into s
   test.each([
     [['App', 'Loans'], undefined, ['loans']],
     [['Fees', 'Loans'], undefined, ['fees', 'loans']],
-    [['App'], '@Injectable({ scope: Scope.REQUEST })', ['fees', 'loans']],
+    [['App'], '@Injectable({ scope: Scope.TRANSIENT })', ['fees', 'loans']],
+    // The client of a provider that is made for one request may belong to that request.
+    [['App'], '@Injectable({ scope: Scope.REQUEST })', []],
   ])('is offered once in each of the applications %s (%s)', async (roots, decorator, offering) => {
     const { all, run, read, git, listLeft } = await openNest(roots, decorator);
     await all('--write');

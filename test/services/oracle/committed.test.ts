@@ -86,12 +86,13 @@ async function startHost(cwd, folder, database, graceMs = 3_600_000) {
     const ids = Array.from({ length: requests }, (_, each) => `${id}-${each}`);
     const { results } = await ask({ name, ids, fails });
     const sent = [];
+    // Work that an earlier request did not await may still send.
+    const own = (list) => list.filter((each) => each.startsWith(`${id}-`)).map((each) => each.slice(id.length + 1));
     const until = Date.now() + 20_000;
-    for (let seen = -1; seen !== statements.length || (sent.length < expectedSends && Date.now() < until);) {
+    for (let seen = -1; seen !== statements.length || (own(sent).length < expectedSends && Date.now() < until);) {
       seen = statements.length;
       sent.push(...(await ask({})).sent);
     }
-    const own = (list) => list.filter((each) => each.startsWith(`${id}-`)).map((each) => each.slice(id.length + 1));
     const [items, outbox] = [await database.rows('items'), await database.rows('outbox')];
     const sharesCommit = (message) => items.some((item) => item.id === aboutOf(message) && item.tx === message.tx);
     return {

@@ -60,7 +60,7 @@ test.each([
   expect(plan('hold').possible).toBe(true);
 });
 
-test('a handler that has spent its budget gets the plain plan, which still commits before a file or a request', async () => {
+test('a handler that has spent its budget gets the plain plan, which still commits before a file, a request or an eviction', async () => {
   const levels = [1, 2, 3, 4, 5, 6].map(
     (at) => `async function level${at}(id) { ${`await level${at - 1}(id);`.repeat(9)} }`,
   );
@@ -70,11 +70,14 @@ test('a handler that has spent its budget gets the plain plan, which still commi
     'async function tidy(id) { await level6(id); await rm(id); }',
     "async function tell(id) { await level6(id); void fetch('/seen', { method: 'POST' }); }",
     handler('rebook', `${write} await tell(id);`),
+    'const cache = new Map();\nasync function forget(id) { await level6(id); cache.delete(id); }',
+    handler('free', `${write} await forget(id);`),
     handler('book', `${write} await level6(id);`),
     handler('cancel', `${write} await tidy(id);`),
   );
   expect(plan('book')).toMatchObject({ possible: true, protection: 'conditional' });
-  for (const name of ['cancel', 'rebook']) expect(plan(name)).toMatchObject({ possible: false, protection: 'gap' });
+  for (const name of ['cancel', 'rebook', 'free'])
+    expect(plan(name)).toMatchObject({ possible: false, protection: 'gap' });
 });
 
 test('the rewrite names a handler that has spent its budget, and no other', async () => {

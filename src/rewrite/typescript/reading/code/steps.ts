@@ -128,6 +128,8 @@ export interface ExternalStep extends Level {
   readonly wait?: 'certain' | 'possible' | 'none';
   /** For such a step: it releases a lock. */
   readonly isRelease?: boolean;
+  /** It is a helper of the project that was too large to trace. */
+  readonly isUntraced?: boolean;
   /** It is a broker's request, whose reply the code waits for. */
   readonly isRequest?: boolean;
 }

@@ -539,7 +539,14 @@ export class Tracer {
       lists.forEach((list, at) => list.splice(lengths[at] ?? 0));
       // It may tell others of the write without waiting for them, which `check` would find.
       const mayTell = reachesKnownClient(this.code, node);
-      this.steps.push({ kind: 'external', role: 'other', node, frame, ...(mayTell && { wait: 'none' }) });
+      this.steps.push({
+        kind: 'external',
+        role: 'other',
+        node,
+        frame,
+        isUntraced: true,
+        ...(mayTell && { wait: 'none' }),
+      });
       if (this.code.resolved(node)?.effects.write === true) this.unclear.push({ frame, node });
     }
     [this.paths, this.actionsLeft] = [paths, Infinity];
