@@ -68,7 +68,8 @@ export function registersHandlers(state: InterpreterState, file: string, fact: C
   const { callee, args } = fact;
   if (args[0]?.kind === 'string' && (END_EVENTS.has(args[0].value) || closesResponse(callee, args[0].value)))
     return false;
-  if (!alternatives(object).every((value) => isUnmodelled(state, value))) return false;
+  const receivers = withoutStubs(alternatives(object), callee);
+  if (!receivers.every((value) => isUnmodelled(state, value))) return false;
   if (isNamedHandler(state.program, file, fact)) return true;
   if (makesJob(fact) && alternatives(object).every((value) => (packageOf(value) ?? '') !== '')) return true;
   if (callee.kind !== 'member') return callee.kind === 'index' && alternatives(object).some(isFrameworkValue); // `app[method](…)`
@@ -88,7 +89,7 @@ export function registersHandlers(state: InterpreterState, file: string, fact: C
     CONSUMER_METHOD.test(callee.name) &&
     args.length > 0 &&
     !isLocalObservable(callee.object) &&
-    alternatives(object).every((value) => (packageOf(value) ?? '') !== '')
+    receivers.every((value) => (packageOf(value) ?? '') !== '')
   )
     return true;
   if (
@@ -101,6 +102,12 @@ export function registersHandlers(state: InterpreterState, file: string, fact: C
   if (callee.name === 'route')
     return args[0]?.kind === 'object' && args[0].properties.some(({ name }) => name === 'handler');
   return ROUTE_METHODS.has(callee.name) && (isPath(args[0]) || isRouteChain(callee.object));
+}
+
+/** Beside a package's client, drops the object literals that lack the method: `isOn ? new Bus() : { isOn: () => false }`. */
+function withoutStubs(receivers: readonly Value[], callee: Expression): readonly Value[] {
+  if (callee.kind !== 'member' || receivers.every((value) => packageOf(value) === undefined)) return receivers;
+  return receivers.filter((value) => value.kind !== 'object' || value.fields.has(callee.name));
 }
 
 function isFrameworkValue(value: Value): boolean {
