@@ -147,6 +147,8 @@ export interface Finding {
   readonly mayBeUncommitted?: true;
   /** Only a setting puts the publish in the place of a write to the project's own outbox. Internal. */
   readonly bypassesOwnOutbox?: true;
+  /** A package without an adapter writes or publishes, as its names and the arguments of its constructor show. Internal. */
+  readonly isConfirmedGuess?: true;
   /** The handler makes several writes for the event that share no transaction. Internal. */
   readonly hasSeparateWrites?: true;
   /** The writes by which its publisher notes the event in a log table. They are not among `writes`. Internal. */

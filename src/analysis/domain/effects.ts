@@ -70,6 +70,8 @@ export interface WriteEffect extends At {
   readonly isPerhaps?: boolean;
   /** Only the names of the package and of the call say so. */
   readonly isGuess?: boolean;
+  /** It is a method of a package's base class that is given an ORM's repository. */
+  readonly hasRepository?: boolean;
   /** Its SQL, or the row that it spells out, says that this is new; else the operation does. */
   readonly isInsert?: boolean;
   /** It gives the rows that it deletes: from then on, only the code has them. */
@@ -95,6 +97,8 @@ export interface PublishEffect extends At {
   readonly bus: string;
   readonly transport: Transport;
   readonly destination: string | null;
+  /** Its transport is unknown, but its client is given the address of a server. */
+  readonly hasAddress?: boolean;
   /** Every name that its jobs can have, if the code tells. */
   readonly jobs?: readonly string[] | undefined;
   /** Of an in-process bus, which one of its kind. */

@@ -312,7 +312,12 @@ function toFinding(
     decisive.every(
       (pair) => pair.write.isElsewhere === true || pair.write.effect.isHandedIn || pair.write.effect.isPerhaps === true,
     );
-  const byName = publish.effect.transport === 'unknown' || decisive.every((pair) => pair.write.effect.isGuess === true);
+  const { transport, hasAddress = false } = publish.effect;
+  const byName =
+    (transport === 'unknown' && !hasAddress) || decisive.every((pair) => pair.write.effect.isGuess === true);
+  const isConfirmedGuess =
+    !byName &&
+    (hasAddress || decisive.every(({ write: { effect } }) => effect.hasRepository === true || effect.isGuess === true));
   const event = findStoringEvent(handler.span, pairs, scopeCalls);
   return {
     id: fingerprint(handler, out, ordinals),
@@ -328,14 +333,9 @@ function toFinding(
     ...(event !== undefined && { event }),
     ...(logWrites !== undefined && { logWrites }),
     ...(isShortcut && { bypassesOwnOutbox: true }),
-    severity:
-      stage === 'legacy' &&
-      !byName &&
-      !isShortcut &&
-      (publish.effect.transport === 'broker' || publish.effect.transport === 'same-database')
-        ? 'error'
-        : 'warning',
-    confidence: byName ? 'low' : isGuess ? 'medium' : 'high',
+    ...(isConfirmedGuess && { isConfirmedGuess }),
+    severity: stage === 'legacy' && !byName && !isShortcut && transport !== 'in-process' ? 'error' : 'warning',
+    confidence: byName ? 'low' : isGuess || hasAddress ? 'medium' : 'high',
     witness: witnessOf(handler, shownOf(decisive, isLost), depth, source).map((step) => {
       if (step.role !== 'crash') return step;
       if (stage === 'dual-publish' && protection !== 'gap')

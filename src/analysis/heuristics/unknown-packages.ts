@@ -1,5 +1,6 @@
 // Rules for packages that have no adapter, such as a company's own `@acme/kafka-client`.
 // A finding that rests on one has low confidence and is a warning, until `publishers` or `writers` names the wrapper.
+// It is an error if the project also gives the package's client an address, or its base class a repository.
 import type { ExternalName } from '../../adapters/adapter.js';
 import { byPattern, byWords } from '../../core/heuristic.js';
 
@@ -106,6 +107,12 @@ export const BROKER_PUSH_METHOD = byPattern(
 export const PUBLISH_EXPORT = byPattern(
   'publish-export',
   /(?:^|\.)(?:(?:publish|produce)(?:Event|Message|Task|Job|ToQueue|ToTopic|ToExchange)|(?:event|message)s?(?:Publish|Produce|Emit|Dispatch)$)/i,
+);
+
+/** A bus that is constructed with an option such as `endpoint` or `brokers` is the client of a server. */
+export const ADDRESS_OPTION = byPattern(
+  'address-option',
+  /^(?:endpoints?|brokers?|servers?|hosts?|hostname|region|connectionString)$|(?:^ur[il]|Ur[il]|UR[IL]|Arn)s?$/,
 );
 
 /** A method such as `connect` or `subscribe` of a bus does not publish. */

@@ -14,6 +14,7 @@ import {
 import { functionKey, MODULE } from '../symbols/keys.js';
 import { symbolKey, type Symbol } from '../symbols/program.js';
 import { objectImplementations } from './factories.js';
+import { listConstructions } from '../symbols/package-instances.js';
 import { instancesOf } from './instances.js';
 import { mapOf } from './maps.js';
 import { memberValue, yieldValue } from './members.js';
@@ -317,13 +318,14 @@ function aliasValue(state: InterpreterState, symbol: TypeSymbol, depth: number):
 /** A port has few implementations, one of them for tests. An interface with more is a role, such as a handler. */
 const MAX_PORT_CLASSES = 3;
 
-/** Returns the project's implementations of a package's interface. Null if the package is known, or there are none but test doubles, or too many. */
+/** Returns the project's implementations of a package's interface. Null if the package is known, or there are none but test doubles, or too many, or it is a class that the project constructs. */
 function portValue(state: InterpreterState, symbol: Extract<Symbol, { kind: 'external' }>): Value | null {
   const classes = state.program.concreteClasses(symbol);
   if (
     !state.catalog.isForeign(symbol.module) ||
     classes.length > MAX_PORT_CLASSES ||
-    classes.every((ref) => isTestDouble(state.program, symbol, ref))
+    classes.every((ref) => isTestDouble(state.program, symbol, ref)) ||
+    listConstructions(state.program, symbol.module, symbol.name).length > 0
   )
     return null;
   const implemented = instancesOf(state, symbol);

@@ -4,6 +4,7 @@ import { getOrMake } from '../../core/memo.js';
 import { visitSteps } from '../../ir/visit.js';
 import { externalOf, UNKNOWN, type Value } from '../domain/values.js';
 import {
+  ADDRESS_OPTION,
   AGGREGATE_BASE_CLASS,
   BROKER_PACKAGE_WORD,
   BROKER_PUSH_METHOD,
@@ -20,6 +21,7 @@ import {
   PACKAGE_SEND_METHOD,
   PUBLISH_EXPORT,
 } from '../heuristics/unknown-packages.js';
+import { listConstructions } from '../symbols/package-instances.js';
 import type { ClassRef, Program } from '../symbols/program.js';
 import { isCalledAnywhere } from './call-sites.js';
 import type { InterpreterState } from './state.js';
@@ -63,6 +65,13 @@ export function isPushToBroker([module, exported]: readonly [string, string], ca
 export function mayPublishOnBusExport(exported: string, call: string): boolean {
   const name = exported.slice(exported.lastIndexOf('.') + 1);
   return BUS_PACKAGE_WORD.test(name.toLowerCase()) && !BUS_UPKEEP_METHOD.test(call);
+}
+
+/** Whether the project constructs a package's class with the address of a server: `new Bus({ endpoint })`. */
+export function isGivenAddress(program: Program, [module, exported]: readonly [string, string]): boolean {
+  return listConstructions(program, module, exported)
+    .flat()
+    .some((arg) => arg.kind === 'object' && arg.properties.some(({ name }) => ADDRESS_OPTION.test(name ?? '')));
 }
 
 /** Whether a package's names suggest a database or an event store. */

@@ -297,6 +297,15 @@ export function pushWrapperPublish(
   frame.nodes.push(wrapperPublish(state, frame, transport, name, call));
 }
 
+/** Adds a publish for a call of a package that has no adapter, and whose client is given the address of a server. */
+export function pushRemotePublish(
+  state: InterpreterState,
+  frame: Frame,
+  { name, call }: { name: string; call: Call },
+): void {
+  frame.nodes.push({ ...wrapperPublish(state, frame, 'unknown', name, call), hasAddress: true });
+}
+
 /** Adds a command for each class that a saga's operator returns: `events$.pipe(ofType(OrderPlaced), map(({ id }) => new PackOrder(id)))`. */
 export function pushCommands(state: InterpreterState, frame: Frame, bus: string, returned: Value, call: Call): void {
   for (const destination of classNames(state, returned))

@@ -138,7 +138,7 @@ export function callExternal(state: InterpreterState, frame: Frame, receiver: Ex
     noteDoubt(state, frame, call, null);
   else if (state.catalog.isForeign(receiver.module)) {
     noteDecoration(state, frame.file, call);
-    noteDoubt(state, frame, call, receiver.module, [receiver.type, ...storesPassedToSuper(state, receiver)].join('.'));
+    noteDoubt(state, frame, call, receiver.module, receiver.type, storesPassedToSuper(state, receiver));
     nameEvent(state, frame, receiver, call.fact);
   }
   return memberResult(state, frame, receiver, call);

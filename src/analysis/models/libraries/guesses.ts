@@ -31,6 +31,7 @@ import type { Call } from '../../interpreter/calls.js';
 import { findCompletion } from '../../interpreter/completions.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import {
+  isGivenAddress,
   isPublishByName,
   isPushToBroker,
   isStoreByName,
@@ -39,20 +40,21 @@ import {
 import { pushUnreadCall, recordUnreadCall } from '../../interpreter/unread-calls.js';
 import { pushDoubt, pushLeftOut } from '../../interpreter/unresolved-calls.js';
 import type { Program } from '../../symbols/program.js';
-import { pushWrapperPublish } from '../bus/publishes.js';
+import { pushRemotePublish, pushWrapperPublish } from '../bus/publishes.js';
 import { pushWrapperWrite } from '../orm/writes.js';
 import { namesakesOf } from './namesakes.js';
 
 /** Methods that select the sockets to send to. */
 const ROOMS = new Set(['to', 'in', 'except']);
 
-/** Records an unresolved call whose name suggests a write or a publish. `module` is its package, and `exported` the export that has the method. */
+/** Records an unresolved call whose name suggests a write or a publish. `module` is its package, `exported` the export that has the method, and `stores` the database types that it is given. */
 export function noteDoubt(
   state: InterpreterState,
   frame: Frame,
   call: Call,
   module: string | null,
   exported = '',
+  stores: readonly string[] = [],
 ): void {
   const name = call.method ?? (call.fact.callee.kind === 'name' ? call.fact.callee.name : null);
   if (name === null && module === null && isAwaitedDynamicCall(call)) return pushDoubt(frame, call, 'write', '[…]');
@@ -97,7 +99,8 @@ export function noteDoubt(
       isInRepositoryGroup(call.receiver))
   )
     return pushWrapperWrite(frame, name, call, { orm: 'repository', isPerhaps: true });
-  if (module !== null && packageKind === undefined && pushGuess(state, frame, call, name, [module, exported])) return;
+  if (module !== null && packageKind === undefined && pushGuess(state, frame, call, name, { module, exported, stores }))
+    return;
   if (module !== null && pushUnreadCall(state, frame, { call, module, name }) && !PUBLISH_METHOD.test(name)) return;
   if (
     module === null &&
@@ -172,8 +175,9 @@ function pushGuess(
   frame: Frame,
   call: Call,
   name: string,
-  names: readonly [string, string],
+  { module, exported, stores }: { module: string; exported: string; stores: readonly string[] },
 ): boolean {
+  const names = [module, [exported, ...stores].join('.')] as const;
   const isPublish =
     isPublishByName(names, name) ||
     isPushToBroker(names, name) ||
@@ -182,8 +186,13 @@ function pushGuess(
     !isPublish &&
     (call.fact.waited ? isStoreByName(names) : call.fact.discarded && isStoreByName([names[1]])) &&
     WRITE_METHOD.test(name);
-  if (isPublish) pushWrapperPublish(state, frame, 'unknown', specifierOf(names[0]), call);
-  else if (isWrite) pushWrapperWrite(frame, name, call, { orm: specifierOf(names[0]), isPerhaps: false });
+  const specifier = specifierOf(module);
+  const hasRepository = stores.length > 0;
+  if (isPublish && isGivenAddress(state.program, [module, exported]))
+    pushRemotePublish(state, frame, { name: specifier, call });
+  else if (isPublish) pushWrapperPublish(state, frame, 'unknown', specifier, call);
+  // That a base class is given a known ORM's repository is a fact, so only the method is left to guess.
+  else if (isWrite) pushWrapperWrite(frame, name, call, { orm: specifier, isPerhaps: hasRepository, hasRepository });
   return isPublish || isWrite;
 }
 

@@ -322,6 +322,7 @@ export function refineReceiver(state: InterpreterState, receiver: ExternalValue,
 interface Guess {
   readonly orm: string;
   readonly isPerhaps: boolean;
+  readonly hasRepository?: boolean;
   readonly target?: string | null;
 }
 
@@ -341,6 +342,7 @@ export function pushWrapperWrite(frame: Frame, name: string, call: Call, guess?:
     isHandedIn: joined?.isHandedIn ?? false,
     isGuess: guess?.isPerhaps === false,
     isPerhaps: guess?.isPerhaps === true,
+    ...(guess?.hasRepository === true && { hasRepository: true }),
   });
 }
 
