@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { adapters } from '../dist/src/adapters/registry.js';
 import { BROKER_BUSES } from '../dist/src/analysis/models/symfony/brokers.js';
-import { allRules, findQuestionKind, pagedRules, unlistedHeuristics } from '../dist/src/cli/explain/rules.js';
+import { allRules, findQuestionKind, loweringHeuristics, pagedRules, unlistedHeuristics } from '../dist/src/cli/explain/rules.js';
 import { commandTexts, describeFlag, flagGroups } from '../dist/src/cli/help.js';
 import { createProgram } from '../dist/src/cli/program.js';
 import { questionKinds } from '../dist/src/rewrite/engine/questions/kinds.js';
@@ -91,9 +91,10 @@ function refusalSections() {
   ];
 }
 
-function heuristicTable(isListed) {
-  const rules = rulesOf('heuristic').filter(({ id }) => unlistedHeuristics.has(id) !== isListed);
-  return table(['Id', 'What it assumes'], rules.map(({ id, text }) => [code(id), prose(text)]));
+function heuristicSection(title, isInSection) {
+  const rules = rulesOf('heuristic').filter(({ id }) => isInSection(id));
+  const rows = rules.map(({ id, text }) => [code(id), prose(text)]);
+  return [`### ${title}`, prose(rules[0].details[0]), table(['Id', 'What it assumes'], rows)];
 }
 
 const namedTable = (head, rows) => table(head, rows.map(([name, ...cells]) => [code(name), ...cells.map(prose)]));
@@ -133,11 +134,9 @@ const sections = {
   'Safe publishes': ['`scan` gives one of these reasons for a publish that is not a finding.', ruleTable(rulesOf('safe publish'))],
   Heuristics: [
     'A heuristic guesses from a name what your code means, and can hide a finding. To turn one off for every command, list its id under\n`disabledHeuristics` in `outboxify.json`. Rules that recognise writes and publishes cannot be turned off; where they miss a call,\ndeclare it under `publishers` or `writers`.',
-    ...[true, false].flatMap((isListed) => [
-      isListed ? '### Heuristics that reports name' : '### Heuristics that reports do not name',
-      prose(rulesOf('heuristic').find(({ id }) => unlistedHeuristics.has(id) !== isListed).details[0]),
-      heuristicTable(isListed),
-    ]),
+    ...heuristicSection('Heuristics that reports name', (id) => !unlistedHeuristics.has(id) && !loweringHeuristics.has(id)),
+    ...heuristicSection('Heuristics that reports do not name', (id) => unlistedHeuristics.has(id)),
+    ...heuristicSection('Heuristics that lower a finding to a warning', (id) => loweringHeuristics.has(id)),
   ],
   Guesses: [
     '`rewrite` judges a call by its name if it runs neither your code nor that of a known client. `disabledHeuristics` turns one off.',

@@ -24,6 +24,7 @@ const analysisLayers = [
   'models/php',
   'models/symfony',
   'paths',
+  'warnings',
   'findings',
 ].map((folder) => `src/analysis/${folder}`);
 

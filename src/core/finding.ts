@@ -2,6 +2,7 @@ import type { HeuristicId } from './heuristic.js';
 import type { JobNames } from './jobs.js';
 import type { Protection } from './outcome.js';
 import { isSameSpan, type CallSite, type Place, type Span } from './place.js';
+import type { Warning } from './warning.js';
 
 /** Order of commit and publish: see the glossary in docs/concepts.md. */
 export type FindingKind = 'lost-event' | 'phantom-event';
@@ -132,6 +133,8 @@ export interface Finding {
   readonly kind: FindingKind;
   readonly severity: Severity;
   readonly confidence: Confidence;
+  /** Set if only this evidence keeps it from being an error. It can be rewritten like one, and a baseline lists it. */
+  readonly warning?: Warning;
   readonly handler: Handler;
   readonly publish: Publish;
   readonly writes: readonly Write[];
@@ -353,8 +356,8 @@ export interface ResolvedCall {
         readonly type: string | null;
         readonly member: string | null;
       }
-    /** `isOfLanguage`: of a list, a map or a text, which live no longer than the process. */
-    | { readonly kind: 'unknown'; readonly text: string; readonly isOfLanguage?: boolean };
+    /** `isOfLanguage`: of a list, a map or a text, which live no longer than the process. `package`: where the receiver comes from. */
+    | { readonly kind: 'unknown'; readonly text: string; readonly isOfLanguage?: boolean; readonly package?: string };
   /** The receiver, when its type is known to an ORM adapter. */
   readonly receiver: Receiver | null;
   /** Everything that a run of this call can do. */

@@ -22,7 +22,7 @@ export function byWords<Id extends string>(
 }
 
 /**
- * The rules that can hide a finding, each with what it assumes. `disabledHeuristics` in outboxify.json turns them off.
+ * The rules that can hide a finding or lower it to a warning, each with what it assumes. `disabledHeuristics` in outboxify.json turns them off.
  * Define a new one in `analysis/heuristics/` or a frontend's `heuristics.ts`, test names with `applies`, and add its id here,
  * to `schemas/config.schema.json` and to `test/scan/heuristics.test.ts`.
  */
@@ -68,6 +68,12 @@ export const assumptions = {
   'throwing-function': "A function such as 'throwNotFound' always throws, so the code after its call never runs.",
   'test-file': "A file such as 'order.spec.ts' or 'test/fixtures/bus.ts' is test code.",
   'docs-folder': "Code in the top folder 'docs' is an example, unless the service imports it.",
+  'offset-field': "A job that enqueues a number such as its own 'offset' or 'page', increased, asks for its next page.",
+  'cursor-field':
+    "A job that reads a field such as 'cursor', and enqueues a newly fetched one, asks for its next page.",
+  'attempt-field': "A job that enqueues a number such as its own 'attempts', increased, after a failure is retrying.",
+  'reply-topic':
+    "An MQTT topic with a level such as 'ack' or 'cmd' that is built from a received message answers its sender.",
 } as const;
 
 export type HeuristicId = keyof typeof assumptions;

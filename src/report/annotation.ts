@@ -2,6 +2,7 @@ import path from 'node:path';
 import { busLabel, OUTBOX, type Finding } from '../core/finding.js';
 import type { Place } from '../core/place.js';
 import type { ScanResult } from '../core/report.js';
+import { describeWarning } from '../core/warning.js';
 import { findingRules, type RuleText } from './rules.js';
 
 /** One remark on a line of code, as code hosts show it. Findings and problems of the check both become these. */
@@ -40,8 +41,13 @@ export function publishPlace({ publish }: Finding): Place {
   return { file, line };
 }
 
-/** What goes wrong, in one sentence. */
-export function findingSentence({ kind, handler, publish, writes, stage, protection }: Finding): string {
+/** What goes wrong, in one sentence, and then any evidence against it. */
+export function findingSentence(finding: Finding): string {
+  const risk = describeRisk(finding);
+  return finding.warning === undefined ? risk : `${risk} ${describeWarning(finding.warning)}`;
+}
+
+function describeRisk({ kind, handler, publish, writes, stage, protection }: Finding): string {
   const event = publish.destination === null ? 'an event' : `'${publish.destination}'`;
   const targets = [...new Set(writes.flatMap(({ target }) => (target === null ? [] : [target])))];
   const state =

@@ -11,6 +11,8 @@ export interface Figures {
   readonly inProcess: number;
   /** Handlers of which only the names of packages say that they write and publish. */
   readonly guessed: number;
+  /** Handlers with evidence that a message does not announce the write. */
+  readonly lowered: number;
   /** Rewritten handlers that a crash can still cost their event. */
   readonly gaps: number;
   /** The same, but only in a run whose write commits early. */
@@ -36,6 +38,7 @@ export function countFigures(result: ScanResult): Figures {
       findings,
       (finding) => isLegacy(finding) && finding.publish.transport !== 'in-process' && !isForOutbox(finding),
     ),
+    lowered: countHandlers(findings, ({ warning }) => warning !== undefined),
     gaps: countHandlers(findings, ({ protection }) => protection === 'gap'),
     conditional: countHandlers(findings, ({ protection }) => protection === 'conditional'),
     dual: countHandlers(findings, ({ stage, protection }) => stage === 'dual-publish' && !canLoseEvent(protection)),
@@ -45,7 +48,7 @@ export function countFigures(result: ScanResult): Figures {
 
 /** Whether an event can still be lost or be a phantom. */
 function isOpen(finding: Finding, wanted: FindingKind): boolean {
-  return finding.kind === wanted && isLegacy(finding) && isForOutbox(finding);
+  return finding.kind === wanted && isLegacy(finding) && isForOutbox(finding) && finding.warning === undefined;
 }
 
 function isLegacy({ stage }: Finding): boolean {
@@ -63,6 +66,7 @@ export function figuresSentence({
   phantom,
   inProcess,
   guessed,
+  lowered,
   gaps,
   conditional,
   dual,
@@ -83,6 +87,10 @@ export function figuresSentence({
   if (guessed > 0)
     parts.push(
       `${parts.length === 0 ? count(guessed, 'handler') : formatCount(guessed)} may write and publish, by the names of the packages they call`,
+    );
+  if (lowered > 0)
+    parts.push(
+      `${parts.length === 0 ? count(lowered, 'handler') : formatCount(lowered)} ${lowered === 1 ? 'publishes' : 'publish'} a message that does not seem to announce the write`,
     );
   if (gaps > 0)
     parts.push(`${parts.length === 0 ? count(gaps, 'handler') : formatCount(gaps)} can still lose an event in a gap`);
@@ -109,8 +117,8 @@ export function totalsSentence(result: ScanResult): string | null {
   const { findings } = result;
   const handlers = countHandlers(findings, () => true);
   if (handlers === findings.length) return null;
-  const { lost, phantom, inProcess, guessed, gaps, conditional, dual } = countFigures(result);
-  const overlaps = lost + phantom + inProcess + guessed + gaps + conditional + dual > handlers;
+  const { lost, phantom, inProcess, guessed, lowered, gaps, conditional, dual } = countFigures(result);
+  const overlaps = lost + phantom + inProcess + guessed + lowered + gaps + conditional + dual > handlers;
   const totals = `In all: ${count(findings.length, 'finding')} in ${count(handlers, 'handler')}.`;
   return overlaps ? `${totals} A handler counts once for each kind that it has.` : totals;
 }

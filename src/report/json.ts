@@ -80,6 +80,7 @@ export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object
     kind,
     severity,
     confidence,
+    ...(finding.warning === undefined ? {} : { warning: finding.warning }),
     handler: { file: handler.file, line: handler.line, name: handler.name, entry: handler.entry },
     publish: {
       file: publish.file,

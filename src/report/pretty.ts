@@ -8,6 +8,7 @@ import type { Place, Span } from '../core/place.js';
 import { canLoseEvent } from '../core/protection.js';
 import type { ScanResult } from '../core/report.js';
 import { handlerSubject } from '../core/subject.js';
+import { describeWarning } from '../core/warning.js';
 import { byFile, count, countFigures, figuresSentence, statsSentence, totalsSentence } from './figures.js';
 import { codeLine } from './excerpt.js';
 import { outboxSentence } from './outboxes.js';
@@ -101,6 +102,7 @@ function handlerBlock(findings: readonly Finding[], layout: Layout): string {
       ...(layout.causesOf?.(finding) ?? [])
         .slice(0, 1)
         .flatMap((cause) => beside('    ', printable(formatCause(cause)), layout)),
+      ...warningLines(finding, layout),
       ...nextLines(finding, commands.lastIndexOf(command) === at ? command : null, layout),
     ];
   });
@@ -133,9 +135,11 @@ function behindOneCall(findings: readonly Finding[]): readonly Group[] {
       },
       kind,
       stage,
+      warning,
       id,
     } = finding;
-    const key = call === undefined ? id : [handler.span.start, call.span.start, call.span.end, kind, stage].join();
+    const key =
+      call === undefined ? id : [handler.span.start, call.span.start, call.span.end, kind, stage, warning?.text].join();
     const known = groups.get(key);
     if (known === undefined) groups.set(key, [finding]);
     else known.push(finding);
@@ -154,6 +158,10 @@ function bodyLines([finding, ...others]: Group, layout: Layout): readonly string
   const buses = [...new Set(others.map(({ publish }) => printable(busLabel(publish))))].join(', ');
   const more = `and ${count(others.length, 'more publish', 'more publishes')} behind the same call, by ${buses}`;
   return [...body, ...beside('    ', style.dim(more), layout)];
+}
+
+function warningLines({ warning }: Finding, layout: Layout): readonly string[] {
+  return warning === undefined ? [] : beside('    ', printable(describeWarning(warning)), layout);
 }
 
 function lineNumber(place: Place | null, { lineWidth, urlOf }: Layout): string {

@@ -115,6 +115,8 @@ function detailOf(finding: Finding, key: string): string[] {
       return [String(publish.awaited)];
     case 'severity':
       return [finding.severity];
+    case 'warning':
+      return [finding.warning?.reason ?? 'none'];
     case 'stage':
       return [finding.stage];
     case 'confidence':

@@ -17,7 +17,7 @@ import { createStyle } from '../../src/report/text.js';
 import { defaultConfig, parseConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
-import { unlistedHeuristics } from '../../src/cli/explain/rules.js';
+import { loweringHeuristics, unlistedHeuristics } from '../../src/cli/explain/rules.js';
 import { copyProject } from '../release/fixture.js';
 
 /** A folder in `fixtures/scan`, or the files of a project. */
@@ -94,6 +94,24 @@ const notShown: readonly Case[] = [
   ['docs-folder', handler([save, publish], 'docs/orders.ts'), 'docs/orders.ts:6'],
 ];
 
+const lowering: readonly Case[] = [
+  ['offset-field', 'bullmq/job-that-continues-itself', 'src/census.ts:14'],
+  ['cursor-field', 'bullmq/job-that-continues-itself', 'src/census.ts:22'],
+  ['attempt-field', 'bullmq/job-that-continues-itself', 'src/census.ts:31'],
+  ['reply-topic', 'mqtt/reply-to-a-device', 'src/buoys.js:16'],
+];
+
+describe('a heuristic that lowers a finding', () => {
+  test.each(lowering)('%s is named in the warning, which is an error when it is off', (id, project, place) => {
+    const [on, off] = [scan(project), scan(project, [id])].map(({ findings }) =>
+      findings.find(({ publish }) => placeOf(publish) === place),
+    );
+    expect(on).toMatchObject({ severity: 'warning', warning: { heuristic: id } });
+    expect(off).toMatchObject({ id: on?.id, severity: 'error' });
+    expect(off).not.toHaveProperty('warning');
+  });
+});
+
 describe('a heuristic that can hide a finding', () => {
   test.each(shown)('%s is named under safe in %s, and hides nothing when it is off', (id, project, place) => {
     const [on, off] = [scan(project), scan(project, [id])];
@@ -158,8 +176,9 @@ describe('a heuristic that can hide a finding', () => {
   });
 
   test('has a case here, a row in the docs and a place in the schema', () => {
-    expect([...new Set([...shown, ...notShown].map(([id]) => id))]).toEqual(heuristicIds);
+    expect([...new Set([...shown, ...notShown, ...lowering].map(([id]) => id))]).toEqual(heuristicIds);
     expect(unlistedHeuristics).toEqual(new Set(notShown.map(([id]) => id)));
+    expect(loweringHeuristics).toEqual(new Set(lowering.map(([id]) => id)));
     const rows = readFileSync('docs/reference.md', 'utf8')
       .split(/^## /m)
       .find((section) => section.startsWith('Heuristics'))!

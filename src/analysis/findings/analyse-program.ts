@@ -24,6 +24,7 @@ import { nearest } from '../symbols/candidates.js';
 import { spanKey } from '../symbols/keys.js';
 import { togetherIn } from '../symbols/processes.js';
 import type { Program } from '../symbols/program.js';
+import { lowerFinding } from '../warnings/lower.js';
 import { isAboutWriteIn } from './caller-writes.js';
 import { deliveryOf } from './delivery.js';
 import { runEntries } from './entries.js';
@@ -149,9 +150,11 @@ export function analyseProgram({
     findings,
     { safe: [...safe, ...staged.safe], unresolved, undecided },
   );
+  const lower = (finding: Finding): Finding =>
+    isJavaScript ? lowerFinding(finding, groups.listWays(finding), { state, findings, subscribers, textOf }) : finding;
   return {
     findings: staged.findings.map((finding) =>
-      withOwnPartialCommits(withPassedClasses(state, finding), scopeCallsOf(state)),
+      withOwnPartialCommits(withPassedClasses(state, lower(finding)), scopeCallsOf(state)),
     ),
     safe: [...safe.map((each) => withOwnPartialCommits(each, scopeCallsOf(state))), ...staged.safe, ...rest.safe],
     subscribers,

@@ -21,6 +21,7 @@ import type { ScopeCalls } from '../models/libraries/scope-calls.js';
 import { isOnlyDeclared } from '../interpreter/transaction-handles.js';
 import type { Walk } from '../paths/walk-result.js';
 import { spanKey } from '../symbols/keys.js';
+import type { WaySpans } from '../warnings/lower.js';
 import type { IsAboutWrite } from './caller-writes.js';
 import { atDepths, depthsOf, isCallersWrite, meetingDepth } from './depths.js';
 import { whereWritten } from './kept-callbacks.js';
@@ -49,6 +50,8 @@ interface Group {
   publish: Occurrence<PublishEffect>;
   /** The publish as each run saw it: where it goes may differ. */
   readonly effects: Set<PublishEffect>;
+  /** Every way from the handler to the publish, by its exact key. Only the shortest is shown. */
+  readonly ways: Map<string, WaySpans>;
   readonly depth: number;
   readonly pairs: Pair[];
   /** Places in `pairs`, by what tells them apart. */
@@ -64,6 +67,8 @@ export interface FindingGroups {
   add(entry: EntryWalk, pairs: readonly Pair[]): void;
   /** One finding for each handler and publish, whatever the number of entries that reach it; none for an event on which its subscribers only look. */
   findings(source: Source, isObserved: IsObserved): Finding[];
+  /** Returns all the ways to publish that one of those findings stands for. */
+  listWays(finding: Finding): readonly WaySpans[];
 }
 
 /** Starts with none. */
@@ -79,7 +84,9 @@ export function findingGroups(
   const callers = new Set<Group>();
   /** The publishers that only note their event in a log table, and whose callers are the handlers. */
   const loggers = new Set<string>();
+  const groupsById = new Map<string, readonly Group[]>();
   return {
+    listWays: ({ id }) => (groupsById.get(id) ?? []).flatMap(({ ways }) => [...ways.values()]),
     add(entry, pairs) {
       const pairsOf = groupBy(pairs, ({ publish }) => publish);
       for (const publish of entry.walk.publishes) {
@@ -148,9 +155,12 @@ export function findingGroups(
         toCallKey,
       );
       return [...kept]
-        .map((group) =>
-          withJobs(toFinding(group, source, ordinals, scopeCalls), [group, ...(dropped.get(toCallKey(group)) ?? [])]),
-        )
+        .map((group) => {
+          const finding = toFinding(group, source, ordinals, scopeCalls);
+          const all = [group, ...(dropped.get(toCallKey(group)) ?? [])];
+          groupsById.set(finding.id, all);
+          return withJobs(finding, all);
+        })
         .sort(byPlace);
     },
   };
@@ -183,7 +193,16 @@ function addTo(
 ): Group {
   const [exact, near] = groupKeys(entry, publish, depth);
   const known = groups.get(exact) ?? groups.get(near);
-  const group = known ?? { entry, publish, effects: new Set(), depth, pairs: [], known: new Map(), isShortcut: true };
+  const group: Group = known ?? {
+    entry,
+    publish,
+    effects: new Set(),
+    ways: new Map(),
+    depth,
+    pairs: [],
+    known: new Map(),
+    isShortcut: true,
+  };
   if (group.entry === entry && group.depth === depth && publish.stack.length < group.publish.stack.length)
     shorten(group, publish);
   // Another class may publish another event there: a witness tells that of its own write.
@@ -191,6 +210,11 @@ function addTo(
   for (const pair of pairs)
     addPair(group, known === undefined ? pair : { ...atDepthOf(known, pair, depth), publish: own });
   group.effects.add(publish.effect);
+  if (!group.ways.has(exact))
+    group.ways.set(
+      exact,
+      [...publish.stack.slice(depth), publish.effect].map(({ span }) => span),
+    );
   groups.set(exact, group).set(near, group);
   return group;
 }

@@ -343,7 +343,8 @@ export function callMember(state: InterpreterState, frame: Frame, object: Value,
   const value = plugInResult ?? callModel(state, frame, { kind: 'unknown', object }, call);
   const isOfLanguage =
     object.kind === 'array' || object.kind === 'map' || object.kind === 'string' || object.kind === 'template';
-  return { value, callee: { kind: 'unknown', text: method, isOfLanguage }, receiver: null };
+  const foreign = object.kind === 'unknown' && object.foreign !== undefined ? { package: object.foreign } : {};
+  return { value, callee: { kind: 'unknown', text: method, isOfLanguage, ...foreign }, receiver: null };
 }
 
 /** Returns the span of the client in a receiver: `this.prisma` in `this.prisma.order`. Empty for a delegate that is kept in a field. */

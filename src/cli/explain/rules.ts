@@ -111,11 +111,32 @@ export const unlistedHeuristics: ReadonlySet<HeuristicId> = new Set([
   'docs-folder',
 ]);
 
+/** The heuristics that lower a finding to a warning, and hide nothing. */
+export const loweringHeuristics: ReadonlySet<HeuristicId> = new Set([
+  'offset-field',
+  'cursor-field',
+  'attempt-field',
+  'reply-topic',
+]);
+
 function explainHeuristic(id: HeuristicId): ExplainedRule {
-  const where = unlistedHeuristics.has(id)
+  return {
+    id,
+    group: 'heuristic',
+    text: assumptions[id],
+    pain: null,
+    cure: adviseTurningOff(id),
+    details: [describeTrace(id)],
+  };
+}
+
+/** Says where a report shows that a heuristic has applied. */
+function describeTrace(id: HeuristicId): string {
+  if (loweringHeuristics.has(id))
+    return 'Such a heuristic hides nothing. The finding is a warning, with the id in the field `warning` of `scan --format json`.';
+  return unlistedHeuristics.has(id)
     ? 'Such a heuristic applies before writes and publishes are paired. A publish that it hides is in no list, and one next to a hidden write is safe with `no-write`. To see what it hides, turn it off and scan again. Without `test-file`, list your real tests under `exclude`.'
     : 'A publish that such a heuristic hides is listed as safe, with the id in the field `heuristic` of `scan --format json`. If several apply, the next one is shown when you turn the first off. A publish that is unresolved, or a finding with another write, shows no id.';
-  return { id, group: 'heuristic', text: assumptions[id], pain: null, cure: adviseTurningOff(id), details: [where] };
 }
 
 export const ALL_GUESSES: ExplainedRule = {

@@ -2,6 +2,7 @@ import { busLabel, type Entry, type Finding, type SafePublish, type Subscriber }
 import { shellWord } from '../../core/invocation.js';
 import { formatCause } from '../../core/causes.js';
 import { canLoseEvent, CRASH_LEAVES } from '../../core/protection.js';
+import type { Warning } from '../../core/warning.js';
 import { observedLines, proofSentence } from '../../plan/proof-text.js';
 import type { ProofState } from '../../plan/proofs.js';
 import { findingSentence } from '../../report/annotation.js';
@@ -37,8 +38,9 @@ export function findingText(
 ): string {
   const { kind, handler, publish, id, confidence, stage } = finding;
   const rule = findingRules[kind];
+  const color = finding.warning === undefined ? style.red : style.yellow;
   const head = [
-    `${style.bold(printable(handler.name))}  ${stage === 'legacy' ? style.red(kind) : style.green(stage)} · ${printable(busLabel(publish))} · ${printable(publish.destination ?? 'destination unknown')} · ${id}`,
+    `${style.bold(printable(handler.name))}  ${stage === 'legacy' ? color(kind) : style.green(stage)} · ${printable(busLabel(publish))} · ${printable(publish.destination ?? 'destination unknown')} · ${id}`,
     style.dim(`${printable(handler.file)}:${handler.line}, ${entryTexts[handler.entry]}, ${confidence} confidence`),
     '',
     printable(findingSentence(finding)),
@@ -46,6 +48,7 @@ export function findingText(
   return [
     head.join('\n'),
     section('The path', witnessLines(finding, style), style),
+    ...(finding.warning === undefined ? [] : [section('As a warning', adviseOnWarning(finding.warning), style)]),
     ...(stage === 'legacy' ? [section('Why it hurts', [rule.problem, rule.pain], style)] : []),
     section('Where it stands', [stageTexts[stage], ...delivery], style),
     ...(proof === undefined
@@ -54,6 +57,17 @@ export function findingText(
     ...protectionSections(finding, rewrite, style),
     rewriteSection(finding, { rewrite, subject, style }),
   ].join('\n\n');
+}
+
+function adviseOnWarning({ heuristic }: Warning): readonly string[] {
+  return [
+    "It does not fail 'scan' or 'check'. If the message must not be lost, rewrite the handler like any other.",
+    ...(heuristic === undefined
+      ? []
+      : [
+          `The evidence relies on a name. If that is wrong here, add "${heuristic}" to "disabledHeuristics" in outboxify.json.`,
+        ]),
+  ];
 }
 
 export function ruleText(

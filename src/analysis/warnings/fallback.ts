@@ -1,0 +1,73 @@
+import type { OutsideEffect } from '../../adapters/outside-effects.js';
+import type { FunctionRef } from '../../core/finding.js';
+import type { Warning } from '../../core/warning.js';
+import type { CallFact } from '../../ir/facts.js';
+import { listFailedAttempts, mayWrite } from './attempts.js';
+import { findOrigins, listArguments, shareVariable, withoutFields, type Origins } from './origins.js';
+import { listOutsideEffects } from './outside-calls.js';
+import { cite, encloses, listExpressionsIn, type Located, type Site } from './site.js';
+
+/** Recognises a queue that only takes over when a direct send has failed: `sendMail(mail).catch(() => queue.add(mail))`. */
+export function findFallback(site: Site): Warning | null {
+  for (const call of site.calls) {
+    const send = findFailedSend(site, call);
+    if (send === undefined) continue;
+    const { quote, ...place } = cite(site, send);
+    return {
+      reason: 'fallback',
+      text: `The message is a fallback: it is published only if an attempt to send its data with ${quote} fails.`,
+      ...place,
+    };
+  }
+  return null;
+}
+
+function findFailedSend(site: Site, call: Located<CallFact>): Located<CallFact> | undefined {
+  const { state } = site;
+  for (const { tried } of listFailedAttempts(state, call)) {
+    if (mayWrite(state, tried)) continue;
+    const calls = tried.flatMap((fact) => (fact.kind === 'call' ? [{ file: call.file, fact }] : []));
+    const send = calls.find(({ fact }) => isDirectSend(site, fact));
+    if (send === undefined || !calls.every((other) => isPartOfSend(site, other.fact, send))) continue;
+    if (shareVariable(findData(site, send), findData(site, call))) return send;
+  }
+  return undefined;
+}
+
+function findData({ state }: Site, call: Located<CallFact>): Origins {
+  return withoutFields(findOrigins(state.program, listArguments(call)));
+}
+
+/** False for a step of its own, such as a payment. If that fails, the message may be the one that undoes the write. */
+function isPartOfSend(site: Site, call: CallFact, send: Located<CallFact>): boolean {
+  if (encloses(call, send.fact)) return true;
+  if (listChanges(site, call).length > 0) return false;
+  return !call.waited || findData(site, send).expressions.some(({ fact }) => fact === call);
+}
+
+const READS: ReadonlySet<OutsideEffect> = new Set(['read', 'cache-read', 'http-get']);
+
+function listChanges({ state }: Site, call: CallFact): readonly OutsideEffect[] {
+  return listOutsideEffects(state, call).filter((effect) => !READS.has(effect));
+}
+
+/** Whether a call only sends a notice such as a mail, or is one that the queue's worker makes too. */
+function isDirectSend(site: Site, call: CallFact): boolean {
+  const changes = listChanges(site, call);
+  return changes.length > 0 && (changes.every((effect) => effect === 'notice') || isRepeatedByWorker(site, call));
+}
+
+/** Callers of one HTTP wrapper share its request, so the worker has to call the very same function. */
+function isRepeatedByWorker({ state, subscribers, finding: { publish } }: Site, call: CallFact): boolean {
+  const [tried] = listCallees(state, call);
+  if (tried === undefined || publish.destination === null) return false;
+  return subscribers
+    .filter(({ bus, destination }) => bus === publish.bus && destination === publish.destination)
+    .flatMap(({ span }) => listExpressionsIn(state.program, span))
+    .some((e) => e.kind === 'call' && listCallees(state, e).includes(tried));
+}
+
+function listCallees({ calls }: Site['state'], call: CallFact): readonly FunctionRef[] {
+  const callee = calls.get(call)?.callee;
+  return callee?.kind === 'project' ? callee.functions : [];
+}
