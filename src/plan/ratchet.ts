@@ -1,6 +1,7 @@
 import { OUTBOX, type Finding } from '../core/finding.js';
 import { invocation, shellWord } from '../core/invocation.js';
 import type { Problem } from '../core/problem.js';
+import { describeWarning } from '../core/warning.js';
 import { hasCodemod } from '../rewrite/typescript/reading/stacks/supported.js';
 import { newDualWrite, staleBaseline, stageRegression, type CodeRule } from '../check/code-rules.js';
 import { eventOf, type HandlerState } from './handlers.js';
@@ -38,7 +39,8 @@ export function compareWithBaseline(
   notRead: ReadonlySet<string> = new Set(),
 ): readonly KeyedProblem[] {
   const today = toBaseline(handlers);
-  const abouts = new Map(handlers.flatMap(aboutFindings));
+  const skipsGuesses = baseline !== null && !listsConfirmedGuess(handlers, baseline);
+  const abouts = new Map(handlers.flatMap((handler) => aboutFindings(handler, skipsGuesses)));
   const aboutOf = ({ id, handler }: BaselineEntry): About =>
     abouts.get(id ?? '') ?? { fix: `${invocation} explain ${shellWord(handler)}`, line: 1 };
   const legacy = today.filter(({ stage }) => stage === 'legacy');
@@ -84,16 +86,39 @@ function isSameEvent(known: BaselineEntry, { event }: BaselineEntry): boolean {
 interface About {
   readonly line: number;
   readonly fix: string;
+  /** Why the finding does not fail the check if it is new. */
+  readonly excuse?: string | undefined;
 }
 
-function aboutFindings({ findings, subject }: HandlerState): readonly (readonly [id: string, About])[] {
+/** Baselines up to 0.11.0 leave out all findings that go by a package's names. One that lists any is later. */
+function listsConfirmedGuess(handlers: readonly HandlerState[], baseline: readonly BaselineEntry[]): boolean {
+  return handlers
+    .flatMap(({ findings }) => findings)
+    .some(
+      ({ id, isConfirmedGuess }) =>
+        isConfirmedGuess === true && baseline.some((known) => known.id === id && known.stage === 'legacy'),
+    );
+}
+
+function findExcuse({ warning, isConfirmedGuess }: Finding, skipsGuesses: boolean): string | undefined {
+  if (warning !== undefined) return describeWarning(warning);
+  if (isConfirmedGuess !== true || !skipsGuesses) return undefined;
+  return 'Only a warning: it goes through a package without an adapter, and the baseline lists no such dual write yet.';
+}
+
+function aboutFindings(
+  { findings, subject }: HandlerState,
+  skipsGuesses: boolean,
+): readonly (readonly [id: string, About])[] {
   const canRewrite = findings.every(hasCodemod);
-  return findings.map(({ id, publish, handler }) => {
+  return findings.map((finding) => {
+    const { id, publish, handler } = finding;
     const line = publish.path[0]?.line ?? (publish.file === handler.file ? publish.line : handler.line);
     return [
       id,
       {
         line,
+        excuse: findExcuse(finding, skipsGuesses),
         fix: canRewrite
           ? `${invocation} rewrite ${shellWord(subject)} --to dual-publish --write`
           : `${invocation} explain ${id}`,
@@ -102,12 +127,14 @@ function aboutFindings({ findings, subject }: HandlerState): readonly (readonly 
   });
 }
 
-function newProblem(entry: BaselineEntry, { line, fix }: About, isFirst: boolean): KeyedProblem {
+function newProblem(entry: BaselineEntry, { line, fix, excuse }: About, isFirst: boolean): KeyedProblem {
   const accept = isFirst
     ? "There is no baseline yet: 'outboxify check --update-baseline' accepts the dual writes of today."
     : "'outboxify check --update-baseline' accepts it.";
-  const message = `'${entry.handler}' writes and publishes '${entry.event}' without a transaction that covers both: a crash or a rollback between them is not noticed. ${accept}`;
-  return problem(newDualWrite, entry, { line, message, fix });
+  const risk = `'${entry.handler}' writes and publishes '${entry.event}' without a transaction that covers both: a crash or a rollback between them is not noticed.`;
+  if (excuse === undefined) return problem(newDualWrite, entry, { line, message: `${risk} ${accept}`, fix });
+  const message = `${risk} ${excuse} ${accept}`;
+  return problem({ ...newDualWrite, severity: 'warning' }, entry, { line, message, fix });
 }
 
 function regression(entry: BaselineEntry, before: BaselineEntry, { line, fix }: About): KeyedProblem {
