@@ -9,7 +9,7 @@ export interface Attempt {
   readonly onFailure: readonly Expression[];
 }
 
-/** Returns the attempts after whose failure alone a call runs, unless the code that deals with the failure writes. */
+/** Returns the attempts after whose failure alone a call runs. */
 export function listFailedAttempts(state: InterpreterState, call: Located<CallFact>): readonly Attempt[] {
   const { program } = state;
   const withClosures = (expressions: readonly Expression[]): readonly Expression[] =>
@@ -19,7 +19,7 @@ export function listFailedAttempts(state: InterpreterState, call: Located<CallFa
   return listFunctionsAround(program, toSpan(call))
     .flatMap((fn) => [...listTryBlocks(fn), ...listRejectionHandlers(fn)])
     .map(({ tried, onFailure }) => ({ tried: withClosures(tried), onFailure: withClosures(onFailure) }))
-    .filter(({ onFailure }) => onFailure.includes(call.fact) && !mayWrite(state, onFailure));
+    .filter(({ onFailure }) => onFailure.includes(call.fact));
 }
 
 export function mayWrite({ calls }: InterpreterState, expressions: readonly Expression[]): boolean {

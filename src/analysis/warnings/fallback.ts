@@ -24,8 +24,8 @@ export function findFallback(site: Site): Warning | null {
 
 function findFailedSend(site: Site, call: Located<CallFact>): Located<CallFact> | undefined {
   const { state } = site;
-  for (const { tried } of listFailedAttempts(state, call)) {
-    if (mayWrite(state, tried)) continue;
+  for (const { tried, onFailure } of listFailedAttempts(state, call)) {
+    if (mayWrite(state, [...tried, ...onFailure])) continue;
     const calls = tried.flatMap((fact) => (fact.kind === 'call' ? [{ file: call.file, fact }] : []));
     const send = calls.find(({ fact }) => isDirectSend(site, fact));
     if (send === undefined || !calls.every((other) => isPartOfSend(site, other.fact, send))) continue;

@@ -37,7 +37,11 @@ export function findNextPage(site: Site): Warning | null {
 /** `catch { queue.add('sync', { attempts: job.data.attempts + 1 }) }` */
 export function findRetry(site: Site): Warning | null {
   const { state, calls } = site;
-  if (!mayEnqueueItself(site) || listFailedAttempts(state, calls[0]).length === 0) return null;
+  const attempts = mayEnqueueItself(site) ? listFailedAttempts(state, calls[0]) : [];
+  if (attempts.length === 0) return null;
+  // A write that records the failure has to agree with the retry.
+  const isOnFailure = ({ fact }: Located): boolean => attempts.some(({ onFailure }) => onFailure.includes(fact));
+  if (findWriteCalls(site)?.some(isOnFailure) !== false) return null;
   const count = findIncrement(site, (name) => applies(ATTEMPT_FIELD, name, state.disabledHeuristics));
   if (count === undefined) return null;
   const { quote, ...place } = cite(site, count);
@@ -90,18 +94,17 @@ function findComputedOffset(site: Site, test: (name: string) => boolean): Locate
     if (value === undefined || !isCopy) continue;
     const { expressions } = findOwnOrigins(site, [{ file, fact: value }]);
     const hasOldPosition = expressions.some((e) => isNamed(e.fact, test) && isFromInput(site, e));
-    if (hasOldPosition && expressions.some((e) => callsIncrement(site, e.fact))) return { file, fact: value };
+    if (hasOldPosition && expressions.some((e) => callsIncrement(site, e.fact, test))) return { file, fact: value };
   }
   return undefined;
 }
 
-/** Whether an expression calls a function of the project that adds 1 to something. */
-function callsIncrement({ state }: Site, e: Expression): boolean {
+/** Whether an expression calls a function of the project that adds to a value with such a name. */
+function callsIncrement({ state }: Site, e: Expression, test: (name: string) => boolean): boolean {
   const callee = e.kind === 'call' && !e.waited ? state.calls.get(e)?.callee : undefined;
-  const isOne = (term: Expression): boolean => term.kind === 'number' && term.value === 1;
   return (callee?.kind === 'project' ? callee.functions : [])
     .flatMap(({ span }) => listExpressionsIn(state.program, span))
-    .some((each) => each.kind === 'other' && each.operator === '+' && each.parts.some(isOne));
+    .some((each) => each.kind === 'other' && each.operator === '+' && each.parts.some((term) => isNamed(term, test)));
 }
 
 /** Returns the value of a cursor in the message, if the handler reads one of that name from its input and this is another. */
