@@ -11,7 +11,7 @@ export const guesses = {
   'set-up-call':
     "A call such as 'on(…)' or 'createClient(…)' that nothing awaits only configures a client, and a flag such as 'isConnected' is that client's state.",
   'unshared-state':
-    'No other request depends on state in memory that is neither named nor used like a lock, a cache or a checkpoint. A DataLoader that the handler is given belongs to its request.',
+    'No other request depends on state in memory that is neither named nor used like a lock, a cache or a checkpoint.',
   'database-name':
     "A name such as 'trx', 'manager' or 'paginate' stands for your own database, and a query concerns only the models that it names.",
 } as const;

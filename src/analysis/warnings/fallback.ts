@@ -3,7 +3,7 @@ import type { FunctionRef } from '../../core/finding.js';
 import type { Warning } from '../../core/warning.js';
 import type { CallFact } from '../../ir/facts.js';
 import { listFailedAttempts, mayWrite } from './attempts.js';
-import { findOrigins, listArguments, shareVariable, withoutFields, type Origins } from './origins.js';
+import { findOrigins, listArguments, shareVariable, withoutFields, type Origins, type Variable } from './origins.js';
 import { listOutsideEffects } from './outside-calls.js';
 import { cite, encloses, listExpressionsIn, type Located, type Site } from './site.js';
 
@@ -29,7 +29,10 @@ function findFailedSend(site: Site, call: Located<CallFact>): Located<CallFact> 
     const calls = tried.flatMap((fact) => (fact.kind === 'call' ? [{ file: call.file, fact }] : []));
     const send = calls.find(({ fact }) => isDirectSend(site, fact));
     if (send === undefined || !calls.every((other) => isPartOfSend(site, other.fact, send))) continue;
-    if (shareVariable(findData(site, send), findData(site, call))) return send;
+    // A message with only a part of that data, such as an id, may be the one that undoes the write.
+    const [sent, published] = [findData(site, send), findData(site, call)];
+    const isCarried = (variable: Variable): boolean => shareVariable({ ...sent, variables: [variable] }, published);
+    if (sent.variables.length > 0 && sent.variables.every(isCarried)) return send;
   }
   return undefined;
 }

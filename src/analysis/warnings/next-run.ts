@@ -1,8 +1,8 @@
 // Recognises a job that enqueues its own next run, with a position or a count that it has advanced.
 import { applies } from '../../core/heuristic.js';
 import type { Warning } from '../../core/warning.js';
-import type { BindingFact, Expression } from '../../ir/facts.js';
-import { allSteps } from '../../ir/visit.js';
+import type { BindingFact, Expression, FunctionFact } from '../../ir/facts.js';
+import { allSteps, boundNames } from '../../ir/visit.js';
 import { ATTEMPT_FIELD, CURSOR_FIELD, OFFSET_FIELD } from '../heuristics/warnings.js';
 import { listFailedAttempts } from './attempts.js';
 import { findOrigins, listArguments, type Origins } from './origins.js';
@@ -16,6 +16,8 @@ import {
   type Located,
   type Site,
 } from './site.js';
+
+const JOB = /(?:^|\.)job$|Job(?:Data|Payload)?$/;
 
 /** `queue.add('sync', { offset: job.data.offset + 100 })`, or with a new `cursor` in place of the job's own. */
 export function findNextPage(site: Site): Warning | null {
@@ -53,13 +55,19 @@ export function findRetry(site: Site): Warning | null {
   };
 }
 
-/** False if the handler is known to serve requests, or to consume another queue than the one that it publishes to. */
+/** True for a consumer of the queue that it publishes to, or else for a function that is given a job. */
 function mayEnqueueItself(site: Site): boolean {
   const { handler, publish } = site.finding;
   if (handler.entry === 'http') return false;
   const sources = listSubscribersAround(site).map(({ destination }) => destination);
-  if (sources.length === 0 || publish.destination === null) return true;
-  return sources.some((source) => source === null || source === publish.destination);
+  if (sources.length === 0) return listFunctionsAround(site.state.program, handler.span).some(takesJob);
+  return publish.destination === null || sources.some((source) => source === null || source === publish.destination);
+}
+
+function takesJob({ parameters }: FunctionFact): boolean {
+  return parameters.some(({ binding, type }) =>
+    [...boundNames(binding), type?.name ?? ''].some((name) => JOB.test(name)),
+  );
 }
 
 /** Returns the origins of some values, without what went into the calls that made them. */

@@ -34,7 +34,12 @@ export function findOutsideAnswer(site: Site): Warning | null {
   };
 }
 
-/** Whether the writes use data of the message, or the result of the call that publishes it. */
-function isRelated(written: Origins, message: Origins, { calls: [first] }: Site): boolean {
-  return shareVariable(written, message) || written.expressions.some(({ fact }) => fact === first.fact);
+/** Whether the writes use data of the message, the result of the call that publishes it, or a variable that this call gets whole. */
+function isRelated(written: Origins, message: Origins, { state, calls: [first, inner] }: Site): boolean {
+  const whole = inner === undefined ? [] : listArguments(first).filter(({ fact }) => fact.kind === 'name');
+  const given = whole.flatMap((name) => findOrigins(state.program, [name]).variables.slice(0, 1));
+  return (
+    shareVariable(written, { ...message, variables: [...message.variables, ...given] }) ||
+    written.expressions.some(({ fact }) => fact === first.fact)
+  );
 }

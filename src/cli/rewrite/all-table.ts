@@ -132,8 +132,10 @@ function causeLines(rows: readonly Row[]): readonly string[] {
   const lines = [...groupBy(entries, ({ text }) => text)].map(([text, own]) =>
     oneLine(`${listSubjects(own.map(({ label }) => label))} ${text}`),
   );
-  return lines.length === 0 ? [] : ['', ...lines];
+  return lines.length === 0 ? [] : ['', ...lines, ...(rows.length > 1 ? [AFTER_EARLIER_CHANGES] : [])];
 }
+
+const AFTER_EARLIER_CHANGES = 'These line numbers include the earlier changes of this list.';
 
 /** Without a commit message, the terminal has to say what changes too. */
 const WITHOUT_COMMIT = [

@@ -68,7 +68,9 @@ export function findChangesAfterWrite({ code, steps }: PlanState): ReadonlyMap<t
   const write = steps.find(isWrite);
   const { found, search } = createSearch(
     code,
-    steps.filter((step) => step.kind === 'external' && step.isUntraced !== true).map(({ node }) => node),
+    steps
+      .filter((step) => step.kind === 'external' && step.merged?.some((each) => each.isUntraced) !== true)
+      .map(({ node }) => node),
   );
   const levels = write === undefined ? [] : levelsOf(write);
   // Skip code inside an existing transaction: it already runs before the commit.

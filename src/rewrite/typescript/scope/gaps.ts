@@ -72,7 +72,7 @@ function explainCause(draft: Draft, gap: Level): string | null {
     return `The write commits whenever ${describe(gap.node)} has to wait for a connection. To prevent that, move it before the write.`;
   if (code.generatedName(gap.node) === 'commitSoFar') return `${describe(gap.node)} commits the write.`;
   if (call?.role === 'loader')
-    return `${describe(gap.node)} may wait for a query outside the transaction, if requests share its loader.`;
+    return `${describe(gap.node)} may wait for a query outside the transaction, since other calls can share its loader.`;
   const hook = call?.read === undefined ? null : describeObservableReadHook(state, call.read);
   if (hook !== null) return `${describe(gap.node)} may run ${hook}.`;
   if (call?.read !== undefined && classifyCursor(code, steps, call.read) === 'certain')

@@ -20,12 +20,14 @@ import {
 } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { indentAt, quoted } from '../../../editing/style.js';
+import type { Code } from '../reading/code/code.js';
 import { isInSources } from '../reading/code/sources.js';
 import { fileOf, rangeOf, type QueryStep, type TraceStep } from '../reading/code/steps.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { follow, type Bound } from '../reading/values/constants.js';
+import { endsOf } from '../reading/values/origins.js';
 import { precedes, runsWith } from './order.js';
 
 /** For each ORM: how a query goes on from a transaction's handle, as opposed to a query builder, and the probe. */
@@ -56,7 +58,7 @@ function mayMissTransaction(state: PlanState, publish: TraceStep): boolean {
   const isInTransaction = (query: QueryStep): boolean =>
     writes.includes(query) ||
     query.action === 'transaction' ||
-    (isAmbient && joinsByItself(query)) ||
+    (isAmbient && joinsByItself(state.code, query)) ||
     (probe !== undefined && toProbe(state, query) === probe);
   const earlier = indexOf(steps).queries.all.filter(
     (query) => precedes(steps, query, publish) && isInTransaction(query),
@@ -73,8 +75,14 @@ function hasAmbientTransaction({ code, findings }: PlanState): boolean {
   return open.length > 0 && open.every(isAmbient) && isInSources(code, '.useCLS(');
 }
 
-function joinsByItself({ orm, node, action }: QueryStep): boolean {
-  return orm.id === 'sequelize' && /^(?:read|write)$/.test(action) && !/\btransaction\b/.test(node.getText());
+function joinsByItself(code: Code, { orm, node, action }: QueryStep): boolean {
+  const values = nodesBelow(node)
+    .filter(ts.isIdentifier)
+    .flatMap((name) => endsOf(code, name));
+  const namesOne = [node, ...values.filter(ts.isObjectLiteralExpression)].some((each) =>
+    /\btransaction\b/.test(each.getText()),
+  );
+  return orm.id === 'sequelize' && /^(?:read|write)$/.test(action) && !namesOne;
 }
 
 function listUncommitted({ steps, findings }: PlanState): readonly QueryStep[] {

@@ -22,6 +22,7 @@ import {
 } from '../reading/code/steps.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
+import { cannotFollowInRound } from '../reading/trace/branches.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import type { Commits } from './commits.js';
 import { findCommitBetween } from './deferral.js';
@@ -173,10 +174,9 @@ export function findGaps(
     const between = writes.filter((write) => precedes(steps, write, step) && followsBarrier(write));
     // A transaction of the code's own is a barrier only for the writes before it.
     const isOpener = isQuery(barrier) && between.length > 0;
-    return (
-      isOpener ||
-      between.some((write) => runsWith(write, step, between) || (isSameRound && runsWith(write, barrier, between)))
-    );
+    const followsInRound = (write: QueryStep): boolean =>
+      isSameRound && runsWith(write, barrier, between) && !cannotFollowInRound(barrier, write);
+    return isOpener || between.some((write) => runsWith(write, step, between) || followsInRound(write));
   };
   const earlierSends = sends
     .filter((each) => findCommitBetween(state, sends, each, send) !== null && !endsBeforeWrites(state, each))

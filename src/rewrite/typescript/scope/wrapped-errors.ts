@@ -13,9 +13,10 @@ import { externalRole } from '../reading/calls/external-calls.js';
 import { oncePerView, type Code } from '../reading/code/code.js';
 import { isInSources } from '../reading/code/sources.js';
 import { rangeOf } from '../reading/code/steps.js';
+import { alwaysFails, hasExit } from '../reading/code/uses.js';
 import { rootFrame } from '../reading/region/sync-region.js';
 import { endsOf } from '../reading/values/origins.js';
-import { catchesAt, findErrorName, type Catch } from './catches.js';
+import { catchesAt, findErrorName, statementsOf, type Catch } from './catches.js';
 
 /** Errors that only fail the request, as the commit's own does. The framework answers either way. */
 const PLAIN_FAILURE =
@@ -60,8 +61,8 @@ function isBare(code: Code, type: ts.ClassLikeDeclaration): boolean {
 }
 
 /**
- * Follows an error from a place up through all callers. `acting`: some code decides by the error whether to do more
- * work. `subscriber`: it can reach a consumer, whose library or wrapper decides on a retry.
+ * Follows an error from a place up through all callers. `acting`: some code decides by the error how to go
+ * on. `subscriber`: it can reach a consumer, whose library or wrapper decides on a retry.
  */
 const findReceivers = oncePerView((code, start: ts.Node): 'acting' | 'subscriber' | 'callers' => {
   const { subscribers } = code.context.analysis.result;
@@ -97,13 +98,24 @@ function actsOnError(code: Code, handler: Catch): boolean {
   const mentionsError = (each: ts.Node): boolean => referencedNames(each).has(name) || each.getText() === name;
   const isGivenError = (each: ts.Node): boolean => ts.isCallExpression(each) && each.arguments.some(mentionsError);
   if (findIn(body, (each) => isGivenError(each) && writesOrPublishes(each)) !== undefined) return true;
-  const isBranch = (each: ts.Node): boolean =>
-    ts.isIfStatement(each) || ts.isSwitchStatement(each) || ts.isConditionalExpression(each);
+  if (findIn(body, tellsErrorsApart) === undefined) return false;
+  const fn = enclosingFunction(node);
+  const loop = ts.findAncestor(node, (each) => (each === fn ? 'quit' : ts.isIterationStatement(each, false)));
   const isWork = (each: ts.Node): boolean =>
     ts.isAwaitExpression(each) ||
     writesOrPublishes(each) ||
-    (ts.isCallExpression(each) && externalRole(code, each) !== null && !/^(?:res|reply|next)\b/.test(each.getText()));
-  const fn = enclosingFunction(node);
-  const loop = ts.findAncestor(node, (each) => (each === fn ? 'quit' : ts.isIterationStatement(each, false)));
-  return findIn(body, isBranch) !== undefined && (loop !== undefined || findIn(body, isWork) !== undefined);
+    (ts.isCallExpression(each) && externalRole(code, each) !== null);
+  // Code that goes on for some errors may take the commit's for a harmless one.
+  const fails =
+    statementsOf(handler).some((each) => ts.isStatement(each) && alwaysFails(each)) &&
+    !hasExit(statementsOf(handler)[0]?.parent ?? body);
+  return !fails || loop !== undefined || findIn(body, isWork) !== undefined;
+}
+
+/** True for a branch, a test of a class and an assignment, unless they only test for `Error` itself. */
+function tellsErrorsApart(node: ts.Node): boolean {
+  const test = ts.isConditionalExpression(node) ? node.condition : node;
+  if (/^\w+ instanceof Error$/.test(test.getText())) return false;
+  if (ts.isBinaryExpression(node)) return /^(?:instanceof|=|[=!]==?)$/.test(node.operatorToken.getText());
+  return ts.isIfStatement(node) || ts.isSwitchStatement(node) || ts.isConditionalExpression(node);
 }

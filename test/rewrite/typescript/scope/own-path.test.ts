@@ -14,8 +14,8 @@ import { db } from './db';
 const queue = new Queue('loans');
 enum Kind { Quiet, Loud }
 const Tone = { quiet: 'quiet', loud: 'loud' };
-const Setting = { tone: 'quiet' };
-export const choose = (tone) => { Setting.tone = tone; };
+const Setting = { tone: 'quiet', choose(tone) { this.tone = tone; } };
+class Report { isGood = false; constructor(fields) { Object.assign(this, fields); } }
 class Outcome {
   constructor(readonly isGood: boolean) {}
   get isBad() { return !this.isGood; }
@@ -62,6 +62,8 @@ const resultCases = {
   record: ["failure('late')", 'if (isFailure(result)) return;', 'last-write'],
   either: ["E.left('late')", 'if (E.isLeft(result)) return;', 'last-write'],
   method: ["err('late')", 'if (result.isErr()) return;', 'last-write'],
+  assigned: ['new Report({ isGood: true })', 'if (!result.isGood) return;', 'conditional'],
+  promised: ['new Promise((resolve) => resolve(null))', 'if (result) return;', 'conditional'],
   untested: ['null', '', 'conditional'],
   accepted: ["ok('known')", 'if (result.isErr()) return;', 'conditional'],
   partlyTested: ['null', 'if (!result && flag) return;', 'conditional'],
@@ -82,9 +84,19 @@ const otherCases = {
   ],
   wrapped: ['', `${wrap('LoanError')}\n${add}`, 'all-writes'],
   wrappedAndShown: [
-    'export async function show(req, res) { try { await wrappedAndShown(req.id); } catch (error) { res.status(error instanceof BusyError ? 503 : 500).end(); } }',
+    'export async function show(req, res) { try { await wrappedAndShown(req.id); } catch (error) { res.status(error.status ?? 500).end(); } }',
     `${wrap('BusyError')}\n${add}`,
     'all-writes',
+  ],
+  wrappedAndTested: [
+    'export async function run(id) { try { await wrappedAndTested(id); } catch (error) { if (error instanceof BusyError) throw error; } return 201; }',
+    `${wrap('BusyError')}\n${add}`,
+    'gap',
+  ],
+  lastRound: [
+    `async function screen(id) { if (id < 1) { await db('fines').insert({ id }); ${post} return; } ${save} }`,
+    `for (const each of flag) await screen(each);\n${add}`,
+    'conditional',
   ],
   wrappedAndRetried: [
     'export async function run(id) { for (;;) try { return await wrappedAndRetried(id); } catch (error) { if (!error.isRetryable) throw error; } }',
@@ -108,6 +120,8 @@ const otherCases = {
     `const own = new DataLoader(findLoans);\n${save}\nown.clear(id);\nawait own.load(id);\n${add}`,
     'all-writes',
   ],
+  givenLoad: [loaders, `${save}\nawait flag.loans.load(id);\n${add}`, 'conditional'],
+  givenClear: [loaders, `${save}\nflag.loaders.loans.clear(id);\n${add}`, 'all-writes'],
   sharedLoad: [shared, `${save}\nawait loans.load(id);\n${add}`, 'conditional'],
   sharedClear: [shared, `${save}\nloans.clear(id);\n${add}`, 'all-writes'],
   sharedReload: [
@@ -179,17 +193,6 @@ describe('a scope', () => {
     await rewrite('hasKey');
     expect(places((await run('explain', 'hasKey')).findings[0].rewrite.causes)).toContain(findPlace());
     expect(await print('scan', 'src/hasKey.ts')).toContain(`(${findPlace()})`);
-  });
-
-  it("takes a loader that the handler is given for its request's, unless a module makes one", async () => {
-    const body = `${save}\nflag.loans.clear(id);\nawait flag.loans.load(id);\n${add}`;
-    const protectionWith = async (helper: string) => {
-      const files = { 'src/db.ts': db, ...Object.fromEntries([toFile('lend', helper, body)]) };
-      return byHandler((await (await plannedProject(files, packages)).run('scan')).findings).lend.protection;
-    };
-
-    expect(await protectionWith(loaders)).toBe('all-writes');
-    expect(await protectionWith(`${loaders}\nexport const context = makeContext();`)).toBe('conditional');
   });
 });
 
@@ -286,5 +289,5 @@ export class Loans { constructor(private bus: EventBus) {} async lend(id) { ${sa
   };
 
   expect(await protectionWith('')).toBe('all-writes');
-  expect(await protectionWith("import { Watcher } from '../../watch/src/main';\n")).toBe('gap');
+  expect(await protectionWith("import { Watcher } from '../../watch/src/main';\n")).toBe('conditional');
 });

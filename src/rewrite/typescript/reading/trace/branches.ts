@@ -53,7 +53,11 @@ function depthOf(frame: TraceFrame): number {
  * unsure.
  */
 export function cannotFollow(first: Level, second: Level): boolean {
-  if (sharesLoop(first, second)) return false;
+  return !sharesLoop(first, second) && cannotFollowInRound(first, second);
+}
+
+/** The same within one round of the loops around both. */
+export function cannotFollowInRound(first: Level, second: Level): boolean {
   const meeting = commonFrameOf(first, second);
   if (meeting === null) return false;
   const [one, other] = meeting;

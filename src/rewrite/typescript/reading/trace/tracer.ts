@@ -19,7 +19,7 @@ import { mayGuess } from '../../../engine/guesses.js';
 import { callbackQuestion } from '../../../engine/questions/calls.js';
 import { questionId, Verdict } from '../../../engine/verdict.js';
 import { findClientPublish, isPlainRequest } from '../calls/client-publish.js';
-import { changesLoader, findOwnBatches } from '../calls/data-loaders.js';
+import { changesLoader, findOwnBatch } from '../calls/data-loaders.js';
 import { resolvesCallerPromise, isSetUp } from '../calls/external-calls.js';
 import { listOwnLimiterWork } from '../calls/limiters.js';
 import { asyncOptionOf, listenerKind } from '../calls/listeners.js';
@@ -721,15 +721,15 @@ export class Tracer {
     this.collapse(before, node, frame);
   }
 
-  /** Traces a change to a loader's memory, and a `load` that only reads for this request. False for any other call. */
+  /** Traces a change to a loader's memory, and a `load` that only reads for this call. False for any other call. */
   private visitDataLoader(node: ts.CallExpression, frame: TraceFrame, isLoad: boolean): boolean {
     if (!isLoad && !changesLoader(this.code, node)) return false;
     this.contextSensitiveCalls += 1;
-    const batches = findOwnBatches(this.code, node, frame);
-    if (batches === null && !isLoad) this.steps.push({ kind: 'external', role: 'other', wait: 'none', node, frame });
-    if (batches === null || !isLoad) return !isLoad;
+    const batch = findOwnBatch(this.code, node, frame);
+    if (batch === null && !isLoad) this.steps.push({ kind: 'external', role: 'other', wait: 'none', node, frame });
+    if (batch === null || !isLoad) return !isLoad;
     const before = this.steps.length;
-    for (const batch of batches) this.enter(batch, node, frame, 'then');
+    this.enter(batch, node, frame, 'then');
     const onlyReads = this.steps
       .slice(before)
       .every((step) => (isQuery(step) ? step.action === 'read' : step.kind === 'await' || step.kind === 'throw'));

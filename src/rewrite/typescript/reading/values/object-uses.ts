@@ -8,7 +8,7 @@
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isAssignment, isInside } from '../../../../editing/ast.js';
 import { assignedNames, findVariable, identifiersIn, isReference } from '../../../../editing/scope.js';
-import { onlyObserves } from '../calls/observing-calls.js';
+import { mayGuess } from '../../../engine/guesses.js';
 import { oncePerView, type Code } from '../code/code.js';
 
 /**
@@ -40,7 +40,8 @@ function hasOnlyReads(code: Code, use: ts.Identifier, countsLaterUses: boolean):
   return !identifiersIn(fn).some(mayChangeIt);
 }
 
-const READING_CALL = /^(?:JSON\.stringify|Object\.(?:keys|values|entries)|Array\.isArray)$/;
+const READING_CALL = /^(?:JSON\.stringify|Object\.(?:keys|values|entries)|Array\.isArray|console\.\w+)$/;
+const LOG_CALL = /(?:^|\.)_?(?:log|\w*[lL]ogger)\.(?:log|info|debug|verbose|trace|warn|error)$/;
 
 /** True for a use that neither changes the object's own properties nor gives the object to other code. */
 function onlyReads(code: Code, use: ts.Node): boolean {
@@ -66,7 +67,8 @@ function onlyReads(code: Code, use: ts.Node): boolean {
 
 /** True for an argument of a log, or of a built-in function that only reads it. */
 function isShown(code: Code, { parent: call }: ts.Node): boolean {
-  return ts.isCallExpression(call) && (READING_CALL.test(call.expression.getText()) || onlyObserves(code, call));
+  const callee = ts.isCallExpression(call) ? call.expression.getText() : '';
+  return READING_CALL.test(callee) || (LOG_CALL.test(callee) && mayGuess(code.context, 'logger-call'));
 }
 
 /** False for the target of an assignment, also in a pattern, and for a method that is called. */

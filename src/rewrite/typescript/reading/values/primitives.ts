@@ -3,7 +3,6 @@ import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { oncePerView, type Code } from '../code/code.js';
-import { isInSources } from '../code/sources.js';
 import { fileOf } from '../code/steps.js';
 import { follow } from './constants.js';
 import { resolveTopLevel } from './top-level.js';
@@ -37,7 +36,7 @@ function readLiteral(node: ts.Expression): Constant | null {
   return ts.isIdentifier(node) && node.text === 'undefined' ? toConstant(undefined) : null;
 }
 
-/** Of a plain object only strings count, and only if no source changes it. Flags and numbers are often settings. */
+/** A plain object may hold settings that change. Its member counts if that is `as const`, or repeats its key, as an enum's does. */
 function readMember(code: Code, node: ts.PropertyAccessExpression, owner: ts.Identifier): Constant | null {
   const declaration = resolveTopLevel(code, fileOf(node), owner.text);
   if (declaration !== null && ts.isEnumDeclaration(declaration)) {
@@ -48,7 +47,7 @@ function readMember(code: Code, node: ts.PropertyAccessExpression, owner: ts.Ide
   }
   const { node: value } = follow(code, { node, frame: null });
   if (!ts.isStringLiteralLike(value)) return null;
-  const name = owner.text.replaceAll('$', '\\$');
-  const change = new RegExp(String.raw`\b${name}(?:\.\w+|\[[^\]]*\])\s*[|&?+]*=[^=>]|\.assign\(\s*${name}\b`);
-  return isInSources(code, change) ? null : toConstant(value.text);
+  const toLetters = (text: string): string => text.toLowerCase().replace(/[^a-z\d]/g, '');
+  const isFixed = value.parent.parent.parent.getText().endsWith(' as const');
+  return isFixed || toLetters(value.text) === toLetters(node.name.text) ? toConstant(value.text) : null;
 }

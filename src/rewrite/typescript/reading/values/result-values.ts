@@ -7,7 +7,7 @@
  * It follows functions and getters that consist of one `return`, and constructors that only set fields.
  */
 import { ts } from '../../../../core/typescript.js';
-import { decoratorsOf, isAsync, isFunctionNode, unwrap, type FunctionNode } from '../../../../editing/ast.js';
+import { decoratorsOf, findIn, isAsync, isFunctionNode, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import { assignedTo } from '../../../../editing/outline.js';
 import { findVariable } from '../../../../editing/scope.js';
 import type { Code } from '../code/code.js';
@@ -151,10 +151,20 @@ function findMember({ members }: ts.ClassLikeDeclaration, name: string): ts.Clas
   return members.findLast((each) => each.name?.getText() === name && !isStatic(each));
 }
 
+/** True for `this` in `Object.assign(this, fields)`, `this[key] = value` or `this.count += 1`. */
+function setsAnyField(node: ts.Node): boolean {
+  if (node.kind !== ts.SyntaxKind.ThisKeyword || ts.isReturnStatement(node.parent)) return false;
+  if (!ts.isPropertyAccessExpression(node.parent)) return true;
+  return /^this\.\w+\s*(?:\+\+|--|[-+*|&?]+=)|^(?:\+\+|--|delete )/.test(node.parent.parent.getText());
+}
+
 /** A field is known if the class sets it in one place, which every construction passes. */
 function construct(code: Code, node: ts.NewExpression, evaluate: Evaluate, depth: number): ResultValue {
   const type = findClass(code, node.expression);
-  if (type === undefined) return { kind: 'object', read: () => null };
+  // An `await` takes a promise for its result.
+  if (type === undefined) return /Error$/.test(node.expression.getText()) ? { kind: 'object', read: () => null } : null;
+  if (findMember(type, 'then') !== undefined) return null;
+  if (findIn(type, setsAnyField) !== undefined) return { kind: 'object', type, read: () => null };
   const constructor = type.members.findLast(ts.isConstructorDeclaration);
   const bindings = (constructor && bind(constructor, node.arguments ?? [], evaluate)) ?? new Map<ts.Node, null>();
   const read = (name: string): ResultValue => {
