@@ -1,11 +1,10 @@
 import type { OutsideEffect } from '../../adapters/outside-effects.js';
-import type { FunctionRef } from '../../core/finding.js';
 import type { Warning } from '../../core/warning.js';
 import type { CallFact } from '../../ir/facts.js';
 import { listFailedAttempts, mayWrite } from './attempts.js';
 import { findOrigins, listArguments, shareVariable, withoutFields, type Origins, type Variable } from './origins.js';
 import { listOutsideEffects } from './outside-calls.js';
-import { cite, encloses, listExpressionsIn, type Located, type Site } from './site.js';
+import { cite, encloses, type Located, type Site } from './site.js';
 
 /** Recognises a queue that only takes over when a direct send has failed: `sendMail(mail).catch(() => queue.add(mail))`. */
 export function findFallback(site: Site): Warning | null {
@@ -54,23 +53,8 @@ function listChanges({ state }: Site, call: CallFact): readonly OutsideEffect[] 
   return listOutsideEffects(state, call).filter((effect) => !READS.has(effect));
 }
 
-/** Whether a call only sends a notice such as a mail, or is one that the queue's worker makes too. */
+/** Whether a call only sends a notice, such as a mail. The retry of any other, such as a payment, completes the write. */
 function isDirectSend(site: Site, call: CallFact): boolean {
   const changes = listChanges(site, call);
-  return changes.length > 0 && (changes.every((effect) => effect === 'notice') || isRepeatedByWorker(site, call));
-}
-
-/** Callers of one HTTP wrapper share its request, so the worker has to call the very same function. */
-function isRepeatedByWorker({ state, subscribers, finding: { publish } }: Site, call: CallFact): boolean {
-  const [tried] = listCallees(state, call);
-  if (tried === undefined || publish.destination === null) return false;
-  return subscribers
-    .filter(({ bus, destination }) => bus === publish.bus && destination === publish.destination)
-    .flatMap(({ span }) => listExpressionsIn(state.program, span))
-    .some((e) => e.kind === 'call' && listCallees(state, e).includes(tried));
-}
-
-function listCallees({ calls }: Site['state'], call: CallFact): readonly FunctionRef[] {
-  const callee = calls.get(call)?.callee;
-  return callee?.kind === 'project' ? callee.functions : [];
+  return changes.length > 0 && changes.every((effect) => effect === 'notice');
 }

@@ -81,9 +81,12 @@ const listReachedHooks = oncePerView((code, _: null) =>
     return listAll(code, write.orm.hooks)
       .filter((hook) => !isRaw || findModelOfHook(code, hook) === null)
       .map((hook) => ({ hook, reach: reachOf(code, write, hook) }))
-      .filter(({ hook, reach }) =>
-        reach === 'own' ? !isOfOtherOperation(operation, hookNames(hook)) : reach !== 'none',
-      );
+      .filter(({ reach }) => reach !== 'none')
+      .filter(({ hook, reach }) => {
+        // Sequelize's `create` only creates, also in related models.
+        const isOwnOperation = reach === 'own' || (write.orm.id === 'sequelize' && operation === 'create');
+        return !isOwnOperation || !isOfOtherOperation(operation, hookNames(hook));
+      });
   }),
 );
 

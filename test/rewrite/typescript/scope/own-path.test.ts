@@ -238,13 +238,15 @@ module.exports = (sequelize) => {
     'src/models/index.js': `const { Sequelize } = require('sequelize');
 const sequelize = new Sequelize('postgres://127.0.0.1/loans');
 const db = { sequelize };
-for (const file of ['loan', 'fine']) { const made = require('./' + file)(sequelize); db[made.name] = made; }
+for (const file of ['loan', 'fine', 'note']) { const made = require('./' + file)(sequelize); db[made.name] = made; }
 module.exports = db;`,
     'src/models/loan.js': model('Loan', '', `async close(id) { await this.update({ id }); ${add} }`),
     'src/models/fine.js': model('Fine', `async afterSave() { /* Loan */ if (Math.random()) ${post} }`),
+    'src/models/note.js': model('Note', `async afterDestroy() { /* Loan */ ${post} }`),
     'src/loans.js': [
-      "const { Loan, Fine } = require('./models');\nconst { queue } = require('./queue');",
+      "const { Loan, Fine, Note } = require('./models');\nconst { queue } = require('./queue');",
       handler('lend', 'await Loan.create({ id });'),
+      handler('open', 'await Loan.create({ id }, { include: [Note] });'),
       handler('renew', 'const loan = await Loan.findByPk(id); await loan.update({ id });'),
       handler('charge', 'const fine = await Fine.findByPk(id); await fine.update({ id });'),
     ].join('\n'),
@@ -255,6 +257,7 @@ module.exports = db;`,
 
   expect(Object.fromEntries(Object.entries(previews).map(([name, each]) => [name, each.protection]))).toEqual({
     lend: 'all-writes',
+    open: 'all-writes',
     renew: 'all-writes',
     close: 'all-writes',
     charge: 'conditional',
