@@ -129,7 +129,7 @@ export async function createPreview(
 function selectFinding({ protections, record, ...found }: HandlerPreview, { id }: Finding): Preview {
   const own = found.protection === undefined ? undefined : protections?.[id];
   // A helper's message in the same scope is no finding of this handler, but lowers what its patch states.
-  const isLowered = found.protection === 'last-write' && !Object.values(protections ?? {}).includes('last-write');
+  const isLowered = !Object.values(protections ?? {}).some((each) => each === found.protection);
   const protection = own === undefined || isLowered ? found.protection : own;
   if (record === undefined || protection === undefined)
     return protection === undefined ? found : { ...found, protection };

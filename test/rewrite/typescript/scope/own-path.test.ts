@@ -257,7 +257,7 @@ module.exports = db;`,
 
   expect(Object.fromEntries(Object.entries(previews).map(([name, each]) => [name, each.protection]))).toEqual({
     lend: 'all-writes',
-    open: 'all-writes',
+    open: 'last-write',
     renew: 'all-writes',
     close: 'all-writes',
     charge: 'conditional',
