@@ -76,6 +76,25 @@ export function findStoredAhead(
   return undefined;
 }
 
+/** Returns an early publish among a scope's statements whose call is also that of a stored message, and so is captured too. */
+export function findCapturedEarly(
+  { code, region }: ScopeState,
+  fn: FunctionNode,
+  stored: HandlerFindings,
+): EarlyPublish | undefined {
+  const isCaptured = ({ publish }: Finding): boolean =>
+    stored.some((each) => isWithin(publish.span, each.publish.span)) &&
+    publish.path.some(({ span }) => region.statements.some((each) => isWithin(span, rangeOf(each))));
+  const { file, start } = stored[0].handler.span;
+  const early = code.context.analysis.result.findings
+    .filter(
+      ({ id, handler }) =>
+        handler.file === file && handler.span.start === start && !stored.some((each) => each.id === id),
+    )
+    .find((each) => isCaptured(each) && isEarlyPublish(code, fn, each));
+  return early && toEarlyPublish(early);
+}
+
 function toPlace({ node }: Level): Place {
   return { file: fileOf(node), line: lineOf(node) };
 }

@@ -33,7 +33,7 @@ import { checkReplicaSet } from '../rules/mongodb-rules.js';
 import { checkDatabase } from '../rules/service-rules.js';
 import { writeScope } from './capture.js';
 import { getBudget } from './draft.js';
-import { askForOrder, findStoredAhead } from './early-publishes.js';
+import { askForOrder, findCapturedEarly, findStoredAhead } from './early-publishes.js';
 import { findCatchNotes } from './catch-notes.js';
 import { listOfferedCalls } from './gaps.js';
 import { chooseParts } from './parts.js';
@@ -59,7 +59,10 @@ export function planDefaultScope(
   const edits = new ScopeEdits(code, verdict, true);
   const parts = widenToMethod(code, fn, chooseParts(code, fn, findings) ?? []);
   if (parts.length === 0) refuseRegion(findings, verdict);
-  const [early] = parts.flatMap(({ draft }) => findStoredAhead(draft.state, findings, draft.sends) ?? []);
+  const [early] = parts.flatMap(
+    ({ draft }) =>
+      findStoredAhead(draft.state, findings, draft.sends) ?? findCapturedEarly(draft.state, fn, findings) ?? [],
+  );
   if (early !== undefined)
     return { kind: 'blocked', reasons: [], questions: [askForOrder(findings, early)], snippet: null };
   const protection = weakestOf(parts.map((part) => part.protection)) ?? 'gap';

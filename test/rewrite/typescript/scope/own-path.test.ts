@@ -152,9 +152,10 @@ const byHandler = (findings) =>
       .map(({ handler, rewrite }) => [handler.name.replace(/.*\./, ''), rewrite]),
   );
 
+const db = "import knex from 'knex';\nexport const db = knex({ client: 'pg' });\n";
+const packages = ['bullmq', 'dataloader', 'fp-ts', 'neverthrow', 'typescript'];
+
 describe('a scope', () => {
-  const db = "import knex from 'knex';\nexport const db = knex({ client: 'pg' });\n";
-  const packages = ['bullmq', 'dataloader', 'fp-ts', 'neverthrow', 'typescript'];
   let project: Awaited<ReturnType<typeof plannedProject>>;
   let previews;
 
@@ -262,6 +263,43 @@ module.exports = db;`,
     close: 'all-writes',
     charge: 'conditional',
   });
+});
+
+it.each([
+  ['{ model: Note }', 'all-writes'],
+  ['{ model: Note, separate: true }', 'conditional'],
+  ['{ model: Note, limit: 3 }', 'conditional'],
+])('with the include %s, the hook of that model leaves %s', async (include, protection) => {
+  const source = `const { Sequelize, Model } = require('sequelize');
+const queue = new (require('bullmq').Queue)('loans');
+const sequelize = new Sequelize('postgres://127.0.0.1/loans');
+class Loan extends Model {}
+class Note extends Model {}
+Loan.init({}, { sequelize });
+Note.init({}, { sequelize, hooks: { async afterFind() { if (Math.random()) ${post} } } });
+Loan.hasMany(Note);
+exports.lend = async (id) => { await Loan.create({ id }); await Loan.findByPk(id, { include: [${include}] }); ${add} };`;
+  const manifest = JSON.stringify({ dependencies: { sequelize: '6', pg: '8', bullmq: '5' } });
+  const { run } = await plannedProject({ 'package.json': manifest, 'src/loans.js': source }, []);
+
+  expect(byHandler((await run('scan')).findings).lend.protection).toBe(protection);
+});
+
+it('asks before it stores a publish that precedes its write, and shares its call with a later one', async () => {
+  const helper = `const mail = (id) => { fetch('/mail').catch(() => { void queue.add('lent', { id }); }); };`;
+  const body = `if (flag) {
+  if (id === 0) { await db('loans').delete(); return; }
+  mail(id);
+  await db('loans').insert({ id });
+} else { await db('loans').update({ id }); mail(id); }
+await queue.add('gone', { id });`;
+  const { run } = await plannedProject(
+    { 'src/db.ts': db, ...Object.fromEntries([toFile('remind', helper, body)]) },
+    packages,
+  );
+  const [preview] = (await run('scan')).findings.map(({ rewrite }) => rewrite);
+
+  expect(preview.questions.map(({ id }) => id)).toContain('order:src/remind.ts:remind');
 });
 
 it('leaves out the listeners of another application, unless this one loads them', async () => {

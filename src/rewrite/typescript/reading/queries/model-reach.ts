@@ -22,7 +22,7 @@ import {
 /** `unknown`: the source does not show the query's model. */
 export type Reach = 'own' | 'possible' | 'none' | 'unknown';
 
-type Query = Pick<QueryStep, 'node' | 'root' | 'action'>;
+type Query = Pick<QueryStep, 'node' | 'root' | 'action' | 'orm'>;
 
 /** Words by which a query loads or writes related models. */
 const USES_RELATIONS = /relat|join|Graph|include|populate|with|eager/i;
@@ -38,7 +38,8 @@ export function findReach(code: Code, query: Query, model: Model): Reach {
   if (withBaseClasses(code, own).includes(model)) return 'own';
   const isReached = (each: Model | null): boolean => each === null || sharesRows(code, each, model);
   if (isReached(own)) return 'possible';
-  const { node, action } = query;
+  const { node, action, orm } = query;
+  if (action === 'read' && orm.id === 'sequelize' && !hasSeparateInclude(code, null)) return 'none';
   const hasImplicit = isInSources(code, action === 'read' ? IMPLICIT_LOADS : IMPLICIT_WRITES);
   const included = listIncludedBy(code, node);
   const named = listNamedModels(code, node);
@@ -49,6 +50,15 @@ export function findReach(code: Code, query: Query, model: Model): Reach {
   if (usesRelations && node.getText().toLowerCase().includes(nameOfModel(model).toLowerCase())) return 'possible';
   return listRelated(code, [own, ...named]).some(isReached) ? 'possible' : 'none';
 }
+
+/** Sequelize only joins an included model, and runs none of its hooks, unless `separate` or a `limit` gives it a query of its own. */
+const hasSeparateInclude = oncePerView((code, _: null): boolean => {
+  const isSeparate = (node: ts.Node): node is ts.Node => {
+    const keys = ts.isObjectLiteralExpression(node) ? node.properties.map((each) => each.name?.getText()) : [];
+    return keys.includes('limit') && (keys.includes('model') || keys.includes('association'));
+  };
+  return isInSources(code, /\bseparate\s*[:,}=]/) || findInSources(code, /\blimit\b/, isSeparate).length > 0;
+});
 
 /** True if a query has such a word. The name of the variable that it starts from does not count. */
 export function mentionsRelations(query: ts.Node): boolean {
