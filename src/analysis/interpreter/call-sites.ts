@@ -3,7 +3,7 @@ import { getOrMake } from '../../core/memo.js';
 import type { CallFact } from '../../ir/facts.js';
 import { dotted, visitFile } from '../../ir/visit.js';
 import { symbolKey } from '../symbols/program.js';
-import type { InterpreterState } from './state.js';
+import { listOwnFiles, type InterpreterState } from './state.js';
 
 /** Returns the `isCalledAnywhere` key for `this.name(…)` in a file. */
 export function thisCallKey(file: string, name: string): string {
@@ -26,9 +26,10 @@ export function isCalledAnywhere(state: InterpreterState, name: string): boolean
   return getOrMake(callIndexes, state.program, () => indexCalls(state)).has(name);
 }
 
-function indexCalls({ program, catalog }: InterpreterState): Set<string> {
+function indexCalls(state: InterpreterState): Set<string> {
+  const { program, catalog } = state;
   const names = new Set<string>();
-  for (const facts of program.files.values()) {
+  for (const facts of listOwnFiles(state)) {
     visitFile(facts, (expression) => {
       if (expression.kind !== 'call') return;
       if (expression.callee.kind === 'name') names.add(`${expression.callee.name}()`);

@@ -8,7 +8,7 @@ import { DATA_ACCESS_OBJECT } from '../heuristics/unknown-calls.js';
 import { ANYTHING, decoratedName, runPropertySetters, seenFrom } from './extensions.js';
 import { noGroups, noteGroupCall, type Groups } from './groups.js';
 import { memberValue } from './members.js';
-import type { Extension, Frame, InterpreterState } from './state.js';
+import { listOwnFiles, type Extension, type Frame, type InterpreterState } from './state.js';
 
 /** Step budget for finding the values assigned to one property name. */
 const BUDGET = 1_000;
@@ -118,7 +118,7 @@ const nameIndex = oncePerObject((state: InterpreterState): NameIndex => {
   const decorated = new Set<string>();
   const effectMethods = ownEffectNames(state);
   const groups = noGroups();
-  for (const facts of state.program.files.values()) {
+  for (const facts of listOwnFiles(state)) {
     visitFile(facts, (e) => {
       if (e.kind !== 'call') return;
       noteGroupCall(state, groups, { file: facts.file, call: e });
@@ -132,9 +132,10 @@ const nameIndex = oncePerObject((state: InterpreterState): NameIndex => {
 });
 
 /** Returns the names of project methods that write or publish through a field: `deliver(parcel) { return this.client.send(parcel); }`. */
-function ownEffectNames({ catalog, program }: InterpreterState): ReadonlySet<string> {
+function ownEffectNames(state: InterpreterState): ReadonlySet<string> {
+  const { catalog } = state;
   const names = new Set<string>();
-  for (const { functions } of program.files.values())
+  for (const { functions } of listOwnFiles(state))
     for (const { name, classId, body } of functions) {
       if (classId === null || name === null) continue;
       visitSteps(body, (e) => {

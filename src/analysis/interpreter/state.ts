@@ -2,7 +2,7 @@ import type { Catalog } from '../../adapters/catalog.js';
 import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
 import type { DisabledHeuristics } from '../../core/heuristic.js';
 import { lineAt as lineIn } from '../../core/place.js';
-import type { CallFact, Expression, FunctionFact, Range } from '../../ir/facts.js';
+import type { CallFact, Expression, FileFacts, FunctionFact, Range } from '../../ir/facts.js';
 import type { Storage } from '../../workspace/handles.js';
 import type { Batch, Node, Transaction } from '../domain/effects.js';
 import type { Lists, ListUse } from '../domain/lists.js';
@@ -315,3 +315,8 @@ export type ScopeFunction =
   | 'send-as'
   | 'harmless'
   | 'after-commit';
+
+/** Returns the files that an index by name is built from. Our generated code must not change how the project's is read. */
+export function listOwnFiles({ program, isGenerated }: InterpreterState): readonly FileFacts[] {
+  return [...program.files.values()].filter(({ file }) => !isGenerated(file));
+}

@@ -29,7 +29,7 @@ import {
 import { allTexts } from '../../interpreter/arguments.js';
 import type { Call } from '../../interpreter/calls.js';
 import { findCompletion } from '../../interpreter/completions.js';
-import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { listOwnFiles, type Frame, type InterpreterState } from '../../interpreter/state.js';
 import {
   isGivenAddress,
   isPublishByName,
@@ -107,7 +107,7 @@ export function noteDoubt(
     PUBLISH_METHOD.test(name) &&
     call.args.length > 0 &&
     (BUS_OBJECT.test(lastName(call.receiver)) ||
-      (call.receiver !== null && PUBLISH_EVENT_METHOD.test(name) && !isProjectMethod(state.program, name)))
+      (call.receiver !== null && PUBLISH_EVENT_METHOD.test(name) && !isProjectMethod(state, name)))
   )
     return pushWrapperPublish(state, frame, 'unknown', lastName(call.receiver), call);
   if (
@@ -225,13 +225,13 @@ function lastName(receiver: Expression | null): string {
 const methods = new WeakMap<Program, ReadonlySet<string>>();
 
 /** Whether any class of the project has a method of this name, whose body then shows its effects. */
-function isProjectMethod(program: Program, name: string): boolean {
+function isProjectMethod(state: InterpreterState, name: string): boolean {
   const names = getOrMake(
     methods,
-    program,
+    state.program,
     () =>
       new Set(
-        [...program.files.values()].flatMap(({ classes }) =>
+        listOwnFiles(state).flatMap(({ classes }) =>
           classes.flatMap((cls) => cls.methods.map((method) => method.name)),
         ),
       ),
