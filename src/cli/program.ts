@@ -79,10 +79,10 @@ function addReading(program: Command, commands: Commands, run: Run): void {
   common(program.command('scan').argument('[paths...]', 'files and folders to report on'), formats)
     .option('--output <file>', 'write the report to a file')
     .action((paths, options) => run(commands.scan)({ ...options, paths }));
-  common(
-    program.command('explain').argument('<subject>', 'id of a finding, name of a handler, file:line, or a rule'),
-    dataFormats,
-  ).action((subject, options) => run(commands.explain)({ ...options, subject }));
+  common(program.command('explain').argument('<subject>', 'id of a finding, name of a handler, file:line, or a rule'), [
+    ...dataFormats,
+    'markdown',
+  ]).action((subject, options) => run(commands.explain)({ ...options, subject }));
   common(program.command('plan'), dataFormats)
     .option('--dry-run', 'print the plan and write nothing')
     .option('--output <file>', 'file of the plan (default: OUTBOX-MIGRATION.md)')

@@ -177,6 +177,7 @@ export interface StoringEvent {
 /** A mistake in a handler of the explicit form. */
 export interface EventFault extends Place {
   readonly cause:
+    | 'no-database'
     | 'write-without-handle'
     | 'query-without-handle'
     | 'earlier-write'
@@ -190,6 +191,8 @@ export interface EventFault extends Place {
   /** The call that is wrong, and its text in short. */
   readonly span: Span;
   readonly text: string;
+  /** The call of `outboxEvent`, and the function that has it. */
+  readonly event: Span;
   readonly handler: string;
 }
 

@@ -2,7 +2,7 @@ import { escapeControlCharacters } from '../core/control-characters.js';
 import { invocation, shellWord } from '../core/invocation.js';
 import type { Protection, Question, Reason } from '../core/outcome.js';
 import { formatCause, type Cause } from '../core/causes.js';
-import { CRASH_LEAVES } from '../core/protection.js';
+import { canLoseEvent, CRASH_LEAVES } from '../core/protection.js';
 import { bearsCopies, type Finding, type Subscriber } from '../core/finding.js';
 import { describeOtherProtections } from '../core/record-words.js';
 import { recordMessage } from '../core/rewrite-record.js';
@@ -262,6 +262,7 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
     isLater: first !== null,
     flags: gateFlags(facts),
   });
+  const needsTask = first !== null || canLoseEvent(findProtection(handler, rewriteOf));
   const around = (secondHalf: readonly Line[]): readonly Line[] => [
     `### ${code(handler.name)}`,
     '',
@@ -275,6 +276,9 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
     ...secondHalf,
     ...(isAtRest(handler, facts) ? ['', 'Recovery sends its unconfirmed events, so outbox-only is optional.'] : []),
     ...protectionLines(handler, { facts, rewriteOf }, first === null).flatMap((each) => ['', each]),
+    ...(needsTask
+      ? ['', `To protect it by hand: ${command(`explain ${shellWord(handler.subject)} --format markdown`)}`]
+      : []),
     ...(proof === undefined ? [] : ['', `Proof: ${proofSentence(proof, code)}`]),
   ];
   return { key, lines: around(outboxOnly), folded: around([]) };

@@ -6,6 +6,7 @@ import {
   protectionUntrue,
   type CodeRule,
 } from '../check/code-rules.js';
+import { describeEventFault, REDO } from '../core/event-faults.js';
 import { listAllFindings, type EventFault, type Finding } from '../core/finding.js';
 import { invocation, shellWord } from '../core/invocation.js';
 import { isWithin, type Place } from '../core/place.js';
@@ -19,65 +20,18 @@ import type { ProjectFacts, ServiceFacts } from './facts.js';
 import type { KeyedProblem } from './ratchet.js';
 import { recoveryCommand } from './recovery.js';
 
-interface Wording {
-  readonly rule: CodeRule;
-  /** Follows the text of the call. */
-  readonly what: string;
-  readonly fix: string;
-}
-
-const PASS_HANDLE = "Run it on the handle that 'store' gets, inside that transaction.";
-
-const COMPLETE = `Run '${invocation} rewrite <handler> --to dual-publish --write'.`;
-const REDO = `Give outboxEvent [] as its routes. ${COMPLETE}`;
-
-const WORDINGS: Readonly<Record<EventFault['cause'], Wording>> = {
-  'write-without-handle': {
-    rule: protectionUntrue,
-    what: 'does not share the transaction of the event, so a crash can leave one without the other.',
-    fix: PASS_HANDLE,
-  },
-  'earlier-write': {
-    rule: { ...protectionUntrue, severity: 'warning' },
-    what: "commits before the event's transaction, so the protection is last-write.",
-    fix: `${PASS_HANDLE} Or give outboxEvent the option protection: 'last-write'.`,
-  },
-  'handle-unknown': {
-    rule: protectionNotSure,
-    what: 'may not share the transaction of the event: the handle could not be followed.',
-    fix: `Declare the type of the handle, or run '${invocation} prove' to see whether they commit together.`,
-  },
-  'query-without-handle': {
-    rule: eventMisused,
-    what: "runs on another connection while the event's transaction is open. It misses that write, and can wait for its locks.",
-    fix: `${PASS_HANDLE} Or move it out.`,
-  },
-  'store-not-awaited': {
-    rule: eventMisused,
-    what: 'is not awaited, so the transaction can commit without the event.',
-    fix: 'Await it, and each call that leads to it inside the transaction.',
-  },
-  'send-missing': {
-    rule: eventMisused,
-    what: 'is stored and never sent, so its publisher never ends.',
-    fix: "Await its 'send()' right after the commit.",
-  },
-  'send-in-transaction': {
-    rule: eventMisused,
-    what: 'stands inside the transaction, so a rollback can follow the message.',
-    fix: 'Move it after the commit.',
-  },
-  'not-captured': {
-    rule: eventMisused,
-    what: 'is not captured, so it is sent inside the transaction and nothing is stored.',
-    fix: COMPLETE,
-  },
-  'no-route': { rule: missingRoute, what: 'names no route, so nothing is stored.', fix: COMPLETE },
-  'publisher-waits': {
-    rule: protectionUntrue,
-    what: 'follows a query or another send of its publisher, so it is stored after the commit. A crash in between loses it.',
-    fix: `Move that work before the transaction, or give each send its own 'store'. Or store the publisher's call. ${REDO}`,
-  },
+const RULES: Readonly<Record<EventFault['cause'], CodeRule>> = {
+  'no-database': protectionUntrue,
+  'write-without-handle': protectionUntrue,
+  'earlier-write': { ...protectionUntrue, severity: 'warning' },
+  'handle-unknown': protectionNotSure,
+  'query-without-handle': eventMisused,
+  'store-not-awaited': eventMisused,
+  'send-missing': eventMisused,
+  'send-in-transaction': eventMisused,
+  'not-captured': eventMisused,
+  'no-route': missingRoute,
+  'publisher-waits': protectionUntrue,
 };
 
 /** Reports the mistakes in handlers of the explicit form. A baseline can accept them. */
@@ -89,8 +43,8 @@ export function eventFaultProblems({ eventFaults = [], findings }: ScanResult): 
       ({ handler: { name, span }, publish }) =>
         name === handler && (isWithin(fault.span, span) || isWithin(fault.span, publish.span)),
     );
-    const { rule, what, fix } = WORDINGS[cause];
-    return toProblem(rule, fault, {
+    const { what, fix } = describeEventFault(cause);
+    return toProblem(RULES[cause], fault, {
       handler,
       key: `${cause}#${text}`,
       message: `In '${handler}', '${text}' ${what}`,

@@ -43,7 +43,7 @@ export interface Prepared {
   readonly reasons: readonly Reason[];
   readonly questions?: readonly Question[];
   /** The code to write by hand. */
-  readonly snippet?: string;
+  readonly snippet?: string | undefined;
   /** The answers that the changes rest on. */
   readonly answers?: Readonly<Record<string, string>>;
   /** What a crash can leave after a rewrite to dual-publish. */

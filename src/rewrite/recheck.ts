@@ -24,7 +24,7 @@ export async function findScopeFaults(input: RewriteInput): Promise<readonly Sco
   const phpFiles = [...analysis.facts.keys()].filter(
     (file) => isPhp(file) && PHP_SCOPE.test(workspace.read(file) ?? ''),
   );
-  const faults: ScopeFault[] = [...(await findUnfitPatches(input)), ...(await findLateInserts(input))];
+  const faults: ScopeFault[] = [...(await findUnfitPatches(input)), ...(await findMisusedEvents(input))];
   if (onNode.length > 0) {
     const { recheckNodeHandler } = await import('./typescript/scope/recheck.js');
     faults.push(...recheckEach(input, onNode, recheckNodeHandler));
@@ -73,14 +73,17 @@ async function recheckNodePatches(input: RewriteInput): Promise<readonly ScopeFa
   return recheckEach(input, rewritten, recheckExplicitForm);
 }
 
-/** Finds the patches by hand that need their rows sooner than the service's settings insert them. */
-async function findLateInserts(input: RewriteInput): Promise<readonly ScopeFault[]> {
-  if (listAllFindings(input.analysis.result).every(({ event }) => event === undefined)) return [];
+/** Checks each `outboxEvent`, whoever has written it. */
+async function findMisusedEvents(input: RewriteInput): Promise<readonly ScopeFault[]> {
+  const stored = listAllFindings(input.analysis.result).filter(({ event }) => event !== undefined);
+  if (stored.length === 0) return [];
   const { findEarlyInserts } = await import('./typescript/explicit/early-inserts.js');
-  return findEarlyInserts(input).filter(({ handler }) => {
+  const { recheckEvents } = await import('./typescript/explicit/by-hand/recheck.js');
+  const late = findEarlyInserts(input).filter(({ handler }) => {
     const { service } = contextFor(input, handler.file, {});
     return insertsAtCommit(readCodeFile(input.workspace, service, 'runtime-settings') ?? '');
   });
+  return [...late, ...recheckEach(input, stored, recheckEvents)];
 }
 
 /** The patch of a record leads back, so it removes what the rewrite has added. */

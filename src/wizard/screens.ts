@@ -113,7 +113,7 @@ export function showNext({ print, style, flags }: Session, view: ProjectView): v
     ...(refused.length === 0
       ? []
       : [
-          `${count(refused.length, 'handler or subscriber needs', 'handlers or subscribers need')} a change by hand. '${invocation} explain <name>' says why.`,
+          `${count(refused.length, 'handler or subscriber needs', 'handlers or subscribers need')} a change by hand. '${invocation} explain <name> --format markdown' says why, and how.`,
         ]),
     ...(unplanned > 0
       ? [

@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { ToolError, UsageError } from '../core/errors.js';
+import { getOrMake } from '../core/memo.js';
 import { decode } from './decode.js';
 
 const run = promisify(execFile);
@@ -21,6 +22,17 @@ export async function git(cwd: string, args: readonly string[]): Promise<string>
 export function queryGit(cwd: string, args: readonly string[]): string {
   const { status, stdout } = spawnSync('git', args, { cwd, encoding: 'utf8', maxBuffer: Infinity });
   return status === 0 ? stdout.trim() : '';
+}
+
+/** Returns a function that reads a file as the last commit has it, or else the commit at which this branch has left `base`. */
+export function openCommit(cwd: string, base?: string): (file: string) => string | null {
+  const texts = new Map<string, string | null>();
+  const read = (file: string): string | null => {
+    const revision =
+      base === undefined ? 'HEAD' : queryGit(cwd, ['merge-base', '--end-of-options', base, 'HEAD']) || 'HEAD';
+    return queryGit(cwd, ['cat-file', 'blob', `${revision}:./${file}`]) || null;
+  };
+  return (file) => getOrMake(texts, file, () => read(file));
 }
 
 /** Returns the path from the top of the repository to `cwd`. Empty at the top, and outside a repository. */

@@ -47,6 +47,9 @@ export function listEventFaults(
   const unsent = [...events.values()]
     .filter(({ isStored, isSent }) => isStored && !isSent)
     .map(({ span, line }): WalkFault => ({ cause: 'send-missing', span, line, event: span }));
+  const unopened = [...events.values()].flatMap(({ unopened: call, span }): WalkFault[] =>
+    call === undefined ? [] : [{ cause: 'no-database', ...call, event: span }],
+  );
   const ofFindings = found.findings.flatMap((finding): WalkFault[] => {
     const { event, publish } = finding;
     const call = event && events.get(spanKey(event.span));
@@ -58,7 +61,7 @@ export function listEventFaults(
     const isUntrue = isWeaker(event.protection, call.protection ?? 'all-writes');
     return isUntrue && event.culprit !== undefined ? [{ ...event.culprit, event: call.span }] : [];
   });
-  const all = [...found.entries.flatMap(({ walk }) => walk.eventFaults), ...ofFindings, ...unsent];
+  const all = [...found.entries.flatMap(({ walk }) => walk.eventFaults), ...ofFindings, ...unsent, ...unopened];
   // Of two faults at one place, the later one counts.
   const worstLast = all.toSorted((a, b) => Number(a.cause !== 'earlier-write') - Number(b.cause !== 'earlier-write'));
   const byPlace = new Map(worstLast.map((fault) => [spanKey(fault.span), fault]));
@@ -68,6 +71,7 @@ export function listEventFaults(
     file: span.file,
     line,
     text: textOf(span),
+    event,
     handler: events.get(spanKey(event))?.handler ?? '',
   }));
 }

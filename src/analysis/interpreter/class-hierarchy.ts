@@ -85,6 +85,12 @@ export function externalBase(state: InterpreterState, ref: ClassRef): ExternalVa
   return asEntity(state, { ...type, heir: ref }, ref);
 }
 
+/** True if neither a class nor its bases in the project extend anything else. */
+export function hasOnlyOwnBases(state: InterpreterState, ref: ClassRef): boolean {
+  const { chain, made } = heritageOf(state, ref);
+  return made === null && state.program.classFact(chain.at(-1) ?? ref).base === null;
+}
+
 /** For an Active Record base type, sets this class as its entity. Other types are returned unchanged. */
 function asEntity(state: InterpreterState, value: ExternalValue, ref: ClassRef): ExternalValue {
   return state.catalog.type(`${value.module}:${value.type}`)?.isEntity === true

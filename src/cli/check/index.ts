@@ -26,7 +26,7 @@ import {
 import { mailHandlersOf } from '../../plan/handlers.js';
 import { count } from '../../report/figures.js';
 import { baselineFile, parseAcceptedFaults, parseBaseline, writeBaseline } from '../../workspace/baseline.js';
-import { changedSince, fileAt, hasRevision, isRepository } from '../../workspace/git.js';
+import { changedSince, fileAt, hasRevision, isRepository, openCommit } from '../../workspace/git.js';
 import { resolveServices } from '../../workspace/services.js';
 import { memoryWorkspace, type Workspace } from '../../workspace/workspace.js';
 import { assertProject, hasTables, isPhpProject, isProject, openContext, type CommandContext } from '../context.js';
@@ -121,7 +121,7 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
   const handlers = [...withoutFaults(facts.handlers, faults), ...mailHandlersOf(result, services)];
   const input = { workspace: context.workspace, config: context.config, analysis };
   const ofScopes = [
-    ...(await findScopeProblems(input)),
+    ...(await findScopeProblems({ ...input, readCommitted: openCommit(context.cwd, options.base) })),
     ...eventFaultProblems(result),
     ...(await findInboxProblems(input)),
     ...services.flatMap((each) => findVersionProblems(context.workspace, each)),

@@ -34,14 +34,16 @@ export async function findScopeProblems(input: RewriteInput): Promise<readonly K
       file: culprit.file,
       line: culprit.line,
       message,
-      fix: `${fix} ${ACCEPT}`,
+      fix: `${fix} ${ACCEPT}`.trim(),
       key: [handler.file, handler.name, cause, culprit.description.replace(/:\d+\)/g, ')')].join('#'),
       handler: handler.name,
     };
   });
 }
 
-function describeFault({ cause, handler, stated = 'all-writes', culprit: { description: call } }: ScopeFault): Wording {
+function describeFault(fault: ScopeFault): Wording {
+  const { cause, handler, stated = 'all-writes', fix = '' } = fault;
+  const call = fault.culprit.description;
   const name = `'${handler.name}' (${handler.file}:${handler.line})`;
   const claim = `${name} states the protection ${stated}, but`;
   const loss = 'A crash there loses the event.';
@@ -180,6 +182,12 @@ function describeFault({ cause, handler, stated = 'all-writes', culprit: { descr
         message: `In ${name}, ${call}. But with 'insertsAtCommit', the row is inserted only at the commit.`,
         fix: "Read the row after the commit, and call 'store' outside the savepoint. Or set insertsAtCommit: false in the outbox's 'runtime-settings'.",
       };
+    case 'call-in-transaction':
+      return { rule: callInHold, message: `In '${handler.name}': ${call}`, fix };
+    case 'no-transaction':
+      return { rule: protectionUntrue, message: `In '${handler.name}': ${call}`, fix };
+    case 'misused-event':
+      return { rule: eventMisused, message: `In '${handler.name}': ${call}`, fix };
     case 'unknown-wait':
       return {
         rule: protectionNotSure,

@@ -63,7 +63,10 @@ export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
     progressPrinter(context, 'Checking the rewrite: '),
   );
   if (options.format === 'json') out.print(JSON.stringify(toJson(subject, preview), null, 2));
-  else printSubject(subject, { context, preview, analysis });
+  else if (options.format === 'markdown' && subject.findings.length > 0) {
+    const { listTasks } = await import('./tasks.js');
+    out.print(listTasks({ context, analysis }, subject.findings, preview).join('\n\n'));
+  } else printSubject(subject, { context, preview, analysis });
   return exitCode.ok;
 }
 

@@ -1,8 +1,9 @@
 import { adviseCommand } from '../../core/advice.js';
 import type { Analysis } from '../../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
-import { brokerFindingOf, type Finding, type Subscriber } from '../../core/finding.js';
+import { brokerFindingOf, isForOutbox, type Finding, type Subscriber } from '../../core/finding.js';
 import { getOrMake, oncePerObject } from '../../core/memo.js';
+import { canLoseEvent } from '../../core/protection.js';
 import type { RewriteVerdict } from '../../plan/checklist.js';
 import { hasSymfonyCode } from '../../outbox-code/common/php-application.js';
 import { describeMissingOutbox } from '../../outbox-code/common/php-layout.js';
@@ -34,6 +35,17 @@ type HandlerPreview = Preview & Pick<RewritePreview, 'protections' | 'record'>;
 
 export type PreviewOf = (finding: Finding) => Preview;
 
+export interface Previews extends PreviewOf {
+  /** Returns the project as the previews see it, after the set-up that a finding's service lacks. */
+  inputFor(finding: Finding): RewriteInput;
+}
+
+/** True if a crash can lose the event of a finding, and no rewrite changes that. */
+export function isUnprotected(finding: Finding, { protection, reasons }: Preview): boolean {
+  if (finding.stage !== 'legacy') return canLoseEvent(finding.protection);
+  return isForOutbox(finding) && (canLoseEvent(protection) || reasons.some(({ code }) => code !== 'no-outbox'));
+}
+
 /**
  * Asks the rewrite for each finding that is shown. Where the tables' code is not there yet, the answer is what the
  * rewrite would do once it is, with that as a reason. Loaded here, so that a plain scan need not wait for it.
@@ -44,7 +56,7 @@ export async function createPreview(
   { workspace, config, hasPatch = true }: Pick<CommandContext, 'workspace' | 'config'> & { hasPatch?: boolean },
   toVerify: readonly Finding[] = [],
   onProgress?: RewriteInput['onProgress'],
-): Promise<PreviewOf> {
+): Promise<Previews> {
   const { previewRewrite } = await import('../../rewrite/execute.js');
   const { services, assumed } = expectServices(analysis, { workspace, config });
   const complete: Config = { ...config, services };
@@ -114,15 +126,20 @@ export async function createPreview(
       reasons: [{ code: 'no-outbox', message: assumed.has(service) ? `${message} ${ASSUMED}` : message, command }],
     };
   };
-  return (finding) => {
+  const preview = (finding: Finding): Preview => {
     const isShared = isPhp(finding.handler.file) || brokerFindingOf(analysis.result.findings, finding) !== undefined;
     const key = isShared ? keyOf(finding) : finding.id;
-    const preview = selectFinding(
+    const own = selectFinding(
       getOrMake(known, key, () => previewOf(finding)),
       finding,
     );
-    return finding.protection === undefined ? preview : { ...preview, causes: statedCausesOf(finding) };
+    return finding.protection === undefined ? own : { ...own, causes: statedCausesOf(finding) };
   };
+  const inputFor = ({ handler }: Finding): RewriteInput => {
+    expectJoin(serviceOf(services, handler.file) ?? services[0] ?? null);
+    return { analysis, workspace: withOutbox, config: complete };
+  };
+  return Object.assign(preview, { inputFor });
 }
 
 /** Returns what the preview of a handler says of one of its findings. */

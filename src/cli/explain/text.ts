@@ -9,7 +9,7 @@ import { findingSentence } from '../../report/annotation.js';
 import { describeSafe, findingRules, stageTexts } from '../../report/rules.js';
 import { cut, pad, printable, type TextStyle } from '../../report/text.js';
 import { decisionLines } from '../rewrite/question-lines.js';
-import type { Preview } from './preview.js';
+import { isUnprotected, type Preview } from './preview.js';
 import type { ExplainedRule } from './rules.js';
 import { questionDetails } from './question-details.js';
 
@@ -56,6 +56,9 @@ export function findingText(
       : [section('Proof', [proofSentence(proof, printable), ...observedLines(proof).map(printable)], style)]),
     ...protectionSections(finding, rewrite, style),
     rewriteSection(finding, { rewrite, subject, style }),
+    ...(isUnprotected(finding, rewrite)
+      ? [section('By hand', [`'outboxify explain ${shellWord(subject)} --format markdown' prints the task.`], style)]
+      : []),
   ].join('\n\n');
 }
 

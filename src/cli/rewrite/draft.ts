@@ -76,7 +76,9 @@ export function listNotes(
 
 export async function draftOf(context: CommandContext, options: ChangeOptions, job: Job): Promise<Draft> {
   const { about } = job;
-  const prepared = await prepareJob(context, job);
+  const planned = await prepareJob(context, job);
+  // A table has no room for it, and it takes two more analyses.
+  const prepared = options.all === true ? planned : (job.addWayByHand?.(planned) ?? planned);
   const notes = listNotes(job, prepared);
   const description: Description = {
     subject: job.subject,

@@ -18,6 +18,7 @@ import type { RewriteOptions } from '../options.js';
 import { findReleasedHandlers } from '../status/released.js';
 import { assertSelection, runAll } from './all.js';
 import { checkMatch, parseAnswers, withOwnGap } from './answers.js';
+import { withWayByHand } from './by-hand.js';
 import { matchAnswers } from './match-answers.js';
 import { nameAndOptions, report, runJob, undoChange } from './change.js';
 import { checkAgainstConnector } from './connector.js';
@@ -32,6 +33,7 @@ import { findProof, subjectAfter } from './proof.js';
 import { publishProof } from './publish-proof.js';
 import { checkAgainstRepeats } from './repeated.js';
 import { wantsCommit } from '../git/flags.js';
+import { openCommit } from '../../workspace/git.js';
 import { readProofs } from '../../workspace/proofs.js';
 import { isOneOff } from '../../core/one-off.js';
 import { namesOfFinding, didYouMean, lookUp } from '../../core/look-up.js';
@@ -160,7 +162,15 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
         const wishes = { ...options, answers: accepted, gate: [] };
         const advise = adviserOf(context, { commits: wantsCommit(options) });
         return prepareRewriteOnce(
-          { workspace, config, analysis, onProgress, advise, defersVerification },
+          {
+            workspace,
+            config,
+            analysis,
+            onProgress,
+            advise,
+            defersVerification,
+            readCommitted: openCommit(context.cwd),
+          },
           findings,
           to,
           wishes,
@@ -176,6 +186,8 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
       const addsCopies = finding.stage === 'legacy' && to === 'dual-publish';
       return addsCopies ? checkAgainstRepeats(context, checked, { handler, isForced }) : checked;
     },
+    addWayByHand: (prepared) =>
+      to === 'dual-publish' ? withWayByHand({ workspace, config, analysis }, findings, name, prepared) : prepared,
     sections(prepared, quote) {
       const facts = projectFacts(context, analysis);
       const subscribers = subscribersIn(facts);

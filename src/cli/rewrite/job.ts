@@ -29,6 +29,8 @@ export interface Job {
   /** Its place among the jobs of `--all`, such as `2 of 9`. */
   readonly position?: string;
   prepare(onProgress: OnProgress, defersVerification: boolean): Promise<Prepared>;
+  /** Adds the way by hand to a result that does not protect a handler. Missing for a subscriber. */
+  addWayByHand?(prepared: Prepared): Prepared;
   sections(prepared: Prepared, quote: Quote): readonly Section[];
   /** Returns the last result of `prove`. Missing for a subscriber. */
   lastProof?(): ProofState | undefined;

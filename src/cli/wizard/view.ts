@@ -38,6 +38,8 @@ import { previewsOf, type Previews } from '../previews.js';
 import { progressPrinter } from '../progress-line.js';
 import { observedLines } from '../../plan/proof-text.js';
 import { isProvable, subjectAfter } from '../rewrite/proof.js';
+import { openCommit } from '../../workspace/git.js';
+import { withWayByHand } from '../rewrite/by-hand.js';
 import { prepareInboxOnce, prepareRewriteOnce } from '../rewrite/prepare.js';
 import { addsHooks, compareForms, listOpenFindings } from './form-comparison.js';
 import { limitPlanning, PLANNED_AT_FIRST, type LimitedProgress } from './plan-limit.js';
@@ -231,7 +233,9 @@ async function prepare(
   // The command that writes the change checks the gate.
   const to = step === 'outbox-only' ? step : 'dual-publish';
   const wishes = { answers, gate: [], ...(form === undefined ? {} : { form }) };
-  return prepareRewriteOnce(input, findingsOfHandler(analysis, finding) ?? [finding], to, wishes);
+  const findings = findingsOfHandler(analysis, finding) ?? [finding];
+  const prepared = await prepareRewriteOnce({ ...input, readCommitted: openCommit(context.cwd) }, findings, to, wishes);
+  return to === 'dual-publish' ? withWayByHand(input, findings, subject.subject, prepared) : prepared;
 }
 
 function needsOf({ services }: ProjectFacts, subject: Subject, { changes }: Prepared): readonly string[] {

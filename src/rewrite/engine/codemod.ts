@@ -20,6 +20,8 @@ export interface CodemodContext {
   readonly analysis: Analysis;
   /** Analyses the project as some edits would leave it. */
   readonly analyse: (workspace: Workspace) => Analysis;
+  /** Returns a file as the last commit has it. Missing where a result must not depend on git. */
+  readonly readCommitted?: ((file: string) => string | null) | undefined;
   /** The service that the handler or subscriber belongs to. */
   readonly service: ServiceConfig;
   /** All services of the project. */

@@ -18,6 +18,7 @@ export interface RewriteInput {
   readonly workspace: Workspace;
   readonly config: Config;
   readonly analysis: Analysis;
+  readonly readCommitted?: CodemodContext['readCommitted'];
   /** Called as a verification advances. */
   readonly onProgress?: OnProgress;
   /** The caller verifies the rewrite together with others; see `Prepared.unverified`. */
@@ -52,7 +53,7 @@ const keptAnswersOf = oncePerObject(readKeptAnswers);
 
 /** Returns the context for the service that `file` belongs to. */
 export function contextFor(
-  { workspace, config, analysis, advise = advisePlainly }: RewriteInput,
+  { workspace, config, analysis, readCommitted, advise = advisePlainly }: RewriteInput,
   file: string,
   wishes: RewriteWishes,
 ): CodemodContext {
@@ -63,6 +64,7 @@ export function contextFor(
     workspace,
     analysis,
     analyse: (edited) => analyseState('proposed', edited, config),
+    readCommitted,
     service,
     services,
     form: wishes.form ?? null,

@@ -17,7 +17,7 @@ import {
 import { isWithin } from '../../core/place.js';
 import type { Promised } from './verification.js';
 import { rankAmongNamesakes } from './consumer.js';
-import { staysAheadOfWrite } from './stage-guard.js';
+import { listLeftAlone } from './stage-guard.js';
 import { keepsScope, type UndoRecord } from './undo-records.js';
 
 /**
@@ -74,7 +74,7 @@ function compareStage(
   if (handler === undefined) return null;
   const current = findingsOf(after, handler).filter(isStorable);
   const untouchedCount = findings.filter(({ id }) => untouched.includes(id)).length;
-  const left = current.filter(staysAheadOfWrite).slice(0, untouchedCount);
+  const left = listLeftAlone(current).slice(0, untouchedCount);
   const wrongStage = findWrongStage(
     current.filter((each) => !left.includes(each)),
     stage,

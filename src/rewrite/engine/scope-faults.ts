@@ -60,6 +60,12 @@ export type FaultCause =
   | 'unmended-deadlock'
   /** A patch by hand needs its row before the commit, and the service has `insertsAtCommit`. */
   | 'early-insert'
+  /** An outside call runs in the transaction that a patch has added. Here and below, the culprit's description is a sentence. */
+  | 'call-in-transaction'
+  /** The database has no transaction to share with the outbox. */
+  | 'no-transaction'
+  /** Any other mistake around an `outboxEvent`. */
+  | 'misused-event'
   /** The planning has failed. The culprit is the handler, and its description the reason. */
   | 'not-planned';
 
@@ -69,6 +75,8 @@ export interface ScopeFault {
   /** The protection that the scope states, if the fault concerns that. */
   readonly stated?: Protection | undefined;
   readonly culprit: Culprit;
+  /** What to do, if the cause does not tell. */
+  readonly fix?: string;
 }
 
 /** Names the commands that redo a rewrite, as the rest of a sentence. */

@@ -9,6 +9,12 @@ export function staysAheadOfWrite({ stage, writes }: Finding): boolean {
   return stage === 'legacy' && writes.some(({ order }) => order === 'after');
 }
 
+/** Returns those publishes of a handler, and the ones that its patch by hand does not store. */
+export function listLeftAlone(findings: readonly Finding[]): readonly Finding[] {
+  const hasEvent = findings.some(({ event }) => event !== undefined);
+  return findings.filter((each) => staysAheadOfWrite(each) || (hasEvent && each.stage === 'legacy' && !each.event));
+}
+
 export function guardStage(findings: HandlerFindings, to: RewriteStage): void {
   const [{ handler }] = findings;
   const stages = new Set(findings.map(({ stage }) => stage));
@@ -17,6 +23,11 @@ export function guardStage(findings: HandlerFindings, to: RewriteStage): void {
     refuse(
       to === 'dual-publish' ? 'already-there' : 'several-publishes',
       `'${handler.name}' stores its events, except the one at ${early.publish.file}:${early.publish.line}, which comes before its write. To store it too, undo the rewrite, move that publish behind the write, and run the rewrite again.`,
+    );
+  if (stages.size > 1 && early !== undefined && listLeftAlone(findings).length > others.length)
+    refuse(
+      to === 'dual-publish' ? 'already-there' : 'several-publishes',
+      `'${handler.name}' stores its events, except the one at ${early.publish.file}:${early.publish.line}. To store it too, put it into a 'store', and run the rewrite again.`,
     );
   if (stages.size > 1)
     refuse(

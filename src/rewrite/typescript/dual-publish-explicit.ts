@@ -12,7 +12,7 @@ import { guarded, refuse } from '../engine/refusal.js';
 import { questionId } from '../engine/verdict.js';
 import { guardAbsentWrites } from './scope/absent-writes.js';
 import { planWithStoredCalls } from './scope/stored-calls.js';
-import { completeHandPatch, needsCompletion } from './explicit/hand-patch.js';
+import { completeHandPatch, needsCompletion } from './explicit/by-hand/completion.js';
 import { planOutboxEvents } from './explicit/dual-publish.js';
 import type { Placement } from './explicit/placement.js';
 import { checkRuntimeLevel } from './explicit/runtime-level.js';
@@ -38,10 +38,7 @@ export function planExplicitForm(findings: HandlerFindings, context: CodemodCont
     const fn = code.functionAt(handler.span);
     if (fn === null)
       refuse('publish-not-found', `The function '${handler.name}' (${handler.file}:${handler.line}) was not found.`);
-    const { workspace, service } = context;
-    // MikroORM 7 can be registered, but not joined.
-    const needsNoJoin = needsCompletion(findings) || !canJoin(workspace, service);
-    checkRuntime(code, code.isJoined || (needsNoJoin && hasDatabase(workspace, service)));
+    checkRuntime(code, needsCompletion(findings));
     const gapId = questionId('gap', handler.file, handler.name);
     if (needsCompletion(findings))
       return planWithStoredCalls(code, findings, gapId, (trial) => completeHandPatch(trial, fn, findings));
@@ -55,10 +52,12 @@ export function planExplicitForm(findings: HandlerFindings, context: CodemodCont
   return { codemod: CODEMODS[kind].id, result };
 }
 
-function checkRuntime(code: Code, hasPool: boolean): void {
+export function checkRuntime(code: Code, isByHand: boolean): void {
   const { workspace, service, advise } = code.context;
   checkRuntimeLevel(code, 'explicitForm', "'outboxEvent'");
-  if (hasPool) return;
+  // MikroORM 7 can be registered, but not joined.
+  const needsNoJoin = isByHand || !canJoin(workspace, service);
+  if (code.isJoined || (needsNoJoin && hasDatabase(workspace, service))) return;
   const cause = `'${service.name}' has not registered its database.`;
   if (!hasTableCode(workspace, service, 'outbox')) refuse('no-outbox', advise('outbox', cause));
   const isDoneByUpdate = service.form === 'explicit' && !isExported(workspace, service, 'registerDatabase');

@@ -1,27 +1,15 @@
 /** Plans a handler's rewrite in TypeScript and JavaScript, by choosing the codemod for it. */
-import type { CodemodResult, Reason } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, RewriteStage, Planned } from '../engine/codemod.js';
 import { findRefusal, guarded } from '../engine/refusal.js';
 import { guardStage } from '../engine/stage-guard.js';
 import { planExplicitForm } from './dual-publish-explicit.js';
 import { dualPublishScope } from './dual-publish-scope.js';
 import { planInBestForm } from './handler-form.js';
-import { needsCompletion } from './explicit/hand-patch.js';
+import { needsCompletion } from './explicit/by-hand/completion.js';
 import { outboxOnly } from './outbox-only.js';
 import { findReleasedScopes, planReleasedScopes } from './scope/released-scopes.js';
-import { renderSnippet } from './writing/edits/snippet.js';
 import { planWithStoredListeners } from './stored-listeners.js';
 import { guardBus, guardStores } from './rules/unfit-handlers.js';
-
-/** The refusals that no patch by hand would lift. */
-const NEED_NO_SNIPPET: ReadonlySet<string> = new Set([
-  'no-outbox',
-  'already-there',
-  'nothing-to-rewrite',
-  'nothing-to-protect',
-  'gate-not-met',
-  'in-process',
-]);
 
 /** Plans a handler's rewrite. A scope of an earlier release is updated in place, although its stage stays the same. */
 export function planNodeRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
@@ -38,16 +26,7 @@ export function planNodeRewrite(findings: HandlerFindings, to: RewriteStage, con
     guardStage(findings, to);
     if (to === 'dual-publish') guardStores(findings);
   });
-  if (reason !== null) return { codemod: null, result: withSnippet(reason, findings, context) };
+  if (reason !== null) return { codemod: null, result: { kind: 'skip', reason } };
   if (to === 'outbox-only') return { codemod: outboxOnly.id, result: outboxOnly.plan(findings, context) };
-  const planned = planWithStoredListeners(findings, context, planInBestForm);
-  const { result } = planned;
-  const isMisfit = result.kind === 'skip' && planned.codemod !== dualPublishScope.id;
-  return isMisfit ? { ...planned, result: withSnippet(result.reason, findings, context) } : planned;
-}
-
-/** Returns a refusal, together with the code to write by hand if that would help. */
-function withSnippet(reason: Reason, findings: HandlerFindings, context: CodemodContext): CodemodResult {
-  if (NEED_NO_SNIPPET.has(reason.code)) return { kind: 'skip', reason };
-  return { kind: 'blocked', reasons: [reason], questions: [], snippet: renderSnippet(findings, context) };
+  return planWithStoredListeners(findings, context, planInBestForm);
 }

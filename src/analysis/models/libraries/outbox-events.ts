@@ -1,8 +1,6 @@
 /** Evaluates the explicit form: `outboxEvent(routes)`, and the `store` and `send` of its result. */
-import { oncePerObject } from '../../../core/memo.js';
-import type { Span } from '../../../core/place.js';
-import type { CallFact, FileFacts } from '../../../ir/facts.js';
-import { dotted, visitFile } from '../../../ir/visit.js';
+import { isWithin, type Span } from '../../../core/place.js';
+import type { CallFact } from '../../../ir/facts.js';
 import type { TransactionRef } from '../../domain/effects.js';
 import {
   alternatives,
@@ -12,15 +10,16 @@ import {
   type ExternalValue,
   type Value,
 } from '../../domain/values.js';
+import { isCalledAnywhere } from '../../interpreter/call-sites.js';
 import { runInPlace } from '../../interpreter/callbacks.js';
 import type { Call } from '../../interpreter/calls.js';
-import { evaluate, nameValue } from '../../interpreter/evaluate.js';
+import { evaluate } from '../../interpreter/evaluate.js';
 import { modelState } from '../../interpreter/model-state.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
 import { spanKey, spanOf } from '../../symbols/keys.js';
 import { transactionOfValue } from '../orm/request-transactions.js';
-import { callRuntimeTransaction } from './runtime-transaction.js';
+import { callRuntimeTransaction, unopenedTransactionsOf } from './runtime-transaction.js';
 import { eventsOf, protectionOf, scopeCallsOf, type ScopeCall } from './scope-calls.js';
 
 const MODULE = 'outboxify';
@@ -33,6 +32,8 @@ export interface OutboxEvent extends Pick<ScopeCall, 'stage' | 'events' | 'prote
   readonly handler: string;
   isStored: boolean;
   isSent: boolean;
+  /** A call of `transaction` around its `store` that is given no database. */
+  unopened?: { readonly span: Span; readonly line: number } | undefined;
 }
 
 /** The calls of `outboxEvent` seen so far, keyed by span. */
@@ -54,6 +55,7 @@ export function createOutboxEvent(state: InterpreterState, frame: Frame, { fact,
     protection: protectionOf(options),
     isStored: known?.isStored ?? false,
     isSent: known?.isSent ?? false,
+    unopened: known?.unopened,
   });
   return external(MODULE, 'OutboxEvent', { token: spanKey(span) });
 }
@@ -62,20 +64,17 @@ export function createOutboxEvent(state: InterpreterState, frame: Frame, { fact,
 export function callUnimported(state: InterpreterState, frame: Frame, fact: CallFact): Value | null {
   const name = fact.callee.kind === 'name' ? fact.callee.name : '';
   const isOfForm = name === 'outboxEvent' || (name === 'transaction' && [2, 3].includes(fact.args.length));
-  if (!isOfForm || nameValue(state, frame, name).kind !== 'unknown') return null;
-  if (!callsOutboxEvent(state.program.facts(frame.file))) return null;
+  if (!isOfForm || isDeclared(state, frame, name) || !isCalledAnywhere(state, 'outboxEvent()')) return null;
   const call = { fact, args: fact.args.map((arg) => evaluate(state, frame, arg)), receiver: null, method: null };
   if (name === 'transaction') return callRuntimeTransaction(state, frame, call);
   return createOutboxEvent(state, frame, { ...call, args: [UNKNOWN, ...call.args.slice(1)] });
 }
 
-const callsOutboxEvent = oncePerObject((facts: FileFacts): boolean => {
-  let isFound = false;
-  visitFile(facts, (each) => {
-    isFound ||= each.kind === 'call' && dotted(each.callee) === 'outboxEvent';
-  });
-  return isFound;
-});
+function isDeclared({ program }: InterpreterState, frame: Frame, name: string): boolean {
+  for (let scope: Frame['scope'] | null = frame.scope; scope !== null; scope = scope.parent)
+    if (scope.names.has(name)) return true;
+  return program.lookup(frame.file, name) !== null;
+}
 
 /** Evaluates a method of an event. Returns null for any other receiver. */
 export function callOutboxEvent(
@@ -118,6 +117,7 @@ function pushStore(state: InterpreterState, frame: Frame, event: OutboxEvent, ca
     body,
   });
   event.isStored = true;
+  event.unopened ??= unopenedTransactionsOf(state).find((each) => isWithin(span, each.span));
   // A `store` captures the messages of its publisher, as a scope does.
   const { stage, events } = event;
   scopeCallsOf(state).scopes.set(spanKey(span), { span, line, stage, events, handsOverExit: false });

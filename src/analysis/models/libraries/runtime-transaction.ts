@@ -1,11 +1,15 @@
 /** Evaluates the runtime's `transaction(db, work)` as the transaction of the library that `db` belongs to. */
 import type { ExternalName, TransactionMatcher } from '../../../adapters/adapter.js';
+import type { Span } from '../../../core/place.js';
 import { packageName } from '../../../ir/modules.js';
 import { ormPackages } from '../../../workspace/stacks.js';
-import { alternatives, externalOf, UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
+import { alternatives, externalOf, isKnown, UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
-import { externalBase } from '../../interpreter/class-hierarchy.js';
+import { externalBase, hasOnlyOwnBases } from '../../interpreter/class-hierarchy.js';
+import { memberValue } from '../../interpreter/members.js';
+import { modelState } from '../../interpreter/model-state.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { spanOf } from '../../symbols/keys.js';
 import { callTransaction } from '../orm/transactions.js';
 
 const MIKRO_ORM = '@mikro-orm/core';
@@ -33,13 +37,25 @@ const AMBIENT_ON: Readonly<Partial<Record<string, ExternalName>>> = {
   mongoose: 'mongoose:Connection',
 };
 
+/** The calls that are given an object of the project's own, for which the runtime opens no transaction. */
+export const unopenedTransactionsOf = modelState((): { readonly span: Span; readonly line: number }[] => []);
+
 export function callRuntimeTransaction(state: InterpreterState, frame: Frame, call: Call): Value {
+  if (alternatives(call.args[0] ?? UNKNOWN).every((each) => isOwnObject(state, frame, each)))
+    unopenedTransactionsOf(state).push({ span: spanOf(frame.file, call.fact), line: call.fact.line });
   const db = alternatives(call.args[0] ?? UNKNOWN)
     .map((each) => toLibraryValue(state, each))
     .find((each) => each !== null && HANDLES.has(each.module));
   const module = db?.module ?? findLibrary(state, frame.file);
   const receiver = db ?? externalOf(`${module}:*`);
   return callTransaction(state, frame, chooseMatcher(state, receiver), receiver, call);
+}
+
+/** The runtime also takes an object that has Sequelize or TypeORM's manager as a field. */
+function isOwnObject(state: InterpreterState, frame: Frame, value: Value): boolean {
+  if (value.kind !== 'instance') return false;
+  const hasDatabase = ['sequelize', 'manager'].some((name) => isKnown(memberValue(state, frame, value, name)));
+  return hasOnlyOwnBases(state, value.ref) && !hasDatabase;
 }
 
 function toLibraryValue(state: InterpreterState, value: Value): ExternalValue | null {

@@ -47,6 +47,10 @@ const SEQUELIZE_OPTIONS: Readonly<Record<string, number>> = {
   destroy: 0,
   restore: 0,
   save: 0,
+  findAll: 0,
+  findOne: 0,
+  findByPk: 1,
+  count: 0,
 };
 
 /** Writes of many documents are missing: a transaction has a time limit, and would undo their part before an error. */

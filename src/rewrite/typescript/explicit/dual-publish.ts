@@ -97,7 +97,7 @@ export function planOutboxEvents(
 }
 
 /** Traces the handler's statements from its first write to its last publish or commit. */
-function traceHandler(code: Code, fn: FunctionNode, findings: HandlerFindings): FormState {
+export function traceHandler(code: Code, fn: FunctionNode, findings: HandlerFindings): FormState {
   const [{ handler }] = findings;
   const anchors = [...anchorsOf(fn, findings), ...openersOf(code, fn, findings)];
   const all = fn.body !== undefined && ts.isBlock(fn.body) ? fn.body.statements : [];
@@ -136,7 +136,7 @@ function traceHandler(code: Code, fn: FunctionNode, findings: HandlerFindings): 
   };
 }
 
-function isSendOf({ publish }: Finding, { step }: Send): boolean {
+export function isSendOf({ publish }: Finding, { step }: Send): boolean {
   const isSameCall =
     isSameSpan(publish.span, rangeOf(step.call)) || (isStoredCall(step) && passesThrough(publish, step.call));
   const [entry = publish] = publish.path;

@@ -22,8 +22,9 @@ import { callbackOf } from '../writing/capture/send-callbacks.js';
 import { separateModes } from '../writing/capture/send-modes.js';
 import type { PlannedEdits } from '../writing/edits/finish.js';
 import type { PlacedSite } from './dual-publish.js';
+import type { Placement } from './placement.js';
 import type { Publication } from './publishers.js';
-import type { FormState } from './sites.js';
+import type { FormState, Site } from './sites.js';
 
 /** The route of a stored call is named after its object and its method. */
 const LONGEST_NAME = 32;
@@ -88,19 +89,22 @@ export function planEvent(shared: FormState, site: PlacedSite, taken: Set<string
   const [result] = publications.filter(({ isRead }) => isRead && !isJavaScript(fileOf(start)));
   const callee = result === undefined ? 'outboxEvent' : `outboxEvent<${renderResultType(state, result)}>`;
   edits.need(start, 'outboxEvent', 'outbox-event');
-  const write = (): void => {
-    const declare = (): void => edits.insertBefore(start, [`const ${name} = ${callee}(${given.flat().join(', ')})`]);
-    // Insertions at one offset keep their order, and a statement that is replaced would take this one along.
-    const isFirst = site.kind === 'by-hand' && around === null;
-    if (isFirst) declare();
-    site.write(name);
-    if (!isFirst) declare();
-  };
+  const write = (): void => writeSite(state, site, name, `${callee}(${given.flat().join(', ')})`);
   return { state, events, options: withdraws ? ['withdraw'] : [], write };
 }
 
+/** Makes the edits of a site, and declares its event as `call`. */
+export function writeSite({ edits }: FormState, site: Site & Placement, name: string, call: string): void {
+  const declare = (): void => edits.insertBefore(site.start, [`const ${name} = ${call}`]);
+  // Insertions at one offset keep their order, and a statement that is replaced would take this one along.
+  const isFirst = site.kind === 'by-hand' && site.around === null;
+  if (isFirst) declare();
+  site.write(name);
+  if (!isFirst) declare();
+}
+
 /** Returns the type of what `send` resolves to, where the handler keeps or returns that. */
-function renderResultType({ code }: FormState, { statement, expression }: Publication): string {
+export function renderResultType({ code }: FormState, { statement, expression }: Publication): string {
   const declared = ts.isVariableStatement(statement)
     ? statement.declarationList.declarations[0]?.type?.getText()
     : undefined;

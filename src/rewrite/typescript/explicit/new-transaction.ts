@@ -15,6 +15,7 @@ import {
   describe,
   fileOf,
   isInFailurePath,
+  isQuery,
   isUnder,
   isWrite,
   levelsOf,
@@ -82,6 +83,24 @@ export function checkWriteStatement(state: FormState, statement: Level): readonl
     : undefined;
   if (change !== undefined)
     refuse('reassigned-variable', `${describe(change)} would run again with each attempt of the transaction.`);
+  return [first, ...rest];
+}
+
+/** Like `checkWriteStatement`, for a patch by hand. That takes any number of queries, and gives each the handle. */
+export function listOwnQueries(state: FormState, statement: Level): readonly [QueryStep, ...QueryStep[]] {
+  const inside = stepsUnder(state.steps, statement);
+  const [first, ...rest] = [...inside.filter(isWrite), ...inside.filter(isQuery).filter((each) => !isWrite(each))];
+  const other =
+    inside.find((step) => !isQuery(step) && step.kind !== 'await' && !isComputation(state, step)) ??
+    inside.find((step) => isQuery(step) && step.action !== 'read' && step.action !== 'write') ??
+    state.unclear.find((each) => isUnder(each, statement));
+  if (first === undefined || other !== undefined)
+    refuse('external-await', `${describe((other ?? statement).node)} would run in the transaction of the write.`);
+  if (!runsWith(first, statement, inside.filter(isWrite)) && indexOf(state.steps).writes.before(first).length > 0)
+    refuse(
+      'conditional-publish',
+      `Some runs of ${describe(statement.node)} write nothing, and still reach the publish.`,
+    );
   return [first, ...rest];
 }
 

@@ -141,7 +141,8 @@ export function checkOwner(state: FormState, { opener, commit }: OwnTransaction)
   const isCleanUp = (step: TraceStep): boolean =>
     (isQuery(step) && step.action === 'rollback') || (step.kind === 'throw' && isInFailurePath(step));
   const later = state.steps.find((step) => isLater(step) && !isCleanUp(step));
-  if (later !== undefined) refuse('external-await', `${describe(later.node)} runs between the commit and the publish.`);
+  if (later !== undefined && state.isByHand !== true)
+    refuse('external-await', `${describe(later.node)} runs between the commit and the publish.`);
   const [exit, other] = findExits(frame.fn, frame.fn.body === undefined ? [] : [frame.fn.body]);
   const isSkipped = (node: ts.Node): boolean =>
     ts.isIfStatement(node) || ts.isConditionalExpression(node) || ts.isCaseBlock(node);

@@ -12,12 +12,12 @@ import { describe, fileOf, isInFailurePath, isWrite, rangeOf, type QueryStep } f
 import { stepsUnder } from '../reading/trace/step-index.js';
 import { toBlock } from '../writing/edits/wrap.js';
 import { checkNarrowing } from './inert-code.js';
-import { checkWriteStatement, passHandle } from './new-transaction.js';
+import { checkWriteStatement, listOwnQueries, passHandle } from './new-transaction.js';
 import { placeInOwnTransaction } from './own-placement.js';
 import { checkOwnTransaction, findOwnTransaction, listQueriesIn, type OwnTransaction } from './own-transactions.js';
 import { placePhantoms } from './phantoms.js';
 import type { Publication } from './publishers.js';
-import { needsSingleStatement } from './single-statement.js';
+import { isSingleStatement, needsSingleStatement } from './single-statement.js';
 import { endsWork, listLastStatements, type FormState, type Site } from './sites.js';
 import { chooseName, indentOf, readAwaiting, renderAt, replaceNode, type AwaitingStatement } from './statements.js';
 import { checkNames, listDeclarations, listMoved, moveTail, staysBehind } from './stores.js';
@@ -100,7 +100,7 @@ function listResults(
 function placeInNewTransaction(state: FormState, site: Site, statements: readonly ts.Statement[]): Placement {
   const { frame, head } = site;
   const lasts = statements.map((statement): LastWrite => {
-    const writes = checkWriteStatement(state, { frame, node: statement });
+    const writes = (state.isByHand === true ? listOwnQueries : checkWriteStatement)(state, { frame, node: statement });
     const awaiting = readAwaiting(statement);
     if (awaiting === null)
       refuse('write-not-awaited', `${describe(statement)} does more than await the write and keep its result.`);
@@ -148,7 +148,7 @@ function planWrap(
   checkNames(tail, statement, []);
   checkNarrowing(state.code, [value, ...listMoved(tail)], readsItself ? [] : assigned);
   const [database, ...others] = new Set(writes.map((write) => passHandle(state, frame, write, handle)));
-  if (others.length > 0)
+  if (others.length > 0 && state.isByHand !== true)
     refuse('several-data-sources', `The writes of ${describe(statement)} start from different objects.`);
   const declarations = [statement, ...listDeclarations(tail)];
   const isUsedLater = (name: ts.Identifier): boolean => !isInside(name, statement) && staysBehind(tail, name);
@@ -178,7 +178,9 @@ function planWrap(
       ...(result.length === 0 ? [] : [`return ${returned}${style.semicolon}`]),
     ];
     const block = toBlock(lines.join(`${style.eol}${indent}`), indent, style);
-    const options = needsSingleStatement(state.code, writes[0].orm.id) ? ', { singleStatement: true }' : '';
+    const mayRepeat = state.isByHand !== true || (writes.length === 1 && isSingleStatement(state.code, writes[0]));
+    const options =
+      mayRepeat && needsSingleStatement(state.code, writes[0].orm.id) ? ', { singleStatement: true }' : '';
     const call = `await transaction(${database}, async (${handle}) => ${block}${options})${style.semicolon}`;
     replaceNode(edits.set, statement, (result.length === 0 ? '' : receiver) + call);
   };

@@ -55,8 +55,11 @@ export function readPublication(state: FormState, frame: TraceFrame, send: Send)
       'publish-result-used',
       `${describe(node)} is part of a larger expression. Await it in a statement of its own.`,
     );
-  for (const level of inner) checkPublisherFrame(send, level);
-  const goesOn = checkSteps(state, send, { frame, node: expression });
+  const awaited = state.isByHand === true ? findIn(expression, ts.isAwaitExpression) : undefined;
+  if (awaited !== undefined)
+    refuse('publisher-does-more', `${describe(awaited)} is part of the message. Get its value before the commit.`);
+  for (const level of state.isByHand === true ? [] : inner) checkPublisherFrame(send, level);
+  const goesOn = state.isByHand !== true && checkSteps(state, send, { frame, node: expression });
   const isPromise = !returnsAtOnce(send) || use.isStarted || inner.some((level) => isAsync(level.frame.fn));
   const dropped = isPromise ? 'unawaited' : 'synchronous';
   const isRead = !ts.isExpressionStatement(holder) && !ts.isVoidExpression(holder);

@@ -18,7 +18,7 @@ import {
 } from '../reading/code/steps.js';
 import { cannotFollow } from '../reading/trace/branches.js';
 import { stepsUnder } from '../reading/trace/step-index.js';
-import { alwaysExits } from '../reading/values/exits.js';
+import { alwaysExits, findExits } from '../reading/values/exits.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { isLogStatement } from './inert-code.js';
 import { findOwnTransaction, type OwnTransaction } from './own-transactions.js';
@@ -27,6 +27,8 @@ import { findOwnTransaction, type OwnTransaction } from './own-transactions.js';
 export interface FormState extends ScopeState {
   /** The calls whose effect on a transaction the tracer could not tell. */
   readonly unclear: readonly Level[];
+  /** Set for a patch that is only printed. Work may stay before its `send`, and its completion checks what it has. */
+  readonly isByHand?: true;
 }
 
 export interface Site {
@@ -115,6 +117,7 @@ export function listLastStatements(
   };
   const hasEnd = (node: ts.Node): boolean => stepsUnder(state.steps, { frame, node }).some(endsWork);
   const checkInert = (each: ts.Statement): void => {
+    if (state.isByHand === true && findExits(frame.fn, [each]).length === 0) return;
     if (!isLogStatement(state, { frame, node: each }) && !releasesConnection(state, { frame, node: each }))
       refuse('external-await', `${describe(each)} runs between the write and the publish.`);
   };

@@ -8,12 +8,12 @@
  *   await publish(message);             // becomes `await event.send()`
  */
 import { ts } from '../../../core/typescript.js';
-import { isInside, isStatementList } from '../../../editing/ast.js';
+import { isInside, isStatementList, statementOf } from '../../../editing/ast.js';
 import { declaredNames, findVariable, identifiersIn } from '../../../editing/scope.js';
 import { refuse } from '../../engine/refusal.js';
 import { isSeenByLaterCode } from '../scope/publishers.js';
-import { describe } from '../reading/code/steps.js';
-import { alwaysExits } from '../reading/values/exits.js';
+import { describe, isInFailurePath } from '../reading/code/steps.js';
+import { alwaysExits, findExits } from '../reading/values/exits.js';
 import { canThrow, findLastingChange, isLogStatement, isPresent, isPure, isStable } from './inert-code.js';
 import { readPublication, type Publication } from './publishers.js';
 import { checkRuntimeLevel } from './runtime-level.js';
@@ -57,11 +57,29 @@ export function readTail(state: FormState, site: Site, results: readonly string[
   const { parent } = site.head;
   const following = isStatementList(parent) ? parent.statements.filter(({ pos }) => pos >= site.head.end) : [];
   const { prefix, statements } = descend(reading, following);
-  checkTiming(reading, statements);
+  if (state.isByHand !== true) checkTiming(reading, statements);
   const tail = { publications, statements, ...placeDeclarations(reading, prefix, statements) };
+  if (state.isByHand === true) checkLateValues(site, tail);
   if (publications.some((each) => listLoops(tail, each).length > 0))
     checkRuntimeLevel(state.code, 'batchedStores', 'the stores of a loop');
   return tail;
+}
+
+/** Refuses a message or a condition that needs a value of the work that stays behind the commit. */
+function checkLateValues({ head }: Site, { prefix, enclosed, statements, publications }: Tail): void {
+  const [first] = statements;
+  const publishing =
+    publications.length === 1 && publications[0].statement === first ? [publications[0].expression] : statements;
+  const moved = [...prefix.map((each) => ('condition' in each ? each.condition : each)), ...enclosed, ...publishing];
+  for (const name of moved.flatMap(identifiersIn)) {
+    const variable = findVariable(name, name.text);
+    if (variable === null || variable.pos < head.end || variable.pos > first.pos) continue;
+    if (!moved.some((each) => isInside(variable, each)))
+      refuse(
+        'declaration-in-span',
+        `The publish needs '${name.text}' from ${describe(statementOf(variable)?.statement ?? variable)}, which follows the write. Get it before the write, or read it through the transaction's handle. Or publish through a function that takes an id and reads the rest.`,
+      );
+  }
 }
 
 /** Goes down through the blocks that hold all publishes, and collects what precedes them. */
@@ -100,6 +118,13 @@ function readBetween(reading: Reading, statement: ts.Statement): Tail['prefix'] 
   if (ts.isVariableStatement(statement) && isPure(state, { frame: site.frame, node: statement })) return [statement];
   if (ts.isIfStatement(statement) && statement.elseStatement === undefined && alwaysExits(statement.thenStatement))
     return [toGuard(reading, statement.expression, false)];
+  if (state.isByHand === true) {
+    const [exit] = findExits(site.frame.fn, [statement]).filter(
+      (node) => !isInFailurePath({ frame: site.frame, node }),
+    );
+    if (exit === undefined) return [];
+    refuse('conditional-publish', `The publish depends on ${describe(exit)}. Decide that before the commit.`);
+  }
   return refuse('external-await', `${describe(statement)} runs between the write and the publish.`);
 }
 
@@ -107,8 +132,12 @@ function isHarmlessLog({ state, site, results }: Reading, node: ts.Statement): b
   return isLogStatement(state, { frame: site.frame, node }) && !canThrow(state.code, node, results);
 }
 
-function toGuard({ state, results }: Reading, condition: ts.Expression, holds: boolean): Guard {
-  if (!isStable(condition) || canThrow(state.code, condition, results))
+function toGuard({ state, site, results }: Reading, condition: ts.Expression, holds: boolean): Guard {
+  const canMove =
+    state.isByHand === true
+      ? isPure(state, { frame: site.frame, node: condition })
+      : isStable(condition) && !canThrow(state.code, condition, results);
+  if (!canMove)
     refuse(
       'conditional-publish',
       `The publish depends on ${describe(condition)}, which may fail or change. Keep its value in a constant before the write.`,
@@ -120,7 +149,8 @@ function toGuard({ state, results }: Reading, condition: ts.Expression, holds: b
 function findUnmovable(reading: Reading, node: ts.Statement | undefined): ts.Node | undefined {
   const { state, site, publications, results } = reading;
   const isInert = (each: ts.Node): boolean =>
-    isPure(state, { frame: site.frame, node: each }) && !canThrow(state.code, each, results);
+    isPure(state, { frame: site.frame, node: each }) &&
+    (state.isByHand === true || !canThrow(state.code, each, results));
   const findAmong = (...all: readonly (ts.Statement | undefined)[]): ts.Node | undefined =>
     all.flatMap((each) => findUnmovable(reading, each) ?? [])[0];
   if (node === undefined) return undefined;
@@ -185,16 +215,17 @@ function placeDeclarations(
     }
     const users = [...statements, ...enclosed, ...prefix.map((one) => ('condition' in one ? one.condition : one))];
     const isNeeded = listUses(each).some((name) => users.some((user) => isInside(name, user)));
-    if (!canThrow(code, each, results)) {
+    if (!canThrow(code, each, results) || (state.isByHand === true && !isNeeded)) {
       if (isNeeded) prefix.unshift(each);
       continue;
     }
     const keepsItsError = statements[0] === only && statements.length === 1 && each.parent === only.parent;
     const isEnclosable = keepsItsError && timing !== 'unawaited' && prefix.length === 0;
     const mayRunAgain = code.context.service.database !== 'mongodb' || findLastingChange(code, each) === undefined;
-    if (!isEnclosable || !mayRunAgain || isUsedOutside(each, [expression, ...enclosed]))
+    if (isEnclosable && mayRunAgain && !isUsedOutside(each, [expression, ...enclosed])) enclosed.unshift(each);
+    else if (state.isByHand === true) prefix.unshift(each);
+    else
       refuse('exit-in-span', `${describe(each)} may throw after ${describe(site.head)}, which would undo that write.`);
-    enclosed.unshift(each);
   }
   // Only a statement that declares the write's result, or has none, can also hand on other names.
   const isNested = !ts.isVariableStatement(site.head) && !/^await\b/.test(site.head.getText());

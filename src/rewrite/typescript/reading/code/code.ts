@@ -20,6 +20,7 @@ import { libraryOutboxes } from '../../../../workspace/library-outboxes.js';
 import { endsLikeModule } from '../../../../workspace/runtime-modules.js';
 import { outboxesOnSamePool } from '../../../../workspace/shared-pools.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
+import { isUnimportedTransaction } from './event-syntax.js';
 import { fileOf, rangeOf } from './steps.js';
 
 /** The generated files that define the functions which rewritten code calls. */
@@ -171,7 +172,7 @@ export class Code {
   generatedName(node: ts.Node): string | null {
     const callee = this.resolved(node)?.callee;
     const [fn] = callee?.kind === 'project' ? callee.functions : [];
-    if (fn === undefined) return null;
+    if (fn === undefined) return isUnimportedTransaction(node) ? 'transaction' : null;
     if (!this.isGenerated(fn.file)) return null;
     if (!endsLikeModule(fn.file, ...API_MODULES)) return null;
     return fn.name;

@@ -106,6 +106,7 @@ export class Tracer {
   /** What the running helper may still take, if it is on none of them. */
   private actionsLeft = Infinity;
   private listsCommits = false;
+  private listsEvents = false;
   private followsSessions = false;
   private maySkip = true;
   /** False once a write of a finding has turned out to lie only in skipped branches. */
@@ -142,6 +143,12 @@ export class Tracer {
   /** Records each `commitSoFar()` as an outside call, for a check of code that has its scope already. */
   listingCommits(): this {
     this.listsCommits = true;
+    return this;
+  }
+
+  /** Records each `store`, `send` and `discard` as an `await`, and leaves out their publishers. */
+  listingEvents(): this {
+    this.listsEvents = true;
     return this;
   }
 
@@ -459,9 +466,10 @@ export class Tracer {
   /** Traces a helper in the explicit form as it was before: its publishers run at `send`. False for any other call. */
   private visitEventCall(node: ts.CallExpression, frame: TraceFrame): boolean {
     const event = findEventOf(node, 'send');
-    for (const publisher of event === null ? [] : listStoredPublishers(event))
-      this.enter(publisher, node, frame, 'call');
-    return event !== null || findEventOf(node, 'store') !== null;
+    if ((event ?? findEventOf(node, 'store') ?? findEventOf(node, 'discard')) === null) return false;
+    if (this.listsEvents) this.steps.push({ kind: 'await', node, frame });
+    else if (event !== null) for (const each of listStoredPublishers(event)) this.enter(each, node, frame, 'call');
+    return true;
   }
 
   /** Traces a call of the generated outbox API, which an earlier rewrite has left. */

@@ -29,7 +29,6 @@ import { checkOutbox } from '../../rules/service-rules.js';
 import { keepBluebird } from './bluebird-results.js';
 import { canDecorate, decorate } from './decorate.js';
 import type { ScopeEvent, ScopeState } from './scope-edits.js';
-import { renderSnippet } from './snippet.js';
 import { withTrailingReturn } from './trailing-return.js';
 import { needsAsync, wrapRegion } from './wrap.js';
 
@@ -110,7 +109,7 @@ export function finishRewrite(
   }
   if (verdict.reasons.length === 0) checkOutbox(context, verdict);
   const { reasons, questions, answered: answers } = verdict;
-  if (reasons.length > 0) return { kind: 'blocked', reasons, questions, snippet: renderSnippet(findings, context) };
+  if (reasons.length > 0) return { kind: 'blocked', reasons, questions, snippet: null };
   const hasRecovery = readRecovery(context.workspace, context.service) !== null;
   if (questions.length > 0) {
     const record = { form, messages: recordMessages(() => (hasRecovery ? 'recovery' : 'relay')) };

@@ -16,6 +16,7 @@ import type { EditSet } from '../../../../editing/edits.js';
 import { findVariable, freeName, identifiersIn } from '../../../../editing/scope.js';
 import { indentAt, quoted, type TextStyle } from '../../../../editing/style.js';
 import type { Code } from '../../reading/code/code.js';
+import { findEventOf } from '../../reading/code/event-syntax.js';
 import { findInSources, oncePerService } from '../../reading/code/sources.js';
 import { fileOf, levelsOf, type Level } from '../../reading/code/steps.js';
 import { isOfferedElsewhere } from './injected-offers.js';
@@ -131,7 +132,11 @@ const findMakers = oncePerService((code, name: string) =>
 
 /** True if the home is in a function on the way to a publish. A restarted process would reach it only by publishing. */
 export function runsInRequest(home: Home, publish: Level): boolean {
-  return levelsOf(publish).some(({ frame }) => isInside(containerOf(home), frame.fn));
+  return levelsOf(publish).some(({ frame: { fn } }) => {
+    // The publisher of a patch by hand is traced without its handler.
+    const event = ts.isCallExpression(fn.parent) ? findEventOf(fn.parent, 'store') : null;
+    return isInside(containerOf(home), (event && enclosingFunction(event)) ?? fn);
+  });
 }
 
 export interface Offer {

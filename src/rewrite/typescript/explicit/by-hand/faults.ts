@@ -1,0 +1,45 @@
+/** Lists what stands between an `outboxEvent` and its protection, beyond what a scan sees. Completion and `check` share it. */
+import { enclosingFunction } from '../../../../editing/ast.js';
+import { describe } from '../../reading/code/steps.js';
+import { describeCondition, listConditions, listMissing } from './conditions.js';
+import { findChangedConditions } from './earlier-publish.js';
+import { findSendFaults } from './send-faults.js';
+import { findTransactionFaults } from './transaction-faults.js';
+import { toFault, type PatchFault, type WrittenEvent } from './written-event.js';
+
+export function findPatchFaults(event: WrittenEvent): readonly PatchFault[] {
+  const { call } = event;
+  if (enclosingFunction(call) === null)
+    return [
+      toFault(
+        'no-sound-place',
+        call,
+        `All runs share ${describe(call)}, and send each other's messages.`,
+        'Make it in the handler.',
+      ),
+    ];
+  const all = [
+    ...findTransactionFaults(event),
+    ...findSendFaults(event),
+    ...findUnstoredRuns(event),
+    ...findChangedConditions(event),
+  ];
+  return [...new Map(all.map((each) => [each.problem, each])).values()];
+}
+
+/** A run that skips the only `store` publishes from `send`, and has then committed its earlier writes without a row. */
+function findUnstoredRuns({ stores: [store, other], sends, findings }: WrittenEvent): readonly PatchFault[] {
+  const send = sends.find((each) => each.arguments.length > 0);
+  if (store === undefined || other !== undefined || send === undefined) return [];
+  const [condition] = listMissing(listConditions(store), listConditions(send)).filter(({ exit }) => exit === null);
+  if (condition === undefined || findings.every(({ event }) => event?.protection === 'all-writes')) return [];
+  const problem = `${describe(store)} runs only ${describeCondition(condition)}. Other runs write earlier, and a crash loses their message.`;
+  return [
+    toFault(
+      'conditional-publish',
+      store,
+      problem,
+      "Give their last write a 'store' too, or put all writes into one transaction.",
+    ),
+  ];
+}
