@@ -43,6 +43,7 @@ const FEATURES = {
   phpStoredInstances: 11,
   unheldBranches: 11,
   batchedStores: 12,
+  capturedFunctions: 12,
   discard: 12,
   phpDeadlocks: 12,
   publisherAtSend: 12,

@@ -289,6 +289,25 @@ describe.skipIf(!postgres.available).for(setUps)(
       ]);
     });
 
+    it('discards only what was stored since the last send, and nothing that a running send has taken', async () => {
+      vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+      const [event, dropped] = [runtime.outboxEvent(route), runtime.outboxEvent(route)];
+      const save = (id) =>
+        runtime.transaction(pool, (tx) => insert(tx, id).then(() => event.store(tx, () => publish(id))));
+      await event.discard();
+      await save('a');
+      await Promise.all([event.send(), event.discard()]);
+      await save('b');
+      await event.discard();
+      await event.send(() => publish('b'));
+      await insert(pool, 'c');
+      await Promise.all([dropped.send(() => publish('c')), dropped.discard()]);
+      expect([sent, await stored()]).toEqual([
+        ['a', 'c'],
+        ['a', 'c apart'],
+      ]);
+    });
+
     it('runs a single statement again after a deadlock, and at last without a transaction', async () => {
       const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
       const lose = (tx) => tx.query("DO $$ BEGIN RAISE 'lost' USING ERRCODE = '40P01'; END $$");
@@ -457,6 +476,28 @@ describe.skipIf(!postgres.available).for(setUps)(
           ['a', 'a+'],
           ['a', 'a+'],
         ]);
+      });
+
+      it.for([
+        ['new', 'default'],
+        ['own', 'default'],
+        ['new', 'deferring'],
+        ['new', 'one-transaction'],
+      ])("discards, and leaves the caller's events: %s transaction, %s scope", async ([form, scope]) => {
+        const work = async () => {
+          const event = runtime.outboxEvent(route);
+          const open = form === 'own' ? byHand : (each) => runtime.transaction(pool, each);
+          await insert(pool, 'a');
+          await publish('a');
+          await open((tx) => insert(tx, 'b').then(() => event.store(tx, () => publish('b'))));
+          await event.discard();
+          await event.send();
+          await insert(pool, 'c');
+          await publish('c');
+        };
+        if (scope === 'one-transaction') await runtime.withOutbox({ stage: 'dual-publish', events: [route] }, work);
+        else await runtime.dualPublish(route, scope === 'deferring' ? { ...idle, defer: true } : idle, work);
+        expect([sent, await stored(), (await database.rows('items')).length]).toEqual([['a', 'c'], ['a', 'c'], 4]);
       });
 
       it('is rolled back with a scope of one transaction', async () => {

@@ -1,11 +1,10 @@
 // The explicit form: a handler stores its event in a plain transaction, and sends it after the commit.
 import { AsyncResource } from 'async_hooks';
-import { clearTimeout, now, setTimeout } from '../common/real-timers.js';
+import { now } from '../common/real-timers.js';
 import { settings } from '../common/settings.js';
 import { findScopes } from '../core/capture/scope-link.js';
-import { ignore, limits } from '../core/connection/pool.js';
+import { ignore } from '../core/connection/pool.js';
 import type { Pool } from '../core/connection/pool.js';
-import { releaseRows } from '../core/sends/recovery-link.js';
 import { openFrame } from '../core/state/frames.js';
 import { isOff, isSwitchedOff } from '../core/state/off-switch.js';
 import { toScopeOptions } from '../core/state/options.js';
@@ -21,7 +20,7 @@ import type { Refusal } from './guard-types.js';
 import { insertInTurn } from './insert.js';
 import { beginSend, endSend } from './last-marks.js';
 import { findDatabase, recognize } from './register.js';
-import { sendStores } from './send.js';
+import { discardStores, sendStores } from './send.js';
 import { runPublisher, StoredPublish } from './stored-publish.js';
 import type { Pending } from './stored-publish.js';
 
@@ -64,6 +63,12 @@ export interface OutboxEvent<Result = unknown> {
    * first error. It sends nothing that was rolled back. If no `store` was reached, it calls `publish`, or else does nothing.
    */
   send(publish?: () => PromiseLike<Result> | Result): Promise<Result>;
+  /**
+   * Deletes what was stored and not sent, so that no event follows. With work between the commit and `send`, await it in a
+   * `finally` around both. Recovery leaves the rows alone meanwhile, for up to 120 grace periods: an hour by default. It never
+   * throws, and retries a failed delete in the background. Do not use it with a relay that repeats the event, or `storeOnly`.
+   */
+  discard(): Promise<void>;
 }
 
 /** The publisher gets a placeholder at once, and `send` throws no error of the client. */
@@ -98,12 +103,11 @@ class Event<Result> implements OutboxEvent<Result> {
   /** A publisher must not find an ambient transaction that has ended by the time it goes on. */
   private readonly context = new AsyncResource('OutboxEvent');
   private readonly isLeftToScope: boolean;
-  private wasReached = false;
+  /** It is `sending` if `send` has had to store its own publisher, which `discard` must leave alone. */
+  private phase: 'new' | 'stored' | 'sending' = 'new';
   /** Those of its last store. */
   private pool: Pool | null = null;
   private attempt: Attempt | undefined;
-  /** The code may never reach `send`, so its rows are kept from recovery only until this fires. */
-  private expiry: ReturnType<typeof setTimeout> | undefined;
 
   private readonly options: LevelOptions;
   private readonly rollsBack: boolean;
@@ -122,7 +126,7 @@ class Event<Result> implements OutboxEvent<Result> {
       throw new TypeError(
         "The second argument of 'store' must be a function that publishes: store(tx, () => publish(…)).",
       );
-    this.wasReached = true;
+    this.phase = 'stored';
     const origin = findPlace(this.options, publish, this.stack);
     const options = { ...this.options, origin, aggregate: { ...this.options.aggregate, id: aggregateId } };
     const attempt = findAttempt(transaction);
@@ -137,7 +141,6 @@ class Event<Result> implements OutboxEvent<Result> {
     const stored = rollsBack ? start() : this.context.runInAsyncScope(start);
     [this.pool, this.attempt] = [pool, attempt];
     this.pending.push(stored);
-    this.keepFromRecovery();
     attempt?.stores.push(stored);
     const isRemembered =
       attempt !== undefined && (settings as { readonly insertsAtCommit?: boolean }).insertsAtCommit === true;
@@ -151,12 +154,6 @@ class Event<Result> implements OutboxEvent<Result> {
       this.pending = this.pending.filter((each) => each !== stored);
       throw error;
     }
-  }
-
-  private keepFromRecovery(): void {
-    if (this.expiry !== undefined) return void this.expiry.refresh();
-    const release = (): void => this.pending.forEach(({ rows }) => releaseRows(rows));
-    this.expiry = setTimeout(release, limits.leftOpenMs).unref();
   }
 
   /** The publisher runs where the original code had it. Its message is stored by a caller's scope, or by itself. */
@@ -177,10 +174,12 @@ class Event<Result> implements OutboxEvent<Result> {
 
   async send(publish?: () => unknown): Promise<Result> {
     // A mock or a wrapper has dropped the callback with `store`.
-    if (!this.wasReached && publish !== undefined) await this.store(null, publish);
+    if (this.phase === 'new' && publish !== undefined) {
+      const storing = this.store(null, publish);
+      this.phase = 'sending';
+      await storing;
+    }
     const stores = this.pending.splice(0);
-    if (this.expiry !== undefined) clearTimeout(this.expiry);
-    this.expiry = undefined;
     if (stores.length === 0) return undefined as unknown as Result;
     // A caller's scope may have delayed the commit.
     const outer = this.isLeftToScope ? null : findQuiet(openFrame()?.scope);
@@ -193,5 +192,14 @@ class Event<Result> implements OutboxEvent<Result> {
     } finally {
       await endSend();
     }
+  }
+
+  async discard(): Promise<void> {
+    const stores = this.phase === 'stored' ? this.pending.splice(0) : [];
+    if (stores.length === 0 || this.pool === null) return;
+    // As in `send`, the rows may not have committed yet. An error of a caller's scope is left for its code.
+    await findQuiet(openFrame()?.scope)?.flush?.().catch(ignore);
+    if (this.attempt?.state === 'open') await insertRemembered(this.attempt)?.catch(ignore);
+    await discardStores(stores, this.pool);
   }
 }

@@ -1,4 +1,4 @@
-// Lets the publishers of an event go on, in order, unless their transaction has rolled back.
+// Lets the publishers of an event go on, in order, unless their transaction has rolled back, or deletes their rows.
 import type { Pool } from '../core/connection/pool.js';
 import { releaseRows } from '../core/sends/recovery-link.js';
 import { lookUp } from './look-up.js';
@@ -21,25 +21,41 @@ export async function sendStores(stores: readonly Pending[], pool: Pool | null):
     return result;
   } catch (error) {
     // The original code would not have reached the others.
-    const others = due.slice(count).filter(({ store }) => store.rows.length > 0);
-    const [first] = others;
-    await first?.store.remove?.(
-      others.flatMap(({ store }) => store.rows),
-      first.state,
-    );
+    await removeRows(due.slice(count));
     throw error;
   }
 }
 
-/** Leaves out what was rolled back. If the database cannot tell, only the last attempt counts. */
-async function findDue(stores: readonly Pending[], pool: Pool | null): Promise<readonly Due[]> {
+/** Their publishers stay paused for good. A commit whose answer was lost counts as gone, so those rows are deleted too. */
+export async function discardStores(stores: readonly Pending[], pool: Pool): Promise<void> {
+  const withRows = stores.filter(({ rows }) => rows.length > 0);
+  // A delete has no order to keep, and so does not wait for the look-ups of others.
+  const mustAsk = withRows.some((store) => typeof store.findState() !== 'string');
+  await removeRows(await findStates(withRows, mustAsk ? pool : null));
+}
+
+/** Of several attempts, only the last may still commit. */
+async function removeRows(all: readonly Due[]): Promise<void> {
+  for (const state of new Set(all.map((each) => each.state))) {
+    const stores = all.filter((each) => each.state === state && each.store.rows.length > 0).map(({ store }) => store);
+    const rows = stores.flatMap((store) => store.rows);
+    await stores.pop()?.remove?.(rows, state);
+  }
+}
+
+async function findStates(stores: readonly Pending[], pool: Pool | null): Promise<readonly Due[]> {
   const known = stores.map((store) => store.findState());
   const rows = known.flatMap((each) => (typeof each === 'string' ? [] : [each]));
   const answers = await (pool && lookUp(pool, rows));
-  const found = stores.map((store, at): Due => {
+  return stores.map((store, at): Due => {
     const each = known[at] ?? 'unknown';
     return { store, state: typeof each === 'string' ? each : (answers?.get(each) ?? 'unknown') };
   });
+}
+
+/** Leaves out what was rolled back. If the database cannot tell, only the last attempt counts. */
+async function findDue(stores: readonly Pending[], pool: Pool | null): Promise<readonly Due[]> {
+  const found = await findStates(stores, pool);
   const [lastAttempt, lastId] = stores[stores.length - 1]?.identity ?? [];
   const isOfLast = ({ store: { identity } }: Due): boolean =>
     identity[1] && lastId ? identity[1] === lastId : identity[0] === (lastAttempt ?? identity[0]);

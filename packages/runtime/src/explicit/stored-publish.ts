@@ -4,7 +4,8 @@ import { setImmediate } from '../common/real-timers.js';
 import type { Stored } from '../core/capture/ordered-sends.js';
 import { ignore } from '../core/connection/pool.js';
 import type { Pool } from '../core/connection/pool.js';
-import { holdRows, releaseRows } from '../core/sends/recovery-link.js';
+import { runAloneInTime } from '../core/connection/separate-connection.js';
+import { findRecovery, heldRows, holdRows, releaseRows } from '../core/sends/recovery-link.js';
 import type { Separation } from '../core/state/commit-note.js';
 import { outside } from '../core/state/frames.js';
 import type { LevelOptions } from '../core/state/options.js';
@@ -15,6 +16,8 @@ import { currentTrace } from '../prove/trace.js';
 import type { Trace } from '../prove/trace.js';
 import type { RowState, StoredRow } from '../store/shared/row-state.js';
 import type { OutboxRow } from '../store/shared/types.js';
+import { deleteRows } from '../store/update-rows.js';
+import { log } from '../telemetry/logger.js';
 import { noteWriteSeen, reportNoWrite, reportStoreFailure } from '../telemetry/scope-reports.js';
 import type { Insertion, Refusal, WriteState } from './guard-types.js';
 import type { Entered } from './library-types.js';
@@ -67,6 +70,21 @@ export function runPublisher(
       () => publish(messages),
     ),
   );
+}
+
+/** Keeps the rows from recovery until they are deleted. After a failure, each heartbeat tries again. Never rejects. */
+async function deleteHeldRows(pool: Pool, rows: readonly OutboxRow[], isRetry = false): Promise<void> {
+  const ids = rows.map(({ id }) => id);
+  if (!isRetry) holdRows(rows);
+  try {
+    for (let at = 0; at < ids.length; at += 1_000)
+      await outside(() => runAloneInTime(pool, (handle) => deleteRows(handle, ids.slice(at, at + 1_000)), true));
+    releaseRows(rows);
+  } catch (error) {
+    if (!isRetry)
+      log.error(`the rows ${ids.join(', ')} could not be deleted. Unless a retry succeeds, they may be sent.`, error);
+    if (ids.some((id) => heldRows.has(id))) findRecovery()?.retry(() => void deleteHeldRows(pool, rows, true));
+  }
 }
 
 export class StoredPublish implements Pending {
@@ -158,9 +176,16 @@ export class StoredPublish implements Pending {
   }
 
   async remove(rows: readonly OutboxRow[], state: State): Promise<void> {
-    const stored = this.toStored(state, rows);
-    for (let at = 0; at < rows.length; at += 1_000) await stored.remove(rows.slice(at, at + 1_000).map(({ id }) => id));
-    releaseRows(rows);
+    const { pool, row } = this;
+    if (rows.length === 0) return;
+    const onEnd = (isCommitted: boolean): void => {
+      if (isCommitted) void deleteHeldRows(pool, rows);
+      else if (state === 'open') releaseRows(rows);
+    };
+    // See `toStored`.
+    if (isTestRun) onEnd(false);
+    else if (state === 'open' || state === 'unknown') watchEnd(pool, row, onEnd);
+    if (state !== 'open') await deleteHeldRows(pool, rows);
   }
 
   /**

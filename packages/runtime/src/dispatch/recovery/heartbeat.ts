@@ -5,7 +5,7 @@ import type { Host } from './host.js';
 import type { Settings } from './options.js';
 
 const idsPerStatement = 1_000;
-/** A send may never end. The limit is an hour by default, since an outage that outlasts it repeats queued messages. */
+/** A send may never end, or never begin. The limit is an hour by default, since an outage that outlasts it repeats queued messages. */
 const maxGracePeriods = 120;
 
 export class Heartbeat {

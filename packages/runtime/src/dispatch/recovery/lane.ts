@@ -1,5 +1,6 @@
 // Finds, claims and sends the rows of one lane: either a destination's backlog, in order, or the other due rows of one
 // message type. `loop` starts a lane when it finds such rows.
+import { isTestRun } from '../../common/mocks.js';
 import type { ClaimedRow } from '../../store/shared/claimed-row.js';
 import type { ListedRow, RecoveryStore } from '../../store/shared/recovery-store.js';
 import type { BatchResult } from '../engine/batch.js';
@@ -237,8 +238,11 @@ export class Lane implements Source {
   private async searchDue(store: RecoveryStore, maySend: boolean): Promise<readonly ListedRow[]> {
     if (!maySend && this.owner.host.isOn()) return [];
     const rows = maySend ? await this.list(store, this.limit, this.breaker.failures(this.name) % 2 === 1) : [];
-    const free = rows.filter(({ id }) => !this.owner.heartbeat.claimed.has(id));
-    this.emptySince = free.length === 0 ? this.owner.host.clock.now() : null;
+    const { host, heartbeat, settings } = this.owner;
+    // A handler's row is due if the heartbeat has been late. A relay waits for no handler, and a test has no heartbeat.
+    const waits = !settings.isRelay && !(isTestRun && this.onceTypes !== null);
+    const free = rows.filter(({ id }) => !heartbeat.claimed.has(id) && !(waits && host.heldRows.has(id)));
+    this.emptySince = free.length === 0 ? host.clock.now() : null;
     return free;
   }
 
