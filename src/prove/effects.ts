@@ -112,7 +112,7 @@ function readFunction(
     const call = calls.find(({ span }) => span.end === node.end && span.start === node.getStart());
     const receiver = receiverOf(node);
     const text = node.expression.getText();
-    if (isCapture(node) || (receiver !== null && isCapture(receiver)) || runtimeHelper.test(text)) return true;
+    if (isCapture(node) || isCapture(receiver ?? unwrap(node.expression)) || runtimeHelper.test(text)) return true;
     if (logCall.test(text) && !Object.values(call?.effects ?? {}).includes(true)) return true;
     if (ts.isNewExpression(node) && call?.callee.kind !== 'external' && makesValue(analysis, text)) return true;
     if (call?.callee.kind !== 'project') return isPure(node, call?.callee, fn);

@@ -34,7 +34,8 @@ export type { Bus, ClientCall };
 /**
  * Wraps a broker client for one call: `await capture(kafkaBus, producer).send(record)`. Inside a scope, the message is
  * stored, and at `dual-publish` it is sent after the commit. Outside a scope, the client is called as usual. Directly
- * inside `withInbox`, the send waits for the commit but is not stored.
+ * inside `withInbox`, the send waits for the commit but is not stored. With `storedCall` or `callBus`, it also wraps a plain
+ * function: `await capture(storedCall('sendMail'), sendMail)(to, subject)`.
  */
 export function capture<Client>(bus: Bus, client: Client): Client {
   const frame = frameFor(bus);
@@ -53,7 +54,12 @@ export function capture<Client>(bus: Bus, client: Client): Client {
       publish(frame, bus, { client, method, args, notesSend: true }, (sent, onSent) =>
         onSent === undefined ? methods[method]?.(...sent) : watchSend(methods, method, sent, onSent),
       );
-  return new Proxy({}, { get }) as Client;
+  if (typeof client !== 'function') return new Proxy({}, { get }) as Client;
+  const send = client as unknown as (...args: unknown[]) => unknown;
+  const method = bus.storedCall?.name.split('.').pop() ?? send.name;
+  return new Proxy((...args: unknown[]): unknown => captureCall(bus, { method, args }, send), {
+    get,
+  }) as unknown as Client;
 }
 
 /** Whether the message of a client that is not connected yet can be stored, and will be sent. */

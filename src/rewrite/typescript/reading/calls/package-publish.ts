@@ -13,6 +13,7 @@ import { isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { unwrap } from '../../../../editing/ast.js';
 import type { Code } from '../code/code.js';
+import { getCallee } from '../code/method-name.js';
 import { rangeOf, isStoredCall, type PublishStep } from '../code/steps.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { isOfPackage } from '../stacks/supported.js';
@@ -36,13 +37,14 @@ export function findPackagePublish(
     (isSameSpan(publish.span, rangeOf(call)) ||
       (resolved?.callee.kind === 'external' && resolved.callee.module === publish.bus));
   if (resolved?.effects.publish !== true) return null;
-  const callee = unwrap(call.expression);
+  const callee = getCallee(call);
   if (!ts.isPropertyAccessExpression(callee) && !ts.isIdentifier(callee)) return null;
   const [client, method] = ts.isIdentifier(callee) ? [callee, callee.text] : [callee.expression, callee.name.text];
-  const isCaptured = code.generatedName(unwrap(client)) === 'capture';
+  const wrapped = unwrap(ts.isIdentifier(callee) ? call.expression : client);
+  const isCaptured = code.generatedName(wrapped) === 'capture';
   const step = { kind: 'publish', node: call, call, client, method, bus: callBusRewriter, isCaptured, frame } as const;
   const isCapturedWith = (bus: string): boolean =>
-    [unwrap(client), call.parent.parent].some((node) => capturesWith(code, bus, node, call));
+    [wrapped, call.parent.parent].some((node) => capturesWith(code, bus, node, call));
   // A trace without findings may be cached for other handlers.
   const chosen = findings.length === 0 ? [] : (code.context.storedCalls ?? []);
   if (isCapturedWith('storedCall') || chosen.some((span) => isSameSpan(span, rangeOf(call))))
@@ -83,7 +85,7 @@ export function calledObject(code: Code, { client }: PublishStep): ts.Expression
 
 /** True for a publish such as `send(event)`, which has no receiver. Its `client` is then the function itself. */
 export function isPlainFunction({ client, call }: PublishStep): boolean {
-  return client === unwrap(call.expression);
+  return client === getCallee(call);
 }
 
 /** Returns the destination stored in the call's outbox rows, such as `EventPublisher.publish`. */

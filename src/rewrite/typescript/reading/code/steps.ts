@@ -278,8 +278,14 @@ export const describe = oncePerObject((node: ts.Node): string => formatCode(cite
 
 /** Cites code as the user wrote it, without the `capture` of an earlier rewrite. */
 export const cite = oncePerObject((node: ts.Node): CitedCode => {
-  const source = node.getText().replace(/\s+/g, ' ').replaceAll(' .', '.').replace(CAPTURED_CLIENT, '$1');
+  const source = node
+    .getText()
+    .replace(/\s+/g, ' ')
+    .replaceAll(' .', '.')
+    .replace(CAPTURED_CLIENT, '$1')
+    .replace(CAPTURED_FUNCTION, '$1');
   return citeCode(source, fileOf(node), lineOf(node));
 });
 
 const CAPTURED_CLIENT = /\bcapture\( ?\w+Bus, ((?:[^(),]|\([^()]*\))+?),? ?\)/g;
+const CAPTURED_FUNCTION = /\bcapture\( ?(?:storedCall|callBus)\([^()]*\), ([\w$]+),? ?\)(?=[(<])/g;

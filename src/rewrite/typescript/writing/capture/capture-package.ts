@@ -16,7 +16,7 @@ import { entryQuestion, packageQuestion, repeatQuestion } from '../../../engine/
 import { questionId } from '../../../engine/verdict.js';
 import { isPlainFunction, callName } from '../../reading/calls/package-publish.js';
 import type { Code } from '../../reading/code/code.js';
-import { describe, fileOf, rangeOf, type PublishStep } from '../../reading/code/steps.js';
+import { describe, fileOf, isStoredCall, rangeOf, type PublishStep } from '../../reading/code/steps.js';
 import type { ScopeState } from '../edits/scope-edits.js';
 import { isGivenMethod } from '../recovery/ways.js';
 import type { RepeatedClient } from '../../reading/stacks/repeated-clients.js';
@@ -62,8 +62,9 @@ export function capturePackagePublish(state: ScopeState, step: PublishStep): voi
 export function wrapCall({ edits }: ScopeState, step: PublishStep, bus: string): void {
   const { call, client, method } = step;
   const { style } = edits.set.open(fileOf(call));
-  // A plain function has no client to wrap, so its whole call goes into `captureCall`.
-  if (isPlainFunction(step)) {
+  // `capture` takes a plain function's name from `storedCall`. Any other call of one goes into `captureCall`.
+  const takesFunction = isStoredCall(step) && edits.hasFeature('capturedFunctions', [call]);
+  if (isPlainFunction(step) && !takesFunction) {
     const { file, start, end } = rangeOf(call);
     const head = `captureCall(${bus}, { ${isGivenMethod(step) ? `client: { ${method} }, ` : ''}method: ${quoted(style, method)}, args: [`;
     edits.set.replace(file, { start, end: call.arguments.pos }, head);
