@@ -8,6 +8,7 @@ import { describeOtherProtections } from '../core/record-words.js';
 import { recordMessage } from '../core/rewrite-record.js';
 import { subscriberSubject } from '../core/subject.js';
 import { canRepeat, isRepeated, listServiceCopies } from './copies.js';
+import { mayBeDiscarded } from './discards.js';
 import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
 import {
   bearsStoredCopies,
@@ -202,7 +203,7 @@ function relayItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[]
 function trialItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[] {
   if (repeatsAll(service)) return [];
   const flags = `--service ${shellWord(service.config.name)} --commit${gateFlags(facts)}`;
-  const copies = listServiceCopies(service, facts).filter(canRepeat);
+  const copies = listServiceCopies(service, facts).filter((copy) => canRepeat(copy) && !mayBeDiscarded(copy, service));
   return copies.flatMap((copy) => {
     const how = command(`relay --repeat ${shellWord(copy.name)} ${flags}`);
     const done = service.hasRelay && isRepeated(copy, service);

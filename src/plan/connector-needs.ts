@@ -1,8 +1,10 @@
 import type { ServiceConfig } from '../core/config.js';
 import type { Reason } from '../core/outcome.js';
+import { lineOf } from '../editing/ast.js';
 import { projectOf } from '../editing/project.js';
 import { propertyNameOf } from '../editing/reachable.js';
 import { readRouteFiles } from '../outbox-code/node/captured-routes.js';
+import { listDiscards } from '../rewrite/typescript/reading/code/discards.js';
 import { isRuntimeCode } from '../workspace/layout.js';
 import { isOfTests } from '../workspace/paths.js';
 import { serviceOf } from '../workspace/services.js';
@@ -55,6 +57,15 @@ export function readCapturedNeeds(
     headers,
     problems: [
       ...withdrawals,
+      ...files.flatMap((file) =>
+        listDiscards(workspace, file).map((call) =>
+          unservable(
+            file,
+            lineOf(call),
+            'may discard its stored event, but the connector sends every row at its commit',
+          ),
+        ),
+      ),
       ...findLines(/\bsetPayloadCipher\((?!null)/, 'encrypts the rows, which the connector cannot read'),
       ...obstacles.map(({ file, line, what }) =>
         unservable(file, line, `sends ${what}, which the connector cannot repeat`),

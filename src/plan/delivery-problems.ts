@@ -1,6 +1,7 @@
 import { invocation, shellWord } from '../core/invocation.js';
 import { bearsCopies } from '../core/finding.js';
 import { confirmsOff, connectorMismatch, missingClient, missingRoute, writeOutsideInbox } from '../check/code-rules.js';
+import { discardProblems } from './discards.js';
 import type { ProjectFacts, ServiceFacts } from './facts.js';
 import { distinctRoutes } from './missing-routes.js';
 import type { KeyedProblem } from './ratchet.js';
@@ -45,6 +46,7 @@ export function deliveryProblems({ services, subscribers }: ProjectFacts): reado
   const others = [
     ...writes,
     ...services.flatMap(connectorProblems),
+    ...services.flatMap(discardProblems),
     ...services.flatMap(confirmProblems),
     ...services.flatMap(clientProblems),
   ];

@@ -23,6 +23,7 @@ import type { Workspace } from '../workspace/workspace.js';
 import type { ConsumerFigures, Figures, OutboxFigures } from '../ops/figures.js';
 import type { ConnectorProblem } from './connector-needs.js';
 import { hasConnector, readConnector, type ConnectorFacts } from './connector.js';
+import { findDiscards, type Discard } from './discards.js';
 import { handlersOf, mailHandlersOf, type HandlerState } from './handlers.js';
 import { toQueuedMails, type QueuedMail } from './mails.js';
 import { findMissingIds, type MissingId } from './missing-ids.js';
@@ -65,6 +66,8 @@ export interface ServiceFacts {
   /** The types that its Debezium connector delivers; missing: it has none. */
   readonly connectorTypes?: readonly string[] | undefined;
   readonly connectorProblems?: readonly ConnectorProblem[] | undefined;
+  /** Its handlers that call `discard`. */
+  readonly discards?: readonly Discard[];
   readonly unconfirmedRoutes: readonly UnconfirmedRoute[];
   readonly missingRoutes: readonly MissingRoute[];
   /** Its handlers with a dual write or an outbox. */
@@ -139,6 +142,10 @@ export function factsOf({
       recovery: readServiceRecovery(workspace, service),
       routes: readStoredRoutes(workspace, service, result),
       ...toConnectorFields(readConnector(workspace, service, services)),
+      discards: findDiscards(
+        workspace,
+        handlers.filter((handler) => handler.service === service.name),
+      ),
       unconfirmedRoutes: findUnconfirmedRoutes(workspace, service),
       missingRoutes: findMissingRoutes(workspace, service, { stored: result.stored ?? [], services }),
       handlers: handlers.filter((handler) => handler.service === service.name),

@@ -4,6 +4,7 @@ import type { Reason } from '../core/outcome.js';
 import type { Protection } from '../core/outcome.js';
 import { labelOf, onePerFunction, subscriberSubject } from '../core/subject.js';
 import { canRepeat, isRepeated, listServiceCopies } from './copies.js';
+import { mayBeDiscarded } from './discards.js';
 import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
 import { cutOver, gateFor, inboxes, outboxTable, relayStable, relaySubscribers, repeatsAll } from './gates.js';
 import { subscribersOfStored, type HandlerState } from './handlers.js';
@@ -301,7 +302,8 @@ function listRelayTargets(service: ServiceFacts): readonly Target[] {
 function listTrialTargets(service: ServiceFacts, facts: ProjectFacts): readonly Target[] {
   if (!service.hasRelay) return [];
   return listServiceCopies(service, facts)
-    .filter((copy) => canRepeat(copy) && !isRepeated(copy, service) && repeatGate([copy], facts).length === 0)
+    .filter((copy) => canRepeat(copy) && !mayBeDiscarded(copy, service))
+    .filter((copy) => !isRepeated(copy, service) && repeatGate([copy], facts).length === 0)
     .map(({ name }) => ({ ...forService(service, ['relay', '--repeat', name], ['--write']), remark: name }));
 }
 

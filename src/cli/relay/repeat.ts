@@ -8,6 +8,7 @@ import { readServiceRecovery } from '../../set-up/relay/service-recovery.js';
 import { canChooseRepeats, readRepeat, type Repeat } from '../../set-up/relay/settings.js';
 import { canRepeat, isRepeated, needsKnownSubscriber, type Copy } from '../../plan/copies.js';
 import { hasConnector } from '../../plan/connector.js';
+import { refuseDiscarded } from '../../plan/discards.js';
 import { hasRelay } from '../../plan/facts.js';
 import type { MissingId } from '../../plan/missing-ids.js';
 import { findMissingInboxes, findUnknownSubscribers, repeatGate } from '../../plan/repeat-gate.js';
@@ -63,7 +64,7 @@ export function planRepeat(workspace: Workspace, options: RelayOptions, audience
     return {
       repeat: 'all',
       gate: isStopping ? [] : [...findUnknownSubscribers(asked), ...audience.gate],
-      obstacles: isStopping ? [cause] : [],
+      obstacles: isStopping ? [cause] : refuseDiscarded(workspace, exists ? asked : copies),
       summary: `Every event at dual-publish arrives twice, so deploy the inbox of every subscriber first. ${cause.message}${leftOut}`,
       needsTrial: false,
       isAdjustment,
@@ -83,7 +84,7 @@ export function planRepeat(workspace: Workspace, options: RelayOptions, audience
       ...suggestFewer(asked, audience),
       ...(options.repeat === true && selected.length === 0 ? [NOTHING_TO_REPEAT] : []),
     ],
-    obstacles: [],
+    obstacles: refuseDiscarded(workspace, gated),
     summary: describeRepeated(repeated.filter((copy) => isPublished(copy) || asked.includes(copy))) + leftOut,
     needsTrial: repeat.length === 0 && (copies.length === 0 || copies.some(canRepeat)),
     isAdjustment,

@@ -6,7 +6,8 @@
  *     withOutbox({ stage: 'dual-publish', … })   // becomes stage: 'outbox-only'
  *
  * Beside a plain `store`, as earlier releases wrote it, the publish is removed.
- * It refuses if the gate is not met (nothing shows that the relay delivers), or if the code needs the broker's answer.
+ * It refuses if the gate is not met (nothing shows that the relay delivers), or if the code needs the broker's answer or
+ * may discard its event.
  */
 import type { CodemodResult } from '../../core/outcome.js';
 import { recordOutboxOnly } from '../../core/rewrite-record.js';
@@ -15,6 +16,8 @@ import { guarded, refuse } from '../engine/refusal.js';
 import { guardRoute, removePublishes } from './frozen/outbox-only/remove-publishes.js';
 import { checkStandIns } from './scope/stand-ins.js';
 import { Code } from './reading/code/code.js';
+import { findDiscard } from './reading/code/discards.js';
+import { describe } from './reading/code/steps.js';
 import { findEvents, findStages, toOutboxOnly } from './writing/edits/stages.js';
 import { helpWithTests } from './writing/project-tests/publish-tests.js';
 import { findExpectation } from './rules/expected-messages.js';
@@ -29,6 +32,12 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const [stages, events] = [findStages(findings, context), findEvents(findings, context)];
   const isPlainStore = stages.length + events.length === 0;
   if (isPlainStore) findings.forEach(guardRoute);
+  const discard = findDiscard(context.workspace, findings);
+  if (discard !== null)
+    refuse(
+      'conditional-publish',
+      `${describe(discard)} may delete the event after its commit, and the relay would not wait for that. Stay at dual-publish, or remove it and the work before 'send'.`,
+    );
   const [unmet] = context.gate;
   if (unmet !== undefined && context.force === null)
     refuse('gate-not-met', `${unmet.message} Pass it with '--force <why>'; the commit will say why.`);
