@@ -1,6 +1,6 @@
 import { createRandom } from '../grammar.js';
 
-const kinds = ['plain', 'plain', 'synchronous', 'stored-call', 'stored-call', 'invalid', 'rejected', 'outage'];
+const kinds = ['plain', 'plain', 'synchronous', 'stored-call', 'long-call', 'invalid', 'rejected', 'outage'];
 const endings = ['commit', 'commit', 'commit', 'throw', 'caught', 'retry', 'retry-without-store'];
 
 /** Returns handlers that write one item and publish some messages. They run at the same time. */
@@ -13,6 +13,23 @@ export function drawPrograms(seed: number, count = 8) {
     const messages = drawn.map((kind, index) => (drawn.slice(0, index).includes('outage') ? 'plain' : kind));
     const [rollsBack, withdraw] = [random() < 0.5, random() < 0.3];
     return { id: `s${seed}p${at}`, form: pick(['new', 'own']), ending: pick(endings), messages, rollsBack, withdraw };
+  });
+}
+
+const gaps = [['work'], ['work', 'work'], ['throw'], ['work', 'throw'], ['return'], ['work', 'return']];
+
+/** Returns such handlers with steps between the commit and `send`. Some use their event again, or run in a caller's transaction. */
+export function drawProgramsWithWork(seed: number, count = 12) {
+  const random = createRandom(seed + 1);
+  const pick = (list) => list[Math.floor(random() * list.length)];
+  return drawPrograms(seed, count).map((drawn, at) => {
+    const program = { ...drawn, between: gaps[(seed + at) % gaps.length] };
+    const extra = pick(['none', 'none', 'again', 'caller']);
+    // A message that waits for the broker would be overtaken by later work.
+    if (extra === 'again' && !program.messages.includes('outage'))
+      return { ...program, again: { ending: 'commit', messages: ['plain', 'stored-call'], between: pick(gaps) } };
+    const isLeftEarly = program.between.at(-1) !== 'work';
+    return extra === 'caller' && isLeftEarly ? { ...program, ending: 'commit', isInCaller: true } : program;
   });
 }
 

@@ -3,11 +3,17 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { generateClient } from '../../drivers/prisma-client.js';
 import { placeExplicitRuntime } from '../../drivers/runtime.js';
 import { connect, createDatabase } from '../../drivers/server.js';
-import { drawPrograms, isUndecidable, plainProgram, withoutOutage } from '../../oracle/explicit/programs.js';
+import {
+  drawPrograms,
+  drawProgramsWithWork,
+  isUndecidable,
+  plainProgram,
+  withoutOutage,
+} from '../../oracle/explicit/programs.js';
 import { createProxy, listBreaks } from '../../oracle/proxy.js';
 import { isLong, repetitions } from '../../repetitions.js';
 import { service } from '../service.js';
@@ -49,28 +55,31 @@ function endsProcess({ library, engine, hasPostgresJs = false }, form) {
 }
 
 /** Starts the service. `delivered` gets each message that reaches the broker, and fails one whose write is not committed. */
-async function startHost(settings, database, delivered) {
-  const env = { OUTBOX_RECOVERY_GRACE_MS: '3600000' };
+async function startHost(settings, database, delivered, variables = {}) {
+  const env = { OUTBOX_RECOVERY_GRACE_MS: '3600000', ...variables };
   const child = fork('test/oracle/explicit/host.cjs', [JSON.stringify(settings)], { env, execArgv: [], silent: true });
   let log = '';
   child.stderr.on('data', (text) => (log += text));
   const exit = once(child, 'exit');
-  let onValue;
-  child.on('message', async ({ call, name, value }) => {
-    if (call === undefined) return onValue(value);
+  const askers = [];
+  /** A step called `slow` lasts as long as this function. */
+  const slow = { work: async (): Promise<unknown> => undefined };
+  child.on('message', async ({ call, name, value, question }) => {
+    if (call === undefined) return askers[question](value);
     const at = delivered.push(name) - 1;
     const isCommitted = (await database.rows('items')).some(({ id }) => id === name.split('/')[0]);
     if (!isCommitted) delivered[at] = `${name} before its commit`;
+    if (name.endsWith('/slow')) await slow.work();
     child.send({ answer: call });
   });
   const ask = (message) =>
     new Promise((resolve, reject) => {
-      onValue = resolve;
+      const question = askers.push(resolve) - 1;
       void exit.then(([code, signal]) => reject(new Error(`The service has ended (${signal ?? code}): ${log}`)));
-      if (message !== null) child.send(message);
+      if (message !== null) child.send({ ...message, question });
     });
   await ask(null);
-  return { ask, exit, stop: () => (child.kill(), exit), log: () => log };
+  return { ask, slow, exit, stop: () => (child.kill(), exit), log: () => log };
 }
 
 const nameOf = ({ library, tool, version, hasPostgresJs, engine }) =>
@@ -86,10 +95,18 @@ describe.for(stacks.map((stack) => [nameOf(stack), stack]))('the explicit form: 
   const restart = async () => (host = await startHost(settings, database, delivered));
   const items = async () => (await database.rows('items')).map(({ id }) => id).filter((id) => id !== 'seed');
   const reset = () => ((delivered.length = 0), database.reset());
-  async function recover() {
+  async function passGracePeriod() {
     const past = new Date(Date.now() - 7_200_000);
     if (engine === 'mongodb') await database.collection('outbox').updateMany({}, { $set: { available_at: past } });
     else await database.query("UPDATE outbox SET available_at = available_at - INTERVAL '2' HOUR");
+  }
+  async function countOverdue() {
+    const before = new Date(Date.now() - 3_600_000);
+    if (engine === 'mongodb') return database.collection('outbox').countDocuments({ available_at: { $lt: before } });
+    return (await database.query("SELECT id FROM outbox WHERE available_at < now() - INTERVAL '1' HOUR")).length;
+  }
+  async function recover() {
+    await passGracePeriod();
     // A pool may notice its broken connection only now, and the service's own recovery may be sending a backlog.
     const hasPending = async () => (await database.rows('outbox')).some(({ status }) => status === 'pending');
     let outcome = await host.ask({ command: 'recover' });
@@ -100,6 +117,7 @@ describe.for(stacks.map((stack) => [nameOf(stack), stack]))('the explicit form: 
   async function observe(programs, isExplicit, under = (run) => run(), settings = {}) {
     await reset();
     const outcomes = await under(() => host.ask({ command: 'run', programs, isExplicit, ...settings }));
+    if (programs.some(({ between }) => between)) expect(await host.ask({ command: 'release' })).toBe(0);
     if (isExplicit) await recover();
     const saved = await items();
     return programs.map(({ id }, at) => ({
@@ -126,21 +144,27 @@ describe.for(stacks.map((stack) => [nameOf(stack), stack]))('the explicit form: 
   });
   beforeEach(() => (isHere ? reset().then(() => void proxy.start(null)) : undefined));
 
-  test('does what the original does, for handlers that run at once on a pool of one', async () => {
-    for (let seed = first; seed < last; seed += 1) {
-      const programs = drawPrograms(seed * stacks.length + stacks.indexOf(stack)).filter(
-        (each) => !isUndecidable(each, engine),
-      );
-      const original = await observe(programs.map(withoutOutage), false);
-      const withoutResult = (each, at) =>
-        'result' in each && programs[at].messages.includes('outage') ? { ...each, result: 'any' } : each;
-      const label = (each, at) => ({ program: programs[at], ...withoutResult(each, at) });
-      for (const insertsAtCommit of [true, false]) {
-        expect((await observe(programs, true, undefined, { insertsAtCommit })).map(label)).toEqual(original.map(label));
-        expect((await database.rows('outbox')).filter(({ status }) => status !== 'sent')).toEqual([]);
+  const draws = { '': drawPrograms, ', with work before the send': drawProgramsWithWork };
+  test.for(Object.keys(draws))(
+    'does what the original does, for handlers that run at once on a pool of one%s',
+    async (kind) => {
+      for (let seed = first; seed < last; seed += 1) {
+        const programs = draws[kind](seed * stacks.length + stacks.indexOf(stack)).filter(
+          (each) => !isUndecidable(each, engine),
+        );
+        const original = await observe(programs.map(withoutOutage), false);
+        const withoutResult = (each, at) =>
+          'result' in each && programs[at].messages.includes('outage') ? { ...each, result: 'any' } : each;
+        const label = (each, at) => ({ program: programs[at], ...withoutResult(each, at) });
+        for (const insertsAtCommit of [true, false]) {
+          expect((await observe(programs, true, undefined, { insertsAtCommit })).map(label)).toEqual(
+            original.map(label),
+          );
+          expect((await database.rows('outbox')).filter(({ status }) => status !== 'sent')).toEqual([]);
+        }
       }
-    }
-  });
+    },
+  );
 
   const validate = (validator) => database.collection('outbox').s.db.command({ collMod: 'outbox', validator });
   const faults =
@@ -225,6 +249,75 @@ describe.for(stacks.map((stack) => [nameOf(stack), stack]))('the explicit form: 
     await recover();
     expect([await items(), delivered.sort()]).toEqual([['after-commit'], ['after-commit/1/0', 'after-commit/1/1']]);
   });
+
+  // These hardly depend on the library, so CI takes one for each database.
+  const testOfDatabase = it.skipIf(!isHere || !(isLong() || ['pg', 'mysql2', 'mongodb'].includes(stack.library)));
+
+  testOfDatabase('leaves the rows to a handler whose work before the send outlasts the grace period', async () => {
+    const recovery = { relay: 'inside', repeat: [] };
+    const replica = await startHost({ ...settings, recovery }, database, delivered, { OUTBOX_RECOVERY: 'off' });
+    onTestFinished(async () => void (await replica.stop()));
+    const messages = ['plain', 'stored-call'];
+    const programs = ['new', 'own'].flatMap((form) =>
+      ['work', 'throw'].map((end) => plainProgram(`${form}-${end}`, { form, messages, between: ['slow', end] })),
+    );
+    const original = await observe(programs, false);
+    for (const insertsAtCommit of [true, false]) {
+      let onAllWait;
+      const allWait = new Promise((resolve) => (onAllWait = resolve));
+      const recovered = allWait.then(async () => {
+        await pause(20);
+        await passGracePeriod();
+        const here = await host.ask({ command: 'recoverHere' });
+        for (let left = 100; left > 0 && (await countOverdue()) > 0; left -= 1)
+          await host.ask({ command: 'beat' }).then(() => pause(20));
+        return [here, await replica.ask({ command: 'recover' }), (await database.rows('outbox')).length];
+      });
+      let waiting = 0;
+      host.slow.work = () => ((waiting += 1) === programs.length && onAllWait(), recovered);
+      expect(await observe(programs, true, undefined, { insertsAtCommit, leftOpenMs: 1 })).toEqual(original);
+      expect(await recovered).toEqual([{ result: 0 }, { result: 0 }, 8]);
+    }
+  });
+
+  testOfDatabase('sends after a kill at any step between the commit and the end of discard', async () => {
+    const steps = ['before-commit', 'after-commit', 'after-work', 'before-discard', 'after-discard'];
+    for (const killAt of steps) {
+      const programs = [plainProgram(killAt, { killAt, between: ['work', 'throw'] })];
+      await expect(host.ask({ command: 'run', programs, isExplicit: true })).rejects.toThrow('SIGKILL');
+      await restart();
+    }
+    delivered.length = 0;
+    await recover();
+    expect([(await items()).sort(), delivered.sort()]).toEqual([
+      steps.slice(1).sort(),
+      steps
+        .slice(1, -1)
+        .map((id) => `${id}/1/0`)
+        .sort(),
+    ]);
+  });
+
+  testOfDatabase.for(['new', 'own'])(
+    'discards wherever the connection breaks after a %s transaction',
+    async (form, { skip }) => {
+      if (endsProcess(stack, form) || stack.tool === 'mikro-orm-7') return skip();
+      const programs = [plainProgram('failing', { form, between: ['slow', 'throw'] })];
+      const breakAt = async (at) => {
+        let statements;
+        host.slow.work = async () => (statements = proxy.start(at));
+        const outcomes = await observe(programs, true, (run) =>
+          run().finally(() => (proxy.start(null), proxy.settle())),
+        );
+        const expected = { error: 'The work has failed.', isSaved: true, delivered: ['failing/slow'] };
+        expect({ at, outcomes, rows: await database.rows('outbox') }).toEqual({ at, outcomes: [expected], rows: [] });
+        return statements;
+      };
+      const statements = await breakAt(null);
+      expect(statements.length).toBeGreaterThan(0);
+      for (const at of listBreaks(statements)) await breakAt(at);
+    },
+  );
 
   it.skipIf(!isHere || engine !== 'mariadb')(
     "keeps the write of a message that exceeds the server's packets",
