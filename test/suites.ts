@@ -15,6 +15,7 @@ export const endToEnd = [
   'test/pack/pack.test.ts',
   'test/plan/{job-names,repeat}.test.ts',
   'test/rewrite/php/{rewrite,rules,shared-transaction}.test.ts',
+  'test/rewrite/typescript/explicit/task.test.ts',
   'test/rewrite/typescript/inbox/{failures,ids,kind,transaction,workers}.test.ts',
   'test/rewrite/typescript/one-transaction/{commit-places,hidden-effects,risks,scope}.test.ts',
   'test/rewrite/typescript/reading/large-spans.test.ts',

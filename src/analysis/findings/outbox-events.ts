@@ -27,7 +27,9 @@ export function findStoringEvent(handler: Span, pairs: readonly Pair[], calls: S
   const span = first.storedBy.event;
   const findWrite = (cover: Cover): WriteEffect | undefined =>
     pairs.findLast(({ storedBy }) => storedBy?.cover === cover)?.write.effect;
-  if (!isWithin(span, handler) && findWrite('shared') === undefined) return undefined;
+  // The ORM makes the write of a hook, so no helper below the hook's wrapper has a finding for it.
+  const isOfHook = pairs.every(({ write }) => write.stack.length === 0 && !isWithin(write.effect.span, handler));
+  if (!isWithin(span, handler) && !isOfHook && findWrite('shared') === undefined) return undefined;
   const event = { span, isLate: first.storedBy.isLate && !hasStoredCall(first.publish.stack, calls) };
   const isSentFirst = pairs.every(({ storedBy }) => storedBy?.cover === 'later');
   for (const [cover, protection, cause] of LEAVES) {

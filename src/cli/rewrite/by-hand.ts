@@ -38,16 +38,15 @@ export function withWayByHand(
   if (reasons.length === 0)
     return { ...prepared, followUps: [...followUps, note('next', `To protect it by hand instead: ${command}`)] };
   const task = planTask(input, findings, (source) => `'${source}'`);
-  const snippet = renderSnippet(task, subject, command);
-  return { ...prepared, snippet };
+  if (task.blockers.length === 0) return { ...prepared, snippet: renderSnippet(task, subject, command) };
+  const isSaid = (message: string): boolean => reasons.some((each) => each.message === message);
+  const limits = task.blockers.map(({ message }) =>
+    note('limit', isSaid(message) ? 'No patch by hand can work until that has changed.' : `${NO_PATCH} ${message}`),
+  );
+  return { ...prepared, snippet: undefined, followUps: [...followUps, ...limits] };
 }
 
-function renderSnippet(
-  { patch, blockers, obstacles, steps }: HandTask,
-  subject: string,
-  command: string,
-): string | undefined {
-  if (blockers.length > 0) return undefined;
+function renderSnippet({ patch, obstacles, steps }: HandTask, subject: string, command: string): string {
   const answers = (patch?.questions ?? []).map(({ id, answer }) => ` --answer ${shellWord(`${id}=${answer}`)}`);
   const complete = `${invocation} rewrite ${shellWord(subject)} --to dual-publish --write${answers.join('')}`;
   const ofSteps = [

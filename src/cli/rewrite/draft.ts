@@ -67,8 +67,10 @@ export function listNotes(
   { reasons, questions = [], followUps, typesChecked, changes }: Prepared,
 ): readonly Note[] {
   if (reasons.length === 0) return [...followUps, ...typeNotes(typesChecked, changes)];
-  if (questions.length === 0) return [];
+  const limits = followUps.filter(({ kind }) => kind === 'limit');
+  if (questions.length === 0) return limits;
   return [
+    ...limits,
     ...observedLines(job.lastProof?.()).map((line) => note('observed', printable(line))),
     ...followUps.filter(({ kind }) => kind === 'unused'),
   ];

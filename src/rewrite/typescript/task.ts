@@ -15,7 +15,7 @@ import { traceAnySize } from './explicit/by-hand/written-event.js';
 import { Code } from './reading/code/code.js';
 import { isWrite, rangeOf } from './reading/code/steps.js';
 import { rootFrame } from './reading/region/sync-region.js';
-import { guardBus } from './rules/unfit-handlers.js';
+import { guardBus, guardStores } from './rules/unfit-handlers.js';
 
 export const nodeTask: TaskPlanner = {
   outline(findings, context, quote) {
@@ -39,7 +39,7 @@ export const nodeTask: TaskPlanner = {
 
 /** Returns what has to change in the service before any patch of this handler can work. */
 function findBlockers(code: Code, findings: HandlerFindings, sites: readonly TaskSite[]): readonly Reason[] {
-  const ofBus = findRefusal(() => findings.forEach(guardBus));
+  const ofBus = findRefusal(() => findings.forEach(guardBus)) ?? findRefusal(() => guardStores(findings));
   if (ofBus !== null) return [ofBus];
   const ofDatabase = sites.flatMap(({ write, writeCall }) => {
     const [fn, statement] = [enclosingFunction(writeCall), statementOf(writeCall)?.statement ?? writeCall];

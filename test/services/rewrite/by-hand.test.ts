@@ -191,8 +191,9 @@ describe.skipIf([...Object.values(servers), redis, prisma].some(({ available }) 
       expect(readTrace(trace)).toMatchObject([{ store: isKnown ? 'written' : 'unknown' }]);
     });
 
-    it('from the snippet of a refusal survives a kill, and is seen by every command', async () => {
+    it('from the snippet of a refusal, with work before its send, survives a kill, and is seen by every command', async () => {
       const work = `const [item] = await db('items').insert({ id }).returning('id');
+  await require('fs/promises').writeFile(process.env.TMPDIR + '/' + id, '');
   await announce(item);`;
       const handler = `async function announce(item) {
   await queue.add('added', item);
@@ -202,11 +203,9 @@ async function addItem(id) {
   ${work}
 }`;
       const { database, run, node, edit, prove } = await openService(libraries['Knex'], handler);
-      const restore = edit('await announce(item);', "await fetch('http://127.0.0.1:1');\n  await announce(item);");
       const { outcome, snippet } = await run(`${COMPLETE} --form explicit`);
       expect(outcome).toBe('refused');
-      restore();
-      edit(work, snippet);
+      edit(`  ${work}`, snippet.replace(/^\/\/.*\n?/gm, '').replace(/^const .* = require\(.*\n/m, ''));
       expect((await run('check')).problems.map(({ rule }) => rule)).toContain('missing-route');
       expect(await run(COMPLETE)).toMatchObject({ outcome: 'written', reasons: [] });
       expect((await run('check')).problems).toEqual([]);

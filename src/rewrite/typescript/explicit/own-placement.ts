@@ -64,7 +64,7 @@ export function placeInOwnTransaction(state: FormState, ending: Ending, own: Own
   const needed = listNeeded(tail, target === null ? [] : bindingNames(target));
   const result = needed.length === 0 ? null : target;
   checkNarrowing(state.code, listMoved(tail), needed);
-  checkMocks(state, frame, own);
+  if (state.isByHand !== true) checkMocks(state, frame, own);
   if (own.opener.frame !== frame && own.wrapper === null) return placeInCallback(state, ending, own, result);
   const isUnused =
     ts.isVariableStatement(statement) &&

@@ -1,6 +1,10 @@
 // ../../../services/rewrite/by-hand.test.ts runs a snippet, and a completed patch on each library.
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { expect, test } from 'vitest';
+import { outboxify } from '../../../cli/in-process.js';
 import { nest, nestPackages, plannedProject, script } from '../publish-kit.js';
+import { queue, setUp } from './kit.js';
 
 const COMPLETE = ['--to', 'dual-publish', '--write'];
 const inTransaction = (stores: string): string =>
@@ -25,7 +29,7 @@ const mails = new Queue('mails');`;
   const { run, read } = await plannedProject(withoutSave(script(head, handlers)), ['bullmq']);
   const before = read('src/loans.js');
   const codesOf = async (name: string) => (await run('rewrite', name, ...COMPLETE)).reasons.map(({ code }) => code);
-  expect([await codesOf('beside'), await codesOf('waiting')]).toEqual([['publish-not-found'], ['publisher-does-more']]);
+  expect(await codesOf('waiting')).toEqual(['publisher-does-more']);
   expect(await codesOf('two')).toEqual([]);
   const { findings } = await run('scan');
   expect(findings.filter(({ handler }) => handler.name === 'two')).toMatchObject(
@@ -36,6 +40,9 @@ const mails = new Queue('mails');`;
   // The code by hand still needs its imports.
   expect(read('src/loans.js').replace(/^const \{\s*outboxEvent,\s*transaction,?\s*\}.*\n/m, '')).toBe(before);
   expect(read('src/outbox/index.js')).toMatch(/outboxEvent[^]*transaction/);
+  expect(await codesOf('beside')).toEqual([]);
+  const beside = (await run('scan')).findings.filter(({ handler }) => handler.name === 'beside');
+  expect(beside.map(({ stage }) => stage).sort()).toEqual(['dual-publish', 'legacy']);
 });
 
 test("it lends a Nest service's client to recovery", async () => {
@@ -67,6 +74,67 @@ test('it completes a single statement whose stores start together, and whose sen
   const head = "const { Queue } = require('bullmq');\nconst loans = new Queue('loans');";
   const { run } = await plannedProject(withoutSave(script(head, { lend })), ['bullmq']);
   expect(await run('rewrite', 'lend', ...COMPLETE)).toMatchObject({ outcome: 'written' });
+  expect((await run('scan')).findings).toMatchObject([
+    { stage: 'dual-publish', rewrite: { protection: 'all-writes' } },
+  ]);
+  expect((await run('check')).problems).toEqual([]);
+});
+
+test.each([
+  ['a hook', (hook) => hook],
+  ['a hook behind a function', (hook) => `(row, options) => ${hook}(row, options)`],
+  ['a hook behind a wrapper', (hook) => `logged(${hook})`],
+])('it completes a patch in %s of Sequelize', async (_, wrap) => {
+  const publish = "await queue.add('lent', { id: loan.id });";
+  const model = `const { Sequelize } = require('sequelize');
+const { queue } = require('./queue');
+const db = new Sequelize('postgres://localhost/library');
+const logged = (hook) => async (row, options) => { console.log('hook'); await hook(row, options); };
+async function announce(loan, options) {
+  ${publish}
+}
+const Loan = db.define('Loan', {}, { hooks: { afterCreate: ${wrap('announce')} } });
+exports.db = db;
+exports.lend = (id) => db.transaction((transaction) => Loan.create({ id }, { transaction }));
+`;
+  const files = { 'src/queue.js': queue, 'src/db.js': model };
+  const cwd = await setUp(files, ['sequelize', 'pg']);
+  const run = async (...args) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
+  const body = `const event = outboxEvent([]);
+  await event.store(options.transaction, () => queue.add('lent', { id: loan.id }));
+  options.transaction.afterCommit(() => event.send());`;
+  const file = path.join(cwd, 'src/db.js');
+  writeFileSync(file, readFileSync(file, 'utf8').replace(publish, body));
+  const [{ id }] = (await run('scan')).findings;
+  expect(await run('rewrite', id, ...COMPLETE)).toMatchObject({ outcome: 'written', reasons: [] });
+  // Only a caller that passes a transaction gives the hook one.
+  expect((await run('scan')).findings).toMatchObject([
+    { stage: 'dual-publish', rewrite: { protection: 'conditional' } },
+  ]);
+  expect((await run('check')).problems.filter(({ severity }) => severity === 'error')).toEqual([]);
+});
+
+test('it completes a store in a callback that a helper runs in its transaction', async () => {
+  const head = `const { Queue } = require('bullmq');
+const loans = new Queue('loans');
+async function keep(id, beforeCommit) {
+  const loan = await transaction(db, async (tx) => {
+    const [result] = await tx('loans').insert({ id }).returning('id');
+    if (beforeCommit) await beforeCommit(tx, result);
+    return result;
+  });
+  await fetch('https://search.example', { method: 'POST' });
+  return loan;
+}`;
+  const lend = `const event = outboxEvent([]);
+  try {
+    await keep(id, async (tx, result) => { await event.store(tx, () => loans.add('lent', result)); });
+    await event.send();
+  } finally {
+    await event.discard();
+  }`;
+  const { run } = await plannedProject(withoutSave(script(head, { lend })), ['bullmq']);
+  expect(await run('rewrite', 'lend', ...COMPLETE)).toMatchObject({ outcome: 'written', reasons: [] });
   expect((await run('scan')).findings).toMatchObject([
     { stage: 'dual-publish', rewrite: { protection: 'all-writes' } },
   ]);

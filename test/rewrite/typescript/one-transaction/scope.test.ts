@@ -509,7 +509,7 @@ test('a refusal has all of its reasons and a snippet, and touches no file', asyn
   const before = readTree(cwd);
   const { reasons, snippet } = await run('rewrite', 'place', '--to', 'dual-publish', '--write');
   expect(reasons.map(({ code }) => code).sort()).toEqual(['publish-result-used', 'query-unsupported']);
-  expect(snippet).toContain('await event.store(tx, () => enqueue(order));');
+  expect(snippet).toMatch(/no ready patch[^]*await event\.store\(tx, \(\) => enqueue\(order\)\)/);
   expect(readTree(cwd)).toEqual(before);
 });
 

@@ -13,7 +13,8 @@ const sequelize = `import { AfterFind, BelongsTo, HasMany, Model, Table } from '
 @Table class Berth extends Model {}
 @Table class Boat extends Model { @BelongsTo(() => Berth) berth: Berth; }
 @Table class Crate extends Model { @HasMany(() => registry.content) content; }
-const Alias = Photo;`;
+const Alias = Photo;
+const withPages = { association: 'pages', separate: true };`;
 
 const typeorm = `import { AfterLoad, DataSource, Entity, ManyToOne } from 'typeorm';
 @Entity() class Photo { @AfterLoad() sign() {} }

@@ -110,6 +110,12 @@ function checkEvent(event: WrittenEvent, verdict: Verdict): void {
     const { what, fix } = describeEventFault(cause);
     verdict.refuse('mixed-transactions', `'${text}' (${file}:${line}) ${what} ${fix}`);
   }
+  // The scan reports only the missing route of such an event.
+  for (const { cause, span } of event.findings.flatMap((each) => each.event?.culprit ?? [])) {
+    const write = cause === 'write-without-handle' ? event.code.callAt(span) : null;
+    const { what, fix } = describeEventFault(cause);
+    if (write !== null) verdict.refuse('mixed-transactions', `${describe(write)} ${what} ${fix}`);
+  }
   for (const { code, problem, fix } of findPatchFaults(event)) verdict.refuse(code, `${problem} ${fix}`.trim());
 }
 

@@ -44,8 +44,7 @@ export function draftPatch(findings: HandlerFindings, given: CodemodContext, fn:
     (send) => findings.some((finding) => isSendOf(finding, send)) && !reportsFailure(state, send),
   );
   const sites = listSites(state, sends).map((site) => ({ ...site, ...placeSite(state, site) }));
-  if (sites.length === 0)
-    refuse('nothing-to-protect', 'No publish follows an awaited write. Move it behind its write.');
+  if (sites.length === 0) refuse('nothing-to-protect', 'No publish is seen to follow an awaited write of its ORM.');
   const taken = new Set(takenNames(fn));
   const withWork: string[] = [];
   for (const site of sites) {

@@ -1,11 +1,10 @@
 /** Compares the conditions of a `store` with those that its publish had in the last commit, before the patch. */
 import { ts } from '../../../../core/typescript.js';
-import { callsIn, isFunctionNode, isInside, type FunctionNode } from '../../../../editing/ast.js';
+import { callsIn, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import { parse } from '../../../../editing/edits.js';
 import { isEventCall } from '../../reading/code/event-syntax.js';
 import { describe, fileOf } from '../../reading/code/steps.js';
 import { describeCondition, listConditions, listMissing, type Condition } from './conditions.js';
-import { nameCall } from './send-faults.js';
 import { findStoredCall, toFault, type PatchFault, type WrittenEvent } from './written-event.js';
 
 const IF_INTENDED = 'If that is intended, make that change in a commit of its own.';
@@ -75,4 +74,9 @@ function findEarlier(all: readonly ts.CallExpression[], publish: ts.CallExpressi
   const named = all.filter((each) => nameCall(each) === nameCall(publish));
   const most = Math.max(...named.map(countEqual));
   return named.filter((each) => countEqual(each) === most);
+}
+
+/** Returns the name of the function that a call runs, also through `capture`. */
+function nameCall({ expression }: ts.CallExpression): string {
+  return /([\w$]*)[\s,)]*$/.exec(unwrap(expression).getText())?.[1] ?? '';
 }

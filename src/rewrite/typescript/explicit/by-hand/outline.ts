@@ -46,9 +46,11 @@ export function readSites(code: Code, findings: readonly Finding[]): readonly Ta
     const write = findAnnouncedWrite(finding);
     if (write === undefined || (finding.event !== undefined && finding.stage !== 'legacy')) return [];
     const way = [...write.path, write].flatMap(({ span }) => findNodeAt(code, span) ?? []);
-    const own = [...finding.publish.path, finding.publish].find(
+    const [outer, ...inner] = [...finding.publish.path, finding.publish].filter(
       ({ span }) => !write.path.some((each) => isSameSpan(each.span, span)),
     );
+    // `store` takes the call in a callback, and not the `map` or the timer that runs it.
+    const own = inner.findLast(({ span }) => outer !== undefined && isWithin(span, outer.span)) ?? outer;
     const publish = findNodeAt(code, (own ?? finding.publish).span);
     const [writeCall] = way;
     return publish === null || writeCall === undefined
@@ -92,8 +94,11 @@ export function listBetween(code: Code, sites: readonly TaskSite[]): readonly Ci
       .flatMap((call) => listFollowing(call, last))
       .filter((each) => !isInTransaction(each) && !publishes.some((one) => isInside(one, each)));
   });
+  // `toDto(order)` only computes, unless it is awaited or stands alone.
+  const mayAct = (call: ts.CallExpression): boolean =>
+    !ts.isIdentifier(call.expression) || ts.isAwaitExpression(call.parent) || ts.isExpressionStatement(call.parent);
   const matters = (statement: ts.Node): boolean =>
-    callsIn(statement).some((call) => !onlyObserves(code, call) && !isInLog(code, call)) ||
+    callsIn(statement).some((call) => mayAct(call) && !onlyObserves(code, call) && !isInLog(code, call)) ||
     (!ts.isReturnStatement(statement) &&
       findIn(statement, (each) => ts.isReturnStatement(each) || ts.isThrowStatement(each)) !== undefined);
   return [...new Set(statements)].filter(matters).slice(0, MOST_BETWEEN).map(cite);

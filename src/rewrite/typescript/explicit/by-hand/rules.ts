@@ -1,7 +1,6 @@
 /** Words the rules of a patch by hand that apply to one handler. */
 import { ts } from '../../../../core/typescript.js';
-import { isInside } from '../../../../editing/ast.js';
-import { findVariable, identifiersIn } from '../../../../editing/scope.js';
+import { isFunctionNode, isInside } from '../../../../editing/ast.js';
 import { useOf } from '../../reading/code/uses.js';
 import { needsSingleStatement } from '../single-statement.js';
 import { describeCondition, listConditions, listMissing } from './conditions.js';
@@ -45,41 +44,21 @@ function listSiteRules(subject: TaskSubject, { writeCall, publishes }: TaskSite)
   const [store, send] = [quote('store'), quote('send')];
   return publishes.flatMap((publish) => {
     const conditions = listMissing(listConditions(publish), listConditions(writeCall)).toReversed();
-    const loop = ts.findAncestor(publish, (node) => ts.isIterationStatement(node, false) && !isInside(writeCall, node));
+    const repeats = (node: ts.Node): boolean => ts.isIterationStatement(node, false) || isFunctionNode(node);
+    const loop = ts.findAncestor(publish, (node) => repeats(node) && !isInside(writeCall, node));
     const skipped = listMissing(listConditions(writeCall), listConditions(publish)).filter(({ exit }) => exit === null);
-    const late = listLateNames(writeCall, [publish, ...conditions.map(({ node }) => node).filter(ts.isExpression)]);
     const describeAll = (all: typeof conditions): string =>
       all.map((each) => describeCondition(each, quote)).join(', and ');
     const rules = [
       conditions.length > 0 &&
         `${locate(subject, publish)} runs only ${describeAll(conditions)}. Its ${store} needs the same conditions.`,
       loop !== undefined &&
-        `${locate(subject, publish)} runs in a loop. Call ${store} for each message, and ${send} once.`,
+        `${locate(subject, publish)} runs in a ${isFunctionNode(loop) ? 'callback' : 'loop'}. Call ${store} in the transaction for each of its messages, and ${send} once. Start many stores together, with ${quote('Promise.all')}.`,
       skipped.length > 0 &&
         `The write runs only ${describeAll(skipped)}. Give each other last write a ${store} too. For runs that write nothing, pass the publisher to ${send} as well.`,
-      late.length > 0 &&
-        `${store} reads the message at once, and it needs ${late.map(quote).join(', ')} from after the write. Get that before the write, or in the transaction through ${quote('tx')}. Or publish through a function that takes an id and reads the rest.`,
       useOf(publish).kind === 'discarded' &&
         `Nothing awaits ${locate(subject, publish)}. Await ${store}, but not ${send}.`,
     ];
     return rules.filter((each) => each !== false);
   });
-}
-
-/** Returns the variables of some code that are declared after a write. */
-function listLateNames(writeCall: ts.Node, nodes: readonly ts.Node[]): readonly string[] {
-  const isLate = (name: ts.Identifier): boolean => {
-    const variable = findVariable(name, name.text);
-    const isLocal =
-      variable?.getSourceFile() === writeCall.getSourceFile() && ts.findAncestor(variable, ts.isBlock) !== undefined;
-    return isLocal && variable.pos >= writeCall.end && !nodes.some((each) => isInside(variable, each));
-  };
-  return [
-    ...new Set(
-      nodes
-        .flatMap(identifiersIn)
-        .filter(isLate)
-        .map(({ text }) => text),
-    ),
-  ];
 }

@@ -3,13 +3,15 @@
  * does not reach `send`.
  */
 import { ts } from '../../../../core/typescript.js';
-import { callsIn, enclosingFunction, findIn, isInside, nodesBelow, unwrap } from '../../../../editing/ast.js';
+import { callsIn, enclosingFunction, findIn, isInside, lineOf, nodesBelow } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { findCatchWithEffects } from '../../scope/compensation.js';
 import { startsWork } from '../../reading/calls/outside-effects.js';
 import { methodOf } from '../../reading/code/method-name.js';
 import {
+  cite,
   describe,
+  fileOf,
   isInFailurePath,
   isUnder,
   levelsOf,
@@ -90,7 +92,7 @@ function findExitFaults(way: Way): readonly PatchFault[] {
   const unshared = listMissing(ofSend, listConditions(store)).filter((each) => !hasOtherSend(each));
   const faults = unshared.flatMap((condition) => {
     const { node, exit } = condition;
-    const problem = `${describe(send)} runs only ${describeCondition(condition)}, but ${describe(store)} does not.`;
+    const problem = `${describe(send)} runs only ${describeCondition(condition)} (${fileOf(node)}:${lineOf(node)}), but ${describe(store)} has no such condition.`;
     if (isKnownAt(start, node))
       return toFault(
         'conditional-publish',
@@ -235,7 +237,7 @@ function findChanges(way: Way): readonly PatchFault[] {
 function findTwins({ event, store, start }: Way): readonly PatchFault[] {
   const { frame, stores, sends } = event;
   const toKey = (call: ts.CallExpression): string =>
-    `${nameCall(call)}(${call.arguments
+    `${cite(call.expression).text}(${call.arguments
       .map((each) => each.getText())
       .join()
       .replace(/\s/g, '')})`;
@@ -260,11 +262,6 @@ function findTwins({ event, store, start }: Way): readonly PatchFault[] {
         "Remove it: 'send' takes its place.",
       ),
     );
-}
-
-/** Returns the name of the function that a call runs, also through `capture`. */
-export function nameCall({ expression }: ts.CallExpression): string {
-  return /([\w$]*)[\s,)]*$/.exec(unwrap(expression).getText())?.[1] ?? '';
 }
 
 /** Returns the code that needs the outcome of a `send`, which gives only a placeholder in an outage. */

@@ -1,19 +1,16 @@
 /** Words the steps of a patch by hand, with the handler's own calls and its library's handle. */
-import type { Write } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, isAsync, isInside, lineOf } from '../../../../editing/ast.js';
-import { freeName, takenNames } from '../../../../editing/scope.js';
-import { cite, fileOf, rangeOf } from '../../reading/code/steps.js';
+import { callsIn, enclosingFunction, findIn, isAsync, isInside, lineOf, statementOf } from '../../../../editing/ast.js';
+import { findVariable, freeName, identifiersIn, takenNames } from '../../../../editing/scope.js';
+import { isUnstorable, listGivenValues } from '../../scope/stored-arguments.js';
+import { cite, fileOf, isQuery, rangeOf } from '../../reading/code/steps.js';
+import { rootFrame } from '../../reading/region/sync-region.js';
+import { listConditions, listMissing } from './conditions.js';
+import { describeDatabase, describeHandle, nameDatabase } from './handles.js';
 import { findNodeAt, type TaskSite, type TaskSubject } from './outline.js';
-
-/** How a query gets the handle, for the libraries in which that does not replace the client. */
-const OPTIONS: Readonly<Partial<Record<string, string>>> = {
-  objection: 'Model.query(tx)',
-  sequelize: '{ transaction: tx }',
-  mongodb: '{ session: tx }',
-  mongoose: '{ session: tx }',
-};
+import { leavesProcess } from './transaction-faults.js';
+import { traceAnySize } from './written-event.js';
 
 /** The longest publish that a step repeats whole. */
 const LONGEST = 160;
@@ -25,28 +22,30 @@ export function listSteps(subject: TaskSubject): readonly string[] {
     const name = freeName(['event', 'storedEvent'], taken);
     taken.add(name);
     const { write, writeCall, publishes } = site;
-    const host = enclosingFunction(writeCall);
+    const opener = write.transaction && findNodeAt(subject.code, write.transaction.span);
+    const start = opener != null && isInside(writeCall, opener) ? opener : writeCall;
+    const host = enclosingFunction(start);
     const isPlain = host !== null && isAsync(host) && publishes.every((each) => isInside(each, host));
-    const [first, ...others] = publishes.map((each) => locate(subject, each));
-    const inPlace = others.length === 0 ? '' : ` It also sends the others, so remove ${others.join(' and ')}.`;
-    return [
-      ...(isPlain ? [] : [`Await ${locate(subject, writeCall)} and the publish as statements of one async function.`]),
-      ...(write.order === 'after'
-        ? [
-            `The publish comes before its write. Move it behind ${locate(subject, writeCall)}: a message is never stored ahead of its write.`,
-          ]
-        : []),
-      `Before ${locate(subject, writeCall)}, add ${quote(`const ${name} = outboxEvent([]);`)}.`,
-      ...listStoreSteps(subject, site, name),
-      write.order === 'pending' && write.transaction !== null
-        ? describeLateSend(subject, site, name)
-        : `In place of ${first ?? 'the publish'}, call ${quote(`${name}.send()`)}.${inPlace}`,
-      ...(subject.hasWork
-        ? [
-            `Put the code from the write to ${quote('send')} into ${quote(`try { … } finally { await ${name}.discard(); }`)}.`,
-          ]
-        : []),
+    const early = publishes.filter((each) => fileOf(each) === fileOf(writeCall) && each.end <= writeCall.pos);
+    const reason = findNeedOfFunction(subject, site);
+    const calls = reason === null ? publishes.map(abbreviate) : ['announce(…)'];
+    const stores = calls.map((each) => quote(`await ${name}.store(tx, () => ${each})`)).join(', then ');
+    const steps = [
+      !isPlain && `Await ${locate(subject, start)} and the publish as statements of one async function.`,
+      early.length > 0 &&
+        `Move ${locateAll(subject, early)} behind ${locate(subject, writeCall)}: a message is never stored ahead of its write.`,
+      reason === null
+        ? describeLateValues(subject, site)
+        : `${reason} So publish from an async function ${quote('announce')} beside the handler, which takes only plain data, such as ids, and reads the rest itself. Completion asks whether to store its call.`,
+      `Before ${locate(subject, start)}, add ${quote(`const ${name} = outboxEvent([]);`)}.`,
+      ...(opener == null
+        ? listNewTransaction(subject, site, stores)
+        : listOwnTransaction(subject, site, opener, stores)),
+      describeSend(subject, site, name),
+      subject.hasWork &&
+        `Put the code from the write to ${quote('send')} into ${quote(`try { … } finally { await ${name}.discard(); }`)}.`,
     ];
+    return steps.filter((each) => each !== false);
   });
 }
 
@@ -54,74 +53,123 @@ export function locate({ quote }: TaskSubject, node: ts.Node): string {
   return `${quote(cite(node).text)} (${quote(`${fileOf(node)}:${lineOf(node)}`)})`;
 }
 
-function renderStore(name: string, publish: ts.Node): string {
-  const text = publish.getText().replace(/\s+/g, ' ');
-  return `${name}.store(tx, () => ${text.length > LONGEST || text.includes('//') ? cite(publish).name.replace('()', '(…)') : text})`;
+function locateAll(subject: TaskSubject, nodes: readonly ts.Node[]): string {
+  return nodes.map((each) => locate(subject, each)).join(' and ');
 }
 
-function listStoreSteps(subject: TaskSubject, site: TaskSite, name: string): readonly string[] {
+/** Returns a call on one line, without its arguments if it is long. */
+function abbreviate(call: ts.Node): string {
+  const text = call
+    .getText()
+    .replace(/(?<=[([])\n\s*|,?\n\s*(?=[)\].])/g, '')
+    .replace(/\n\s*/g, ' ');
+  if (text.length <= LONGEST && !/\/\/|`/.test(text)) return text;
+  if (ts.isPropertyAccessExpression(call)) return `${abbreviate(call.expression)}.${call.name.text}`;
+  return ts.isCallExpression(call) ? `${abbreviate(call.expression)}(…)` : '…';
+}
+
+/** Returns why `store` cannot take the publishes as they stand, or null. */
+function findNeedOfFunction(subject: TaskSubject, { publishes, findings }: TaskSite): string | null {
   const { code, quote } = subject;
-  const { write, way, writeCall, publishes } = site;
-  const stores = publishes.map((each) => quote(`await ${renderStore(name, each)}`)).join(', then ');
-  const opener = write.transaction && findNodeAt(code, write.transaction.span);
-  const query = way.at(-1) ?? writeCall;
-  const helpers = way.slice(0, -1).map((call) => quote(cite(call).name));
-  const passCallback = (functions: readonly string[]): string =>
-    `Pass a callback down through ${functions.join(' and ')}, as an optional last parameter ${quote('beforeCommit')}. The handler's is ${quote('async (tx, result) => { … }')} with ${stores}. What the message needs of the write comes in ${quote('result')}.`;
-  const callBack = quote('if (beforeCommit) await beforeCommit(tx, result)');
-  if (opener != null) {
-    const isInHandler = isWithin(rangeOf(opener), subject.findings[0].handler.span);
-    const above = way.findIndex(
-      (call) => isInside(call, opener) || enclosingFunction(call) === enclosingFunction(opener),
-    );
-    const where = `Last in the transaction of ${locate(subject, opener)}, with its handle as ${quote('tx')}`;
-    if (isInHandler || above <= 0 || write.order === 'pending') return [`${where}, add ${stores}.`];
-    return [passCallback(helpers.slice(0, above)), `${where}, add ${callBack}.`];
+  const isOnWay = (call: ts.Node): boolean =>
+    findings.some(({ publish }) => publish.path.some(({ span }) => isWithin(span, rangeOf(call))));
+  for (const call of publishes.flatMap((each) => [each, ...callsIn(each)]).filter(ts.isCallExpression)) {
+    if (!isOnWay(call)) continue;
+    if (code.resolved(call)?.deliveries !== undefined)
+      return `${locate(subject, call)} publishes through a listener, which no row can stand for. This run must no longer reach that listener.`;
+    const given = listGivenValues(code, call).find((each) => isUnstorable(code, each));
+    if (given !== undefined) return `${locate(subject, call)} needs ${quote(cite(given).text)}, which no row can hold.`;
   }
-  const open = quote(`await transaction(${nameDatabase(subject, write)}, async (tx) => { … })`);
-  const bound = `${describeHandle(subject, write)}. Return what later code needs`;
-  if (helpers.length === 0)
-    return [`Put that write into ${open}, ${bound}.`, `Last in that transaction, add ${stores}.`];
+  return null;
+}
+
+/** `store` reads its message at once, so that and its conditions can use nothing from after the write. */
+function describeLateValues(subject: TaskSubject, { writeCall, publishes }: TaskSite): string | false {
+  const { quote } = subject;
+  const conditions = publishes.flatMap((each) => listMissing(listConditions(each), listConditions(writeCall)));
+  const nodes = [...publishes, ...conditions.map(({ node }) => node).filter(ts.isExpression)];
+  const isLate = (name: ts.Identifier): boolean => {
+    const variable = findVariable(name, name.text);
+    if (variable === null || fileOf(variable) !== fileOf(writeCall) || !ts.isVariableDeclaration(variable))
+      return false;
+    const isLocal = variable.initializer !== undefined && ts.findAncestor(variable, ts.isBlock) !== undefined;
+    return isLocal && variable.pos >= writeCall.end && !nodes.some((each) => isInside(variable, each));
+  };
+  const awaited = publishes.flatMap((each) => findIn(each, ts.isAwaitExpression) ?? []);
+  const late = new Set([...nodes.flatMap(identifiersIn).filter(isLate), ...awaited].map((each) => cite(each).text));
+  return (
+    late.size > 0 &&
+    `The publish needs ${[...late].map(quote).join(', ')} from after the write. Get that before the write, or in the transaction through ${quote('tx')}. Or move that code and the publish into an async function that takes only plain data, such as ids, and give ${quote('store')} its call.`
+  );
+}
+
+function describeCallback({ quote }: TaskSubject, way: readonly ts.Node[], stores: string): string {
+  const helpers = way.map((call) => quote(cite(call).name)).join(' and ');
+  return `Pass a callback down through ${helpers}, as an optional last parameter ${quote('beforeCommit')}. The handler's is ${quote('async (tx, result) => { … }')} with ${stores}. What the message needs of the write comes in ${quote('result')}.`;
+}
+
+const CALL_BACK = 'if (beforeCommit) await beforeCommit(tx, result)';
+
+function listOwnTransaction(
+  subject: TaskSubject,
+  { write, way }: TaskSite,
+  opener: ts.Node,
+  stores: string,
+): readonly string[] {
+  const { quote, findings } = subject;
+  const isInHandler = isWithin(rangeOf(opener), findings[0].handler.span);
+  const above = way.findIndex(
+    (call) => isInside(call, opener) || enclosingFunction(call) === enclosingFunction(opener),
+  );
+  const where = `Last in the transaction of ${locate(subject, opener)}, with its handle as ${quote('tx')}`;
+  if (isInHandler || above <= 0 || write.order === 'pending') return [`${where}, add ${stores}.`];
+  return [describeCallback(subject, way.slice(0, above), stores), `${where}, add ${quote(CALL_BACK)}.`];
+}
+
+function listNewTransaction(subject: TaskSubject, site: TaskSite, stores: string): readonly string[] {
+  const { quote } = subject;
+  const { write, way, writeCall } = site;
+  const open = (database: string): string => quote(`await transaction(${database}, async (tx) => { … })`);
+  const [query = writeCall, helpers] = [way.at(-1), way.slice(0, -1)];
+  const handle = describeHandle(subject, write);
+  const last = `Last in that transaction, add ${stores}. Return what later code needs.`;
+  if (helpers.length === 0) return [`Put that write into ${open(nameDatabase(subject, write))}, and ${handle}.`, last];
+  if (onlyQueries(subject, writeCall))
+    return [
+      `Put that call into ${open(describeDatabase(subject, write))}, and pass ${quote('tx')} down through ${helpers.map((call) => quote(cite(call).name)).join(' and ')}, as an optional parameter.`,
+      `Where ${locate(subject, query)} has a ${quote('tx')}, ${handle}. So must each other query of those functions.`,
+      last,
+    ];
   return [
-    `Put ${locate(subject, query)} into ${open}, ${bound}. Last in it, add ${callBack}.`,
-    passCallback(helpers),
-    `If those functions only query, the shorter way is to open the transaction in the handler, pass ${quote('tx')} down to each query, and call ${quote('store')} there.`,
+    `Put ${locate(subject, query)} into ${open(nameDatabase(subject, write))}, and ${handle}. Last in it, add ${quote(CALL_BACK)}.`,
+    describeCallback(subject, helpers, stores),
   ];
 }
 
-function describeLateSend(subject: TaskSubject, { write, publishes }: TaskSite, name: string): string {
+/** True if all that a call does can run in a transaction. */
+function onlyQueries({ code, findings }: TaskSubject, call: ts.Node): boolean {
+  const [fn, statement] = [enclosingFunction(call), statementOf(call)?.statement ?? call];
+  const steps = fn === null ? [] : traceAnySize(code, findings, rootFrame(fn, [statement]));
+  const queries = steps.filter(isQuery);
+  return (
+    queries.length > 0 &&
+    queries.every(({ action }) => action === 'read' || action === 'write') &&
+    !steps.some((step) => leavesProcess(code, step))
+  );
+}
+
+function describeSend(subject: TaskSubject, { write, writeCall, publishes }: TaskSite, name: string): string {
   const { quote, findings } = subject;
-  const removed = `Remove ${publishes.map((each) => locate(subject, each)).join(' and ')}`;
-  const isOwn = write.transaction !== null && isWithin(write.transaction.span, findings[0].handler.span);
   const send = quote(`${name}.send()`);
-  if (isOwn)
+  if (write.order !== 'pending' || write.transaction === null) {
+    const [first = writeCall] = [...publishes.filter(({ pos }) => pos >= writeCall.end), ...publishes];
+    const others = publishes.filter((each) => each !== first);
+    const ofOthers = others.length === 0 ? '' : ` It also sends the others, so remove ${locateAll(subject, others)}.`;
+    return `In place of ${locate(subject, first)}, call ${send}.${ofOthers}`;
+  }
+  const removed = `Remove ${locateAll(subject, publishes)}`;
+  if (isWithin(write.transaction.span, findings[0].handler.span))
     return `${removed}, and call ${send} after the commit. Give ${quote('outboxEvent')} the option ${quote('{ inTransaction: true }')}.`;
   const hook = write.orm === 'sequelize' ? `, as in ${quote(`tx.afterCommit(() => ${name}.send())`)}` : '';
   return `${removed}. The transaction is a caller's, so call ${send} after that has committed${hook}.`;
-}
-
-/** Returns the object for `transaction`, as the function with the write can name it. */
-function nameDatabase({ code }: TaskSubject, { orm, receiver }: Write): string {
-  const node = receiver && findNodeAt(code, receiver.owner ?? receiver.span);
-  const text = node?.getText() ?? '';
-  const type = receiver?.type ?? '';
-  const isBuilder = /Builder|Query/.test(type) || orm === 'knex' || orm === 'kysely' || orm === 'drizzle';
-  const name = isBuilder
-    ? (/^[\w$.]+?(?=(?:\.(?:\$?query|createQueryBuilder|insert\w*|update\w*|delete\w*|table|from))?\()/.exec(
-        text,
-      )?.[0] ?? text)
-    : text;
-  if (!/^[\w$]+(?:\.[\w$]+|\([\w$'"]*\))*$/.test(name) || receiver?.usedAs !== undefined) return '<pool or client>';
-  if (orm === 'sequelize') return type === 'Sequelize' ? name : `${name}.sequelize`;
-  if (orm === 'objection') return `${name}.${/^[A-Z]/.test(name) ? '' : '$'}knex()`;
-  return orm === 'mongoose' && !/(?:^|\.)[A-Z]|[mM]odel/.test(name) ? `${name}.db` : name;
-}
-
-function describeHandle({ quote }: TaskSubject, { orm, receiver }: Write): string {
-  const option = OPTIONS[orm];
-  if (orm === 'typeorm' && receiver?.type === 'Repository')
-    return `and run it on ${quote('tx.withRepository(…)')} of its repository`;
-  if (option === undefined) return `and run it on ${quote('tx')}`;
-  const ofCreate = orm === 'mongoose' ? ` (${quote('create')} takes that only after an array)` : '';
-  return orm === 'objection' ? `and run it as ${quote(option)}` : `and give it the option ${quote(option)}${ofCreate}`;
 }

@@ -40,7 +40,7 @@ export function findTransactionFaults(event: WrittenEvent): readonly PatchFault[
   });
 }
 
-function leavesProcess(code: Code, step: TraceStep): boolean {
+export function leavesProcess(code: Code, step: TraceStep): boolean {
   return step.kind === 'publish' || (step.kind === 'external' && (step.isUntraced === true || startsWork(code, step)));
 }
 
