@@ -43,9 +43,9 @@ export const callInHold: CodeRule = {
   title: 'An outside call runs while a write is uncommitted',
   severity: 'error',
   problem:
-    'A scope holds a write, and this call does not wait for the commit. Whoever learns of the write from it may not find the row. On Node, that applies to calls and queries that nothing awaits, and to locks, files and child processes; in PHP, to every outside call.',
+    'A scope holds a write, and this call does not wait for the commit. Whoever learns of the write from it may not find the row. On Node, that applies to calls and queries that nothing awaits, and to locks, files and child processes; in PHP, to every outside call. Or the call stands in a `transaction` that a patch has added.',
   solution:
-    'Move the call out of the scope, or call `commitSoFar()` before it. Or accept it with `outboxify check --update-baseline`.',
+    'Move the call out of the scope or the transaction. In a scope, you can also call `commitSoFar()` before it. Or accept it with `outboxify check --update-baseline`.',
 };
 
 export const unsafeScope: CodeRule = {
@@ -62,7 +62,7 @@ export const eventMisused: CodeRule = {
   title: 'An outbox event is stored or sent in the wrong way',
   severity: 'error',
   problem:
-    'Its `store` is not awaited, its `send` is missing or inside the transaction, its publish is not captured, or a query after the write does not use the handle of the transaction. Or it needs its row before the commit, and the service has `insertsAtCommit`. In PHP, a dispatch gets another instance than `store` did.',
+    'Its `store` is not awaited, its `send` is missing or inside the transaction, its publish is not captured, or a query after the write does not use the handle of the transaction. Or a run can skip `send` without a `discard`, or `store` has other conditions than the publish had. Or it needs its row before the commit, and the service has `insertsAtCommit`. In PHP, a dispatch gets another instance than `store` did.',
   solution: 'Follow the message. Or accept it with `outboxify check --update-baseline`.',
 };
 
