@@ -275,6 +275,9 @@ async function format(workspace: Workspace, changes: readonly Change[]): Promise
 function checkIdempotence(planned: Planned | null): readonly Reason[] {
   if (planned?.result.kind === 'skip' && planned.result.reason.code === INTERNAL_ERROR) return [planned.result.reason];
   if (planned === null || planned.result.kind === 'skip' || planned.result.kind === 'blocked') return [];
+  // The completion of a patch in PHP may only state its protection.
+  if (planned.result.kind === 'edits' && planned.result.edits.length + (planned.result.newFiles ?? []).length === 0)
+    return [];
   return [
     { code: 'not-idempotent', message: `A second run of '${planned.codemod ?? ''}' would change the result again.` },
   ];

@@ -15,6 +15,7 @@ import { outcomeStage, undoRecords, type UndoRecord } from './engine/undo-record
 const NODE_EVENT = /\boutboxEvent[(<]/;
 const PHP_SCOPE = /outbox\w*\s*->\s*(?:scope|quiet)\(/i;
 const PHP_TRANSACTION = /(?:->wrapInTransaction|getConnection\(\)->transactional)\(/;
+const PHP_OUTBOX_STORE = /outbox\w*\s*->store/i;
 const PHP_STORE = /->store\(/;
 
 /** Returns the faults of all patches. A language's planner is loaded only if the project has a patch in it. */
@@ -33,10 +34,7 @@ export async function findScopeFaults(input: RewriteInput): Promise<readonly Sco
     const { recheckPhpScopes } = await import('./php/scope/recheck.js');
     faults.push(...recheckPhpScopes(input, phpFiles));
   }
-  if (
-    (analysis.result.stored ?? []).some(({ file }) => isPhp(file)) ||
-    analysis.result.findings.some(({ handler }) => isPhp(handler.file))
-  ) {
+  if ([...analysis.facts.keys()].some((file) => isPhp(file) && PHP_OUTBOX_STORE.test(workspace.read(file) ?? ''))) {
     const { findMisusedStores } = await import('./php/explicit/misuse.js');
     faults.push(...findMisusedStores(input));
   }

@@ -11,7 +11,7 @@ import { keepAssumedJoin } from '../workspace/joins.js';
 import type { Change } from '../workspace/sink.js';
 import type { CodemodContext, HandlerFindings } from './engine/codemod.js';
 import { contextFor, type RewriteInput } from './engine/context.js';
-import type { Quote, TaskOutline } from './engine/hand-task.js';
+import type { Quote, TaskOutline, TaskPlanner } from './engine/hand-task.js';
 import { toRefusal } from './engine/internal-error.js';
 import { isPhp } from './engine/languages.js';
 import { refuse } from './engine/refusal.js';
@@ -46,7 +46,9 @@ export function planTask(input: RewriteInput, findings: HandlerFindings, quote: 
   const outline = planner.outline(findings, context, quote);
   if (outline.blockers.length > 0) return { ...outline, patch: null, obstacles: [] };
   try {
-    return { ...outline, patch: verify(input, context, findings, planner.draft(findings, context)), obstacles: [] };
+    const judge = outline.endsFinding === true ? planner.judge : undefined;
+    const patch = verify(input, context, findings, planner.draft(findings, context), judge);
+    return { ...outline, patch, obstacles: [] };
   } catch (error) {
     return {
       ...outline,
@@ -62,6 +64,7 @@ function verify(
   context: CodemodContext,
   findings: HandlerFindings,
   edits: readonly Edit[],
+  judge: TaskPlanner['judge'],
 ): HandPatch {
   const { workspace, config, analysis: before, onProgress } = input;
   const changes = toChanges(workspace, edits);
@@ -73,6 +76,7 @@ function verify(
     analysis: context.analyse(patched),
     readCommitted: (file: string) => workspace.read(file),
   };
+  if (judge !== undefined) return { changes, protection: judge(findings, context, after), questions: [] };
   const { result, questions } = complete(findAgain(findings, after), after);
   const completion = toChanges(patched, result.edits, result.newFiles);
   const final = changed(patched, completion);

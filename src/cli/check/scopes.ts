@@ -43,7 +43,7 @@ export async function findScopeProblems(input: RewriteInput): Promise<readonly K
 
 function describeFault(fault: ScopeFault): Wording {
   const { cause, handler, stated = 'all-writes', fix = '' } = fault;
-  const call = fault.culprit.description;
+  const call = fault.problem ?? fault.culprit.description;
   const name = `'${handler.name}' (${handler.file}:${handler.line})`;
   const claim = `${name} states the protection ${stated}, but`;
   const loss = 'A crash there loses the event.';
@@ -146,24 +146,6 @@ function describeFault(fault: ScopeFault): Wording {
         message: `${name} flushes inside a transaction, so ${call} runs before the commit. Others may not find the write, and an error there undoes it.`,
         fix: 'Undo the rewrite, and run it again, which writes a scope.',
       };
-    case 'store-outside':
-      return {
-        rule: protectionUntrue,
-        message: `In ${name}, ${call} is not in the transaction of the write, so a crash can leave one without the other.`,
-        fix: "Put the flush and 'store' into one '$outbox->transactional(…)', and dispatch after it.",
-      };
-    case 'other-dispatch':
-      return {
-        rule: eventMisused,
-        message: `In ${name}, ${call} is not followed by a dispatch with the same conditions and stamps. After a crash, another message than today's would follow, or none.`,
-        fix: "Decide once, in the transaction, and give 'store' the stamps too. Dispatch exactly what was stored.",
-      };
-    case 'id-lost':
-      return {
-        rule: eventMisused,
-        message: `In ${name}, ${call} does not get the event id of the stored row. Subscribers would get the message twice, under two ids.`,
-        fix: "Keep the message in a variable, and pass that same instance to 'store' and to the dispatch. A runtime before 0.11 needs the envelope that 'store' returns.",
-      };
     case 'unfit-patch':
       return {
         rule: unsafeScope,
@@ -184,8 +166,11 @@ function describeFault(fault: ScopeFault): Wording {
       };
     case 'call-in-transaction':
       return { rule: callInHold, message: `In '${handler.name}': ${call}`, fix };
+    case 'store-outside':
     case 'no-transaction':
       return { rule: protectionUntrue, message: `In '${handler.name}': ${call}`, fix };
+    case 'other-dispatch':
+    case 'id-lost':
     case 'misused-event':
       return { rule: eventMisused, message: `In '${handler.name}': ${call}`, fix };
     case 'unknown-wait':

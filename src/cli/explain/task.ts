@@ -8,6 +8,7 @@ import { canLoseEvent, CRASH_LEAVES, weakestOf } from '../../core/protection.js'
 import { code, text } from '../../plan/markdown.js';
 import { codeLine } from '../../report/excerpt.js';
 import { findAnnouncedWrite } from '../../rewrite/engine/hand-task.js';
+import { isPhp } from '../../rewrite/engine/languages.js';
 import type { HandTask } from '../../rewrite/task.js';
 import { toPatch } from '../../workspace/patch.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -49,14 +50,25 @@ export function renderTask(input: TaskInput): string {
       bullets(task.blockers.map(({ message }) => text(message))),
     ].join('\n\n');
   const answers = (task.patch?.questions ?? []).map(({ id, answer }) => ` --answer ${shellWord(`${id}=${answer}`)}`);
-  return [
+  const isOnNode = !isPhp(handler.file);
+  const change = [
     ...sections,
     ...listPreparation(input),
-    ...renderChange(task),
+    ...renderChange(task, isOnNode),
     '## Rules for this handler',
     bullets(task.rules),
+  ];
+  if (task.endsFinding === true)
+    return [
+      ...change,
+      '## Verify it',
+      fence('sh', `${invocation} check\n${invocation} scan`),
+      `You are done when ${code('check')} names no line of this handler, ${code('scan')} no longer lists it, and your tests pass.`,
+    ].join('\n\n');
+  return [
+    ...change,
     '## Complete and verify it',
-    'The first command checks the patch, names each line that is in the way, and adds what is missing. It compares the conditions of the publish with the last commit, so run it before you commit.',
+    `The first command checks the patch, names each line that is in the way, and adds what is missing.${isOnNode ? ' It compares the conditions of the publish with the last commit, so run it before you commit.' : ''}`,
     ...(task.patch?.questions ?? []).map(
       (each) => `Its answer ${code(each.answer)} is to this question, so check that it is true: ${text(each.text)}`,
     ),
@@ -123,17 +135,17 @@ function listPreparation({ previews, subject, followsUndo }: TaskInput): readonl
   ];
 }
 
-function renderChange({ patch, steps, obstacles }: HandTask): readonly string[] {
+function renderChange({ patch, steps, obstacles }: HandTask, isOnNode: boolean): readonly string[] {
   if (patch !== null)
     return [
       '## The patch',
       `It was completed and checked in memory, and gets the protection ${code(patch.protection)}: ${CRASH_LEAVES[patch.protection]}. ${code('git apply')} takes it.`,
-      fence('diff', toPatch(patch.changes).trimEnd()),
+      fence('diff', toPatch(patch.changes).replace(/\n$/, '')),
     ];
   return [
     '## What has to change',
     `${NOT_AS_IT_STANDS} ${obstacles.map(({ message }) => text(message)).join(' ')}`,
-    'Reshape the code as far as these steps need it. Leave the imports out: completion adds them.',
+    `Reshape the code as far as these steps need it.${isOnNode ? ' Leave the imports out: completion adds them.' : ''}`,
     steps.map((each, index) => `${index + 1}. ${each}`).join('\n'),
   ];
 }

@@ -5,8 +5,10 @@ import { brokerFindingOf, type Finding } from '../../core/finding.js';
 import { handlerSubject } from '../../core/subject.js';
 import { code } from '../../plan/markdown.js';
 import type { HandlerFindings } from '../../rewrite/engine/codemod.js';
-import type { RewriteInput } from '../../rewrite/engine/context.js';
+import { contextFor, type RewriteInput } from '../../rewrite/engine/context.js';
+import { isPhp } from '../../rewrite/engine/languages.js';
 import { changed } from '../../rewrite/engine/verification.js';
+import { listPatchFaults } from '../../rewrite/php/task.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
 import { planTask } from '../../rewrite/task.js';
 import { prepareUndo } from '../../rewrite/undo.js';
@@ -35,13 +37,17 @@ export function listTasks(
       (each, at) =>
         (findings[at]?.protection ?? each.protection) !== undefined && !isUnprotected(findings[at] ?? finding, each),
     );
-    if (isProtected)
+    const { file } = finding.handler;
+    const isFaulty =
+      isPhp(file) && listPatchFaults(findings, contextFor(preview.inputFor(finding), file, {})).length > 0;
+    if (isProtected && !isFaulty)
       return renderTask({ workspace: context.workspace, findings, previews, subject, task: null, followsUndo: false });
     context.out.progress('Drafting and checking the patch…');
     const current = { input: preview.inputFor(finding), findings };
-    const undone = findings.some(({ stage, event }) => stage !== 'legacy' && event === undefined)
-      ? undo(current.input, findings, subject)
-      : null;
+    const undone =
+      !isFaulty && findings.some(({ stage, event }) => stage !== 'legacy' && event === undefined)
+        ? undo(current.input, findings, subject)
+        : null;
     const { input, findings: own } = undone ?? current;
     const task = planTask(input, own, code);
     context.out.progress(null);

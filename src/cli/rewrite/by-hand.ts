@@ -46,7 +46,7 @@ export function withWayByHand(
   return { ...prepared, snippet: undefined, followUps: [...followUps, ...limits] };
 }
 
-function renderSnippet({ patch, obstacles, steps }: HandTask, subject: string, command: string): string {
+function renderSnippet({ patch, obstacles, steps, endsFinding }: HandTask, subject: string, command: string): string {
   const answers = (patch?.questions ?? []).map(({ id, answer }) => ` --answer ${shellWord(`${id}=${answer}`)}`);
   const complete = `${invocation} rewrite ${shellWord(subject)} --to dual-publish --write${answers.join('')}`;
   const ofSteps = [
@@ -55,7 +55,7 @@ function renderSnippet({ patch, obstacles, steps }: HandTask, subject: string, c
   ];
   return [
     ...(patch === null ? ofSteps.map(toComment) : patch.changes.flatMap(renderBlocks)),
-    toComment(`Then run: ${complete}`),
+    toComment(`Then run: ${endsFinding === true ? `${invocation} check` : complete}`),
     toComment(`For the whole task, with its rules: ${command}`),
   ].join('\n');
 }

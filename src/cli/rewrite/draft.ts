@@ -91,7 +91,7 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
   const isOnBranch = options.branch !== undefined || options.pr === true;
   const answers = keepAnswers(context, prepared.answers ?? {}, { isOnBranch });
   const records =
-    options.write === true || wantsCommit(options)
+    (options.write === true || wantsCommit(options)) && prepared.changes.length > 0
       ? [...recordSupportFiles(context, prepared.changes), recordUndo(context.workspace, about, prepared.changes)]
       : [];
   const edited = inReadingOrder([...prepared.changes, ...answers], about.file);

@@ -2,7 +2,7 @@
 import type { CitedCode } from '../../core/cited-code.js';
 import type { Edit } from '../../core/edit.js';
 import type { Finding, Write } from '../../core/finding.js';
-import type { Reason } from '../../core/outcome.js';
+import type { Protection, Reason } from '../../core/outcome.js';
 import { isSameSpan } from '../../core/place.js';
 import type { CodemodContext, HandlerFindings } from './codemod.js';
 
@@ -18,12 +18,16 @@ export interface TaskOutline {
   readonly rules: readonly string[];
   /** Why no change to the handler can protect it. The steps and rules are then empty. */
   readonly blockers: readonly Reason[];
+  /** Its messages go to a queue in the same database, so the steps leave nothing to complete, and no finding. */
+  readonly endsFinding?: boolean;
 }
 
 export interface TaskPlanner {
   outline(findings: HandlerFindings, context: CodemodContext, quote: Quote): TaskOutline;
   /** Returns the edits of the steps, which `rewrite` then completes. Throws a `Refusal` if the code has to be reshaped first. */
   draft(findings: HandlerFindings, context: CodemodContext): readonly Edit[];
+  /** With `endsFinding`: returns the protection of the patched code, or throws a `Refusal`. */
+  readonly judge?: (findings: HandlerFindings, context: CodemodContext, patched: CodemodContext) => Protection;
 }
 
 /** Returns the last write before a publish that is not its publisher's own, or else the first one after it. */

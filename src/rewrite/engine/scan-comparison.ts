@@ -74,7 +74,8 @@ function compareStage(
   if (handler === undefined) return null;
   const current = findingsOf(after, handler).filter(isStorable);
   const untouchedCount = findings.filter(({ id }) => untouched.includes(id)).length;
-  const left = listLeftAlone(current).slice(0, untouchedCount);
+  const unstored = others === 'stay' ? listLeftAlone(current) : current.filter((each) => each.stage === 'legacy');
+  const left = unstored.slice(0, untouchedCount);
   const wrongStage = findWrongStage(
     current.filter((each) => !left.includes(each)),
     stage,

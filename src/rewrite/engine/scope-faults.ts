@@ -75,6 +75,8 @@ export interface ScopeFault {
   /** The protection that the scope states, if the fault concerns that. */
   readonly stated?: Protection | undefined;
   readonly culprit: Culprit;
+  /** The mistake as a sentence, if the culprit's description only cites code. */
+  readonly problem?: string;
   /** What to do, if the cause does not tell. */
   readonly fix?: string;
 }

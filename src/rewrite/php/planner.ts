@@ -15,6 +15,7 @@ import { guardOwnOutbox } from '../engine/own-outbox.js';
 import { findRefusal, guarded, refuse } from '../engine/refusal.js';
 import { guardStage } from '../engine/stage-guard.js';
 import { questionId, Verdict } from '../engine/verdict.js';
+import { hasPatchByHand, planCompletion } from './explicit/by-hand/completion.js';
 import { planExplicit } from './explicit/dual-publish.js';
 import { breaksAfterDeadlock } from './explicit/mysql.js';
 import { planTransaction } from './explicit/transaction.js';
@@ -45,6 +46,11 @@ const INBOX_CODEMOD = 'symfony-inbox';
 export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   if (to === 'dual-publish' && findPhpScopesWithoutOutcome(findings, context).length > 0)
     return planScopeUpgrade(findings, context);
+  if (to === 'dual-publish' && hasPatchByHand(findings, context))
+    return {
+      codemod: EXPLICIT_CODEMOD,
+      result: guarded(() => planCompletion(planFor(findings[0].handler, context), findings)),
+    };
   const reason = findRefusal(() => guardStage(findings, to));
   if (reason !== null) return { codemod: null, result: { kind: 'skip', reason } };
   return chooseScope(findings, to, context);
@@ -77,7 +83,7 @@ export function planPhpInbox(subscriber: Subscriber, context: CodemodContext): P
   return chooseInbox({ transaction, claim, isPlain: () => isPlainWork(code, subscriber) }, context);
 }
 
-function planFor(subject: Plan['subject'], context: CodemodContext): Plan {
+export function planFor(subject: Plan['subject'], context: CodemodContext): Plan {
   return { code: new PhpCode(context), subject, verdict: new Verdict(context.answers) };
 }
 
@@ -175,7 +181,7 @@ const NOTIFICATION_IN_DATABASE =
 const NOTIFICATION_TO_BROKER =
   "Dispatch a message of your own there, send from its handler, and run this again. Or route it to a 'doctrine://' transport, and put the write and this call into one 'wrapInTransaction'.";
 
-function guardNotification({ publish }: Finding): void {
+export function guardNotification({ publish }: Finding): void {
   if (!isNotification(publish)) return;
   const isInDatabase = publish.transport === 'same-database';
   const byHand = isInDatabase ? NOTIFICATION_IN_DATABASE : NOTIFICATION_TO_BROKER;
@@ -191,7 +197,7 @@ function guardOutsideFlush(finding: Finding): void {
   if (flush !== undefined) refuse('hook', explainHook(finding, flush, cause));
 }
 
-function guardFinding(finding: Finding): void {
+export function guardFinding(finding: Finding): void {
   const { handler, publish, confidence } = finding;
   const at = `${publish.file}:${publish.line}`;
   guardOwnOutbox(finding);

@@ -10,6 +10,7 @@ import { repetitions, withoutRerun } from '../../repetitions.js';
 import { onMariadb } from '../../symfony/accounts.js';
 import { flushListener, shapes, tillFiles } from '../../symfony/explicit-shapes.js';
 import { anyForm, Shop } from '../../symfony/rewrites.js';
+import { complete, pastePatch, readTask } from '../../symfony/tasks.js';
 import { installStack } from '../../symfony/vendor.js';
 import { service } from '../service.js';
 import { isHere, target, type Target } from '../target.js';
@@ -167,6 +168,38 @@ describe.each([
       await receive();
 
       expect(stdout.match(/(?<="verdict": ?")[\w-]+/g), stdout).toEqual(shapes.map(() => 'proved'));
+    });
+
+    it('sends the message of a printed patch once: after its work, a kill, or an error of that work', async () => {
+      const body = [
+        '$this->em->persist(new Order());',
+        '$this->em->flush();',
+        "shell_exec(getenv('WORK'));",
+        '$this->bus->dispatch(new OrderPaid(1));',
+      ];
+      const before = shop.read('Till');
+      const method = `\n    public function byHand(): void\n    {\n        ${body.join('\n        ')}\n    }\n}\n`;
+      shop.write([{ file: 'src/Service/Till.php', before, after: before.replace(/\}\s*$/, () => method) }]);
+      const task = await readTask(shop, 'Till.byHand');
+      pastePatch(shop, task);
+      expect(await complete(shop, task)).toBe('all-writes');
+
+      expect(await call('byHand', 'kill', { WORK: 'true' })).toEqual({ error: 'died' });
+      expect(await call('byHand', '', { WORK: '' })).toMatchObject({ error: 'ValueError' });
+      expect(await receive()).toEqual([]);
+      expect(await call('byHand', '', { WORK: 'true' })).toMatchObject({ error: null });
+      await recover();
+
+      expect([await count('orders'), await count('outbox')]).toEqual([3, 3]);
+      expect(await receiveIds()).toEqual(await rowIds());
+
+      const prove = ['prove', 'Till.byHand', '--format', 'json', '--', php.url, 'call.php', 'byHand'];
+      const { stdout } = await promisify(execFile)(process.execPath, [path.resolve('bin/outboxify.js'), ...prove], {
+        cwd: shop.folder,
+        env: { ...env, WORK: 'true' },
+      });
+      await receive();
+      expect(stdout).toMatch(/"verdict": ?"proved"/);
     });
 
     it('leaves an integration event to the relay at outbox-only', async () => {

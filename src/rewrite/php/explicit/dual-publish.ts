@@ -10,7 +10,7 @@ import { note } from '../../../core/note.js';
 import type { CodemodResult, Protection } from '../../../core/outcome.js';
 import { weakestOf } from '../../../core/protection.js';
 import { recordMessage } from '../../../core/rewrite-record.js';
-import { sourceOf } from '../../../frontends/php/syntax.js';
+import { sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { supports } from '../../../outbox-code/api-level.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { refuse } from '../../engine/refusal.js';
@@ -40,7 +40,6 @@ import {
   DEPLOY_FIRST,
   isBlocked,
   readFunction,
-  renderSnippet,
   SENT_AFTER_CALLERS_TRANSACTION,
   toResult,
 } from '../writing/capture/scope.js';
@@ -56,11 +55,11 @@ const FOLLOWS_COMMIT = 'The message now leaves after the commit, and not at all 
 const BUILT_INSIDE = note('limit', 'An error in building the message now rolls the write back.');
 const NO_CALLS = { portCalls: [], clientCalls: [] };
 
-/** Throws a refusal where only a scope keeps the behaviour. */
-export function planExplicit(state: Plan, findings: HandlerFindings): CodemodResult {
+/** Throws a refusal where only a scope keeps the behaviour. `keepsWork` is for a patch by hand: see `findRuns`. */
+export function planExplicit(state: Plan, findings: HandlerFindings, keepsWork = false): CodemodResult {
   const { code, verdict } = state;
   const handler = readFunction(state, findings[0].handler.span);
-  if (handler === null) return blocked(state, renderSnippet(findings));
+  if (handler === null) return blocked(state);
   const plan = toHandlerPlan(state, handler, findings);
   if (plan === null)
     refuse(
@@ -76,9 +75,9 @@ export function planExplicit(state: Plan, findings: HandlerFindings): CodemodRes
   const isHeld = plan.isAlwaysInTransaction;
   const sites = findings.flatMap(({ writes }) => writes.flatMap(transactionsOf));
   const isUnderBus = isHeld && sites.every((site) => site?.style === 'ambient');
-  const hasOuter = isHeld || hasCallerWithTransaction(code, handler) || findOuterTransactions(plan).length > 0;
-  const runs = isHeld ? [] : findRuns(plan, dispatches);
-  for (const run of runs) guardFlushed(plan, run);
+  const hasOuter = mayHaveOuterTransaction(plan, handler);
+  const runs = isHeld ? [] : findRuns(plan, dispatches, keepsWork);
+  for (const run of runs) guardFlushed(plan, run.write, run.dispatches);
 
   const owner = classAround(handler);
   const isMocked =
@@ -94,7 +93,7 @@ export function planExplicit(state: Plan, findings: HandlerFindings): CodemodRes
   // A message for `doctrine://` needs no route: `store` queues it in the transaction.
   const stored = findings.filter((each) => !needsOnlyTransaction(each));
   const messages = checkMessages({ ...plan, findings: stored }, NO_CALLS);
-  checkRules(plan, handler, dispatches, hasOuter);
+  checkRules(plan, handler, dispatches);
   const injection = injector.edits(writer.imports);
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
   const notes = [
@@ -106,7 +105,7 @@ export function planExplicit(state: Plan, findings: HandlerFindings): CodemodRes
     ...(stored.length > 0 ? [DEPLOY_FIRST] : []),
   ];
   const result = isBlocked(plan)
-    ? blocked(plan, renderSnippet(findings))
+    ? blocked(plan)
     : toResult(plan, [...writer.imports.edits(), ...injection, ...edits], [{ ...NO_CALLS, messages }], notes);
   return record(plan, handler, result, dispatches, runs);
 }
@@ -175,8 +174,8 @@ function guardTransactions(plan: ScopePlan, handler: Located, dispatches: readon
     );
 }
 
-/** Refuses a run whose message may tell of a change that only a later flush saves. */
-function guardFlushed(plan: ScopePlan, { write, dispatches }: Run): void {
+/** Refuses a message that may tell of a change which only a flush after `write` saves. */
+export function guardFlushed(plan: ScopePlan, write: PhpNode, dispatches: readonly Pick<Dispatch, 'publish'>[]): void {
   const earlier = plan.steps.filter((step) => rootOf(step).node.end <= write.end);
   const isSent = (step: TraceStep): boolean => dispatches.some(({ publish }) => feedsPublish(step, publish));
   const last = earlier.findLast((step) => step.kind === 'flush' || (step.kind === 'change' && !isSent(step)));
@@ -184,7 +183,15 @@ function guardFlushed(plan: ScopePlan, { write, dispatches }: Run): void {
   if (isUnflushed) refuse('transaction-shape', `${describe(last)} is not flushed before the dispatch.`);
 }
 
-function checkRules(plan: ScopePlan, handler: Located, dispatches: readonly Dispatch[], hasOuter: boolean): void {
+function mayHaveOuterTransaction(plan: ScopePlan, handler: Located): boolean {
+  return (
+    plan.isAlwaysInTransaction || hasCallerWithTransaction(plan.code, handler) || findOuterTransactions(plan).length > 0
+  );
+}
+
+/** Applies the rules that hold for the explicit form, whoever writes it. */
+export function checkRules(plan: ScopePlan, handler: Located, dispatches: readonly Pick<Dispatch, 'publish'>[]): void {
+  const hasOuter = mayHaveOuterTransaction(plan, handler);
   checkFlushingCallers(plan, handler);
   if (!plan.isAlwaysInTransaction) checkFlushAfterScope(plan, handler);
   checkDeferredHandlers(plan);

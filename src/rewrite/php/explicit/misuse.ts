@@ -6,7 +6,8 @@ import { fieldOf, lineOf, sourceOf, type PhpNode } from '../../../frontends/php/
 import { shortName } from '../../../ir/php.js';
 import { resolveServices } from '../../../workspace/services.js';
 import { contextFor, type RewriteInput } from '../../engine/context.js';
-import type { FaultCause, ScopeFault } from '../../engine/scope-faults.js';
+import type { ScopeFault } from '../../engine/scope-faults.js';
+import { Verdict } from '../../engine/verdict.js';
 import { findRowWrites } from '../scope/barriers.js';
 import {
   ancestorsOf,
@@ -16,22 +17,23 @@ import {
   findAll,
   isCall,
   isClosure,
-  isLoop,
   nameOf,
   ofType,
   spanOf,
   type Located,
 } from '../reading/source/nodes.js';
 import { classAround, isTestFile } from '../reading/source/project.js';
-import { RUNS_TRANSACTION } from '../reading/trace/actions.js';
 import { PhpCode } from '../reading/trace/code.js';
 import { anchorOf } from '../reading/trace/regions.js';
-import { publishesAmong, rootOf } from '../reading/trace/steps.js';
+import { rootOf } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
 import { withoutEnvelope } from '../reading/trace/types.js';
 import { hasCallerWithTransaction, methodAround } from '../rules/callers.js';
 import { hasStoredInstances } from '../rules/runtime.js';
-import { dropsEnvelope, expectsDispatch, findStores } from '../reading/trace/store-calls.js';
+import type { Plan } from '../rules/plan-state.js';
+import { dropsEnvelope, findStores } from '../reading/trace/store-calls.js';
+import { findDispatchMistakes } from './by-hand/dispatch-mistakes.js';
+import { findCallsInTransaction, findRunner, findTransaction, type Mistake } from './by-hand/transaction.js';
 
 const MAY_HANDLE_MESSAGES = /#\[[^\]]*AsMessageHandler|\bclass \w+[^{]*Handler/;
 
@@ -45,12 +47,13 @@ export function findMisusedStores(input: RewriteInput): readonly ScopeFault[] {
         .sourcesMentioning('->store')
         .filter(({ path }) => !path.startsWith(`${outbox}/`) && !isTestFile(path))
         .flatMap((file) =>
-          findStores({ file, node: file.root }).flatMap((node) => judge(new PhpCode(context), { file, node })),
+          findStores({ file, node: file.root }).flatMap((node) => judgeStore(new PhpCode(context), { file, node })),
         );
     });
 }
 
-function judge(code: PhpCode, store: Located): readonly ScopeFault[] {
+/** Returns the mistakes around one `store`. */
+export function judgeStore(code: PhpCode, store: Located): readonly ScopeFault[] {
   const method = methodAround(store);
   if (method === undefined) return [];
   const { file } = store;
@@ -62,27 +65,43 @@ function judge(code: PhpCode, store: Located): readonly ScopeFault[] {
     entry: 'unknown',
     span: spanOf(method),
   };
-  const fault = (cause: FaultCause, node: PhpNode): ScopeFault[] => [
-    {
-      cause,
+  try {
+    const plan = { code, subject: handler, verdict: new Verdict(code.context.answers) };
+    return listMistakes(plan, store, method, findings).map(({ node, ...words }) => ({
+      ...words,
       handler,
       culprit: { file: file.path, line: lineOf(file, node.start), description: describe({ file, node }) },
-    },
-  ];
-  const dispatch = findDispatchWithoutId(code, store, method, findings);
-  try {
-    return [
-      ...(isApartFromWrite(code, store, method) ? fault('store-outside', store.node) : []),
-      ...(dispatch === undefined ? [] : fault('id-lost', dispatch)),
-      ...(dispatch === undefined && differsFromDispatch(code, store, method)
-        ? fault('other-dispatch', store.node)
-        : []),
-    ];
+    }));
   } catch (error) {
     // There is too much code to trace.
     if (error instanceof Refusal) return [];
     throw error;
   }
+}
+
+function listMistakes(plan: Plan, store: Located, method: Located, findings: readonly Finding[]): readonly Mistake[] {
+  const { code } = plan;
+  const dispatch = findDispatchWithoutId(code, store, method, findings);
+  const ofTransaction: readonly Mistake[] = isApartFromWrite(code, store, method)
+    ? [
+        {
+          cause: 'store-outside',
+          node: store.node,
+          problem: `${describe(store)} is not in the transaction of the write, so a crash can leave one without the other.`,
+          fix: "Put the flush and 'store' into one '$outbox->transactional(…)', and dispatch after it.",
+        },
+      ]
+    : findCallsInTransaction(plan, store, method);
+  if (dispatch === undefined) return [...ofTransaction, ...findDispatchMistakes(code, store, method)];
+  return [
+    ...ofTransaction,
+    {
+      cause: 'id-lost',
+      node: dispatch,
+      problem: `${describe({ file: store.file, node: dispatch })} does not get the event id of the stored row. Subscribers would get the message twice, under two ids.`,
+      fix: "Keep the message in a variable, and pass that same instance to 'store' and to the dispatch. A runtime before 0.11 needs the envelope that 'store' returns.",
+    },
+  ];
 }
 
 /** Whether a method writes, but not in a transaction around the store, and nothing outside it opens one. */
@@ -100,22 +119,14 @@ function isApartFromWrite(code: PhpCode, store: Located, method: Located): boole
   const steps = traceBody(code, method);
   const writes = findRowWrites(steps).map((step) => rootOf(step).node);
   const around = ancestorsOf(node, method.node);
-  const runner = around.findLast(
-    (each) =>
-      isCall(each) &&
-      (RUNS_TRANSACTION.test(nameOf(file, each)) || code.resolved({ file, node: each })?.effects.transaction === true),
-  );
+  const runner = findRunner(code, store, method);
   if (writes.length === 0 || (runner === undefined && around.some(isClosure))) return false;
   if (runner !== undefined)
     return nameOf(file, runner) !== 'wrapInTransaction'
       ? !writes.some((each) => contains(runner, each))
       : !savesInside(runner);
-  const controls = steps
-    .filter(({ kind }) => kind === 'begin' || kind === 'commit')
-    .map((step) => ({ kind: step.kind, at: rootOf(step).node.start }));
-  const begin = controls.findLast(({ at }) => at < node.start);
-  const end = controls.find(({ at }) => at > node.start)?.at ?? Infinity;
-  return begin?.kind !== 'begin' || !writes.some(({ start }) => begin.at < start && start < end);
+  const own = findTransaction(code, store, method);
+  return own === undefined || !writes.some((each) => contains(own, each));
 
   /** `wrapInTransaction` ends with a flush, which saves whatever no earlier flush has. */
   function savesInside(call: PhpNode): boolean {
@@ -169,36 +180,4 @@ function findDispatchWithoutId(
     isMade(each) && (each.type !== 'member_call_expression' || /^with/.test(nameOf(file, each)));
   const isKnown = hasStoredInstances({ code }) && !isFresh(messageOf(node));
   return isKnown && !dispatches.every(isOther) ? undefined : dispatches[0];
-}
-
-/** Whether nothing can dispatch a store that expects it, or its only dispatch has other conditions or further stamps. */
-function differsFromDispatch(code: PhpCode, store: Located, method: Located): boolean {
-  const { file, node } = store;
-  if (!expectsDispatch(store) || !dropsEnvelope(node)) return false;
-  const later = new Set(
-    publishesAmong(traceBody(code, method))
-      .map((step) => rootOf(step).node)
-      .filter(({ start }) => start >= node.end),
-  );
-  if (later.size === 0) {
-    const passesOn = (each: PhpNode): boolean =>
-      each.start >= node.end && (isCall(each) || (each.type === 'return_statement' && each.children.length > 0));
-    return findAll([method.node], passesOn).length === 0;
-  }
-  const message = sourceOf(file, argumentValues(node)[0]);
-  const isOfMessage = (call: PhpNode): boolean => sourceOf(file, argumentValues(call)[0]) === message;
-  const [dispatch, second] = [...later].filter(isOfMessage);
-  if (dispatch === undefined || second !== undefined || findStores(method).filter(isOfMessage).length > 1) return false;
-  const stampsOf = (call: PhpNode): string[] => sourceOf(file, call).match(/\w+Stamp\b/g) ?? [];
-  if (stampsOf(dispatch).some((each) => each !== 'DispatchAfterCurrentBusStamp' && !stampsOf(node).includes(each)))
-    return true;
-  const branchesAround = (call: PhpNode, other: PhpNode): readonly PhpNode[] =>
-    ancestorsOf(call, method.node).filter(
-      (each) => (isLoop(each) || each.type === 'if_statement') && !contains(each, other),
-    );
-  const [ofStore, ofDispatch] = [branchesAround(node, dispatch), branchesAround(dispatch, node)];
-  // A test of the variable asks what the transaction has decided.
-  const isOwn = (each: PhpNode): boolean =>
-    !isLoop(each) && !sourceOf(file, fieldOf(each, 'condition')).includes(message);
-  return ofStore.length > 0 ? ofDispatch.length === 0 : ofDispatch.some(isOwn);
 }

@@ -21,7 +21,7 @@ export function guardMysqlTransaction({ code, verdict }: ScopePlan, steps: reado
   verdict.notes.add(`${MYSQL_RISK} A scope does not have that risk.`);
 }
 
-export function guardInsertId({ code, steps }: ScopePlan, { publish }: Dispatch): void {
+export function guardInsertId({ code, steps }: ScopePlan, { publish }: Pick<Dispatch, 'publish'>): void {
   const reader = findInsertIdReader(
     code,
     steps.filter((step) => mayPrecede(step, publish)),

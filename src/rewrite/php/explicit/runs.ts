@@ -23,6 +23,7 @@ import type { PhpCode } from '../reading/trace/code.js';
 import { setsUnmappedProperty } from '../reading/trace/entity-changes.js';
 import { isWrite, rootOf, swallowersOf, type Level, type TraceStep } from '../reading/trace/steps.js';
 import type { ScopePlan } from '../rules/plan-state.js';
+import { guardWork } from './by-hand/work.js';
 import type { Dispatch } from './dispatches.js';
 
 export interface Run {
@@ -37,28 +38,38 @@ export function stepsIn({ steps }: ScopePlan, node: PhpNode): readonly TraceStep
   return steps.filter((step) => contains(node, rootOf(step).node));
 }
 
-/** Returns a run for each group of dispatches, or refuses. */
-export function findRuns(plan: ScopePlan, dispatches: readonly Dispatch[]): readonly Run[] {
+/**
+ * Returns a run for each group of dispatches, or refuses. With `keepsWork`, other work may stay between the commit and
+ * the dispatch. No rewrite does that, since an error of the work then no longer prevents the message.
+ */
+export function findRuns(plan: ScopePlan, dispatches: readonly Dispatch[], keepsWork: boolean): readonly Run[] {
   const [first] = dispatches;
   if (first === undefined) return [];
   const { holder, previous } = findPreviousWrite(plan, first);
-  const following = statementsOf(holder.parent ?? holder).filter(({ start }) => start >= previous.end);
+  const siblings = statementsOf(holder.parent ?? holder).filter(({ start }) => start >= previous.end);
   const has = (statement: PhpNode): boolean => dispatches.some((each) => contains(statement, each.statement));
+  const isWork = (each: PhpNode): boolean => !has(each) && findObstacle(plan, each, dispatches, true) !== undefined;
+  const work = keepsWork ? siblings.filter((each) => each.end <= holder.start && isWork(each)) : [];
+  const following = siblings.filter((each) => !work.includes(each));
   const obstacle = following.find((each) => findObstacle(plan, each, dispatches, true) !== undefined);
   if (obstacle !== undefined && obstacle.start <= holder.start) {
     const node = findObstacle(plan, obstacle, dispatches, true) ?? obstacle;
     refuse(
       'transaction-shape',
-      `${describe({ file: plan.region.file, node })} lies between the write and its dispatch, where only code that builds a message or logs can be.`,
+      keepsWork
+        ? `${describe({ file: plan.region.file, node })} has to be parted from the code that builds and dispatches the message.`
+        : `${describe({ file: plan.region.file, node })} lies between the write and its dispatch, where only code that builds a message or logs can be.`,
     );
   }
   const free = following.filter(({ start }) => start < (obstacle?.start ?? Infinity));
   const statements = free.slice(0, free.findLastIndex(has) + 1);
   const own = dispatches.filter((each) => statements.some((statement) => contains(statement, each.statement)));
   const run = { write: descend(plan, previous), statements, dispatches: own };
+  const moved = statements.filter((each) => !isLogging(plan, each));
+  for (const statement of work) guardWork(plan, statement, moved);
   guardLayout(plan, run);
   guardCaughtErrors(run);
-  return [run, ...findRuns(plan, dispatches.slice(own.length))];
+  return [run, ...findRuns(plan, dispatches.slice(own.length), keepsWork)];
 }
 
 /** Returns the nearest statement before a dispatch that writes, and its sibling that holds the dispatch. */

@@ -8,7 +8,7 @@ import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.j
 import { findSymfonyObstacle } from '../../../outbox-code/common/php-application.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { refuse } from '../../engine/refusal.js';
-import { renderSnippet, blocked, isBlocked, readFunction } from '../writing/capture/scope.js';
+import { blocked, isBlocked, readFunction } from '../writing/capture/scope.js';
 import { Injector } from '../writing/edits/injection.js';
 import { findConstructions } from '../writing/project-tests/constructions.js';
 import { checkFlushingCallers } from '../rules/callers.js';
@@ -48,7 +48,7 @@ const MANAGER = 'Doctrine\\ORM\\EntityManagerInterface';
 export function planTransaction(plan: Plan, findings: HandlerFindings): CodemodResult {
   const { code, verdict } = plan;
   const handler = readFunction(plan, findings[0].handler.span);
-  if (handler === null) return blocked(plan, renderSnippet(findings));
+  if (handler === null) return blocked(plan);
   const [owner, regions] = [classAround(handler), findRegions(code, handler, findings)];
   if (owner === null || regions === null)
     refuse(
@@ -95,7 +95,7 @@ export function planTransaction(plan: Plan, findings: HandlerFindings): CodemodR
       'not-injectable',
       `Give the class of ${describeSubject(plan)} an 'EntityManagerInterface' property, and run this again.`,
     );
-  if (isBlocked(plan)) return blocked(plan, renderSnippet(findings));
+  if (isBlocked(plan)) return blocked(plan);
   const followUps = [ONE_TRANSACTION, OWN_DATABASE, ...verdict.notes];
   return { kind: 'edits', edits: [...imports.edits(), ...injected, ...wraps], followUps, answers: verdict.answered };
 }

@@ -17,7 +17,6 @@ import {
   toResult,
   type ScopeMethod,
   SENT_AFTER_CALLERS_TRANSACTION,
-  renderSnippet,
   insertCommits,
   DEPLOY_FIRST,
 } from '../writing/capture/scope.js';
@@ -51,14 +50,14 @@ export function planOneTransaction(
 ): CodemodResult {
   const { code, verdict } = plan;
   const handler = readFunction(plan, findings[0].handler.span);
-  if (handler === null) return blocked(plan, renderSnippet(findings));
+  if (handler === null) return blocked(plan);
   const plans = planRegions(plan, handler, findings);
   if (plans === null) {
     verdict.refuse(
       'publish-not-found',
       `The write and the publish of ${describeSubject(plan)} are not statements of one function body. Put them into one.`,
     );
-    return blocked(plan, renderSnippet(findings));
+    return blocked(plan);
   }
   const injector = new Injector(plan, handler);
   const imports = new Imports(handler.file, handler.node.start);
@@ -97,7 +96,7 @@ export function planOneTransaction(
   const needsReadCommitted = scopes.some(({ isReadCommitted }) => isReadCommitted);
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox', needsReadCommitted);
   let result: CodemodResult;
-  if (isBlocked(plan)) result = blocked(plan, renderSnippet(findings));
+  if (isBlocked(plan)) result = blocked(plan);
   else result = toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(plans, findings));
   // A commit before an outside call leaves the earlier writes without their message if the process dies.
   const cut = plans.flatMap(({ partial }) => partial?.points ?? []).findLast(({ side }) => side === 'before');

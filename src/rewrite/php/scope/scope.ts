@@ -22,7 +22,6 @@ import { withRecord } from '../writing/capture/record.js';
 import {
   DEPLOY_FIRST,
   insertCommits,
-  renderSnippet,
   SENT_AFTER_CALLERS_TRANSACTION,
   blocked,
   checkMessages,
@@ -103,9 +102,9 @@ export function planDefaultScope(
 ): CodemodResult {
   const { code, verdict } = plan;
   const handler = readFunction(plan, findings[0].handler.span);
-  if (handler === null) return refuseAsScattered(plan, findings);
+  if (handler === null) return refuseAsScattered(plan);
   const whole = toHandlerPlan(plan, handler, findings);
-  if (whole === null) return refuseAsScattered(plan, findings);
+  if (whole === null) return refuseAsScattered(plan);
   const calls = findStoredCalls(whole);
   // The plan of the whole handler, in which each stored call of a publisher counts as one publish.
   const traced = { ...whole, steps: withoutPortSteps(whole.steps, calls) };
@@ -123,7 +122,7 @@ export function planDefaultScope(
   const widest = findRegions(found);
   const inPlace = widest && withClearPositions(survey, { pairings: found, barriers }, widest);
   const usual = inPlace && findRegions(inPlace);
-  if (inPlace === null || usual === null) return refuseAsScattered(plan, findings);
+  if (inPlace === null || usual === null) return refuseAsScattered(plan);
   // With the answer `after-flush`, the messages before a write wait for it.
   const gapId = idOf(plan, 'gap');
   const answer = verdict.answerTo(gapId);
@@ -195,7 +194,7 @@ export function planDefaultScope(
   if (verdict.reasons.length === 0) requireDefaultScope(plan, isCurrent ? 'phpScope' : feature);
   if (verdict.reasons.length === 0 && unstored.length > 0) requireFeature(plan, 'phpBeforeFlush');
   let result: CodemodResult;
-  if (isBlocked(plan)) result = blocked(plan, renderSnippet(findings));
+  if (isBlocked(plan)) result = blocked(plan);
   else
     result = toResult(plan, [...imports.edits(), ...edits], scopes, [
       ...(asksAboutGap ? describeLimit(scopes, protections) : []),
@@ -219,13 +218,13 @@ function needsCurrentRuntime({ code, isAlwaysInTransaction }: ScopePlan, pairing
   );
 }
 
-function refuseAsScattered(plan: Plan, findings: HandlerFindings): CodemodResult {
+function refuseAsScattered(plan: Plan): CodemodResult {
   if (plan.verdict.reasons.length === 0)
     plan.verdict.refuse(
       'publish-not-found',
       `The write and the publish of ${describeSubject(plan)} are not statements of one function body. Put them into one.`,
     );
-  return blocked(plan, renderSnippet(findings));
+  return blocked(plan);
 }
 
 /** Traces the whole handler. Returns null if its body cannot be wrapped, or a publish is not reached from it. */

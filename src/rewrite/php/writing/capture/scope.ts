@@ -1,6 +1,6 @@
 /**
  * What every kind of scope needs to plan a rewrite: it reads the handler, checks the messages to store, and builds the
- * result, with its edits or with a snippet to write by hand.
+ * result.
  */
 import { findSymfonyObstacle } from '../../../../outbox-code/common/php-application.js';
 import type { Edit } from '../../../../core/edit.js';
@@ -8,10 +8,8 @@ import type { Finding } from '../../../../core/finding.js';
 import { note, type GivenNote } from '../../../../core/note.js';
 import type { CodemodResult } from '../../../../core/outcome.js';
 import { lineOf } from '../../../../frontends/php/syntax.js';
-import { shortName } from '../../../../ir/php.js';
 import { renderClientRoutes } from '../../../../outbox-code/symfony/client-route.js';
 import { symfonyRuntimeChanges } from '../../../../outbox-code/symfony/whitelist.js';
-import type { HandlerFindings } from '../../../engine/codemod.js';
 import type { Injector } from '../edits/injection.js';
 import { renderDoubles } from '../project-tests/doubles.js';
 import { noteHashedValues } from '../../rules/hashed-values.js';
@@ -118,8 +116,11 @@ export function isBlocked({ verdict }: Plan): boolean {
   return verdict.reasons.length > 0 || verdict.questions.length > 0;
 }
 
-/** Returns the result of a plan that cannot go ahead. Only a refusal comes with the snippet to write by hand. */
-export function blocked({ verdict: { reasons, questions, answered }, code }: Plan, snippet: string): CodemodResult {
+/** Returns the result of a plan that cannot go ahead. The refusal of an inbox comes with a snippet to write by hand. */
+export function blocked(
+  { verdict: { reasons, questions, answered }, code }: Plan,
+  snippet: string | null = null,
+): CodemodResult {
   // The snippet calls generated code, which an old application cannot have.
   const hasSnippet = reasons.length > 0 && findSymfonyObstacle(code.context.workspace, code.context.service) === null;
   return { kind: 'blocked', reasons, questions, answers: answered, snippet: hasSnippet ? snippet : null };
@@ -168,34 +169,6 @@ export function insertCommits(
     return side === 'before' ? insert(file, range.start, call + gap) : insert(file, range.end, gap + call);
   });
   return [...new Map(edits.map((edit) => [edit.start, edit])).values()];
-}
-
-const PORT_SNIPPET = `// A scope does not see a call of a broker's client. Move that into a service, and give it a PortRoute and its message a Route.
-$this->outbox->scope()->dualPublish([YourMessage::class], function (): void {
-    // The writes, with their flush.
-    $this->outbox->publishThrough(YourPublisher::class, 'publish', [new YourMessage()]);
-});`;
-
-const TRANSACTION_SNIPPET = `$this->entityManager->wrapInTransaction(function (): void {
-    // The writes, and the dispatch.
-});`;
-
-/** The code to write by hand. */
-export function renderSnippet(findings: HandlerFindings): string {
-  if (findings.some(isThroughPort)) return PORT_SNIPPET;
-  if (findings.every(needsOnlyTransaction)) return TRANSACTION_SNIPPET;
-  const classes = new Set(findings.flatMap(({ publish }) => publish.messageClasses ?? []).map(shortName));
-  const names = classes.size > 0 ? [...classes] : ['Message'];
-  const list = names.map((name) => `${name}::class`).join(', ');
-  const places = (all: readonly { readonly file: string; readonly line: number }[]): string =>
-    [...new Set(all.map(({ file, line }) => `${file}:${line}`))].slice(0, 4).join(', ');
-  return [
-    '// Inject the generated OutboxInterface, and add a class to its Routes folder for each message.',
-    `$this->outbox->scope()->dualPublish([${list}], function (): void {`,
-    `    // The writes, with their flush: ${places(findings.flatMap(({ writes }) => writes))}`,
-    `    // The dispatch: ${places(findings.map(({ publish }) => publish))}`,
-    '});',
-  ].join('\n');
 }
 
 export const SENT_AFTER_CALLERS_TRANSACTION =
