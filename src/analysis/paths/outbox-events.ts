@@ -55,7 +55,7 @@ export class EventTracker {
     const pending = listPending(state).filter((write) => write.transaction === transaction);
     const first = pending[0]?.step ?? Infinity;
     const previous = state.publishes.keys.findLast(
-      ({ effect, lastWrite = 0 }) => effect.transport !== 'in-process' && lastWrite < first,
+      ({ effect, lastWrite = 0 }) => effect.transport !== 'in-process' && !effect.isRequest && lastWrite < first,
     );
     const isOpen = transaction !== null && state.open.has(transaction);
     const stored: Stored = { node, transaction, isOpen, pending, announced: previous?.lastWrite ?? 0 };

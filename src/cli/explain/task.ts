@@ -80,7 +80,7 @@ export function renderTask(input: TaskInput): string {
         `${invocation} prove ${shellWord(subject)} -- <your test command>`,
       ].join('\n'),
     ),
-    `You are done when it states ${code('all-writes')} or ${code('last-write')} for these messages, and your compiler and tests pass.`,
+    `You are done when it states ${code('all-writes')} or ${code('last-write')} for these messages, its to-dos are done, ${code('check')} names no line of this handler, and your compiler and tests pass. Other dual writes fail ${code('check')} until ${code('--update-baseline')} accepts them.`,
   ].join('\n\n');
 }
 
@@ -145,7 +145,7 @@ function renderChange({ patch, steps, obstacles }: HandTask, isOnNode: boolean):
   return [
     '## What has to change',
     `${NOT_AS_IT_STANDS} ${obstacles.map(({ message }) => text(message)).join(' ')}`,
-    `Reshape the code as far as these steps need it.${isOnNode ? ' Leave the imports out: completion adds them.' : ''}`,
+    `Reshape the code as far as these steps need it.${isOnNode ? ` Completion imports ${code('outboxEvent')} and ${code('transaction')}.` : ''}`,
     steps.map((each, index) => `${index + 1}. ${each}`).join('\n'),
   ];
 }

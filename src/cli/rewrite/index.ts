@@ -1,6 +1,7 @@
 import { UsageError } from '../../core/errors.js';
 import type { ExitCode } from '../../core/exit-code.js';
 import { isNotification, type Finding, type Subscriber } from '../../core/finding.js';
+import { passedOver, type ScanResult } from '../../core/report.js';
 import { isSameFunction, handlerSubject } from '../../core/subject.js';
 import { furtherEventsStage, outcomeStage } from '../../rewrite/engine/undo-records.js';
 import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
@@ -71,7 +72,7 @@ export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
   assertProject(context);
   assertServices(context);
   const analysis = known ?? (await analyseProject(context));
-  const finding = findHandler(analysis.result.findings, handler);
+  const finding = findHandler(analysis.result, handler);
   if (options.integrationEvent === true && !isPhp(finding.handler.file))
     throw new UsageError(`'--integration-event' does not apply to '${handler}', which is not a Symfony handler.`, {
       code: 'unsupported-stack',
@@ -231,14 +232,16 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
 }
 
 /** Returns a finding of the one handler that the argument names. */
-function findHandler(findings: readonly Finding[], subject: string): Finding {
+function findHandler({ findings, skipped }: ScanResult, subject: string): Finding {
   const all = findings.map(({ handler }) => handler);
   const found = lookUp(findings, subject, (finding) => namesOfFinding(subject, finding));
   const first = found.find(({ publish }) => !isNotification(publish)) ?? found[0];
+  const unparsed = skipped.find(({ reason }) => reason === 'unparsable');
+  const ofFile = unparsed === undefined ? '' : ` It may be in '${unparsed.file}'. ${passedOver(unparsed)}`;
   if (first === undefined)
     throw new UsageError(`No handler with a dual write is called '${subject}'.`, {
       code: 'unknown-handler',
-      hint: `${didYouMean(subject, all)}'outboxify scan' lists them.`,
+      hint: `${didYouMean(subject, all)}'outboxify scan' lists them.${ofFile}`,
     });
   const other = found.find(({ handler }) => !isSameFunction(handler, first.handler));
   if (other === undefined) return first;

@@ -140,3 +140,13 @@ async function keep(id, beforeCommit) {
   ]);
   expect((await run('check')).problems).toEqual([]);
 });
+
+test('a request between two writes announces neither, so the patch has last-write', async () => {
+  const earlier =
+    "await db('visits').insert({ id });\n  await this.client.send('rate', { id }).toPromise().then((rate) => (flag = rate));";
+  const open = `${earlier}\n  ${inTransaction("await lent.store(tx, () => this.client.emit('opened', { id, flag }));")}`;
+  const files = withoutSave(nest("@Inject('BUS') private readonly client: ClientProxy", { open }));
+  const { run, read } = await plannedProject(files, nestPackages);
+  expect(await run('rewrite', 'Loans.open', ...COMPLETE)).toMatchObject({ outcome: 'written' });
+  expect(read('src/loans.ts')).toContain("protection: 'last-write'");
+});

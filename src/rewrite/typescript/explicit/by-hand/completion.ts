@@ -13,7 +13,8 @@ import { ts } from '../../../../core/typescript.js';
 import { callsIn, type FunctionNode } from '../../../../editing/ast.js';
 import { quoted } from '../../../../editing/style.js';
 import type { HandlerFindings } from '../../../engine/codemod.js';
-import { refuse } from '../../../engine/refusal.js';
+import type { RefusalCode } from '../../../engine/reasons.js';
+import { findRefusal, refuse } from '../../../engine/refusal.js';
 import { Verdict } from '../../../engine/verdict.js';
 import { planSends } from '../../scope/deferral.js';
 import { planFailedSends } from '../../scope/failed-sends.js';
@@ -22,6 +23,7 @@ import type { Code } from '../../reading/code/code.js';
 import { isUnimportedTransaction, listStoredPublishers } from '../../reading/code/event-syntax.js';
 import { Budget } from '../../reading/code/limits.js';
 import { describe, fileOf, isStoredCall, levelsOf, rangeOf } from '../../reading/code/steps.js';
+import { useOf } from '../../reading/code/uses.js';
 import { Tracer } from '../../reading/trace/tracer.js';
 import { hasIdInBody } from '../../rules/id-place.js';
 import { checkCapturable, checkFound, writeCaptures } from '../../writing/capture/publish-rules.js';
@@ -44,6 +46,10 @@ const NO_OBSTACLES: readonly EventFault['cause'][] = [
   'earlier-write',
   'handle-unknown',
 ];
+
+/** Completion offers a stored call by itself only where it can lend the function to recovery. */
+const STORE_CALL =
+  "If it may run twice, late and outside the request, store its call: import 'capture' and 'storedCall' from the outbox, write capture(storedCall('announce'), this).announce(id), and offer that object with 'recoverWith'.";
 
 /** Whether a handler has an `outboxEvent` that stores nothing yet. */
 export function needsCompletion(findings: HandlerFindings): boolean {
@@ -125,6 +131,7 @@ function completeEvent(shared: Shared, event: WrittenEvent): PlannedEdits {
   const region = { fn: host, statements: [], isReturned: false };
   const need = findNeedOfOutcome(event);
   const decides = need === undefined && !listOptions(call).some((name) => /^(?:withdraw|inTransaction)$/.test(name));
+  const isUnread = event.sends.every((send) => ts.isExpressionStatement(useOf(send).node.parent));
   const traced = listStoredPublishers(call).map((publisher) => {
     const { body = publisher } = publisher;
     const statements = ts.isBlock(body)
@@ -133,8 +140,14 @@ function completeEvent(shared: Shared, event: WrittenEvent): PlannedEdits {
     const frame = { parent: null, site: null, kind: 'root', fn: publisher, statements } as const;
     const tracer = new Tracer(code, findings, new Verdict(code.context.answers)).forDefaultScope(new Budget());
     const state = { ...shared, findings, region, steps: tracer.trace(frame), unclear: tracer.unclear };
-    const sends = planSends(state, false, false);
-    for (const send of sends) checkPublisher(state, { frame, node: body }, send);
+    // The publisher's result goes to `send`, and no further unless the handler reads that.
+    const sends = planSends(state, false, false).map((send) =>
+      isUnread && send.flow.reader?.frame === frame && useOf(send.flow.reader.node).kind === 'returned'
+        ? { ...send, flow: { ...send.flow, reader: null } }
+        : send,
+    );
+    const refusal = findRefusal(() => sends.forEach((send) => checkPublisher(state, { frame, node: body }, send)));
+    if (refusal !== null) refuse(refusal.code as RefusalCode, `${refusal.message} ${STORE_CALL}`);
     return {
       steps: state.steps,
       sends,

@@ -3,6 +3,7 @@ import { enclosingFunction } from '../../../../editing/ast.js';
 import { describe } from '../../reading/code/steps.js';
 import { describeCondition, listConditions, listMissing } from './conditions.js';
 import { findChangedConditions } from './earlier-publish.js';
+import { findWayFaults } from './helper-ways.js';
 import { findSendFaults } from './send-faults.js';
 import { findTransactionFaults } from './transaction-faults.js';
 import { toFault, type PatchFault, type WrittenEvent } from './written-event.js';
@@ -22,6 +23,7 @@ export function findPatchFaults(event: WrittenEvent): readonly PatchFault[] {
     ...findTransactionFaults(event),
     ...findSendFaults(event),
     ...findUnstoredRuns(event),
+    ...findWayFaults(event),
     ...findChangedConditions(event),
   ];
   return [...new Map(all.map((each) => [each.problem, each])).values()];

@@ -13,7 +13,9 @@ import {
   describe,
   fileOf,
   isInFailurePath,
+  isInFrame,
   isUnder,
+  isWrite,
   levelsOf,
   nodeIn,
   sharesLoop,
@@ -21,7 +23,7 @@ import {
   type TraceStep,
 } from '../../reading/code/steps.js';
 import { useOf } from '../../reading/code/uses.js';
-import { cannotFollow } from '../../reading/trace/branches.js';
+import { cannotFollow, cannotFollowInRound } from '../../reading/trace/branches.js';
 import { findExits } from '../../reading/values/exits.js';
 import { assignedBy, changedBy, changedByHelper } from '../../rules/changed-values.js';
 import { describeCondition, listConditions, listMissing, type Condition } from './conditions.js';
@@ -164,14 +166,22 @@ export function listWork(event: WrittenEvent, store: ts.Node, send: ts.Node): re
       isWork(step) &&
       !releases(step) &&
       !isInFailurePath(step) &&
-      !cannotFollow(first, step) &&
-      !cannotFollow(step, last),
+      !cannotFollowInRound(first, step) &&
+      !cannotFollowInRound(step, last),
   );
 }
 
 function findWork(way: Way): readonly PatchFault[] {
   const { event, store, send } = way;
-  return listWork(event, store, send)
+  const work = listWork(event, store, send);
+  const write = work.find(isWrite);
+  if (write !== undefined) {
+    const { node } =
+      levelsOf(write).find(({ frame }) => listSteps(event, [store]).some((each) => isInFrame(each, frame))) ?? write;
+    const problem = `${describe(node)} writes between the commit and 'send', so a crash can leave the message without that write.`;
+    return [toFault('mixed-transactions', node, problem, "Move it into the transaction, or behind 'send'.")];
+  }
+  return work
     .filter((step) => !isDiscardedAfter(event, nodeIn(step, event.frame) ?? step.node, 'error'))
     .slice(0, 1)
     .map(({ node }) => {
@@ -274,5 +284,6 @@ export function findNeedOfOutcome({ code, call, sends }: WrittenEvent): ts.Node 
       (ts.isVariableDeclaration(parent) || ts.isPropertyAccessExpression(parent.parent))
     );
   };
-  return sends.flatMap((send) => (isKept(send) ? send : (findCatchWithEffects(code, send) ?? [])))[0];
+  const awaited = sends.filter((send) => useOf(send).kind !== 'discarded');
+  return awaited.flatMap((send) => (isKept(send) ? send : (findCatchWithEffects(code, send) ?? [])))[0];
 }

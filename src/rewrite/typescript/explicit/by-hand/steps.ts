@@ -1,13 +1,23 @@
 /** Words the steps of a patch by hand, with the handler's own calls and its library's handle. */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
-import { callsIn, enclosingFunction, findIn, isAsync, isInside, lineOf, statementOf } from '../../../../editing/ast.js';
+import {
+  callsIn,
+  enclosingFunction,
+  findIn,
+  isAsync,
+  isFunctionNode,
+  isInside,
+  lineOf,
+  statementOf,
+} from '../../../../editing/ast.js';
 import { findVariable, freeName, identifiersIn, takenNames } from '../../../../editing/scope.js';
 import { isUnstorable, listGivenValues } from '../../scope/stored-arguments.js';
 import { cite, fileOf, isQuery, rangeOf } from '../../reading/code/steps.js';
 import { rootFrame } from '../../reading/region/sync-region.js';
-import { listConditions, listMissing } from './conditions.js';
+import { describeCondition, listConditions, listMissing } from './conditions.js';
 import { describeDatabase, describeHandle, nameDatabase } from './handles.js';
+import { findItemLoop, listSkips } from './helper-ways.js';
 import { findNodeAt, type TaskSite, type TaskSubject } from './outline.js';
 import { leavesProcess } from './transaction-faults.js';
 import { traceAnySize } from './written-event.js';
@@ -22,7 +32,7 @@ export function listSteps(subject: TaskSubject): readonly string[] {
     const name = freeName(['event', 'storedEvent'], taken);
     taken.add(name);
     const { write, writeCall, publishes } = site;
-    const opener = write.transaction && findNodeAt(subject.code, write.transaction.span);
+    const opener = write.transaction === null ? findWrapper(site) : findNodeAt(subject.code, write.transaction.span);
     const start = opener != null && isInside(writeCall, opener) ? opener : writeCall;
     const host = enclosingFunction(start);
     const isPlain = host !== null && isAsync(host) && publishes.every((each) => isInside(each, host));
@@ -47,6 +57,15 @@ export function listSteps(subject: TaskSubject): readonly string[] {
     ];
     return steps.filter((each) => each !== false);
   });
+}
+
+/** Returns a call such as `this.database.transaction(…)` around the write, whose handle the scan could not follow. */
+function findWrapper({ way }: TaskSite): ts.Node | undefined {
+  const isWrapper = (node: ts.Node, call: ts.Node): boolean =>
+    ts.isCallExpression(node) &&
+    /transaction$/i.test(node.expression.getText()) &&
+    node.arguments.some((each) => isFunctionNode(each) && isInside(call, each));
+  return way.flatMap((call) => ts.findAncestor(call, (node) => isWrapper(node, call)) ?? [])[0];
 }
 
 export function locate({ quote }: TaskSubject, node: ts.Node): string {
@@ -105,7 +124,7 @@ function describeLateValues(subject: TaskSubject, { writeCall, publishes }: Task
 
 function describeCallback({ quote }: TaskSubject, way: readonly ts.Node[], stores: string): string {
   const helpers = way.map((call) => quote(cite(call).name)).join(' and ');
-  return `Pass a callback down through ${helpers}, as an optional last parameter ${quote('beforeCommit')}. The handler's is ${quote('async (tx, result) => { … }')} with ${stores}. What the message needs of the write comes in ${quote('result')}.`;
+  return `Pass a callback down through ${helpers}, as an optional last parameter ${quote('beforeCommit')}. The handler's is ${quote('async (tx, result) => { … }')} with ${stores}. What the message needs of the write comes in ${quote('result')}. A mock of those functions skips the callback, so pass the publisher to ${quote('send')} too, and add the argument where a test compares it.`;
 }
 
 const CALL_BACK = 'if (beforeCommit) await beforeCommit(tx, result)';
@@ -121,29 +140,42 @@ function listOwnTransaction(
   const above = way.findIndex(
     (call) => isInside(call, opener) || enclosingFunction(call) === enclosingFunction(opener),
   );
-  const where = `Last in the transaction of ${locate(subject, opener)}, with its handle as ${quote('tx')}`;
+  const where = `Last in the transaction of ${locate(subject, opener)}, outside its loops and branches, with its handle as ${quote('tx')}`;
   if (isInHandler || above <= 0 || write.order === 'pending') return [`${where}, add ${stores}.`];
   return [describeCallback(subject, way.slice(0, above), stores), `${where}, add ${quote(CALL_BACK)}.`];
 }
 
+/** The transaction goes around the outermost call that only queries. No helper above it may skip or repeat that call. */
 function listNewTransaction(subject: TaskSubject, site: TaskSite, stores: string): readonly string[] {
   const { quote } = subject;
   const { write, way, writeCall } = site;
-  const open = (database: string): string => quote(`await transaction(${database}, async (tx) => { … })`);
-  const [query = writeCall, helpers] = [way.at(-1), way.slice(0, -1)];
+  const query = way.at(-1) ?? writeCall;
+  const unsteady = way.findIndex((call, at) => at > 0 && (listSkips(call).length > 0 || findItemLoop(call)));
+  const candidates = unsteady < 0 ? way : way.slice(0, unsteady);
+  const call = candidates.find((each) => each === query || onlyQueries(subject, each)) ?? candidates.at(-1) ?? query;
+  const [above, below] = [way.slice(0, way.indexOf(call)), way.slice(way.indexOf(call), -1)];
+  const database = call === query ? nameDatabase(subject, write) : describeDatabase(subject, write);
+  const put = `Put ${locate(subject, call)} into ${quote(`await transaction(${database}, async (tx) => { … })`)}`;
   const handle = describeHandle(subject, write);
-  const last = `Last in that transaction, add ${stores}. Return what later code needs.`;
-  if (helpers.length === 0) return [`Put that write into ${open(nameDatabase(subject, write))}, and ${handle}.`, last];
-  if (onlyQueries(subject, writeCall))
-    return [
-      `Put that call into ${open(describeDatabase(subject, write))}, and pass ${quote('tx')} down through ${helpers.map((call) => quote(cite(call).name)).join(' and ')}, as an optional parameter.`,
-      `Where ${locate(subject, query)} has a ${quote('tx')}, ${handle}. So must each other query of those functions.`,
-      last,
-    ];
-  return [
-    `Put ${locate(subject, query)} into ${open(nameDatabase(subject, write))}, and ${handle}. Last in it, add ${quote(CALL_BACK)}.`,
-    describeCallback(subject, helpers, stores),
+  const [skip] = way.slice(1).flatMap(listSkips);
+  const steps = [
+    ...(call === query
+      ? [`${put}, and ${handle}.`]
+      : [
+          `${put}, and pass ${quote('tx')} down through ${below.map((each) => quote(cite(each).name)).join(' and ')}, as an optional parameter.`,
+          `Where ${locate(subject, query)} has a ${quote('tx')}, ${handle}. So must each other query of those functions.`,
+        ]),
+    call !== query &&
+      !onlyQueries(subject, call) &&
+      `Those functions do more than query. Move each call to another system before the transaction, or behind its commit.`,
+    skip !== undefined &&
+      site.findings.some(({ writes }) => writes.length > 1) &&
+      `That write runs only ${describeCondition(skip, quote)}. So the transaction also has to take in the last write that always runs.`,
+    ...(above.length === 0
+      ? [`Last in that transaction, add ${stores}. Return what later code needs.`]
+      : [`Last in that transaction, add ${quote(CALL_BACK)}.`, describeCallback(subject, above, stores)]),
   ];
+  return steps.filter((each) => each !== false);
 }
 
 /** True if all that a call does can run in a transaction. */

@@ -17,6 +17,7 @@ import {
   type QueryStep,
   type TraceStep,
 } from '../../reading/code/steps.js';
+import { useOf } from '../../reading/code/uses.js';
 import { flowOf } from '../../reading/trace/flow.js';
 import { stepsUnder } from '../../reading/trace/step-index.js';
 import { hookNames, stepsOf } from '../../rules/hooks.js';
@@ -35,6 +36,7 @@ export function findTransactionFaults(event: WrittenEvent): readonly PatchFault[
     return [
       ...findDatabaseFaults(event, opener, writes),
       ...inside.filter((step) => leavesProcess(code, step)).map((step) => toOutsideCall(step, opener)),
+      ...findUnawaited(opener, writes),
       ...writes.flatMap((write) => [...findCaughtError(write, opener), ...findHookCalls(code, write)]),
     ];
   });
@@ -47,6 +49,16 @@ export function leavesProcess(code: Code, step: TraceStep): boolean {
 function toOutsideCall({ node }: Level, opener: Level): PatchFault {
   const problem = `${describe(node)} runs inside ${describe(opener.node)}. Others may not find the write yet, and its error undoes that.`;
   return toFault('external-await', node, problem, MOVE_OUT);
+}
+
+function findUnawaited(opener: Level, writes: readonly QueryStep[]): readonly PatchFault[] {
+  const inside = writes.flatMap((write) => levelsOf(write).filter((level) => isInside(level.node, opener.node)));
+  return [opener, ...inside]
+    .filter(({ node }) => useOf(node).kind === 'discarded' && !useOf(node).isStarted)
+    .map(({ node }) => {
+      const effect = node === opener.node ? "'send' can precede its commit" : 'the transaction can commit without it';
+      return toFault('mixed-transactions', node, `${describe(node)} is not awaited, so ${effect}.`, 'Await it.');
+    });
 }
 
 function findCaughtError(write: QueryStep, opener: Level): readonly PatchFault[] {
