@@ -1,19 +1,18 @@
 // What a claim costs beside the same two statements by hand, as a ratio in one run, and how many connections it holds
 // during the work. See "Inboxes" in docs/measurements.md.
-//   npm run build && npm run test-tools && node bench/inbox.mjs [--stacks pg,mysql2,mongodb] [--rounds 40] [--no-flush]
+//   npm run build && npm run test-tools && node bench/inbox.mjs [--stacks pg,mysql2,mongodb] [--rounds 40] [--no-flush] [--against <build>]
 // It starts its own databases, which flush each commit to disk as they do by default; with --no-flush, the SQL ones do not.
 // Exits with 1 if a ratio is above its limit, or a connection is held.
 import { fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
-import { register } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { listBuilds, loadDrivers } from './builds.mjs';
 import { createServers } from './faults/servers.mjs';
 import { refuse } from './oracle-kit.mjs';
 
-register('./test-hooks.mjs', import.meta.url);
 const limit = 1.3;
 const callsPerTurn = 100;
 const workers = 20;
@@ -59,7 +58,7 @@ const stacks = {
 };
 
 const known = Object.keys(stacks).join();
-const options = { stacks: { type: 'string', default: known }, rounds: { type: 'string', default: '40' }, 'no-flush': { type: 'boolean' } };
+const options = { stacks: { type: 'string', default: known }, rounds: { type: 'string', default: '40' }, 'no-flush': { type: 'boolean' }, against: { type: 'string' } };
 const { values } = parseArgs({ options });
 if (process.send === undefined) await main();
 else process.send(await measure((await once(process, 'message'))[0]), () => process.exit());
@@ -71,22 +70,22 @@ async function main() {
   const flushing = { postgresql: { fsync: 'on', synchronous_commit: 'on' }, mariadb: ['--innodb-flush-log-at-trx-commit=1'] };
   const servers = createServers({}, values['no-flush'] ? {} : flushing);
   let isWithinLimits = true;
-  for (const name of names) {
+  const builds = listBuilds(values.against);
+  for (const [name, build] of names.flatMap((each) => builds.map((build) => [each, build]))) {
     const { url } = await servers[stacks[name].engine]();
     const child = fork(fileURLToPath(import.meta.url), process.argv.slice(2));
     child.on('exit', (code) => code !== 0 && servers.end().then(() => process.exit(2)));
-    child.send({ name, url });
+    child.send({ name, url, build });
     const [{ byHandMs, ratio, held }] = await once(child, 'message');
-    console.log(`${name}: by hand ${byHandMs.toFixed(2)} ms; a claim ${ratio.toFixed(2)} times that; ${workers} jobs at work hold ${held} connections`);
-    isWithinLimits &&= ratio <= limit && held === 0;
+    console.log(`${name}, ${build.name}: by hand ${byHandMs.toFixed(2)} ms; a claim ${ratio.toFixed(2)} times that; ${workers} jobs at work hold ${held} connections`);
+    if (build === builds[0]) isWithinLimits &&= ratio <= limit && held === 0;
   }
   await servers.end();
   process.exit(isWithinLimits ? 0 : 1);
 }
 
-async function measure({ name, url }) {
-  const { joined, placeRuntime } = await import('../test/drivers/runtime.ts');
-  const { createDatabase } = await import('../test/drivers/server.ts');
+async function measure({ name, url, build }) {
+  const { joined, placeRuntime, createDatabase } = await loadDrivers(build);
   const { engine, tool, open, byHand, countHeld } = stacks[name];
   const runtime = joined(placeRuntime(name, engine, tool));
   const database = await createDatabase(engine, url);

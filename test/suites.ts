@@ -38,7 +38,7 @@ export const everyChange = [
   'test/services/brokers/captured-{amqp,aws,kafka,nats,pubsub,redis,service-bus}.test.ts',
   'test/services/brokers/publisher-{bullmq,http}.test.ts',
   'test/services/cli/demo.test.ts',
-  'test/services/inbox/claims.test.ts',
+  'test/services/inbox/{claims,floods}.test.ts',
   'test/services/migrations/tables.test.ts',
   'test/services/oracle/{committed,explicit,php-workers,surrounded}.test.ts',
   'test/services/recovery/recovery.test.ts',

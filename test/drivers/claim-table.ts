@@ -33,6 +33,16 @@ export function describeClaims(kit) {
       expect(await record(async () => 'ran', { ...message, part: 2 })).toBe('ran');
     });
 
+    it('runs each message of a flood once, also one that shares its id with another', async () => {
+      await kit().queries.insert('a');
+      const messages = [0, 1, 2, 3].map((part) => ({ eventId: part < 2 ? message.eventId : randomUUID(), part }));
+      const started = [];
+      const deliver = (each) => kit().runtime.skipDuplicates('billing', { ...each }, () => started.push(each.part));
+      await Promise.all([...messages, ...messages].map(deliver));
+      expect(started.sort()).toEqual([0, 1, 2, 3]);
+      expect(await duplicates()).toEqual([1, 1, 1, 1]);
+    });
+
     it('leaves no claim behind if withInbox has made the record meanwhile', async () => {
       await kit().queries.insert('a');
       expect(await claim(() => record(async () => 'ran'))).toBe('ran');

@@ -13,6 +13,7 @@ import { explainRepeat, isOfOtherMessage, noteRun, readJobRun } from './job-runs
 import type { JobRun } from './job-runs.js';
 import { toUuid, withOwnKey } from './message-id.js';
 import type { MessageIds } from './message-id.js';
+import { share } from './shared-statements.js';
 import { reportUnrecorded } from './unrecorded.js';
 
 interface Request {
@@ -34,6 +35,8 @@ const maxVacantRounds = 50;
 const processId = randomUUID();
 let claimCount = 0;
 
+const attemptClaim = share({ kind: 'start', alone: tryToClaim, together: claimStore.many && tryToClaimAll });
+
 /** Never rejects. `onWait` is called when the delivery has to wait for another one. */
 export async function takeClaim(
   consumer: string,
@@ -48,7 +51,7 @@ export async function takeClaim(
     for (let round = 0; round < maxVacantRounds; round++) {
       const claim = { id: toClaimId(current.id), consumer, note };
       const request = { ids: current, run, claim, otherId: other.id };
-      let attempt = await query(pool, (handle) => tryToClaim(handle, request));
+      let attempt = await attemptClaim(pool, consumer, request);
       if (attempt === 'busy') {
         onWait();
         attempt = await waitWhileBusy(request, () => query(pool, (handle) => inspectRival(handle, request)));
@@ -75,15 +78,33 @@ async function tryToClaim(handle: Handle, request: Request): Promise<Attempt> {
   return isInserted ? checkRecords(handle, request) : inspectRival(handle, request);
 }
 
-/** Looks for rows under other keys. It has to follow the claim, since a rival could finish between the two. */
-async function checkRecords(handle: Handle, request: Request): Promise<Attempt> {
-  const { ids, claim, otherId } = request;
+/** Decides for those whose claim is the only row of their message. Each of the others tries again alone. */
+async function tryToClaimAll(handle: Handle, requests: readonly Request[]): Promise<readonly (Attempt | undefined)[]> {
+  const claims = requests.map(({ claim }) => claim);
+  await claimStore.many?.insert(handle, claims);
+  const ids: string[] = [];
+  for (const request of requests) ids.push(request.claim.id, ...listOtherKeys(request));
+  const entries = await claimStore.find(handle, claims[0]?.consumer ?? '', ids);
+  const isTaken = (request: Request): boolean =>
+    entries.get(request.claim.id)?.note === request.claim.note && !listOtherKeys(request).some((id) => entries.has(id));
+  return requests.map((request) => (isTaken(request) ? 'taken' : undefined));
+}
+
+function listOtherKeys({ ids, claim, otherId }: Request): readonly string[] {
   const keys = new Set([ids.id, ...(ids.hasFormerId ? [ids.eventId] : []), toClaimId(otherId), otherId]);
   keys.delete(claim.id);
-  for (const id of Array.from(keys)) {
+  return Array.from(keys);
+}
+
+/** Looks for rows under other keys. Reading them has to follow the claim, since a rival could finish between the two. */
+async function checkRecords(handle: Handle, request: Request): Promise<Attempt> {
+  const { ids, claim, otherId } = request;
+  const keys = listOtherKeys(request);
+  const entries = await claimStore.find(handle, claim.consumer, keys);
+  for (const id of keys) {
     const key = { id, consumer: claim.consumer };
-    const row = await claimStore.find(handle, key);
-    if (row === null || (row.isClaim && id !== toClaimId(otherId))) continue;
+    const row = entries.get(id);
+    if (row === undefined || (row.isClaim && id !== toClaimId(otherId))) continue;
     const outcome = await judge(handle, key, row, request);
     if (outcome === 'vacant' || (outcome === 'other-key' && id !== ids.id)) continue;
     await claimStore.remove(handle, claim, true);
@@ -94,11 +115,13 @@ async function checkRecords(handle: Handle, request: Request): Promise<Attempt> 
 
 async function inspectRival(handle: Handle, request: Request): Promise<Attempt> {
   const { claim } = request;
-  const entry = await claimStore.find(handle, claim);
-  if (entry === null) return 'vacant';
-  // An attempt that is repeated after a deadlock finds its own claim.
-  if (entry.isClaim && entry.note === claim.note) return checkRecords(handle, request);
-  return judge(handle, claim, entry, request);
+  const entry = (await claimStore.find(handle, claim.consumer, [claim.id])).get(claim.id);
+  if (entry === undefined) return 'vacant';
+  if (!entry.isClaim || entry.note !== claim.note) return judge(handle, claim, entry, request);
+  // A second attempt finds its own claim, which nothing has renewed since the first.
+  if (entry.ageMs < claimLimits.leaseMs / 2) return checkRecords(handle, request);
+  await claimStore.remove(handle, claim, true);
+  return 'vacant';
 }
 
 /** Removes a row that no longer counts, and counts a duplicate on a record that does. */
