@@ -1,40 +1,64 @@
 import type { Labels, Metric, MetricRegistry, MetricSource } from '../metric.js';
 
+interface Series {
+  value: number;
+}
+
+interface Entry {
+  readonly metric: Metric;
+  /** By their names in Prometheus' text format. */
+  readonly series: Map<string, Series>;
+  /** The same series, for a histogram. */
+  parts?: {
+    readonly buckets: readonly { readonly bound: number; readonly series: Series }[];
+    readonly sum: Series;
+    readonly count: Series;
+  };
+}
+
 /** Keeps metrics in memory, for a service without a metrics library. */
 export class Registry implements MetricRegistry {
   readonly source: MetricSource;
-  /** By name. A series is named as in Prometheus' text format. */
-  private readonly metrics = new Map<string, { readonly metric: Metric; readonly series: Map<string, number> }>();
+  /** By name. */
+  private readonly metrics = new Map<string, Entry>();
 
   constructor(source: MetricSource) {
     this.source = source;
   }
 
   describe(metric: Metric): void {
-    this.getSeries(metric);
+    this.getEntry(metric);
   }
 
   add(counter: Metric, amount: number, labels: Labels): void {
-    this.increase(counter, formatLabels(labels), amount);
+    this.getSeries(counter, formatLabels(labels)).value += amount;
   }
 
   set(gauge: Metric, value: number): void {
-    this.getSeries(gauge).set(gauge.name, value);
+    this.getSeries(gauge, '').value = value;
   }
 
+  /** This runs for each message, so it names its series only once. */
   observe(histogram: Metric, value: number): void {
-    for (const bound of histogram.buckets ?? [])
-      this.increase(histogram, `_bucket{le="${bound}"}`, value <= bound ? 1 : 0);
-    this.increase(histogram, '_bucket{le="+Inf"}', 1);
-    this.increase(histogram, '_sum', value);
-    this.increase(histogram, '_count', 1);
+    const entry = this.getEntry(histogram);
+    const { buckets, sum, count } = (entry.parts ??= {
+      buckets: [...(histogram.buckets ?? []), Infinity].map((bound) => ({
+        bound,
+        series: this.getSeries(histogram, `_bucket{le="${bound === Infinity ? '+Inf' : bound}"}`),
+      })),
+      sum: this.getSeries(histogram, '_sum'),
+      count: this.getSeries(histogram, '_count'),
+    });
+    for (const { bound, series } of buckets) if (value <= bound || bound === Infinity) series.value += 1;
+    sum.value += value;
+    count.value += 1;
   }
 
   ownText(): string {
     const lines = Array.from(this.metrics.values()).flatMap(({ metric: { name, help, type }, series }) => [
       `# HELP ${name} ${help}\n`,
       `# TYPE ${name} ${type}\n`,
-      ...Array.from(series, ([key, value]) => `${key} ${value}\n`),
+      ...Array.from(series, ([key, { value }]) => `${key} ${value}\n`),
     ]);
     return lines.join('');
   }
@@ -43,18 +67,19 @@ export class Registry implements MetricRegistry {
     return this.ownText();
   }
 
-  private increase(metric: Metric, suffix: string, amount: number): void {
-    const series = this.getSeries(metric);
-    const key = metric.name + suffix;
-    series.set(key, (series.get(key) ?? 0) + amount);
+  private getSeries(metric: Metric, suffix: string): Series {
+    const { series } = this.getEntry(metric);
+    const known = series.get(metric.name + suffix) ?? { value: 0 };
+    series.set(metric.name + suffix, known);
+    return known;
   }
 
-  private getSeries(metric: Metric): Map<string, number> {
+  private getEntry(metric: Metric): Entry {
     const known = this.metrics.get(metric.name);
-    if (known !== undefined) return known.series;
-    const series = new Map<string, number>();
-    this.metrics.set(metric.name, { metric, series });
-    return series;
+    if (known !== undefined) return known;
+    const entry = { metric, series: new Map<string, Series>() };
+    this.metrics.set(metric.name, entry);
+    return entry;
   }
 }
 
