@@ -8,7 +8,7 @@ import { outside } from '../core/state/frames.js';
 import { findPools } from '../core/state/join-link.js';
 import { claimStore } from '../store/claims.js';
 import type { Handle } from '../store/run.js';
-import type { DoneClaim } from '../store/shared/claim-store.js';
+import type { DoneClaim, ManyClaims } from '../store/shared/claim-store.js';
 import { claimLimits, query } from './claim-database.js';
 import type { MessageIds } from './message-id.js';
 import { share } from './shared-statements.js';
@@ -47,13 +47,17 @@ async function end(handle: Handle, held: Claim, isDone = true): Promise<boolean>
   return isRecorded;
 }
 
-async function finishAll(handle: Handle, all: readonly Claim[]): Promise<readonly (true | undefined)[]> {
-  const recorded = await claimStore.many?.finish(handle, all);
-  recorded?.forEach((held) => upkeep.delete(held));
-  return all.map((held) => recorded?.has(held) === true || undefined);
+async function finishAll(
+  many: ManyClaims,
+  handle: Handle,
+  all: readonly Claim[],
+): Promise<readonly (true | undefined)[]> {
+  const recorded = await many.finish(handle, all);
+  recorded.forEach((held) => upkeep.delete(held));
+  return all.map((held) => recorded.has(held) || undefined);
 }
 
-const finish = share<Claim, boolean>({ kind: 'end', alone: end, together: claimStore.many && finishAll });
+const finish = share<Claim, boolean>({ kind: 'end', alone: end, together: finishAll });
 
 async function endClaim(held: Claim, isDone: boolean): Promise<void> {
   const { pool, claim, ids } = held;

@@ -1,17 +1,23 @@
 // Lets the deliveries of one consumer share their statements while they wait for a connection. Nothing waits for company.
 
 import type { Pool } from '../core/connection/pool.js';
+import { claimStore } from '../store/claims.js';
 import type { Handle } from '../store/run.js';
+import type { ManyClaims } from '../store/shared/claim-store.js';
 import { hasCode } from '../store/shared/database-errors.js';
 import { query } from './claim-database.js';
 
 const maxItems = 100;
 
-export interface Statements<Item, Result> {
+interface Statements<Item, Result> {
   readonly kind: 'start' | 'end';
   readonly alone: (handle: Handle, item: Item) => Promise<Result>;
-  /** Missing if the database has no such statements. An item whose result is undefined then runs alone. */
-  readonly together: ((handle: Handle, items: readonly Item[]) => Promise<readonly (Result | undefined)[]>) | undefined;
+  /** An item whose result is undefined then runs alone. */
+  readonly together: (
+    many: ManyClaims,
+    handle: Handle,
+    items: readonly Item[],
+  ) => Promise<readonly (Result | undefined)[]>;
 }
 
 interface Group<Item, Result> {
@@ -27,7 +33,8 @@ export function share<Item, Result>({
   together,
 }: Statements<Item, Result>): (pool: Pool, consumer: string, item: Item) => Promise<Result> {
   const runAlone = (pool: Pool, item: Item): Promise<Result> => query(pool, (handle) => alone(handle, item), kind);
-  if (together === undefined) return (pool, _, item) => runAlone(pool, item);
+  const { many } = claimStore;
+  if (many === undefined) return (pool, _, item) => runAlone(pool, item);
   /** For each consumer, the group that still waits for its connection. */
   const waiting = new Map<string, Group<Item, Result>>();
 
@@ -36,7 +43,7 @@ export function share<Item, Result>({
     const close = (): void => void (waiting.get(consumer)?.items === items && waiting.delete(consumer));
     const run = async (handle: Handle): Promise<readonly (Result | undefined)[]> => {
       close();
-      return items.length === 1 ? [await alone(handle, first)] : together(handle, items).catch(unlessLocked);
+      return items.length === 1 ? [await alone(handle, first)] : together(many, handle, items).catch(unlessLocked);
     };
     const group = { pool, items, results: query(pool, run, kind).finally(close) };
     waiting.set(consumer, group);

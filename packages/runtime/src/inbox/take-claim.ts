@@ -4,7 +4,7 @@ import { systemClock } from '../common/clock.js';
 import { randomUUID } from '../common/random-uuid.js';
 import { claimStore } from '../store/claims.js';
 import type { Handle } from '../store/run.js';
-import type { InboxEntry, InboxKey, NotedKey } from '../store/shared/claim-store.js';
+import type { InboxEntry, InboxKey, ManyClaims, NotedKey } from '../store/shared/claim-store.js';
 import { log } from '../telemetry/logger.js';
 import { choosePool, claimLimits, notePoolFailure, query } from './claim-database.js';
 import { holdClaim } from './held-claims.js';
@@ -35,7 +35,7 @@ const maxVacantRounds = 50;
 const processId = randomUUID();
 let claimCount = 0;
 
-const attemptClaim = share({ kind: 'start', alone: tryToClaim, together: claimStore.many && tryToClaimAll });
+const attemptClaim = share({ kind: 'start', alone: tryToClaim, together: tryToClaimAll });
 
 /** Never rejects. `onWait` is called when the delivery has to wait for another one. */
 export async function takeClaim(
@@ -79,14 +79,18 @@ async function tryToClaim(handle: Handle, request: Request): Promise<Attempt> {
 }
 
 /** Decides for those whose claim is the only row of their message. Each of the others tries again alone. */
-async function tryToClaimAll(handle: Handle, requests: readonly Request[]): Promise<readonly (Attempt | undefined)[]> {
+async function tryToClaimAll(
+  many: ManyClaims,
+  handle: Handle,
+  requests: readonly Request[],
+): Promise<readonly (Attempt | undefined)[]> {
   const claims = requests.map(({ claim }) => claim);
-  await claimStore.many?.insert(handle, claims);
+  await many.insert(handle, claims);
   const ids: string[] = [];
   for (const request of requests) ids.push(request.claim.id, ...listOtherKeys(request));
-  const entries = await claimStore.find(handle, claims[0]?.consumer ?? '', ids);
+  const notes = await many.findNotes(handle, claims[0]?.consumer ?? '', ids);
   const isTaken = (request: Request): boolean =>
-    entries.get(request.claim.id)?.note === request.claim.note && !listOtherKeys(request).some((id) => entries.has(id));
+    notes.get(request.claim.id) === request.claim.note && !listOtherKeys(request).some((id) => notes.has(id));
   return requests.map((request) => (isTaken(request) ? 'taken' : undefined));
 }
 
@@ -96,15 +100,13 @@ function listOtherKeys({ ids, claim, otherId }: Request): readonly string[] {
   return Array.from(keys);
 }
 
-/** Looks for rows under other keys. Reading them has to follow the claim, since a rival could finish between the two. */
+/** Looks for rows under other keys. It has to follow the claim, since a rival could finish between the two. */
 async function checkRecords(handle: Handle, request: Request): Promise<Attempt> {
   const { ids, claim, otherId } = request;
-  const keys = listOtherKeys(request);
-  const entries = await claimStore.find(handle, claim.consumer, keys);
-  for (const id of keys) {
+  for (const id of listOtherKeys(request)) {
     const key = { id, consumer: claim.consumer };
-    const row = entries.get(id);
-    if (row === undefined || (row.isClaim && id !== toClaimId(otherId))) continue;
+    const row = await claimStore.find(handle, key);
+    if (row === null || (row.isClaim && id !== toClaimId(otherId))) continue;
     const outcome = await judge(handle, key, row, request);
     if (outcome === 'vacant' || (outcome === 'other-key' && id !== ids.id)) continue;
     await claimStore.remove(handle, claim, true);
@@ -115,8 +117,8 @@ async function checkRecords(handle: Handle, request: Request): Promise<Attempt> 
 
 async function inspectRival(handle: Handle, request: Request): Promise<Attempt> {
   const { claim } = request;
-  const entry = (await claimStore.find(handle, claim.consumer, [claim.id])).get(claim.id);
-  if (entry === undefined) return 'vacant';
+  const entry = await claimStore.find(handle, claim);
+  if (entry === null) return 'vacant';
   if (!entry.isClaim || entry.note !== claim.note) return judge(handle, claim, entry, request);
   // A second attempt finds its own claim, which nothing has renewed since the first.
   if (entry.ageMs < claimLimits.leaseMs / 2) return checkRecords(handle, request);

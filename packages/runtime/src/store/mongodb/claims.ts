@@ -29,21 +29,15 @@ export const claimStore: ClaimStore = {
     const written = inboxOf(handle).updateOne(byNote(claim), update, { upsert: true });
     return unlessTaken(written.then(() => true));
   },
-  async find(handle, consumer, ids) {
+  async find(handle, { id, consumer }) {
     const fields = {
-      id: '$event_id',
       isClaim: { $lt: ['$duplicates', 0] },
       note: { $ifNull: ['$message_type', ''] },
       ageMs: { $toDouble: { $subtract: ['$$NOW', '$processed_at'] } },
     };
-    const entries = new Map<string, InboxEntry>();
-    // One command reads no snapshot.
-    for (const part of [ids.slice(0, -1), ids.slice(-1)].filter(({ length }) => length > 0)) {
-      const pipeline = [{ $match: { event_id: { $in: part }, consumer } }, { $project: fields }];
-      const found = await inboxOf(handle).aggregate<InboxEntry & { id: string }>(pipeline, readOptions).toArray();
-      for (const entry of found) entries.set(entry.id, entry);
-    }
-    return entries;
+    const pipeline = [{ $match: { event_id: id, consumer } }, { $project: fields }];
+    const [entry] = await inboxOf(handle).aggregate<InboxEntry>(pipeline, readOptions).toArray();
+    return entry ?? null;
   },
   renew(handle, claim) {
     return inboxOf(handle).updateOne(byNote(claim), { $currentDate: touch });

@@ -20,21 +20,14 @@ export const claimStore: ClaimStore = {
       VALUES (${bytes}, ?, ?, UTC_TIMESTAMP(6), -1) ON DUPLICATE KEY UPDATE duplicates = duplicates - 1`;
     return (await run(handle, insert, [id, consumer, note])).affected === 1;
   },
-  async find(handle, consumer, ids) {
+  async find(handle, { id, consumer }) {
     // Some clients return text of a binary collation as bytes. The lock makes a proxy ask the primary.
-    const select = (_: string, place: number): string => `(SELECT ${place} AS place, duplicates,
-      HEX(COALESCE(message_type, '')) AS note, TIMESTAMPDIFF(MICROSECOND, processed_at, UTC_TIMESTAMP(6)) AS age
-      FROM ${names.inbox} WHERE ${hasKey} FOR UPDATE)`;
-    // A list of keys would be read in the order of the index, and could lock all of a small table.
-    const union = `SELECT * FROM (${ids.map(select).join(' UNION ALL ')}) AS found`;
-    const values = ids.reduce<string[]>((all, id) => all.concat(id, consumer), []);
-    const { rows } = await run<Record<'place' | 'duplicates' | 'note' | 'age', unknown>>(handle, union, values);
-    return new Map(
-      rows.map(({ place, duplicates, note, age }) => [
-        ids[Number(place)] ?? '',
-        { isClaim: Number(duplicates) < 0, note: Buffer.from(String(note), 'hex').toString(), ageMs: Number(age) / 1000 },
-      ]),
-    );
+    const select = `SELECT duplicates, HEX(COALESCE(message_type, '')) AS note,
+      TIMESTAMPDIFF(MICROSECOND, processed_at, UTC_TIMESTAMP(6)) AS age FROM ${names.inbox} WHERE ${hasKey} FOR UPDATE`;
+    const [row] = (await run<Record<'duplicates' | 'note' | 'age', unknown>>(handle, select, [id, consumer])).rows;
+    if (row === undefined) return null;
+    const note = Buffer.from(String(row.note), 'hex').toString();
+    return { isClaim: Number(row.duplicates) < 0, note, ageMs: Number(row.age) / 1000 };
   },
   renew(handle, { id, consumer, note }) {
     const update = `UPDATE ${names.inbox} SET processed_at = UTC_TIMESTAMP(6) WHERE ${hasNote}`;

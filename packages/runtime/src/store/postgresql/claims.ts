@@ -12,8 +12,6 @@ const hasAnyKey = 'event_id = ANY (ARRAY(SELECT json_array_elements_text($1::tex
 /** The setting ends with the statement. */
 const limitsWait = "(SELECT set_config('lock_timeout', '100', true)) IS NOT NULL";
 
-type Found = Record<'id' | 'duplicates' | 'note' | 'age', string>;
-
 export const claimStore: ClaimStore = {
   // `recordDelivery` adds 1 to `duplicates`, and takes 0 for a first delivery.
   sharesKey: true,
@@ -22,14 +20,11 @@ export const claimStore: ClaimStore = {
       VALUES ($1::uuid, $2, $3, clock_timestamp(), -1) ON CONFLICT (event_id, consumer) DO NOTHING`;
     return (await run(handle, insert, [id, consumer, note])).affected === 1;
   },
-  async find(handle, consumer, ids) {
-    const isOne = ids.length === 1;
-    const select = `SELECT event_id::text AS id, duplicates::text AS duplicates, COALESCE(message_type, '') AS note,
-      (extract(epoch FROM clock_timestamp() - processed_at) * 1000)::text AS age FROM ${names.inbox} WHERE ${isOne ? hasKey : hasAnyKey}`;
-    const { rows } = await run<Found>(handle, select, [isOne ? ids[0] : JSON.stringify(ids), consumer]);
-    return new Map(
-      rows.map(({ id, duplicates, note, age }) => [id, { isClaim: Number(duplicates) < 0, note, ageMs: Number(age) }]),
-    );
+  async find(handle, { id, consumer }) {
+    const select = `SELECT duplicates::text AS duplicates, COALESCE(message_type, '') AS note,
+      (extract(epoch FROM clock_timestamp() - processed_at) * 1000)::text AS age FROM ${names.inbox} WHERE ${hasKey}`;
+    const [row] = (await run<Record<'duplicates' | 'note' | 'age', string>>(handle, select, [id, consumer])).rows;
+    return row === undefined ? null : { isClaim: Number(row.duplicates) < 0, note: row.note, ageMs: Number(row.age) };
   },
   renew(handle, { id, consumer, note }) {
     const update = `UPDATE ${names.inbox} SET processed_at = clock_timestamp() WHERE ${isHeld}`;
@@ -57,6 +52,11 @@ export const claimStore: ClaimStore = {
       const rows = claims.map(({ id, note }, place) => ({ id, note, place }));
       return run(handle, insert, [JSON.stringify(rows), claims[0]?.consumer]);
     },
+    async findNotes(handle, consumer, ids) {
+      const select = `SELECT event_id::text AS id, COALESCE(message_type, '') AS note FROM ${names.inbox} WHERE ${hasAnyKey}`;
+      const { rows } = await run<Record<'id' | 'note', string>>(handle, select, [JSON.stringify(ids), consumer]);
+      return new Map(rows.map(({ id, note }) => [id, note]));
+    },
     async finish(handle, claims) {
       const byId = new Map(claims.map((each) => [each.claim.id, each]));
       const notes: Record<string, readonly string[]> = {};
@@ -66,7 +66,7 @@ export const claimStore: ClaimStore = {
       const update = `UPDATE ${names.inbox} SET duplicates = 0, message_type = ${notesOfRow} ->> 1, processed_at = clock_timestamp()
         WHERE ${hasAnyKey} AND message_type = ${notesOfRow} ->> 0 AND duplicates < 0 AND ${limitsWait} RETURNING event_id::text AS id`;
       const values = [JSON.stringify(Object.keys(notes)), claims[0]?.claim.consumer, JSON.stringify(notes)];
-      const ids = new Set((await run<Pick<Found, 'id'>>(handle, update, values)).rows.map(({ id }) => id));
+      const ids = new Set((await run<{ id: string }>(handle, update, values)).rows.map(({ id }) => id));
       return new Set(Array.from(byId.values()).filter(({ claim }) => ids.has(claim.id)));
     },
   },

@@ -26,25 +26,28 @@ export interface DoneClaim {
   readonly note: string;
 }
 
-/** Each statement commits by itself. */
+/** Each method is one statement, which commits by itself. */
 export interface ClaimStore {
   /** Whether a claim can have the key of its record, without `withInbox` of any release taking it for that record. */
   readonly sharesKey: boolean;
   /** Resolves to false if the key is taken. */
   insert(handle: Handle, claim: NotedKey): Promise<boolean>;
-  /** Returns the rows by their ids. The last is read no earlier than the others, since a claim may just become it. */
-  find(handle: Handle, consumer: string, ids: readonly string[]): Promise<ReadonlyMap<string, InboxEntry>>;
+  find(handle: Handle, key: InboxKey): Promise<InboxEntry | null>;
   renew(handle: Handle, claim: NotedKey): Promise<unknown>;
   /** Turns a claim into the record with this id. Resolves to false if the claim is gone. */
   finish(handle: Handle, claim: NotedKey, id: string, note: string | null): Promise<boolean>;
   /** Deletes a claim, or a record, that has not changed hands. */
   remove(handle: Handle, row: NotedKey, isClaim: boolean): Promise<unknown>;
   countDuplicate(handle: Handle, record: InboxKey): Promise<unknown>;
-  /** For several claims of one consumer. These fail soon if a row is locked. */
-  readonly many?: {
-    /** Skips a claim whose key is taken. Of two with one key, the first wins. */
-    insert(handle: Handle, claims: readonly NotedKey[]): Promise<unknown>;
-    /** Resolves to those that have become records. */
-    finish<Done extends DoneClaim>(handle: Handle, claims: readonly Done[]): Promise<ReadonlySet<Done>>;
-  };
+  readonly many?: ManyClaims;
+}
+
+/** The statements for several claims of one consumer. The writes fail soon if a row is locked. */
+export interface ManyClaims {
+  /** Skips a claim whose key is taken. Of two with one key, the first wins. */
+  insert(handle: Handle, claims: readonly NotedKey[]): Promise<unknown>;
+  /** Resolves to the `message_type` of each of these rows that exists, by its id. */
+  findNotes(handle: Handle, consumer: string, ids: readonly string[]): Promise<ReadonlyMap<string, string>>;
+  /** Resolves to those that have become records. */
+  finish<Done extends DoneClaim>(handle: Handle, claims: readonly Done[]): Promise<ReadonlySet<Done>>;
 }
