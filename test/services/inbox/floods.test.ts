@@ -1,4 +1,4 @@
-// Deliveries that wait together share their statements on PostgreSQL. Each runtime here stands for one replica.
+// Many deliveries at once, as a consumer without a prefetch limit gets them. Each runtime here stands for one replica.
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -36,15 +36,6 @@ describe.skipIf(!postgres.available)('a flood of deliveries', () => {
       rmSync(runtime.folder, { recursive: true });
     }
     await database.drop();
-  });
-
-  it('is claimed in few transactions', async () => {
-    const countWriters = async () => (await database.query('SELECT DISTINCT xmin::text FROM inbox')).length;
-
-    await Promise.all(createMessages(1_000).map((message) => deliver(message, () => undefined)));
-
-    expect(await countRecords()).toBe(1_000);
-    expect(await countWriters()).toBeLessThan(200);
   });
 
   const seeds = [...Array(isLong() ? 200 : 12).keys()];
@@ -109,13 +100,5 @@ describe.skipIf(!postgres.available)('a flood of deliveries', () => {
     await database.query('COMMIT');
     await results[19];
     expect(await countRecords()).toBe(20);
-  });
-
-  it('leaves no lock timeout on a connection', async () => {
-    await Promise.all(createMessages(50).map((message) => deliver(message, () => undefined)));
-
-    const [{ pool }] = replicas;
-    const results = await Promise.all(Array.from({ length: 10 }, () => pool.query('SHOW lock_timeout')));
-    expect(results.map(({ rows }) => rows[0].lock_timeout)).toEqual(Array(10).fill('0'));
   });
 });

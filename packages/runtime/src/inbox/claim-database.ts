@@ -48,7 +48,10 @@ interface Turn {
   reject(error: Error): void;
 }
 
-/** Those who wait for a connection. The ends of claims go first, so that few claims are open at a time. */
+/**
+ * Those who wait for a connection. The ends of claims go first, so that few claims are open at a time. Deliveries share no
+ * statement: claims that are taken ahead of their turn can expire, and let a copy overtake its original.
+ */
 const waiting = { end: [] as Turn[], start: [] as Turn[] };
 let connectionsInUse = 0;
 /** When the database last answered, or was asked again after a pause. */

@@ -8,10 +8,9 @@ import { outside } from '../core/state/frames.js';
 import { findPools } from '../core/state/join-link.js';
 import { claimStore } from '../store/claims.js';
 import type { Handle } from '../store/run.js';
-import type { DoneClaim, ManyClaims } from '../store/shared/claim-store.js';
+import type { NotedKey } from '../store/shared/claim-store.js';
 import { claimLimits, query } from './claim-database.js';
 import type { MessageIds } from './message-id.js';
-import { share } from './shared-statements.js';
 import { reportUnrecorded } from './unrecorded.js';
 
 export interface HeldClaim {
@@ -19,9 +18,12 @@ export interface HeldClaim {
   end(isDone: boolean): Promise<void>;
 }
 
-interface Claim extends DoneClaim {
+interface Claim {
   readonly pool: Pool;
+  readonly claim: NotedKey;
   readonly ids: MessageIds;
+  /** The `message_type` of its record. */
+  readonly note: string;
 }
 
 type Statement = (handle: Handle) => Promise<unknown>;
@@ -38,37 +40,21 @@ export function holdClaim(held: Claim): HeldClaim {
   return { end: (isDone) => endClaim(held, isDone) };
 }
 
-/** Resolves to whether the claim has become a record. */
-async function end(handle: Handle, held: Claim, isDone = true): Promise<boolean> {
-  const { claim, ids, note } = held;
-  const isRecorded = isDone && (await claimStore.finish(handle, claim, ids.id, note));
-  if (!isRecorded) await claimStore.remove(handle, claim, true);
-  upkeep.delete(held);
-  return isRecorded;
-}
-
-async function finishAll(
-  many: ManyClaims,
-  handle: Handle,
-  all: readonly Claim[],
-): Promise<readonly (true | undefined)[]> {
-  const recorded = await many.finish(handle, all);
-  recorded.forEach((held) => upkeep.delete(held));
-  return all.map((held) => recorded.has(held) || undefined);
-}
-
-const finish = share<Claim, boolean>({ kind: 'end', alone: end, together: finishAll });
-
 async function endClaim(held: Claim, isDone: boolean): Promise<void> {
-  const { pool, claim, ids } = held;
-  const endAlone = (handle: Handle): Promise<boolean> => end(handle, held, isDone);
+  const { pool, claim, ids, note } = held;
+  const end = async (handle: Handle): Promise<boolean> => {
+    const isRecorded = isDone && (await claimStore.finish(handle, claim, ids.id, note));
+    if (!isRecorded) await claimStore.remove(handle, claim, true);
+    upkeep.delete(held);
+    return isRecorded;
+  };
   try {
-    const isRecorded = await (isDone ? finish(pool, claim.consumer, held) : query(pool, endAlone, 'end'));
+    const isRecorded = await query(pool, end, 'end');
     if (isDone && !isRecorded)
       reportUnrecorded(claim.consumer, ids.eventId, 'Another delivery has taken its claim over.');
   } catch (error) {
     if (isDone) reportUnrecorded(claim.consumer, ids.eventId, error);
-    upkeep.set(held, endAlone);
+    upkeep.set(held, end);
     schedule();
     systemClock.after(claimLimits.leaseMs, () => upkeep.delete(held), false);
   }

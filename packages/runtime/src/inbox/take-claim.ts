@@ -4,7 +4,7 @@ import { systemClock } from '../common/clock.js';
 import { randomUUID } from '../common/random-uuid.js';
 import { claimStore } from '../store/claims.js';
 import type { Handle } from '../store/run.js';
-import type { InboxEntry, InboxKey, ManyClaims, NotedKey } from '../store/shared/claim-store.js';
+import type { InboxEntry, InboxKey, NotedKey } from '../store/shared/claim-store.js';
 import { log } from '../telemetry/logger.js';
 import { choosePool, claimLimits, notePoolFailure, query } from './claim-database.js';
 import { holdClaim } from './held-claims.js';
@@ -13,7 +13,6 @@ import { explainRepeat, isOfOtherMessage, noteRun, readJobRun } from './job-runs
 import type { JobRun } from './job-runs.js';
 import { toUuid, withOwnKey } from './message-id.js';
 import type { MessageIds } from './message-id.js';
-import { share } from './shared-statements.js';
 import { reportUnrecorded } from './unrecorded.js';
 
 interface Request {
@@ -35,8 +34,6 @@ const maxVacantRounds = 50;
 const processId = randomUUID();
 let claimCount = 0;
 
-const attemptClaim = share({ kind: 'start', alone: tryToClaim, together: tryToClaimAll });
-
 /** Never rejects. `onWait` is called when the delivery has to wait for another one. */
 export async function takeClaim(
   consumer: string,
@@ -51,7 +48,7 @@ export async function takeClaim(
     for (let round = 0; round < maxVacantRounds; round++) {
       const claim = { id: toClaimId(current.id), consumer, note };
       const request = { ids: current, run, claim, otherId: other.id };
-      let attempt = await attemptClaim(pool, consumer, request);
+      let attempt = await query(pool, (handle) => tryToClaim(handle, request));
       if (attempt === 'busy') {
         onWait();
         attempt = await waitWhileBusy(request, () => query(pool, (handle) => inspectRival(handle, request)));
@@ -78,32 +75,12 @@ async function tryToClaim(handle: Handle, request: Request): Promise<Attempt> {
   return isInserted ? checkRecords(handle, request) : inspectRival(handle, request);
 }
 
-/** Decides for those whose claim is the only row of their message. Each of the others tries again alone. */
-async function tryToClaimAll(
-  many: ManyClaims,
-  handle: Handle,
-  requests: readonly Request[],
-): Promise<readonly (Attempt | undefined)[]> {
-  const claims = requests.map(({ claim }) => claim);
-  await many.insert(handle, claims);
-  const ids: string[] = [];
-  for (const request of requests) ids.push(request.claim.id, ...listOtherKeys(request));
-  const notes = await many.findNotes(handle, claims[0]?.consumer ?? '', ids);
-  const isTaken = (request: Request): boolean =>
-    notes.get(request.claim.id) === request.claim.note && !listOtherKeys(request).some((id) => notes.has(id));
-  return requests.map((request) => (isTaken(request) ? 'taken' : undefined));
-}
-
-function listOtherKeys({ ids, claim, otherId }: Request): readonly string[] {
-  const keys = new Set([ids.id, ...(ids.hasFormerId ? [ids.eventId] : []), toClaimId(otherId), otherId]);
-  keys.delete(claim.id);
-  return Array.from(keys);
-}
-
 /** Looks for rows under other keys. It has to follow the claim, since a rival could finish between the two. */
 async function checkRecords(handle: Handle, request: Request): Promise<Attempt> {
   const { ids, claim, otherId } = request;
-  for (const id of listOtherKeys(request)) {
+  const keys = new Set([ids.id, ...(ids.hasFormerId ? [ids.eventId] : []), toClaimId(otherId), otherId]);
+  keys.delete(claim.id);
+  for (const id of Array.from(keys)) {
     const key = { id, consumer: claim.consumer };
     const row = await claimStore.find(handle, key);
     if (row === null || (row.isClaim && id !== toClaimId(otherId))) continue;
@@ -119,11 +96,9 @@ async function inspectRival(handle: Handle, request: Request): Promise<Attempt> 
   const { claim } = request;
   const entry = await claimStore.find(handle, claim);
   if (entry === null) return 'vacant';
-  if (!entry.isClaim || entry.note !== claim.note) return judge(handle, claim, entry, request);
-  // A second attempt finds its own claim, which nothing has renewed since the first.
-  if (entry.ageMs < claimLimits.leaseMs / 2) return checkRecords(handle, request);
-  await claimStore.remove(handle, claim, true);
-  return 'vacant';
+  // An attempt that is repeated after a deadlock finds its own claim.
+  if (entry.isClaim && entry.note === claim.note) return checkRecords(handle, request);
+  return judge(handle, claim, entry, request);
 }
 
 /** Removes a row that no longer counts, and counts a duplicate on a record that does. */

@@ -20,12 +20,6 @@ export interface InboxEntry {
   readonly ageMs: number;
 }
 
-export interface DoneClaim {
-  readonly claim: NotedKey;
-  /** The `message_type` of its record. */
-  readonly note: string;
-}
-
 /** Each method is one statement, which commits by itself. */
 export interface ClaimStore {
   /** Whether a claim can have the key of its record, without `withInbox` of any release taking it for that record. */
@@ -39,15 +33,4 @@ export interface ClaimStore {
   /** Deletes a claim, or a record, that has not changed hands. */
   remove(handle: Handle, row: NotedKey, isClaim: boolean): Promise<unknown>;
   countDuplicate(handle: Handle, record: InboxKey): Promise<unknown>;
-  readonly many?: ManyClaims;
-}
-
-/** The statements for several claims of one consumer. The writes fail soon if a row is locked. */
-export interface ManyClaims {
-  /** Skips a claim whose key is taken. Of two with one key, the first wins. */
-  insert(handle: Handle, claims: readonly NotedKey[]): Promise<unknown>;
-  /** Resolves to the `message_type` of each of these rows that exists, by its id. */
-  findNotes(handle: Handle, consumer: string, ids: readonly string[]): Promise<ReadonlyMap<string, string>>;
-  /** Resolves to those that have become records. */
-  finish<Done extends DoneClaim>(handle: Handle, claims: readonly Done[]): Promise<ReadonlySet<Done>>;
 }
