@@ -111,10 +111,11 @@ async function askToAccept({ asker, print }: Session, risks: RiskList, { observe
   return answer === 'yes';
 }
 
-function showRefusal({ print, style }: Session, { reasons, snippet }: Proposal): void {
+function showRefusal({ print, style }: Session, { reasons, snippet, notes }: Proposal): void {
   if (reasons.length > 0) print(`\n${style.bold('This cannot be rewritten safely:')}`);
   for (const { code, message } of reasons) print(`  - ${printable(message)} ${style.dim(`(${code})`)}`);
   if (snippet !== null) print(`\nTo do it by hand:\n\n${snippet}`);
+  else if (reasons.length > 0) for (const note of notes) print(printable(note));
 }
 
 function colourDiff(patch: string, style: TextStyle): string {

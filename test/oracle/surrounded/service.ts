@@ -117,7 +117,9 @@ async function runTool(cwd, ...args) {
 async function rewrite(cwd, stack, form) {
   const tool = stack.engine === 'mongodb' ? [] : ['--tool', 'sql'];
   await runTool(cwd, 'init');
-  const setUp = await runTool(cwd, 'migration', 'outbox', '--write', '--form', form, ...tool);
+  // The default gives a scope where the explicit form does not fit, and `--form explicit` a refusal.
+  const chosen = form === 'captured' ? ['--form', form] : [];
+  const setUp = await runTool(cwd, 'migration', 'outbox', '--write', ...chosen, ...tool);
   const { results } = await runTool(
     cwd,
     'rewrite',

@@ -299,7 +299,9 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   async ship(order: Order) {
     await this.orders.save(order);`,
     );
-    const terminal = onTerminal([], await prepared({ ...asking, [SERVICE]: source }));
+    const database =
+      "import { DataSource } from 'typeorm';\n\nexport const db = new DataSource({ type: 'postgres' });\n";
+    const terminal = onTerminal([], await prepared({ ...asking, [SERVICE]: source, 'src/db.ts': database }));
     await terminal.choose('What next?', 'See what has to be changed by hand (1)');
     expect(/❯ (.*)/.exec(terminal.shown())?.[1]).toContain('Rewrite to dual-publish: OrderService.ship');
     await terminal.until('This cannot be rewritten safely:');

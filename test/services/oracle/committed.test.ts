@@ -42,7 +42,8 @@ async function runTool(cwd, ...args) {
 async function prepareService(library, files, form) {
   const cwd = temporaryProject(files);
   await runTool(cwd, 'init');
-  await runTool(cwd, 'migration', 'outbox', '--write', '--form', form, ...(library === 'pg' ? ['--tool', 'sql'] : []));
+  const chosen = form === 'captured' ? ['--form', form] : [];
+  await runTool(cwd, 'migration', 'outbox', '--write', ...chosen, ...(library === 'pg' ? ['--tool', 'sql'] : []));
   const answers = ['gap=as-is', ...(form === 'explicit' ? ['entry=yes'] : [])].flatMap((each) => ['--answer', each]);
   const { results } = await runTool(cwd, 'rewrite', '--all', '--write', ...answers);
   const made = results.filter(({ status }) => status === 'made');
