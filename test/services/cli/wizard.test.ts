@@ -286,7 +286,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     180_000,
   );
 
-  test('offers a handler without a question first, and shows the reasons and the snippet for a refused one', async () => {
+  test('offers a handler without a question first, and shows the reasons and what has to change for a refused one', async () => {
     skipRerun();
     const source = asking[SERVICE].replace(
       'announce(): Promise<void> {',
@@ -299,13 +299,12 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   async ship(order: Order) {
     await this.orders.save(order);`,
     );
-    const database =
-      "import { DataSource } from 'typeorm';\n\nexport const db = new DataSource({ type: 'postgres' });\n";
-    const terminal = onTerminal([], await prepared({ ...asking, [SERVICE]: source, 'src/db.ts': database }));
+    const terminal = onTerminal([], await prepared({ ...asking, [SERVICE]: source }));
     await terminal.choose('What next?', 'See what has to be changed by hand (1)');
     expect(/❯ (.*)/.exec(terminal.shown())?.[1]).toContain('Rewrite to dual-publish: OrderService.ship');
     await terminal.until('This cannot be rewritten safely:');
-    await terminal.until('To do it by hand:');
+    // This service has no database object, so a snippet could not be completed.
+    await terminal.until('No patch of this handler can work until this has changed:');
     await terminal.choose('What next?', 'Finish');
     await terminal.until('1 handler or subscriber needs a change by hand');
     expect(await terminal.done).toBe(0);
