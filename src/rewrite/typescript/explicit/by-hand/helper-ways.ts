@@ -93,9 +93,14 @@ function findSkippedStore(event: WrittenEvent, stores: readonly TraceStep[]): re
 /** True if the handler tests what its helper has returned before it sends, and so may skip the same runs. */
 function asksResult({ frame }: WrittenEvent, store: Level, send: ts.Node): boolean {
   const start = statementOf(nodeIn(store, frame) ?? store.node)?.statement;
-  return listConditions(send).some(({ node }) =>
-    identifiersIn(node).some((name) => isInside(findVariable(name, name.text) ?? name, start)),
-  );
+  return listConditions(send).some(({ node }) => readsVariableOf(node, start));
+}
+
+function readsVariableOf(condition: ts.Node, owner: ts.Node | undefined): boolean {
+  return identifiersIn(condition).some((name) => {
+    const variable = findVariable(name, name.text);
+    return variable !== null && isInside(variable, owner);
+  });
 }
 
 /** A callback that takes the item may store a message for each. */
@@ -117,6 +122,8 @@ function findSkippedWrites(event: WrittenEvent, store: Level): readonly PatchFau
     ...levelsOf(step).flatMap(({ node }) => (isInside(node, opener.node) ? listSkips(node) : [])),
     ...listHelperSkips(event, step),
   ];
+  // A test of what the transaction has found out may skip the same runs.
+  if (listConditions(store.node).some(({ node }) => readsVariableOf(node, opener.node))) return [];
   const writes = event.steps.filter((step) => isWrite(step) && isUnder(step, opener));
   const skip = listCommon(writes.map(listAll)).find((one) => !listAll(store).some((other) => isSame(one, other)));
   if (skip === undefined) return [];

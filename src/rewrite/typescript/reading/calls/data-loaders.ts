@@ -31,7 +31,9 @@ export function findOwnBatch(code: Code, call: ts.CallExpression, frame: TraceFr
   if (!ts.isPropertyAccessExpression(callee)) return null;
   const { node } = follow(code, { node: callee.expression, frame });
   if (!ts.isNewExpression(node) || packageExportOf(code, node.expression)?.module !== 'dataloader') return null;
-  const isMadeHere = levelsOf({ frame, node: call }).some((level) => level.frame.fn === enclosingFunction(node));
+  const isMadeHere = levelsOf({ frame, node: call }).some(({ frame: { fn } }) =>
+    [fn, findScopeHost(code, fn)].includes(enclosingFunction(node) ?? node),
+  );
   const [given, options] = node.arguments ?? [];
   const [batch, other] = given === undefined ? [] : endsOf(code, given);
   const hasOwnSchedule =
@@ -39,4 +41,10 @@ export function findOwnBatch(code: Code, call: ts.CallExpression, frame: TraceFr
     (!ts.isObjectLiteralExpression(options) || /\.\.\.|batchScheduleFn|cacheMap/.test(options.getText()));
   const isPlain = isMadeHere && !hasOwnSchedule && other === undefined;
   return isPlain && batch !== undefined && isFunctionNode(batch) ? batch : null;
+}
+
+/** Returns the function that a scope's callback runs in, once for each of its calls. For any other function, that itself. */
+function findScopeHost(code: Code, fn: FunctionNode): ts.Node {
+  const isOfScope = /^(?:dualPublish|storeOnly|withOutbox)$/.test(code.generatedName(fn.parent) ?? '');
+  return (isOfScope ? enclosingFunction(fn.parent) : null) ?? fn;
 }
