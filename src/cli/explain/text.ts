@@ -143,7 +143,7 @@ function protectionSections(finding: Finding, rewrite: Preview, style: TextStyle
     `${protection}: ${CRASH_LEAVES[protection]}.`,
     ...(rewrite.causes ?? []).map((cause) => printable(formatCause(cause))),
   ];
-  return [section(finding.stage === 'legacy' ? 'Protection after the rewrite' : 'Protection', lines, style)];
+  return [section(finding.stage === 'legacy' ? 'After the rewrite' : 'Protection', lines, style)];
 }
 
 function rewriteSection({ stage }: Finding, { rewrite, subject, style }: FindingTextOptions): string {

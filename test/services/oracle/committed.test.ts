@@ -42,10 +42,11 @@ async function runTool(cwd, ...args) {
 async function prepareService(library, files, form) {
   const cwd = temporaryProject(files);
   await runTool(cwd, 'init');
-  const chosen = form === 'captured' ? ['--form', form] : [];
-  await runTool(cwd, 'migration', 'outbox', '--write', ...chosen, ...(library === 'pg' ? ['--tool', 'sql'] : []));
+  await runTool(cwd, 'migration', 'outbox', '--write', '--form', form, ...(library === 'pg' ? ['--tool', 'sql'] : []));
   const answers = ['gap=as-is', ...(form === 'explicit' ? ['entry=yes'] : [])].flatMap((each) => ['--answer', each]);
   const { results } = await runTool(cwd, 'rewrite', '--all', '--write', ...answers);
+  if (form === 'explicit')
+    results.push(...(await runTool(cwd, 'rewrite', '--all', '--write', '--form', 'captured', ...answers)).results);
   const made = results.filter(({ status }) => status === 'made');
   const stated = Object.fromEntries(made.map(({ name, protection }) => [name, protection]));
   const { problems } = await runTool(cwd, 'check');

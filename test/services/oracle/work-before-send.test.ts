@@ -14,8 +14,9 @@ import { service } from '../service.js';
 const [postgres, redis] = await Promise.all((['postgres', 'redis'] as const).map(service));
 
 const WRITE = "query('INSERT INTO items (id) VALUES ($1)', [id]);";
-const WORK = `if (id === 'early') return;
-    await checkStock(id);`;
+/** Completion wants a condition on `store` too, if it is known by then. */
+const WORK = `const isInStock = await checkStock(id);
+    if (!isInStock) return;`;
 const toHandler = (body: string): string => `const { db } = require('./db');
 const { queue } = require('./queue');
 const { checkStock } = require('./stock');
@@ -32,6 +33,7 @@ const files = {
   await new Promise((resolve) => setTimeout(resolve, 1));
   if (id === 'failing') throw new Error('out of stock');
   if (id === 'killed') process.kill(process.pid, 'SIGKILL');
+  return id !== 'early';
 };`,
   'src/original.js': toHandler(`await db.${WRITE}\n  ${WORK}\n  await queue.add('ground', { id });`).replaceAll(
     'grind',
