@@ -42,6 +42,7 @@ it.each([
   ['skips it after a write', inTransaction(WRITE, 'if (!process.env.AUDIT) return;', NOTE, BACK), handler(WITH_PUBLISHER), "commit 'tx('loans')"],
   ['calls it on a branch', inTransaction(WRITE, `if (items) { ${NOTE} ${BACK} }`), handler(WITH_PUBLISHER), "only if 'items' is true"],
   ['calls it in a loop', inTransaction(`for (const item of items) { ${WRITE} ${BACK} }`), handler(), 'in each round'],
+  ['calls it in a loop, with a result that it ignores', inTransaction(`for (const item of items) { ${WRITE} ${BACK} }`), handler().replace('(tx) =>', '(tx, result) =>'), 'in each round'],
   ['calls it in a map', inTransaction(`await Promise.all(items.map(async () => { ${WRITE} ${BACK} }));`), handler(), 'in each round'],
   ['may write nothing after an earlier write', `await transaction(db, async (tx) => { if (items) { ${NOTE} } ${BACK} });`, `await db('loans').insert({ id });\n${handler()}`, "writes only if 'items' is true"],
 ])('is refused if the helper %s', async (_, helper, body, sentence) => {
@@ -52,6 +53,7 @@ it.each([
 // prettier-ignore
 it.each([
   ['always calls it', inTransaction(`for (const item of items) { ${WRITE} }`, BACK), handler()],
+  ['passes it each item', inTransaction(`for (const item of items) { ${WRITE} await beforeCommit(tx, item); }`), handler().replace('(tx) =>', '(tx, item) =>').replace('{ id }', '{ item }')],
   ['only throws', inTransaction("if (!items) throw new Error('none');", WRITE, BACK), handler()],
   ['calls it on both branches', inTransaction(`if (items) { ${WRITE} ${BACK} } else { ${NOTE} ${BACK} }`), handler()],
   ['skips it with its write, and send has the publisher', `if (!items) return;\n${inTransaction(WRITE, BACK)}`, handler(WITH_PUBLISHER)],

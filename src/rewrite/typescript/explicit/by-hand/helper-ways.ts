@@ -96,16 +96,17 @@ function asksResult({ frame }: WrittenEvent, store: Level, send: ts.Node): boole
   return listConditions(send).some(({ node }) => readsVariableOf(node, start));
 }
 
-function readsVariableOf(condition: ts.Node, owner: ts.Node | undefined): boolean {
-  return identifiersIn(condition).some((name) => {
+function readsVariableOf(node: ts.Node, owner: ts.Node | undefined): boolean {
+  return identifiersIn(node).some((name) => {
     const variable = findVariable(name, name.text);
     return variable !== null && isInside(variable, owner);
   });
 }
 
-/** A callback that takes the item may store a message for each. */
+/** A callback that uses the item may store a message for each. */
 function findRepeatedStore(event: WrittenEvent, store: Level): readonly PatchFault[] {
-  if ((enclosingFunction(store.node)?.parameters.length ?? 0) > 1) return [];
+  const { body, parameters } = enclosingFunction(store.node) ?? {};
+  if (body !== undefined && parameters?.slice(1).some((each) => readsVariableOf(body, each)) === true) return [];
   return listHelperLevels(event, store).flatMap((level) => {
     const loop = findItemLoop(level.node);
     if (loop === undefined || isRetryLoop(level, loop)) return [];
