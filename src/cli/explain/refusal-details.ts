@@ -47,7 +47,7 @@ export const refusalDetails: Readonly<Record<string, readonly string[]>> = {
   ],
   'publish-in-catch': [
     'It is refused where `keep` cannot commit it, as in Node without a joined pool.',
-    'In PHP, a scope of one write also refuses a dispatch that comes before a throw or a rollback of its transaction. Dispatch it outside the transaction.',
+    'So is a publish that comes before a throw or a rollback of your own transaction. Publish it outside the transaction.',
   ],
   'publish-in-finally': [
     'In PHP, a scope of one write refuses it if a transaction is open around the `try`. With one transaction, it is refused where `keep` cannot commit it.',

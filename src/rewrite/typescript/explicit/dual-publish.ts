@@ -23,6 +23,7 @@ import type { HandlerFindings } from '../../engine/codemod.js';
 import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
 import { planSends } from '../scope/deferral.js';
+import { checkFailureNotices } from '../scope/failure-notices.js';
 import { followsOneWrite } from '../scope/protection.js';
 import type { Send } from '../scope/sends.js';
 import { passesThrough } from '../reading/calls/repeated-calls.js';
@@ -63,6 +64,7 @@ export function planOutboxEvents(
   if (missing !== undefined) return { kind: 'skip', reason: missing };
   const sends = planSends(state, false, false);
   const isReported = (send: Send): boolean => findings.some((finding) => isSendOf(finding, send));
+  checkFailureNotices(state, sends.filter(isReported));
   const sites = listSites(state, sends.filter(isReported)).map((site): PlacedSite => {
     const isWhole = site.sends.every((send) => followsOneWrite(state, sends, send)) && coversWrites(state, site);
     return { ...site, ...placeSite(state, site), protection: isWhole ? 'all-writes' : 'last-write' };

@@ -38,6 +38,7 @@ import { Tracer } from '../reading/trace/tracer.js';
 import { withCommitsFirst } from './commits-first.js';
 import { listAwaitedWrites, planCommits, type Commits } from './commits.js';
 import { planSends } from './deferral.js';
+import { checkFailureNotices } from './failure-notices.js';
 import { planLateCalls, type LateCall } from './late-calls.js';
 import { cannotBeMarked, holdsOutput } from './marker-places.js';
 import { findMovableNotice } from './moves.js';
@@ -271,6 +272,7 @@ function toDraft(reading: TracedRegion, findings: HandlerFindings): Draft {
   });
   if (plan instanceof Refusal) throw plan;
   const { sends } = plan;
+  checkFailureNotices(fullState, sends);
   const notice = findMovableNotice(fullState, sends, plan.coverage.gaps);
   // A notice that moves behind the commit is no barrier any more, so the commits are planned again without it.
   const { steps, lateCalls, commits, coverage } =

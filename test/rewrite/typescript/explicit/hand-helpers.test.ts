@@ -41,6 +41,7 @@ it.each([
   ['skips the callback', `if (!items) return;\n${inTransaction(WRITE, BACK)}`, handler(), 'Other runs publish nothing'],
   ['skips it after a write', inTransaction(WRITE, 'if (!process.env.AUDIT) return;', NOTE, BACK), handler(WITH_PUBLISHER), "commit 'tx('loans')"],
   ['calls it on a branch', inTransaction(WRITE, `if (items) { ${NOTE} ${BACK} }`), handler(WITH_PUBLISHER), "only if 'items' is true"],
+  ['skips it by a test that takes the handle', inTransaction(WRITE, 'if (items.isMuted(tx)) return;', NOTE, BACK), handler(WITH_PUBLISHER), "commit 'tx('loans')"],
   ['calls it in a loop', inTransaction(`for (const item of items) { ${WRITE} ${BACK} }`), handler(), 'in each round'],
   ['calls it in a loop, with a result that it ignores', inTransaction(`for (const item of items) { ${WRITE} ${BACK} }`), handler().replace('(tx) =>', '(tx, result) =>'), 'in each round'],
   ['calls it in a map', inTransaction(`await Promise.all(items.map(async () => { ${WRITE} ${BACK} }));`), handler(), 'in each round'],
@@ -54,6 +55,8 @@ it.each([
 it.each([
   ['always calls it', inTransaction(`for (const item of items) { ${WRITE} }`, BACK), handler()],
   ['passes it each item', inTransaction(`for (const item of items) { ${WRITE} await beforeCommit(tx, item); }`), handler().replace('(tx) =>', '(tx, item) =>').replace('{ id }', '{ item }')],
+  ['tests its type', inTransaction(WRITE, "if (typeof beforeCommit === 'function') await beforeCommit(tx);"), handler()],
+  ['writes only if its query finds nothing, and the store tests the same', '', `await db('loans').insert({ id });\nconst event = outboxEvent([]);\nawait transaction(db, async (tx) => {\nconst known = await tx('notes').first();\nif (!known) { ${NOTE} }\nif (known === undefined) await event.store(tx, () => ${PUBLISH});\n});\nawait event.send();`],
   ['only throws', inTransaction("if (!items) throw new Error('none');", WRITE, BACK), handler()],
   ['calls it on both branches', inTransaction(`if (items) { ${WRITE} ${BACK} } else { ${NOTE} ${BACK} }`), handler()],
   ['skips it with its write, and send has the publisher', `if (!items) return;\n${inTransaction(WRITE, BACK)}`, handler(WITH_PUBLISHER)],
@@ -90,6 +93,32 @@ it('a row stays for recovery if only the publisher returns the result of its sen
   const { outcome } = await run('rewrite', 'lend', '--to', 'dual-publish', '--write', '--answer', 'entry=yes');
   expect(outcome).toBe('written');
   expect(read(FILE)).not.toContain('withdraw');
+});
+
+it('a publisher that makes a query is completed with the stored call that its refusal describes', async () => {
+  const desk = `class Desk {
+async announce(id) {\nconst loan = await db('loans').first();\nawait queue.add('lent', loan);\n}
+}
+async function renew(context, id, items) {\n${handler().replace(PUBLISH, 'context.desk.announce(id)')}\n}
+exports.start = () => {\nconst desk = new Desk();\nreturn (id, items) => renew({ desk }, id, items);\n};`;
+  const { rewrite, run, read, write } = await open(inTransaction(WRITE, BACK), '', desk);
+  const { reasons } = await rewrite('renew', '--answer', 'entry=yes');
+  const [, call] = /write (capture\(.*?\(id\))/.exec(reasons[0]?.message) ?? [];
+  const imports = "const { capture, recoverWith, storedCall } = require('./outbox');\n";
+  const offered = "new Desk();\nrecoverWith('call:announce', (send) => send(desk));";
+  const patched = read(FILE)
+    .replace('context.desk.announce(id)', call.replace('this', 'context.desk'))
+    .replace('new Desk();', offered);
+  write(FILE, imports + patched);
+
+  const { outcome, files, notes } = await rewrite('renew');
+  expect(outcome).toBe('written');
+  // The runtime finds a call's route and its client by the name that 'storedCall' is given.
+  const route = read(files.find(({ path }) => path.includes('/routes/')).path);
+  expect(route).toContain("destinations: ['announce']");
+  expect(route).toContain("client: 'call:announce'");
+  expect(notes.join()).not.toContain('context.desk.announce');
+  expect((await run('check')).problems).toEqual([]);
 });
 
 it('check passes a patch in a loop with a store on each branch', async () => {

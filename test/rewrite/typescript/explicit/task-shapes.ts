@@ -17,6 +17,11 @@ export const refused = {
     `await keep(id);\n${send}`,
     saver(`try {\n${save}\n} catch (error) {\nthrow new Error('full');\n}`),
   ],
+  'client-unknown': [
+    STEPS,
+    `const agenda = new Agenda(flag);\n${save}\nawait agenda.now('lent', { id });`,
+    "const { Agenda } = require('agenda');",
+  ],
   'conditional-publish': [ALL, `${save}\nif (flag.notify) ${send}`],
   'declaration-in-span': [
     STEPS,
@@ -54,6 +59,10 @@ export const refused = {
   ],
   'own-outbox': [BLOCKED, `${save}\nawait db('outbox_events').insert({ payload: { id } });`],
   'nothing-to-protect': [STEPS, `${send}\n${save}`],
+  'publish-in-catch': [
+    ALL,
+    inTransaction(`if (flag) {\nawait queue.add('late', { id });\nthrow new Error('late');\n}\n${send}`),
+  ],
   'publish-in-closure': [STEPS, `${save}\nawait Promise.all([id, flag].map((each) => queue.add('lent', { each })));`],
   'publish-in-loop': [
     STEPS,
@@ -106,6 +115,15 @@ export const refusedByScope = {
     `const release = await mutex.acquire();\ntry {\n${save}\n} finally {\nrelease();\n}\n${send}`,
     "const { Mutex } = require('async-mutex');\nconst mutex = new Mutex();",
   ],
+  'route-conflict': [
+    ALL,
+    `${save}\nawait tell(id);`,
+    `const { Queue } = require('bullmq');
+const near = new Queue('loans', { connection: { url: process.env.NEAR_URL } });
+const far = new Queue('loans', { connection: { url: process.env.FAR_URL } });
+${teller("await near.add('lent', { id });\nawait far.add('lent', { id });")}`,
+  ],
+  'unknown-call': [STEPS, `await keep.bind(null, id)();\n${send}`, saver(save)],
 };
 
 /** By what makes a scope commit before its publish, on Knex. */

@@ -1,23 +1,25 @@
 // Pastes the patch of each task, and completes it. ../../../services/rewrite/by-hand.test.ts runs one on real servers.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { applyPatch, parsePatch } from 'diff';
 import { describe, expect, it } from 'vitest';
 import { withWayByHand } from '../../../../src/cli/rewrite/by-hand.js';
 import { refusalReasons } from '../../../../src/rewrite/engine/reasons.js';
 import { openProject } from '../../../codemods/harness.js';
-import { plannedProject, saveAnswers } from '../publish-kit.js';
+import { nest, nestPackages, plannedProject, project, saveAnswers } from '../publish-kit.js';
 import { queue, setUp } from './kit.js';
 import { outboxify } from '../../../cli/in-process.js';
+import { preparedProject } from '../../../cli/prepared.js';
 import { BLOCKED, elsewhere, gaps, refused, refusedByScope, STEPS } from './task-shapes.js';
 
 const FILE = 'src/loans.js';
+const KNEX = "exports.db = require('knex')({ client: 'pg' });\n";
 const toFile = (body, helpers = '') =>
   `const { db, Loan } = require('./db');\nconst { queue } = require('./queue');\n${helpers}\nexports.handle = async function handle(id, flag) {\n${body}\n};\n`;
 
 async function openOnKnex(body, helpers) {
   const files = {
-    'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n",
+    'src/db.js': KNEX,
     'src/queue.js': queue,
     [FILE]: toFile("await db('loans').insert({ id });\nawait queue.add('lent', { id });"),
   };
@@ -54,6 +56,9 @@ async function observe(source, flag, callFails) {
     require: () => ({
       db,
       queue: { add: async (...message) => effects.push(message) },
+      Queue: class {
+        add = async (...message) => effects.push(message);
+      },
       Mutex: class {
         acquire = async () => () => effects.push('release');
       },
@@ -91,8 +96,8 @@ async function followTask(cwd, subject) {
   return stated;
 }
 
-async function expectRefusal(cwd, id, result, form = 'explicit') {
-  const subject = await findSubject(cwd);
+async function expectRefusal(cwd, id, result, form = 'explicit', given = undefined) {
+  const subject = given ?? (await findSubject(cwd));
   const { reasons, snippet } = await run(cwd, 'rewrite', subject, '--to', 'dual-publish', '--form', form);
   expect(
     reasons.map(({ code }) => code),
@@ -124,6 +129,95 @@ describe('the task of a refused handler', () => {
       result,
       form,
     );
+  });
+
+  it('bridge', async () => {
+    const listeners = `import { EventBus, EventsHandler, ofType, Saga } from '@nestjs/cqrs';
+import { Queue } from 'bullmq';
+const queue = new Queue('loans');
+class Lent { constructor(readonly id: number) {} }
+@EventsHandler(Lent)
+export class Mailer { async handle({ id }: Lent) { await queue.add('lent', { id }); } }
+export class Reminders { @Saga() remind = (events) => events.pipe(ofType(Lent)); }`;
+    const files = nest('private readonly bus: EventBus', { lend: 'this.bus.publish(new Lent(id));' }, listeners);
+    const { cwd } = await plannedProject(files, [...nestPackages, '@nestjs/cqrs', 'bullmq'], null);
+    saveAnswers(cwd, { gap: 'close' });
+    await expectRefusal(cwd, 'bridge', STEPS, 'captured', 'Loans.lend');
+  });
+
+  it('query-builder-outside', async () => {
+    const body = `const query = db('fees').where({ id });\nawait db('loans').insert({ id });\nawait query;\nawait queue.add('lent', { id });`;
+    const { cwd, write } = await project({ 'src/db.js': KNEX, 'src/queue.js': queue, [FILE]: toFile(body) }, [
+      'bullmq',
+    ]);
+    // Only a service whose pool is not joined has this refusal.
+    write('src/db.js', KNEX);
+    rmSync(path.join(cwd, 'src/outbox/recovery.js'));
+    saveAnswers(cwd, { gap: 'close' });
+    await expectRefusal(cwd, 'query-builder-outside', BLOCKED, 'captured');
+  });
+
+  it('shared-library', async () => {
+    const manifest = (name, ...more) =>
+      JSON.stringify({
+        name,
+        main: FILE,
+        dependencies: Object.fromEntries(['pg', 'bullmq', ...more].map((each) => [each, '*'])),
+      });
+    const publish = (table) =>
+      `await pool.query('insert into ${table} values ($1)', [id]);\nawait queue.add('${table}', { id });`;
+    const head = `const { Queue } = require('bullmq');\nconst queue = new Queue('loans');`;
+    const application = (name) => ({
+      [`apps/${name}/package.json`]: manifest(name, 'stock'),
+      [`apps/${name}/${FILE}`]: `${head}
+const pool = new (require('pg').Pool)();
+exports.${name} = async function ${name}(id) {
+${publish('loans').replace('\n', "\nawait require('stock').reserve(id, pool);\n")}
+};`,
+    });
+    const files = {
+      'package.json': JSON.stringify({ name: 'library', workspaces: ['apps/*', 'libs/*'] }),
+      ...application('desk'),
+      ...application('admin'),
+      'libs/stock/package.json': manifest('stock'),
+      [`libs/stock/${FILE}`]: `${head}\nexports.reserve = async function reserve(id, pool) {\n${publish('stock')}\n};`,
+    };
+    const setUpOf = (name) => [
+      'migration',
+      'outbox',
+      '--form',
+      'captured',
+      '--service',
+      name,
+      '--tool',
+      'sql',
+      '--write',
+    ];
+    const cwd = await preparedProject(files, [
+      ['init'],
+      setUpOf('stock'),
+      ['rewrite', 'reserve', '--to', 'dual-publish', '--answer', 'database:stock:applications=yes', '--write'],
+      setUpOf('desk'),
+    ]);
+    saveAnswers(cwd, { gap: 'close' });
+    await expectRefusal(cwd, 'shared-library', STEPS, 'captured', 'desk');
+  });
+
+  it('type-errors', async () => {
+    const source = `import { db } from './db';
+import { queue } from './queue';
+export async function handle(loan: { due?: Date }) {
+if (!loan.due) return;
+await db('loans').insert({ due: loan.due });
+await queue.add('lent', { due: loan.due.getTime() });
+}`;
+    const strict = { 'tsconfig.json': '{ "compilerOptions": { "strict": true } }' };
+    const { cwd } = await plannedProject(
+      { ...strict, 'src/db.js': KNEX, 'src/queue.js': queue, 'src/loans.ts': source },
+      ['bullmq'],
+      null,
+    );
+    await expectRefusal(cwd, 'type-errors', STEPS);
   });
 });
 

@@ -49,7 +49,7 @@ const NO_OBSTACLES: readonly EventFault['cause'][] = [
 
 /** Completion offers a stored call by itself only where it can lend the function to recovery. */
 const STORE_CALL =
-  "If it may run twice, late and outside the request, store its call: import 'capture' and 'storedCall' from the outbox, write capture(storedCall('announce'), this).announce(id), and offer that object with 'recoverWith'.";
+  "If it may run twice, late and outside the request, store its call: import 'capture' and 'storedCall' from the outbox, write capture(storedCall('announce'), this).announce(id), and offer that object with 'recoverWith'. It must be a property or a module's constant.";
 
 /** Whether a handler has an `outboxEvent` that stores nothing yet. */
 export function needsCompletion(findings: HandlerFindings): boolean {

@@ -21,6 +21,7 @@ import { isJavaScript } from '../../../engine/languages.js';
 import { findRefusal, refuse } from '../../../engine/refusal.js';
 import { toChanges } from '../../../engine/verification.js';
 import { planSends } from '../../scope/deferral.js';
+import { describeLostNotice } from '../../scope/failure-notices.js';
 import { findPublisher } from '../../scope/publishers.js';
 import type { Send } from '../../scope/sends.js';
 import { passesThrough } from '../../reading/calls/repeated-calls.js';
@@ -76,8 +77,10 @@ function findOuterPublisher(code: Code, { publish, writes }: Finding): Span | un
   return call && rangeOf(call);
 }
 
-/** True for a publish in a `catch` or a `finally` that follows no write of that block. It stays as it is. */
-function reportsFailure({ steps }: FormState, { step }: Send): boolean {
+/** True for a publish before a rollback, or in a `catch` or a `finally` that has made no write. It stays as it is. */
+function reportsFailure({ steps }: FormState, send: Send): boolean {
+  const { step } = send;
+  if (describeLostNotice({ steps }, send) !== null) return true;
   return isInFailurePath(step) && !indexOf(steps).writes.before(step).some(isInFailurePath);
 }
 

@@ -1,12 +1,13 @@
 /** Lists what stands between an `outboxEvent` and its protection, beyond what a scan sees. Completion and `check` share it. */
 import { enclosingFunction } from '../../../../editing/ast.js';
 import { describe } from '../../reading/code/steps.js';
+import { describeLostNotice, MOVE_NOTICE } from '../../scope/failure-notices.js';
 import { describeCondition, listConditions, listMissing } from './conditions.js';
 import { findChangedConditions } from './earlier-publish.js';
 import { findWayFaults } from './helper-ways.js';
 import { findSendFaults } from './send-faults.js';
 import { findTransactionFaults } from './transaction-faults.js';
-import { toFault, type PatchFault, type WrittenEvent } from './written-event.js';
+import { listSteps, toFault, type PatchFault, type WrittenEvent } from './written-event.js';
 
 export function findPatchFaults(event: WrittenEvent): readonly PatchFault[] {
   const { call } = event;
@@ -21,12 +22,20 @@ export function findPatchFaults(event: WrittenEvent): readonly PatchFault[] {
     ];
   const all = [
     ...findTransactionFaults(event),
+    ...findLostNotices(event),
     ...findSendFaults(event),
     ...findUnstoredRuns(event),
     ...findWayFaults(event),
     ...findChangedConditions(event),
   ];
   return [...new Map(all.map((each) => [each.problem, each])).values()];
+}
+
+function findLostNotices(event: WrittenEvent): readonly PatchFault[] {
+  return listSteps(event, event.stores).flatMap((step) => {
+    const problem = describeLostNotice(event, { step, isInTransaction: false, isPhantom: false });
+    return problem === null ? [] : toFault('publish-in-catch', step.node, problem, MOVE_NOTICE);
+  });
 }
 
 /** A run that skips the only `store` publishes from `send`, and has then committed its earlier writes without a row. */

@@ -22,6 +22,8 @@ import { describeCondition, listConditions, type Condition } from './conditions.
 import { findAddedTransaction, listSteps, toFault, type PatchFault, type WrittenEvent } from './written-event.js';
 
 const CALL_ONCE = 'Call the callback once, last in the transaction, whatever the helper has written.';
+/** Matches a condition, without its spaces, that only tests whether a name or a property has a value. */
+const PRESENCE_TEST = /^!?(?:typeof)?(?:[\w$]+\.)*([\w$]+)(?:[!=]==?(?:undefined|null|'function'|'undefined'))?$/;
 
 export function findWayFaults(event: WrittenEvent): readonly PatchFault[] {
   const stores = listSteps(event, event.stores);
@@ -53,7 +55,8 @@ function listHelperSkips(event: WrittenEvent, step: Level): readonly Condition[]
   const levels = listHelperLevels(event, step);
   const callback = /([\w$]+)[!?.]*$/.exec(step.frame.site?.getChildAt(0).getText() ?? '')?.[1];
   const passed = new Set([callback, 'beforeCommit', 'tx']);
-  const testsPresence = ({ text }: Condition): boolean => text.split(/[^\w$]+/).some((word) => passed.has(word));
+  const testsPresence = ({ text }: Condition): boolean =>
+    text.split(/&&|\|\|/).every((part) => passed.has(PRESENCE_TEST.exec(part)?.[1] ?? ''));
   return levels.flatMap(({ node }) => listSkips(node)).filter((each) => !testsPresence(each));
 }
 

@@ -7,9 +7,11 @@ import { ts } from '../../../../core/typescript.js';
 import { callsIn, findIn, findNode, isFunctionNode, isInside, isStatementList } from '../../../../editing/ast.js';
 import type { HandlerFindings } from '../../../engine/codemod.js';
 import { findAnnouncedWrite, type Quote } from '../../../engine/hand-task.js';
+import { listCertainAfter } from '../../scope/failure-notices.js';
 import { onlyObserves } from '../../reading/calls/observing-calls.js';
 import type { Code } from '../../reading/code/code.js';
 import { cite, rangeOf } from '../../reading/code/steps.js';
+import { alwaysFails } from '../../reading/code/uses.js';
 
 /** A write, with the publishes that announce it. */
 export interface TaskSite {
@@ -40,7 +42,7 @@ export function findNodeAt({ project }: Code, span: Span): ts.Node | null {
   return source && findNode(source, span);
 }
 
-/** Leaves out what is stored already, and a publish in a `catch` that follows no write of that block. */
+/** Leaves out what is stored already, and a publish that tells of a failure. */
 export function readSites(code: Code, findings: readonly Finding[]): readonly TaskSite[] {
   const pairs = findings.flatMap((finding) => {
     const write = findAnnouncedWrite(finding);
@@ -57,7 +59,9 @@ export function readSites(code: Code, findings: readonly Finding[]): readonly Ta
       ? []
       : [{ finding, write, way, writeCall, publish: findChainEnd(publish) }];
   });
-  const announcing = pairs.filter(({ publish, way }) => !isOnlyAfterError(publish, way));
+  const announcing = pairs.filter(
+    ({ publish, way, write }) => !isOnlyAfterError(publish, way) && !isBeforeRollback(publish, write),
+  );
   const byWrite = groupBy(announcing.length > 0 ? announcing : pairs, ({ writeCall }) => writeCall);
   return [...byWrite.values()].flatMap((all) =>
     all.slice(0, 1).map(({ write, way, writeCall }) => ({
@@ -73,6 +77,11 @@ export function readSites(code: Code, findings: readonly Finding[]): readonly Ta
 function isOnlyAfterError(publish: ts.Node, way: readonly ts.Node[]): boolean {
   const clause = ts.findAncestor(publish, ts.isCatchClause);
   return clause !== undefined && !way.some((each) => isInside(each, clause));
+}
+
+export function isBeforeRollback(publish: ts.Node, { transaction }: Write): boolean {
+  const isUncommitted = transaction !== null && isWithin(rangeOf(publish), transaction.span);
+  return isUncommitted && listCertainAfter(publish).some(alwaysFails);
 }
 
 /** Returns `publish(…).catch(log)` for `publish(…)`. */

@@ -12,13 +12,14 @@ import {
   statementOf,
 } from '../../../../editing/ast.js';
 import { findVariable, freeName, identifiersIn, takenNames } from '../../../../editing/scope.js';
+import { MOVE_NOTICE } from '../../scope/failure-notices.js';
 import { isUnstorable, listGivenValues } from '../../scope/stored-arguments.js';
 import { cite, fileOf, isQuery, rangeOf } from '../../reading/code/steps.js';
 import { rootFrame } from '../../reading/region/sync-region.js';
 import { describeCondition, listConditions, listMissing } from './conditions.js';
 import { describeDatabase, describeHandle, nameDatabase } from './handles.js';
 import { findItemLoop, listSkips } from './helper-ways.js';
-import { findNodeAt, type TaskSite, type TaskSubject } from './outline.js';
+import { findNodeAt, isBeforeRollback, type TaskSite, type TaskSubject } from './outline.js';
 import { leavesProcess } from './transaction-faults.js';
 import { traceAnySize } from './written-event.js';
 
@@ -29,6 +30,8 @@ export function listSteps(subject: TaskSubject): readonly string[] {
   const { sites, quote } = subject;
   const taken = new Set(sites.flatMap(({ writeCall }) => [...takenNames(enclosingFunction(writeCall) ?? writeCall)]));
   return sites.flatMap((site) => {
+    if (site.publishes.every((each) => isBeforeRollback(each, site.write)))
+      return `${locateAll(subject, site.publishes)} tells of a failure, and its row would be rolled back. ${MOVE_NOTICE}`;
     const name = freeName(['event', 'storedEvent'], taken);
     taken.add(name);
     const { write, writeCall, publishes } = site;

@@ -90,6 +90,8 @@ export function isPlainFunction({ client, call }: PublishStep): boolean {
 
 /** Returns the destination stored in the call's outbox rows, such as `EventPublisher.publish`. */
 export function callName(code: Code, step: PublishStep): string {
+  const written = findWrittenName(code, step);
+  if (written !== undefined) return written;
   // Parameters of one name may stand for different publishers.
   const passed = findPassedPublisher(code, step)?.name.text;
   if (passed !== undefined) return passed === step.method ? passed : `${passed}.${step.method}`;
@@ -103,4 +105,14 @@ export function callName(code: Code, step: PublishStep): string {
   const named = ts.isNewExpression(node) ? node.expression : (owner?.name ?? object);
   const name = named.getText().replace(/^this\.|\([^]*/g, '');
   return `${name}.${step.method}`;
+}
+
+/** A patch by hand may give `storedCall` any name. */
+function findWrittenName(code: Code, { call, client }: PublishStep): string | undefined {
+  const wrapper = [unwrap(client), unwrap(call.expression), call.parent.parent].find((node) =>
+    capturesWith(code, 'storedCall', node, call),
+  );
+  const bus = wrapper !== undefined && ts.isCallExpression(wrapper) ? wrapper.arguments[0] : undefined;
+  const name = bus !== undefined && ts.isCallExpression(bus) ? bus.arguments[0] : undefined;
+  return name !== undefined && ts.isStringLiteralLike(name) ? name.text : undefined;
 }

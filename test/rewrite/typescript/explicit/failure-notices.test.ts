@@ -1,0 +1,82 @@
+// A message that tells of a failure is sent although its transaction rolls back. No patch may put it into that transaction.
+import { describe, expect, it } from 'vitest';
+import { outboxify } from '../../../cli/in-process.js';
+import { plannedProject, saveAnswers } from '../publish-kit.js';
+import { queue } from './kit.js';
+
+const WRITE = "await trx('loans').insert({ id });";
+const LENT = "await queue.add('lent', { id });";
+const NOTICE = "await queue.add('declined', { id });";
+const THROW = "throw new Error('declined');";
+const inCallback = (body) => `await db.transaction(async (trx) => {\n${WRITE}\n${body}\n});`;
+const byHand = (body, onError = '') =>
+  `const trx = await db.transaction();\ntry {\n${WRITE}\n${body}\nawait trx.commit();\n} catch (error) {\n${onError}\nawait trx.rollback();\nthrow error;\n}`;
+
+async function open(body) {
+  const files = {
+    'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n",
+    'src/queue.js': queue,
+    'src/loans.js': `const { db } = require('./db');
+const { queue } = require('./queue');
+async function tell(id) {\n${NOTICE}\n}
+async function decline(id) {\n${NOTICE}\n${THROW}\n}
+exports.lend = async function lend(id, isLate) {\n${body}\n};\n`,
+  };
+  const project = await plannedProject(files, ['bullmq'], null);
+  saveAnswers(project.cwd, { entry: 'no' });
+  return project;
+}
+
+describe.each(['explicit', 'captured'])('the %s form', (form) => {
+  const listRefusals = async (body) =>
+    (await (await open(body)).rewrite('lend', '--form', form)).reasons.map(({ code }) => code);
+
+  it.each([
+    ['before a throw', inCallback(`if (isLate) {\n${NOTICE}\nconsole.log(id);\n${THROW}\n}\n${LENT}`)],
+    ['before a rejection', inCallback(`if (isLate) {\n${NOTICE}\nreturn Promise.reject(new Error('declined'));\n}`)],
+    ['of a helper, before a throw', inCallback(`if (isLate) {\nawait tell(id);\n${THROW}\n}\n${LENT}`)],
+    [
+      'of a catch in the callback',
+      inCallback(`try {\nJSON.parse(isLate);\n} catch (error) {\n${NOTICE}\nthrow error;\n}\n${LENT}`),
+    ],
+    ['before a throw, without a callback', byHand(`if (isLate) {\n${NOTICE}\n${THROW}\n}\n${LENT}`)],
+    ['before a rollback', byHand(`if (isLate) {\n${NOTICE}\nawait trx.rollback();\nreturn;\n}\n${LENT}`)],
+    ['of a catch, before its rollback', byHand(LENT, NOTICE)],
+  ])('refuses a notice %s', async (_, body) => {
+    expect(await listRefusals(body)).toEqual(['publish-in-catch']);
+  });
+
+  it.each([
+    ['that a later error may undo', inCallback(`${LENT}\nif (isLate) ${THROW}`)],
+    ['before a return', inCallback(`${LENT}\nif (!isLate) return;\n${THROW}`)],
+    ['before a throw that follows the commit', `${inCallback(LENT)}\n${THROW}`],
+    ['after the commit', `${inCallback('')}\nif (isLate) {\n${NOTICE}\n${THROW}\n}`],
+  ])('does not take a message %s for one', async (_, body) => {
+    expect(await listRefusals(body)).not.toContain('publish-in-catch');
+  });
+});
+
+it('the notice of a helper that throws is left out of the explicit form, and refused in a scope', async () => {
+  const { rewrite, read } = await open(inCallback(`if (isLate) await decline(id);\n${LENT}`));
+  expect((await rewrite('lend', '--form', 'captured')).reasons).toMatchObject([{ code: 'publish-in-catch' }]);
+  expect(await rewrite('lend')).toMatchObject({ outcome: 'written' });
+  expect(read('src/loans.js')).toContain(`${NOTICE}\n${THROW}`);
+  expect(read('src/loans.js')).toContain('if (isLate) await decline(id);');
+});
+
+it('a patch by hand that stores a notice is not completed', async () => {
+  const store = "await event.store(trx, () => queue.add('declined', { id }));";
+  const body = `const event = outboxEvent([]);\n${inCallback(`if (isLate) {\n${store}\n${THROW}\n}`)}\nawait event.send();`;
+  const { reasons } = await (await open(body)).rewrite('lend');
+  expect(reasons.map(({ code }) => code)).toContain('publish-in-catch');
+});
+
+it.each([
+  ['alone', ''],
+  ['beside a message', LENT],
+])('a task does not store a notice %s', async (_, more) => {
+  const { cwd } = await open(inCallback(`if (isLate) {\n${NOTICE}\n${THROW}\n}\n${more}`));
+  const { stdout } = await outboxify(['explain', 'lend', '--format', 'markdown'], { cwd });
+  expect(stdout).not.toMatch(/store\([^;`]*'declined'/);
+  expect(/store\([^;`]*'lent'/.test(stdout)).toBe(more !== '');
+});
