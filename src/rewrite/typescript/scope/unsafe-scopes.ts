@@ -7,6 +7,7 @@ import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { listSharedLimiters } from '../writing/capture/shared-limiters.js';
 import { findWaitForJob } from './awaited-jobs.js';
 import { findStoredAhead, isEarlyPublish } from './early-publishes.js';
+import { describeLostNotice, MOVE_NOTICE } from './failure-notices.js';
 import type { Send } from './sends.js';
 import { isBesideTransaction } from './useless-scopes.js';
 import { readOption, type WrittenScope } from './written-scopes.js';
@@ -33,6 +34,10 @@ export function findUnsafeCode(fn: FunctionNode, { scope, state, sends }: Traced
   const faults = [
     ...limiters.map(({ call }) => toFault('shared-limiter', toCulprit(call.expression))),
     ...waits.map((wait) => toFault('awaited-job', toCulprit(wait))),
+    ...following.flatMap((each) => {
+      const problem = describeLostNotice(state, each);
+      return problem === null ? [] : { ...toFault('lost-notice', toCulprit(each.step.call)), problem, fix: MOVE_NOTICE };
+    }),
   ];
   const [send] = sends;
   if (

@@ -46,6 +46,18 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
     expect(await listRefusals(body)).toEqual(['publish-in-catch']);
   });
 
+  it('gets a fault from check once its message is followed by a throw', async () => {
+    const { rewrite, run, read, write } = await open(inCallback(`if (isLate) {\n${NOTICE}\nconsole.log(id);\n}`));
+    await rewrite('lend', '--form', form);
+    expect((await run('check')).problems).toEqual([]);
+
+    write('src/loans.js', read('src/loans.js').replace('console.log(id);', THROW));
+
+    expect((await run('check')).problems).toMatchObject([
+      { severity: 'error', message: expect.stringContaining('tells of a failure') },
+    ]);
+  });
+
   it.each([
     ['that a later error may undo', inCallback(`${LENT}\nif (isLate) ${THROW}`)],
     ['before a return', inCallback(`${LENT}\nif (!isLate) return;\n${THROW}`)],
