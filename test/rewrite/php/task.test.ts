@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { outboxify } from '../../cli/in-process.js';
 import { onMariadb } from '../../symfony/accounts.js';
@@ -16,6 +17,7 @@ const NO_PATCH = 'No patch of this handler can work until this has changed:';
 
 const lines = (...all: string[]): string => all.join('\n        ');
 const EARLY = lines(INSERT, '$order->pay();', SEND, HTTP, FLUSH);
+const DECLINES = `private function charge(): void { if (!${HTTP.replace(';', '')}) { throw new \\DomainException(); } }`;
 const GAP = lines(FLUSH, HTTP, SEND);
 const shopWith = (body: string, rest: Rest = {}): Shop =>
   open({ name: '', outcome: '', body, ...rest }, 'dual-publish');
@@ -58,6 +60,7 @@ describe('the task of a Symfony handler', () => {
     ['a conditional dispatch', 'all-writes', lines(FLUSH, HTTP, 'if ($rows) {', `    ${SEND}`, '}')],
     ['a loop', 'all-writes', lines(FLUSH, HTTP, 'foreach ($rows as $row) {', '    $this->bus->dispatch(new OrderPaid($row));', '}')],
     ['its own transaction', 'all-writes', lines('$this->em->beginTransaction();', FLUSH, '$this->em->commit();', HTTP, SEND)],
+    ['a helper that only reads what the message has', 'all-writes', lines(FLUSH, '$this->book($note, $rows);', '$this->bus->dispatch(new OrderPaid($note->code, $rows));'), { signature: 'run(\\stdClass $note, array $rows)', members: `private function book(\\stdClass $note, array $rows): void { $code = $note->code; ${HTTP} }` }],
     ['MariaDB', 'all-writes', GAP, { files: onMariadb }],
   ])('with %s has a patch that gets %s', async (_, protection, body, rest) => {
     const shop = shopWith(body, rest);
@@ -88,7 +91,10 @@ describe('the task of a Symfony handler', () => {
     ['a result that the message needs', lines(FLUSH, `$charge = ${HTTP}`, '$this->bus->dispatch(new OrderPaid($charge->getStatusCode()));'), 'may depend on'],
     ['a change after the call', lines(FLUSH, HTTP, '$order->pay();', SEND), 'may depend on'],
     ['a return after the call', lines(FLUSH, HTTP, 'if ($rows) { return; }', SEND), /depends on `return;`/],
-    ['a catch that undoes the write', `try { ${lines('', GAP)} } catch (\\Exception $e) { ${INSERT} }`, 'must not undo the write'],
+    ['a catch that undoes the write', `try { ${lines('', GAP)} } catch (\\Exception $e) { ${INSERT} }`, 'cannot stay between'],
+    ['a helper that fills an object', lines(FLUSH, '$this->book($note);', '$this->bus->dispatch(new OrderPaid($note->code));'), 'cannot stay between', { ...typed('stdClass', 'note'), members: `private function book(\\stdClass $note): void { $this->fill($note); } private function fill($note): void { $note->code = ${HTTP} }` }],
+    ['a helper that fills the condition', lines(FLUSH, '$this->book($rows);', `if ($rows) { ${SEND} }`), 'cannot stay between', { members: `private function book(array &$rows): void { $rows = ${HTTP} }` }],
+    ['a helper that declines', lines(FLUSH, '$this->charge();', SEND), /prevents the message today[^]*cannot stay between/, { members: DECLINES }],
     ['a dispatch before its flush', EARLY, 'comes before its write'],
     ['a write on a branch', lines(`if ($rows) { ${FLUSH} }`, HTTP, SEND), /Put `if \(\$rows\)/],
     ['a used result', lines(FLUSH, HTTP, `$sent = ${SEND}`, 'return $sent->last(TransportMessageIdStamp::class);'), 'no longer throws'],
@@ -219,7 +225,10 @@ describe('a patch by hand', () => {
   const OTHER = '$this->bus->dispatch(new OrderPlaced(1));';
 
   function patched(body: string, files = {}): Shop {
-    const shop = shopWith(body, { files, members: `private function charge(): void { ${HTTP} }` });
+    const shop = shopWith(body, {
+      files,
+      members: `private function charge(): void { ${HTTP} } ${DECLINES.replace('charge', 'decide')}`,
+    });
     const added =
       'private \\Outboxify\\Bundle\\OutboxInterface $outbox, private \\Symfony\\Component\\Mailer\\MailerInterface $mailer,';
     replace(shop, ['private Connection $db,', `private Connection $db, ${added}`]);
@@ -238,6 +247,11 @@ describe('a patch by hand', () => {
     ['skips a round', lines('foreach ($rows as $row) {', STORED, 'if ($row) {', 'continue;', '}', DISPATCH, '}'), 'event-misused: continue;'],
     ['dispatches under a condition', lines(STORED, 'if ($rows) {', DISPATCH, '}'), 'event-misused: if ($rows) {'],
     ['forgets the dispatch', lines(STORED, HTTP, OTHER), `event-misused: ${STORE}`],
+    ['lets a helper decline', lines(STORED, '$this->decide();', DISPATCH), 'event-misused: $this->decide();'],
+    ['undoes the write if the work fails', lines('try {', STORED, HTTP, DISPATCH, `} catch (\\Exception) { ${INSERT} }`), `event-misused: ${HTTP}`],
+    ['builds the message from a later result', lines(transaction(FLUSH, '$orderPaid = new OrderPaid($code);', STORE, RETURN), `$code = ${HTTP}`, DISPATCH), `event-misused: $code = ${HTTP}`],
+    ['changes the message', lines(STORED, '$orderPaid->note = 1;', DISPATCH), 'event-misused: $orderPaid->note = 1;'],
+    ['catches the error of its flush', lines(transaction('try {', FLUSH, '} catch (\\Exception) {}', BUILD, RETURN), DISPATCH), `event-misused: ${FLUSH}`],
     ['stores after the transaction', lines(transaction(FLUSH), BUILD, DISPATCH), `protection-untrue: ${STORE}`],
   ])('that %s is named by check, and not completed', async (_, body, problem) => {
     const shop = patched(body);
@@ -251,6 +265,7 @@ describe('a patch by hand', () => {
   it.each([
     ['returns if nothing was stored', lines(transaction(FLUSH, 'if ($rows) { return null; }', BUILD, RETURN), 'if (null === $orderPaid) { return; }', DISPATCH)],
     ['tests one condition twice', lines(transaction(FLUSH, '$orderPaid = new OrderPaid(1);', `if (!$rows) { ${STORE} }`, RETURN), 'if ($rows) { return; }', DISPATCH)],
+    ['logs what its message has', lines(transaction(FLUSH, '$orderPaid = new OrderPaid($rows);', STORE, RETURN), "$this->logger->info(implode(',', $rows));", DISPATCH)],
     ['returns after a failed transaction', lines('try {', STORED, '} catch (\\Exception) { return; }', DISPATCH)],
   ])('that %s is completed', async (_, body) => {
     const shop = patched(body);
@@ -267,6 +282,34 @@ describe('a patch by hand', () => {
 
   it('is not completed with a write between its commit and its dispatch', async () => {
     expect(await complete(patched(lines(STORED, INSERT, DISPATCH)), COMMAND)).toContain('writes between the commit');
+  });
+
+  it("is not completed without 'alsoSends'", async () => {
+    const body = lines(STORED.replace(', alsoSends: true', ''), DISPATCH);
+    expect(await complete(patched(body), COMMAND)).toContain("Add 'alsoSends: true'");
+  });
+
+  const OWN = (...body) =>
+    lines(transaction(...body).replace('outbox->transactional', 'em->wrapInTransaction'), DISPATCH);
+  const IF_ROWS = lines(
+    transaction(FLUSH, 'if (!$rows) { return null; }', BUILD, RETURN),
+    `if ($orderPaid) { ${DISPATCH} }`,
+  );
+
+  // prettier-ignore
+  it.each([
+    ['loses a branch', lines(FLUSH, `if ($rows) { ${SEND} }`), lines(STORED, DISPATCH), 'lacks that condition'],
+    ['loses a guard', lines(FLUSH, 'if ([] === $rows) { return; }', SEND), lines(STORED, DISPATCH), 'lacks that condition'],
+    ['turns a branch into a guard', lines(FLUSH, `if ($rows) { ${SEND} }`), IF_ROWS, 'all-writes'],
+    ['calls an API in a new transaction of Doctrine', GAP, OWN(FLUSH, HTTP, BUILD, RETURN), "runs inside 'wrapInTransaction'"],
+    ['keeps a call in a transaction that was there', `$this->em->wrapInTransaction(function () { ${FLUSH} ${HTTP} }); ${SEND}`, OWN(FLUSH, HTTP, BUILD, RETURN), 'all-writes'],
+  ])('that %s is compared with the last commit', async (_, before, after, said) => {
+    const shop = patched(before);
+    const git = (...args) => execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], { cwd: shop.folder });
+    [['init', '-q'], ['add', '.'], ['commit', '-qm', 'before']].forEach((args) => git(...args));
+    replace(shop, [before, after]);
+
+    expect(await complete(shop, COMMAND)).toContain(said);
   });
 
   it('is not completed without the outbox', async () => {

@@ -23,7 +23,7 @@ import type { PhpCode } from '../reading/trace/code.js';
 import { setsUnmappedProperty } from '../reading/trace/entity-changes.js';
 import { isWrite, rootOf, swallowersOf, type Level, type TraceStep } from '../reading/trace/steps.js';
 import type { ScopePlan } from '../rules/plan-state.js';
-import { guardWork } from './by-hand/work.js';
+import { guardWork, isLogging } from './by-hand/work.js';
 import type { Dispatch } from './dispatches.js';
 
 export interface Run {
@@ -65,7 +65,7 @@ export function findRuns(plan: ScopePlan, dispatches: readonly Dispatch[], keeps
   const statements = free.slice(0, free.findLastIndex(has) + 1);
   const own = dispatches.filter((each) => statements.some((statement) => contains(statement, each.statement)));
   const run = { write: descend(plan, previous), statements, dispatches: own };
-  const moved = statements.filter((each) => !isLogging(plan, each));
+  const moved = statements.filter((each) => !isLogging({ file: plan.region.file, node: each }));
   for (const statement of work) guardWork(plan, statement, moved);
   guardLayout(plan, run);
   guardCaughtErrors(run);
@@ -130,7 +130,10 @@ function findObstacle(
   if (bodies.length === 0 && mayFail(plan.code, { file: plan.region.file, node: dispatch?.message ?? statement }, 3))
     return statement;
   if (bodies.length > 0) return bodies.flatMap((body) => inBlock(body, false) ?? [])[0];
-  const fits = dispatch !== undefined || isLocalAssignment(statement) || (isTop && isLogging(plan, statement));
+  const fits =
+    dispatch !== undefined ||
+    isLocalAssignment(statement) ||
+    (isTop && isLogging({ file: plan.region.file, node: statement }));
   return fits ? undefined : statement;
 }
 
@@ -160,10 +163,6 @@ export function isLocalAssignment({ type, children: [inner] }: PhpNode): boolean
   );
 }
 
-function isLogging({ region }: ScopePlan, statement: PhpNode): boolean {
-  return /^(?:\$(?:this->)?\w*logger\??->\w+|\$this->addFlash)\(/i.test(sourceOf(region.file, statement));
-}
-
 /** The error of a dispatch deletes the rows of the messages after it, so the code must not go on to send those. */
 function guardCaughtErrors({ statements, dispatches }: Run): void {
   const last = dispatches.at(-1);
@@ -185,7 +184,7 @@ function guardLayout(plan: ScopePlan, { write, statements }: Run): void {
     ({ type, parent }) => type.endsWith('_statement') && parent !== null && isBlock(parent),
   );
   const isOvertaken = (log: PhpNode): boolean =>
-    isLogging(plan, log) &&
+    isLogging({ file: plan.region.file, node: log }) &&
     all.some(
       (later) =>
         later.start > log.start &&

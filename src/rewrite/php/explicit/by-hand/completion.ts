@@ -7,7 +7,7 @@ import { fieldOf, sourceOf } from '../../../../frontends/php/syntax.js';
 import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
 import { undoRecords } from '../../../engine/undo-records.js';
-import { cite, contains, describe, type Located } from '../../reading/source/nodes.js';
+import { argumentValues, cite, contains, describe, type Located } from '../../reading/source/nodes.js';
 import { PhpCode } from '../../reading/trace/code.js';
 import { anchorOf, findOutboxCalls } from '../../reading/trace/regions.js';
 import { mayPrecede, publishesAmong, rootOf, viaText, type TraceStep } from '../../reading/trace/steps.js';
@@ -99,6 +99,15 @@ function checkStores({ code, verdict }: Plan, { file, node }: Located): void {
       verdict.refuse(
         'not-injectable',
         `The type of '${sourceOf(file, fieldOf(store, 'object'))}' is not known. Take it in the constructor, as a '${code.generatedClass('OutboxInterface')}'.`,
+      );
+    const message = sourceOf(file, argumentValues(store)[0]);
+    const isDispatched = findOutboxCalls({ file, node }, /^dispatch$/).some(
+      (each) => each.start >= store.end && sourceOf(file, argumentValues(each)[0]) === message,
+    );
+    if (isDispatched && !expectsDispatch({ file, node: store }))
+      verdict.refuse(
+        'transaction-shape',
+        `${describe({ file, node: store })} leaves its row to a relay, and recovery does not send it. Add 'alsoSends: true'.`,
       );
     for (const { problem = '', fix = '' } of judgeStore(code, { file, node: store }))
       verdict.refuse('transaction-shape', `${problem} ${fix}`);

@@ -20,6 +20,7 @@ import { publishesAmong, rootOf } from '../../reading/trace/steps.js';
 import { dropsEnvelope, expectsDispatch, findStores } from '../../reading/trace/store-calls.js';
 import { traceBody } from '../../reading/trace/traces.js';
 import { findRunner, findTransaction, type Mistake } from './transaction.js';
+import { findWorkMistakes } from './work-mistakes.js';
 
 const DECIDE_ONCE = "Decide before 'store', in the transaction, and dispatch exactly what was stored.";
 
@@ -68,19 +69,20 @@ export function findDispatchMistakes(code: PhpCode, store: Located, method: Loca
     ancestorsOf(call, method.node).filter(
       (each) => (isLoop(each) || each.type === 'if_statement') && !contains(each, other),
     );
+  const ofWork = findWorkMistakes(code, store, method, dispatch);
   const ofDispatch = branchesAround(dispatch, node);
   const exits = findExits(code, { store, method, dispatch, publishes });
   if (branchesAround(node, dispatch).some((each) => !isLoop(each) || ofDispatch.length === 0))
     return direct.length > 0 && ofDispatch.length + exits.length === 0
       ? [toMistake(node, 'has a condition that its dispatch lacks, so some messages are sent without a row.')]
-      : [];
+      : ofWork;
   // A test of such a variable asks what the transaction has decided.
   const asksResult = (branch: PhpNode): boolean => isLoop(branch) || mentions(fieldOf(branch, 'condition'));
   const isDecided = (exit: PhpNode): boolean =>
     branchesAround(exit, node).some((each) => !isLoop(each) && asksResult(each));
-  return [...ofDispatch.filter((each) => !asksResult(each)), ...exits.filter((each) => !isDecided(each))].map((each) =>
-    toMistake(each, `can skip ${describe({ file, node: dispatch })}. Its message is stored, and is sent all the same.`),
-  );
+  const skips = [...ofDispatch.filter((each) => !asksResult(each)), ...exits.filter((each) => !isDecided(each))];
+  const problem = `can skip ${describe({ file, node: dispatch })}. Its message is stored, and is sent all the same.`;
+  return skips.length > 0 ? skips.map((each) => toMistake(each, problem)) : ofWork;
 }
 
 /** Returns the variables through which a stored message, or the news that there is none, can leave its transaction. */

@@ -3,11 +3,10 @@ import { fieldOf } from '../../../../frontends/php/syntax.js';
 import { ancestorsOf, contains, findOwn, isLoop, ofType, type Located } from '../../reading/source/nodes.js';
 import { catchAround, levelsOf, rootOf, type TraceStep } from '../../reading/trace/steps.js';
 import { needsOnlyTransaction } from '../../rules/own-database.js';
-import { findReaction } from '../../rules/reactions.js';
 import { findRowWrites } from '../../scope/barriers.js';
 import { chooseOutcome } from '../../scope/failed-sends.js';
 import { MYSQL_RISK } from '../mysql.js';
-import { findEnclosed, locate, locateAll, type TaskSite, type TaskSubject } from './sites.js';
+import { findEnclosed, listBlockedWork, locate, locateAll, type TaskSite, type TaskSubject } from './sites.js';
 
 export function listRules(subject: TaskSubject): readonly string[] {
   const { plan, sites, quote } = subject;
@@ -29,21 +28,21 @@ export function listRules(subject: TaskSubject): readonly string[] {
 
 function listWorkRules(subject: TaskSubject, site: TaskSite): readonly string[] {
   const { write, dispatches } = site;
-  // A step takes the other calls out of the transaction.
-  const work = site.work.filter((step) => write && !contains(findEnclosed(write, dispatches).node, rootOf(step).node));
+  if (write === undefined) return [];
+  // The steps move these calls, or take the dispatch out of them.
+  const moved = [
+    findEnclosed(write, dispatches),
+    ...listBlockedWork(subject, site),
+    ...dispatches.map(({ publish }) => rootOf(publish)),
+  ];
+  const work = site.work.filter((step) => !moved.some(({ node }) => contains(node, rootOf(step).node)));
   if (work.length === 0) return [];
   const calls = locateAll(subject, work.map(rootOf));
-  const [reaction] = work.flatMap((step) => findReaction(subject.plan.code, rootOf(step)) ?? []);
   const effect = dispatches.every(({ finding }) => needsOnlyTransaction(finding))
     ? 'A worker can take the message from the commit on, also while that work runs, or after it has failed.'
     : 'The message is built before that work. If the work fails or the process dies, recovery sends the message without it. Work that outlasts the grace period of recovery can be overtaken by the message.';
   return [
     `${calls} may stay between the commit and the dispatch. ${effect} If a consumer needs the work done, move it before the write, or into that consumer.`,
-    ...(reaction === undefined
-      ? []
-      : [
-          `${locate(subject, reaction)} reacts to an error of that work. It must not undo the write, whose message is sent by then or later.`,
-        ]),
   ];
 }
 

@@ -10,6 +10,8 @@ import { catchAround, feedsPublish, publishesAmong, rootOf, type TraceStep } fro
 import type { ScopePlan } from '../../rules/plan-state.js';
 import { findBarriers, findRowWrites } from '../../scope/barriers.js';
 import { leadsTo } from '../../scope/order.js';
+import { listConditions } from './last-commit.js';
+import { findObstacleIn, type Obstacle } from './work.js';
 
 export interface TaskDispatch {
   readonly finding: Finding;
@@ -58,6 +60,38 @@ export function readSites(plan: ScopePlan, handler: Located): readonly TaskSite[
       write !== undefined && leadsTo(write, step) && own.some(({ publish }) => leadsTo(step, publish));
     return { write, dispatches: own, work: barriers.filter(isBetween) };
   });
+}
+
+/** Returns the statements between a write and its dispatches that no patch may leave there, each with the reason. */
+export function listBlockedWork(
+  { plan, handler }: TaskSubject,
+  { write, dispatches }: TaskSite,
+): readonly (Located & Obstacle)[] {
+  const calls = dispatches.map(({ publish }) => rootOf(publish).node);
+  const last = calls.at(-1);
+  if (write === undefined || last === undefined) return [];
+  const { file } = handler;
+  const from = findEnclosed(write, dispatches).node.end;
+  const built = calls.flatMap((call) => [
+    call,
+    ...listConditions(call, handler.node).filter(({ start }) => start >= from),
+  ]);
+  const isWork = (node: PhpNode): boolean =>
+    plan.steps.some((step) => step.kind === 'external' && contains(node, rootOf(step).node));
+  return ancestorsOf(last, handler.node)
+    .flatMap(({ type, children }) => (type === 'compound_statement' ? children : []))
+    .filter(
+      (node) =>
+        node.start >= from && node.end <= last.start && isWork(node) && !calls.some((call) => contains(node, call)),
+    )
+    .flatMap((node) => {
+      const obstacle = findObstacleIn(
+        plan,
+        { file, node },
+        built.filter(({ start }) => start >= node.end),
+      );
+      return obstacle === undefined ? [] : { file, node, ...obstacle };
+    });
 }
 
 /** Returns the code that a new transaction holds: the handler's call that writes, or its branch or loop without the dispatch. */

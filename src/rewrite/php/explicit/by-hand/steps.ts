@@ -8,8 +8,17 @@ import { levelsOf, rootOf, type TraceStep } from '../../reading/trace/steps.js';
 import { Verdict } from '../../../engine/verdict.js';
 import { Injector } from '../../writing/edits/injection.js';
 import { passesOn } from '../dispatches.js';
-import { findEnclosed, locate, locateAll, type TaskDispatch, type TaskSite, type TaskSubject } from './sites.js';
+import {
+  findEnclosed,
+  listBlockedWork,
+  locate,
+  locateAll,
+  type TaskDispatch,
+  type TaskSite,
+  type TaskSubject,
+} from './sites.js';
 import { leavesProcess } from './transaction.js';
+import { MOVE_WORK } from './work.js';
 
 /** The longest expression that a step repeats. */
 const LONGEST = 160;
@@ -32,7 +41,10 @@ export function listSteps(subject: TaskSubject): readonly string[] {
           ...dispatches,
         ];
       const results = messages.map(({ name }) => name);
-      return [...describeTransaction(subject, site, { outbox, results, stores }), ...dispatches];
+      const moves = listBlockedWork(subject, site).map(
+        (each) => `${locate(subject, each)} cannot stay between the commit and the dispatch. ${MOVE_WORK}`,
+      );
+      return [...moves, ...describeTransaction(subject, site, { outbox, results, stores }), ...dispatches];
     }),
   ];
 }
@@ -44,9 +56,11 @@ export function listScopeSteps(subject: TaskSubject): readonly string[] {
       subject,
       dispatches.map(({ publish }) => publish),
     );
-    const isEarly = dispatches.some(({ publish }) => write !== undefined && publish.index < write.index);
+    const early = dispatches.map(({ publish }) => publish).filter(({ index }) => index < (write?.index ?? 0));
     return [
-      ...(write !== undefined && isEarly ? [`Move ${publishes} behind ${locate(subject, write)}.`] : []),
+      ...(write !== undefined && early.length > 0
+        ? [`Move ${locateAll(subject, early)} behind ${locate(subject, write)}.`]
+        : []),
       ...(work.length > 0 ? [`Move ${locateAll(subject, work)} before the write, or behind ${publishes}.`] : []),
     ];
   });
@@ -154,7 +168,7 @@ function describeStore(subject: TaskSubject, { finding, publish, name }: Message
 function describeDispatch(subject: TaskSubject, { publish, name }: Message): string {
   const { plan, quote } = subject;
   const { at } = readArguments(subject, publish);
-  const when = plan.isAlwaysInTransaction ? `After ${quote('store')}` : 'After the commit';
-  if (at.node === rootOf(publish).node) return `${when}, give ${locate(subject, at)} that same ${quote(name)}.`;
-  return `${when}, dispatch ${quote(name)} in the handler, on the same bus, and remove ${locate(subject, publish)}. If other code needs that dispatch, pass ${quote(name)} down to it through ${locate(subject, rootOf(publish))} instead.`;
+  const end = plan.isAlwaysInTransaction ? quote('store') : 'the commit';
+  if (at.node === rootOf(publish).node) return `After ${end}, give ${locate(subject, at)} that same ${quote(name)}.`;
+  return `Directly after ${end}, dispatch ${quote(name)} in the handler, on the same bus, and remove ${locate(subject, publish)}. If other code needs that dispatch, pass ${quote(name)} down to it through ${locate(subject, rootOf(publish))} instead.`;
 }

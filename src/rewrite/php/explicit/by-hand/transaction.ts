@@ -8,10 +8,11 @@ import type { PhpCode } from '../../reading/trace/code.js';
 import { messageClass } from '../../reading/trace/message-class.js';
 import { outsideEffectOf } from '../../reading/trace/outside-effects.js';
 import { transportsOf } from '../../reading/trace/routing.js';
-import { rootOf, viaText, type TraceStep } from '../../reading/trace/steps.js';
+import { isWrite, rootOf, swallowersOf, viaText, type TraceStep } from '../../reading/trace/steps.js';
 import { traceBody } from '../../reading/trace/traces.js';
 import { isDeclaredHarmless } from '../../rules/harmless-calls.js';
 import type { Plan } from '../../rules/plan-state.js';
+import { findUnpatched } from './last-commit.js';
 
 export interface Mistake {
   readonly cause: FaultCause;
@@ -39,23 +40,42 @@ export function findTransaction(code: PhpCode, store: Located, method: Located):
   return { start: rootOf(begin).node.start, end: (end === undefined ? method : rootOf(end)).node.end };
 }
 
-/** Only the outbox's `transactional` counts. What ran in a transaction of the code's own did so before the patch. */
+/** Only a transaction that the patch has added counts. What ran in one of the code's own did so before the patch. */
 export function findCallsInTransaction(plan: Plan, store: Located, method: Located): readonly Mistake[] {
   const { code } = plan;
   const { file } = store;
   const isOfOutbox = (call: PhpNode): boolean =>
     nameOf(file, call) === 'transactional' && /outbox\w*$/i.test(sourceOf(file, fieldOf(call, 'object')));
-  const runner = ancestorsOf(store.node, method.node).find((each) => isCall(each) && isOfOutbox(each));
+  const before = findUnpatched(code, method);
+  const hadNone = before !== undefined && !/transaction/i.test(sourceOf(before.file, before.node));
+  const runner =
+    ancestorsOf(store.node, method.node).find((each) => isCall(each) && isOfOutbox(each)) ??
+    (hadNone ? findRunner(code, store, method) : undefined);
   if (runner === undefined) return [];
-  return traceBody(code, method)
-    .filter((step) => step.transactions.at(-1)?.node === runner && !contains(rootOf(step).node, store.node))
+  const name = `'${nameOf(file, runner)}'`;
+  const inside = traceBody(code, method).filter(
+    (step) => step.transactions.at(-1)?.node === runner && !contains(rootOf(step).node, store.node),
+  );
+  const caught = inside.filter(
+    (step) =>
+      isWrite(step) &&
+      swallowersOf(step, /^/).some((clause) => clause.frame.caller === null && contains(runner, clause.node)),
+  );
+  const ofWrites = caught.map((step): Mistake => ({
+    cause: 'other-dispatch',
+    node: rootOf(step).node,
+    problem: `The error of ${describe(step)} is caught inside ${name}, so the message can go out without that write.`,
+    fix: `Catch it around ${name} and the dispatch.`,
+  }));
+  const ofCalls = inside
     .filter((step) => leavesProcess(plan, step))
-    .map((step) => ({
+    .map((step): Mistake => ({
       cause: 'call-in-transaction',
       node: rootOf(step).node,
-      problem: `${describe(step)}${viaText(step)} runs inside 'transactional', before the commit. ${step.kind === 'publish' ? 'A message cannot leave there.' : 'Others may not find the write, and an error there undoes it.'}`,
-      fix: "Move it behind 'transactional'.",
+      problem: `${describe(step)}${viaText(step)} runs inside ${name}, before the commit. ${step.kind === 'publish' ? 'A message cannot leave there.' : 'Others may not find the write, and an error there undoes it.'}`,
+      fix: `Move it behind ${name}.`,
     }));
+  return [...ofWrites, ...ofCalls];
 }
 
 export function leavesProcess(plan: Plan, step: TraceStep): boolean {
