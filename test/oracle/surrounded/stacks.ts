@@ -122,12 +122,14 @@ const ready = db.initialize();`,
 
 const sequelize = (driver, hasCls = false) => {
   const passing = (on) => (on ? `transaction: ${on}` : '');
+  // That driver waits one second for a connection, which a busy machine can exceed.
+  const patient = driver === 'mariadb' ? 'dialectOptions: { connectTimeout: 10000 }, ' : '';
   return {
     packages: ['sequelize', driver, ...(hasCls ? ['cls-hooked'] : [])],
     names: ['db', 'Item'],
     open: `const { DataTypes, Sequelize } = require('sequelize');
 ${hasCls ? "Sequelize.useCLS(require('cls-hooked').createNamespace('service'));" : ''}
-const db = new Sequelize(${driver === 'mariadb' ? `${url}.replace('mysql:', 'mariadb:')` : url}, { logging: false, pool: { max: ${size} }, ...options });
+const db = new Sequelize(${driver === 'mariadb' ? `${url}.replace('mysql:', 'mariadb:')` : url}, { logging: false, pool: { max: ${size} }, ${patient}...options });
 const Item = db.define('item', { id: { type: DataTypes.STRING, primaryKey: true }, amount: DataTypes.INTEGER }, { timestamps: false });`,
     insert: (on) => `Item.create({ id, amount: 0 }${on ? `, { ${passing(on)} }` : ''})`,
     update: (on) => `Item.update({ amount }, { where: { id }, ${passing(on)} })`,
