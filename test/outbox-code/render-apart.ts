@@ -15,6 +15,7 @@ export function renderApart(
   const names = [
     'routes.ts',
     'check/main.ts',
+    'check/explicit.ts',
     'check/outbox.ts',
     'check/inbox.ts',
     'outbox-event.ts',

@@ -5,18 +5,20 @@ import { endsLikeModule } from '../../workspace/runtime-modules.js';
 import type { CodeStyle } from './code-style.js';
 import { renderWithImports } from './place.js';
 
-/** The file of the runtime that each check tests. */
-const tested = { outbox: 'scope/open', inbox: 'with-inbox' };
+/** For each table, its suites with the file of the runtime that each tests. */
+const tested = { outbox: { explicit: 'outbox-event', outbox: 'scope/open' }, inbox: { inbox: 'with-inbox' } };
 
-/** Returns the script that tests a table's `code` on the team's database. The explicit form and SQLite have none. */
+/** Returns the script that tests a table's `code` on the team's database. SQLite has none. */
 export function renderCheck(
   target: { readonly service: ServiceConfig; readonly tables: TablesConfig; readonly style: CodeStyle },
   role: TableRole,
   code: readonly NewFile[],
 ): NewFile[] {
-  const { service } = target;
-  if (service.database === 'sqlite' || code.every(({ file }) => !endsLikeModule(file, tested[role]))) return [];
-  return renderWithImports(target, ['check/main.ts', `check/${role}.ts`]).filter(({ file }) =>
+  const suites = Object.entries(tested[role])
+    .filter(([, module]) => code.some(({ file }) => endsLikeModule(file, module)))
+    .map(([suite]) => `check/${suite}.ts`);
+  if (target.service.database === 'sqlite' || suites.length === 0) return [];
+  return renderWithImports(target, ['check/main.ts', ...suites]).filter(({ file }) =>
     code.every((each) => each.file !== file),
   );
 }

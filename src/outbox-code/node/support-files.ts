@@ -69,8 +69,12 @@ export function renderUsedRuntime(
     .filter((stem) =>
       /^(?:(?:buses|check|recovery|recovery\/resend)\/)?[\w-]+$|^relay\/(?:[\w-]+-publisher|setting)$/.test(stem),
     );
-  const checks = direct.includes('check/outbox') && direct.includes('recovery') ? ['check/recovery'] : [];
-  const names = [...exportedStems(workspace, service), ...direct, ...checks]
+  const exported = exportedStems(workspace, service);
+  const checks = [
+    ...(direct.includes('check/outbox') && direct.includes('recovery') ? ['check/recovery'] : []),
+    ...(direct.includes('check/main') && exported.includes('outbox-event') ? ['check/explicit'] : []),
+  ];
+  const names = [...exported, ...direct, ...checks]
     .map((stem) => `${stem}.ts`)
     .filter((name) => hasTemplate(`outbox/${name}`));
   const files = renderWithImports({ service, tables, style: codeStyleOf(workspace, service) }, names);

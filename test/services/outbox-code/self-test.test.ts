@@ -2,10 +2,12 @@ import { execFile, execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { globSync } from 'tinyglobby';
 import { describe, expect, it } from 'vitest';
 import type { OrmId } from '../../../src/core/config.js';
 import { createStatements, newTable } from '../../../src/sql/create.js';
 import { defaultTables } from '../../../src/sql/tables.js';
+import { preparedProject } from '../../cli/prepared.js';
 import { generateClient } from '../../drivers/prisma-client.js';
 import { temporaryProject } from '../../project.js';
 import { repetitions, skipRerun, withoutRerun } from '../../repetitions.js';
@@ -58,10 +60,15 @@ function contentsOf(at: Target): Promise<unknown> {
   return Promise.all(['SELECT * FROM outbox', 'SELECT * FROM inbox', tables].map((sql) => at.query(sql)));
 }
 
-function check(cwd: string, url: string, more = {}): Promise<{ code: unknown; text: string }> {
+function check(
+  cwd: string,
+  url: string,
+  more = {},
+  main = 'source/outbox/runtime/check/main.js',
+): Promise<{ code: unknown; text: string }> {
   const env = { OUTBOX_TEST_DATABASE_URL: url, ...more };
   return new Promise((resolve) =>
-    execFile(process.execPath, ['source/outbox/runtime/check/main.js'], { cwd, env }, (error, stdout, stderr) =>
+    execFile(process.execPath, [main], { cwd, env }, (error, stdout, stderr) =>
       resolve({ code: error?.code ?? 0, text: stdout + stderr }),
     ),
   );
@@ -69,8 +76,8 @@ function check(cwd: string, url: string, more = {}): Promise<{ code: unknown; te
 
 function passed(isJoined = true) {
   const names = isJoined
-    ? ['commit', 'rollback', 'quiet', 'duplicate', 'relay', 'recovery']
-    : ['commit', 'rollback', 'duplicate', 'relay'];
+    ? ['explicit commit', 'explicit rollback', 'commit', 'rollback', 'quiet', 'duplicate', 'relay', 'recovery']
+    : ['explicit commit', 'explicit rollback', 'commit', 'rollback', 'duplicate', 'relay'];
   return { code: 0, text: expect.stringMatching(`^${names.map((name) => `ok +${name}.*\n`).join('')}`) as string };
 }
 
@@ -120,6 +127,7 @@ describe("the check on a team's database", () => {
   });
 
   it.skipIf(!isHere.postgresql).each([
+    ['explicit rollback', 'explicit/outbox-event', 'isOff(options.events)', 'true'],
     ['commit', 'scope/one-transaction/defer', 'run: (onSent) =>', 'run() {}, unused: (onSent) =>'],
     ['rollback', 'orms/join', 'joinDriverPool(poolBelow(pool));', ''],
     ['quiet', 'scope/one-write/quiet-scope', '.measure(due,', '.measure([],'],
@@ -144,9 +152,9 @@ describe("the check on a team's database", () => {
       'postgresql',
       'outbox',
       'inbox',
-      /^SKIPPED outbox.*\nSKIPPED relay.*\nSKIPPED recovery.*\nok +duplicate.*\n$/,
+      /^SKIPPED explicit.*\nSKIPPED outbox.*\nSKIPPED relay.*\nSKIPPED recovery.*\nok +duplicate.*\n$/,
     ],
-    ['mysql2', 'mariadb', 'inbox', 'outbox', /^SKIPPED inbox.*\n(?:ok .*\n){5}$/],
+    ['mysql2', 'mariadb', 'inbox', 'outbox', /^SKIPPED inbox.*\n(?:ok .*\n){7}$/],
   ] as const)('skips what %s on %s cannot test without an %s', async ([orm, dialect, one, other, text], { skip }) => {
     skipRerun();
     skip(!isHere[dialect]);
@@ -155,6 +163,23 @@ describe("the check on a team's database", () => {
     expect(await check(root, at.url)).toEqual({ code: 0, text: expect.stringMatching(text) as string });
     await at.run(`DROP TABLE ${other}`);
     expect(await check(root, at.url)).toEqual({ code: 2, text: expect.stringContaining('migrations') as string });
+  });
+
+  it.skipIf(!isHere.postgresql)('runs in a copy that has only the explicit form', async () => {
+    const files = {
+      'package.json': JSON.stringify({ name: 'library', dependencies: { pg: '8', bullmq: '5' } }),
+      'source/db.js': "const { Pool } = require('pg');\nexports.pool = new Pool();\n",
+    };
+    const root = await preparedProject(files, [['init'], ['migration', 'outbox', '--tool', 'sql', '--write']]);
+    symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
+    const [main] = globSync('**/outbox/runtime/check/main.js', { cwd: root, ignore: ['node_modules'] });
+    const at = await migrated('postgresql');
+    const before = await contentsOf(at);
+
+    const text = expect.stringMatching(/^ok +explicit commit.*\nok +explicit rollback.*\n$/) as string;
+    expect(await check(root, at.url, {}, main)).toEqual({ code: 0, text });
+    expect(await contentsOf(at)).toEqual(before);
+    expect(globSync('**/runtime/scope/**', { cwd: root, ignore: ['node_modules'] })).toEqual([]);
   });
 
   it("does not fall back on the service's own database", async () => {

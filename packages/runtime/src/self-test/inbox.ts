@@ -7,6 +7,7 @@ import { SqlNames } from '../store/shared/sql-names.js';
 import { setLogger } from '../telemetry/logger.js';
 import { expectEqual } from './kit.js';
 import type { Checks } from './kit.js';
+import { write } from './scope-write.js';
 import { count, remove } from './tables.js';
 
 export const table = new SqlNames('"').inbox;
@@ -16,7 +17,7 @@ export const checks: Checks = {
     const options = { consumer: context.name, message: { eventId: randomUUID() }, database: () => context.database };
     const deliver = (error?: Error): Promise<void> =>
       withInbox(options, async () => {
-        await context.write();
+        await write(context);
         if (error !== undefined) throw error;
       });
     // The failure and the copy are staged, so their log lines stay out of the report.

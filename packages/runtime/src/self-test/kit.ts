@@ -1,6 +1,7 @@
-// The types and assertions that the self-test's suites share.
+// The types, buses and assertions that the self-test's suites share.
 
 import { deepStrictEqual } from 'assert';
+import type { Bus } from '../brokers/shared/bus.js';
 import type { Database } from '../store/shared/database.js';
 
 export interface Context {
@@ -8,8 +9,7 @@ export interface Context {
   readonly database: Database;
   /** Unique to this check: the name of its table, its message type and its consumer. */
   readonly name: string;
-  /** Inserts a row into that table, as a handler's query would. */
-  write(): Promise<unknown>;
+  readonly isJoined: boolean;
 }
 
 export interface Check {
@@ -19,6 +19,19 @@ export interface Check {
 }
 
 export type Checks = Readonly<Record<string, Check>>;
+
+/** It has no broker, and no relay of the service has a route for its messages. */
+export const bus: Bus = {
+  transport: 'check',
+  read({ args }, newId) {
+    const id = newId();
+    const payload = JSON.stringify({ eventId: id });
+    return { messages: [{ id, payload, delivery: { destination: 'check', encoding: 'json' } }], args, result: 0 };
+  },
+};
+
+/** The same for a client whose send returns a promise. */
+export const asyncBus: Bus = { ...bus, read: (...given) => ({ ...bus.read(...given), result: Promise.resolve() }) };
 
 export function withJoin(check: Check): Check {
   return Object.assign((context: Context) => check(context), { needsJoin: true });

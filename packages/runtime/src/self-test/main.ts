@@ -3,17 +3,18 @@ import { randomBytes } from 'crypto';
 import { describeError } from '../common/error-text.js';
 import { find } from '../common/optional-imports.js';
 import type { Join } from '../orms/shared/open-database.js';
-import { driver } from '../scope/orm-transaction/driver.js';
-import { openFrame } from '../core/state/frames.js';
-import type { ScopeTransaction } from '../scope/orm-transaction/transaction.js';
-import { ormTransactionOf } from '../core/state/scope.js';
-import type { Transaction } from '../store/shared/database.js';
 import type { Checks, Context } from './kit.js';
 import { openDatabase } from './open.js';
-import { createTable, dropTable, insert, isMissing } from './tables.js';
+import { createTable, dropTable, isMissing } from './tables.js';
 
 /** Recovery comes last, because nothing stops it once it has started. */
-const suites = { outbox: './outbox', inbox: './inbox', relay: '../relay/check', recovery: './recovery' };
+const suites = {
+  explicit: './explicit',
+  outbox: './outbox',
+  inbox: './inbox',
+  relay: '../relay/check',
+  recovery: './recovery',
+};
 const extension = /\.[jt]s$/.exec(process.argv[1] ?? '')?.[0] ?? '.js';
 /** '../join' and '../relay/check' are entry points, which have the same place in every layout. */
 const importFromHere = (name: string): Promise<unknown> => import(name);
@@ -40,15 +41,6 @@ async function findChecks(asked: readonly string[], context: Pick<Context, 'url'
   return checks;
 }
 
-/** Without a joined pool, a handler's queries run in this transaction through `enlist`. */
-async function scopeTransaction(target: object): Promise<Transaction | undefined> {
-  const owner = driver.poolOf?.(target) ?? driver.ownerOf({ target, steps: [] }) ?? target;
-  const scope = openFrame()?.scope;
-  if (scope === undefined) return undefined;
-  const transaction: ScopeTransaction = ormTransactionOf(scope);
-  return (await transaction.open(owner)).handle;
-}
-
 async function main(url = process.env['OUTBOX_TEST_DATABASE_URL']): Promise<number> {
   if (!url) throw new Error("Set OUTBOX_TEST_DATABASE_URL to a database that has the service's migrations.");
   const join = await find<{ joinPool: Join }>(`../join${extension}`, importFromHere);
@@ -58,12 +50,10 @@ async function main(url = process.env['OUTBOX_TEST_DATABASE_URL']): Promise<numb
   let exitCode = 0;
   for (const [title, check] of Object.entries(checks)) {
     const name = `outbox_check_${randomBytes(8).toString('hex')}`;
-    const write = async (): Promise<unknown> =>
-      insert(database, name, join === null ? await scopeTransaction(database) : undefined);
     if (check.needsJoin === true && join === null) continue;
     await createTable(database, name);
     try {
-      await check({ url, database, name, write });
+      await check({ url, database, name, isJoined: join !== null });
       console.log(`ok      ${title}`);
     } catch (error) {
       exitCode = 1;

@@ -1,7 +1,6 @@
 // The self-test's checks of commit, rollback and the quiet scope, and the sample handler that other suites reuse.
 
 import { rejects } from 'assert';
-import type { Bus } from '../brokers/shared/bus.js';
 import { settings } from '../common/settings.js';
 import type { CapturedRoute } from '../message/delivery.js';
 import { withOutbox } from '../scope/api.js';
@@ -9,26 +8,14 @@ import { capture } from '../core/capture/capture.js';
 import { flushSendNotes } from '../core/sends/mark-sent.js';
 import type { ScopeOptions } from '../core/state/options.js';
 import { SqlNames } from '../store/shared/sql-names.js';
-import { expectEqual, withJoin } from './kit.js';
+import { asyncBus, bus, expectEqual, withJoin } from './kit.js';
 import type { Checks, Context } from './kit.js';
+import { write } from './scope-write.js';
 import { count, remove } from './tables.js';
 
 const names = new SqlNames('"');
 
 export const table = names.outbox;
-
-/** It has no broker, and no relay of the service has a route for its messages. */
-const bus: Bus = {
-  transport: 'check',
-  read({ args }, newId) {
-    const id = newId();
-    const payload = JSON.stringify({ eventId: id });
-    return { messages: [{ id, payload, delivery: { destination: 'check', encoding: 'json' } }], args, result: 0 };
-  },
-};
-
-/** The same for a client whose send returns a promise. */
-const asyncBus: Bus = { ...bus, read: (...given) => ({ ...bus.read(...given), result: Promise.resolve() }) };
 
 /** A handler that saves a row and publishes an event. */
 interface Handler {
@@ -49,7 +36,7 @@ export function withHandler(check: (handler: Handler, context: Context) => Promi
       route,
       run: (stage, error) =>
         withOutbox({ stage, events: [route] }, async () => {
-          await context.write();
+          await write(context);
           capture(bus, { send: () => (sends += 1) }).send();
           if (error !== undefined) throw error;
         }),
@@ -57,7 +44,7 @@ export function withHandler(check: (handler: Handler, context: Context) => Promi
         withOutbox(
           { stage: 'dual-publish', events: [route], quiet: true, recover: true, idleMs: Infinity },
           async () => {
-            await context.write();
+            await write(context);
             await capture(asyncBus, { send: () => send().then(() => (sends += 1)) }).send();
             if (error !== undefined) throw error;
           },
