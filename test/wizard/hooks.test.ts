@@ -3,6 +3,7 @@ import path from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { terminalAsker } from '../../dist/src/wizard/ask.js';
 import { outboxify } from '../cli/in-process.js';
+import { preparedProject } from '../cli/prepared.js';
 import { createRepository } from '../cli/repository.js';
 import { pretendSlowTerminal, restoreTerminal } from '../cli/slow-terminal.js';
 import { queue, setUp } from '../rewrite/typescript/explicit/kit.js';
@@ -66,4 +67,29 @@ test.each([
 
 test('a handler that needs no hooks brings no question about them', async () => {
   expect(await runWizard('dual-publish', 1, 'no')).toMatchObject({ questions: [], hasHooks: false });
+});
+
+test('a service that is not set up brings no question about them', async () => {
+  const manifest = (name) => JSON.stringify({ name, dependencies: { knex: '3', pg: '8', bullmq: '5' } });
+  const toService = (name) =>
+    Object.entries({ ...files, 'package.json': manifest(name) }).map(([file, text]) => [`apps/${name}/${file}`, text]);
+  const workspace = {
+    'package.json': JSON.stringify({ name: 'all', workspaces: ['apps/*'] }),
+    ...Object.fromEntries(['desk', 'shelf'].flatMap(toService)),
+  };
+  const cwd = await preparedProject(workspace, [['init'], ['migration', 'outbox', '--service', 'desk', '--write']]);
+  createRepository(cwd);
+  const asked = [];
+  const replies = ['whole', 'finish'];
+  vi.spyOn(terminalAsker, 'choose').mockImplementation(({ message, choices }) => {
+    asked.push(message);
+    if (message !== 'What next?') return Promise.resolve(message.startsWith('Allow hooks') ? 'yes' : 'branch');
+    const reply = replies.shift();
+    return Promise.resolve(choices.find(({ value }) => value.startsWith(reply)).value);
+  });
+  pretendSlowTerminal();
+
+  await outboxify(['--no-color'], { cwd });
+
+  expect(asked.filter((message) => message.startsWith('Allow hooks'))).toEqual(["Allow hooks in 'desk'?"]);
 });

@@ -89,7 +89,7 @@ export async function readView(context: CommandContext, plansAll = false): Promi
     describe: (step, target) => describe(context, subjectOf(facts, step, target)),
     listHookedServices: () =>
       facts.services
-        .filter(({ config }) => isHookless(workspace, config))
+        .filter(({ config, outbox }) => outbox.hasCode && isHookless(workspace, config))
         .filter((service) => listOpenFindings(service).some((finding) => addsHooks(rewriteOf(finding).patch)))
         .map((service) => compareForms(input, service)),
     prepare: async (step, target, answers, form) => {
