@@ -300,6 +300,7 @@ describe('a patch by hand', () => {
   it.each([
     ['loses a branch', lines(FLUSH, `if ($rows) { ${SEND} }`), lines(STORED, DISPATCH), 'lacks that condition'],
     ['loses a guard', lines(FLUSH, 'if ([] === $rows) { return; }', SEND), lines(STORED, DISPATCH), 'lacks that condition'],
+    ['leaves the condition of another dispatch', lines(FLUSH, '$this->tell();', `if ($rows) { ${OTHER} }`), lines(STORED, DISPATCH), 'all-writes'],
     ['turns a branch into a guard', lines(FLUSH, `if ($rows) { ${SEND} }`), IF_ROWS, 'all-writes'],
     ['calls an API in a new transaction of Doctrine', GAP, OWN(FLUSH, HTTP, BUILD, RETURN), "runs inside 'wrapInTransaction'"],
     ['keeps a call in a transaction that was there', `$this->em->wrapInTransaction(function () { ${FLUSH} ${HTTP} }); ${SEND}`, OWN(FLUSH, HTTP, BUILD, RETURN), 'all-writes'],

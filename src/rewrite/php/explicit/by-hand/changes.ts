@@ -1,6 +1,7 @@
 /** Finds the variables that a statement may change. */
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import {
+  argumentsOf,
   argumentValues,
   bodyOf,
   findAll,
@@ -66,15 +67,11 @@ function mayChange(code: PhpCode, call: Located, at: number, depth: number): boo
   const { callee, deliveries } = code.resolved(call) ?? {};
   if (deliveries !== undefined) return true;
   if (callee?.kind !== 'project') return callee?.kind === 'unknown' && callee.package === undefined;
+  const isNamed = /^\w+\s*:[^:]/.test(sourceOf(call.file, argumentsOf(call.node)[at]));
   return callee.functions.some(({ span }) => {
     const fn = code.project.functionAt(span);
     const parameter = fn && parametersOf(fn.node)[at];
-    if (
-      !fn ||
-      !parameter ||
-      /^\w+\s*:[^:]/.test(sourceOf(call.file, argumentValues(call.node)[at]?.parent ?? undefined))
-    )
-      return true;
+    if (!fn || !parameter || isNamed) return true;
     if (/&\s*\$/.test(sourceOf(fn.file, parameter))) return true;
     if (SCALAR.test(sourceOf(fn.file, fieldOf(parameter, 'type')))) return false;
     const name = sourceOf(fn.file, fieldOf(parameter, 'name'));

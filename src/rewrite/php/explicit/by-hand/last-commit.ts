@@ -1,6 +1,15 @@
 /** Compares a patch by hand with its method in the last commit. */
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
-import { ancestorsOf, describe, findAll, isCall, nameOf, ofType, type Located } from '../../reading/source/nodes.js';
+import {
+  ancestorsOf,
+  argumentValues,
+  describe,
+  findAll,
+  isCall,
+  nameOf,
+  ofType,
+  type Located,
+} from '../../reading/source/nodes.js';
 import { leavesFunction } from '../../reading/source/flow.js';
 import { parseFile } from '../../reading/source/project.js';
 import type { PhpCode } from '../../reading/trace/code.js';
@@ -25,9 +34,12 @@ export function findLostConditions(code: PhpCode, store: Located, method: Locate
   const before = findUnpatched(code, method);
   if (before === undefined) return [];
   const all = findAll([before.node], (each) => isCall(each) && nameOf(before.file, each) === 'dispatch');
-  const type = /\bnew\s+[\w\\]*?(\w+)\s*\(/.exec(built)?.[1];
-  const ofClass = all.filter((each) => new RegExp(`\\b${type}\\s*\\(`).test(sourceOf(before.file, each)));
-  const [dispatch, other] = ofClass.length > 0 ? ofClass : all;
+  const type = findClassName(built);
+  const variable = sourceOf(store.file, argumentValues(store.node)[0]);
+  const [dispatch, other] = all.filter((each) => {
+    const message = sourceOf(before.file, argumentValues(each)[0]);
+    return message === variable || (type !== undefined && type === findClassName(message));
+  });
   if (dispatch === undefined || other !== undefined) return [];
   const listWords = (text: string): readonly string[] => text.match(/\$(?!this\b)\w+|(?<=->|::)\w+/g) ?? [];
   const tests = findAll([method.node], (each) => each.field === 'condition' && each.end <= store.node.start);
@@ -40,6 +52,11 @@ export function findLostConditions(code: PhpCode, store: Located, method: Locate
       problem: `In the last commit, the dispatch depended on '${sourceOf(before.file, each).replace(/\s+/g, ' ')}'. ${describe(store)} lacks that condition.`,
       fix: "Put it around 'store'. If that is intended, make that change in a commit of its own.",
     }));
+}
+
+/** Returns `OrderPaid` for `new \App\OrderPaid($id)`. */
+function findClassName(source: string): string | undefined {
+  return /^new\s+(?:[\w\\]*\\)?(\w+)\s*\(/.exec(source)?.[1];
 }
 
 /** Returns the source of a test, followed by the values that its variables are given. */
