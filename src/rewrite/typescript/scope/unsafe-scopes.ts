@@ -36,7 +36,9 @@ export function findUnsafeCode(fn: FunctionNode, { scope, state, sends }: Traced
     ...waits.map((wait) => toFault('awaited-job', toCulprit(wait))),
     ...following.flatMap((each) => {
       const problem = describeLostNotice(state, each);
-      return problem === null ? [] : { ...toFault('lost-notice', toCulprit(each.step.call)), problem, fix: MOVE_NOTICE };
+      return problem === null
+        ? []
+        : { ...toFault('lost-notice', toCulprit(each.step.call)), problem, fix: MOVE_NOTICE };
     }),
   ];
   const [send] = sends;
