@@ -28,7 +28,7 @@ function checkHandler(error: Error | null, expected: object): Check {
     const client = { send: async () => sends.push(await countCommitted()) };
     const event = outboxEvent({ type: name, transport: 'check', destinations: ['check'] });
     try {
-      const saved = transaction(database, async (handle) => {
+      const saved = transaction(database, async (handle: unknown) => {
         await insert(database, name, handle as Transaction);
         await event.store(handle, () => capture(asyncBus, client).send());
         if (error !== null) throw error;
