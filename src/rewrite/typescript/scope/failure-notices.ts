@@ -3,10 +3,18 @@
  * They announce no write and are sent today, but a stored one would be rolled back.
  */
 import { oncePerObject } from '../../../core/memo.js';
-import type { ts } from '../../../core/typescript.js';
-import { isInside, statementOf } from '../../../editing/ast.js';
+import { ts } from '../../../core/typescript.js';
+import { isFunctionNode, isInside } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
-import { describe, isQuery, levelsOf, type Level, type TraceStep } from '../reading/code/steps.js';
+import {
+  describe,
+  isInFrame,
+  isQuery,
+  levelsOf,
+  type Level,
+  type TraceFrame,
+  type TraceStep,
+} from '../reading/code/steps.js';
 import { alwaysFails, hasExit, useOf } from '../reading/code/uses.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import type { PlanState } from '../rules/plan-state.js';
@@ -38,22 +46,54 @@ export function describeLostNotice(
   return `${describe(step.node)} tells of a failure, but ${describe(end.node)} would roll its row back.`;
 }
 
-/** Returns the statements of a call's block that run after it, up to the first that may return or jump. */
+/** Returns the statements of a call's function that run in each run after it, up to the first that may return or jump. */
 export function listCertainAfter(call: ts.Node): readonly ts.Statement[] {
-  const rest = statementOf(call)?.list.statements.filter(({ end }) => end >= call.end) ?? [];
-  const exit = rest.findIndex((each) => hasExit(each) && !alwaysFails(each));
-  return rest.slice(1, exit < 0 ? undefined : exit);
+  const certain: ts.Statement[] = [];
+  const conditions = new Set<string>();
+  const resolve = (each: ts.Statement): ts.Statement =>
+    ts.isIfStatement(each) && conditions.has(each.expression.getText()) ? each.thenStatement : each;
+  for (let node = call; !ts.isSourceFile(node) && !isFunctionNode(node); node = node.parent) {
+    const { parent } = node;
+    if (ts.isReturnStatement(node)) break;
+    if (ts.isIfStatement(parent) && parent.thenStatement === node) conditions.add(parent.expression.getText());
+    if (!ts.isBlock(parent) && !ts.isCaseOrDefaultClause(parent)) continue;
+    const rest = parent.statements.filter(({ pos }) => pos >= call.end).map(resolve);
+    const exit = rest.findIndex((each) => hasExit(each) && !alwaysFails(each));
+    // In `return fail()`, the call still runs.
+    if (exit >= 0)
+      return [...certain, ...rest.slice(0, exit), ...rest.slice(exit, exit + 1).filter(ts.isReturnStatement)];
+    certain.push(...rest);
+  }
+  return certain;
 }
 
-/** Returns the first of those that throws, commits or rolls back. */
+/** Returns the first throw, commit or rollback that one of those statements is certain to reach. */
 function findEnd({ steps }: Trace, { frame, node }: Level): TraceStep | undefined {
-  const endsIn = (statement: ts.Statement, step: TraceStep): boolean =>
-    isQuery(step)
-      ? useOf(step.node).node.parent === statement
-      : isInside(step.node, statement) && alwaysFails(statement);
-  const ends = listEnds(steps).filter((step) => step.frame === frame);
+  const ends = listEnds(steps).filter((step) => isInFrame(step, frame));
   if (ends.length === 0) return undefined;
+  const endsIn = (statement: ts.Statement, step: TraceStep): boolean => {
+    const levels = levelsOf(step);
+    const inHelpers = levels.slice(
+      0,
+      levels.findIndex((each) => each.frame === frame),
+    );
+    const isRunBy = (each: ts.Statement, level: Level): boolean =>
+      level === step && step.kind === 'throw'
+        ? isInside(step.node, each) && alwaysFails(each)
+        : useOf(level.node).node.parent === each;
+    return (
+      isRunBy(statement, levels[inHelpers.length] ?? step) &&
+      inHelpers.every((level) => listCertainIn(level.frame).some((each) => isRunBy(each, level)))
+    );
+  };
   return listCertainAfter(node).flatMap((statement) => ends.find((step) => endsIn(statement, step)) ?? [])[0];
+}
+
+/** Returns the statements of a helper, up to the first that may return. */
+function listCertainIn({ kind, fn: { body } }: TraceFrame): readonly ts.Statement[] {
+  if (kind !== 'call' || body === undefined || !ts.isBlock(body)) return [];
+  const exit = body.statements.findIndex(hasExit);
+  return body.statements.slice(0, exit < 0 ? undefined : exit + 1);
 }
 
 const listEnds = oncePerObject((steps: readonly TraceStep[]) =>

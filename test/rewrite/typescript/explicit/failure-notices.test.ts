@@ -12,7 +12,7 @@ const inCallback = (body) => `await db.transaction(async (trx) => {\n${WRITE}\n$
 const byHand = (body, onError = '') =>
   `const trx = await db.transaction();\ntry {\n${WRITE}\n${body}\nawait trx.commit();\n} catch (error) {\n${onError}\nawait trx.rollback();\nthrow error;\n}`;
 
-async function open(body) {
+async function open(body, more = '') {
   const files = {
     'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n",
     'src/queue.js': queue,
@@ -20,7 +20,10 @@ async function open(body) {
 const { queue } = require('./queue');
 async function tell(id) {\n${NOTICE}\n}
 async function decline(id) {\n${NOTICE}\n${THROW}\n}
-exports.lend = async function lend(id, isLate) {\n${body}\n};\n`,
+function fail() {\n${THROW}\n}
+async function giveUp(id) {\nconsole.log(id);\nfail();\n}
+function failIf(isLate) {\nif (isLate) ${THROW}\n}
+exports.lend = async function lend(id, isLate) {\n${body}\n};\n${more}`,
   };
   const project = await plannedProject(files, ['bullmq'], null);
   saveAnswers(project.cwd, { entry: 'no' });
@@ -42,16 +45,33 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
     ['before a throw, without a callback', byHand(`if (isLate) {\n${NOTICE}\n${THROW}\n}\n${LENT}`)],
     ['before a rollback', byHand(`if (isLate) {\n${NOTICE}\nawait trx.rollback();\nreturn;\n}\n${LENT}`)],
     ['of a catch, before its rollback', byHand(LENT, NOTICE)],
+    ['under a condition of its own', inCallback(`if (isLate) {\nif (id > 1) ${NOTICE}\n${THROW}\n}\n${LENT}`)],
+    ['in a try of its own', inCallback(`if (isLate) {\ntry {\n${NOTICE}\n} catch {}\n${THROW}\n}\n${LENT}`)],
+    ['in a loop', inCallback(`if (isLate) {\nfor (const id of isLate) {\n${NOTICE}\n}\n${THROW}\n}\n${LENT}`)],
+    [
+      'beside a branch that returns',
+      inCallback(`if (isLate) {\nif (id > 1) {\n${NOTICE}\n} else {\nreturn;\n}\n${THROW}\n}\n${LENT}`),
+    ],
+    ['before a helper that throws', inCallback(`if (isLate) {\n${NOTICE}\nfail();\n}\n${LENT}`)],
+    ['before a helper of a helper that throws', inCallback(`if (isLate) {\n${NOTICE}\nreturn giveUp(id);\n}\n${LENT}`)],
+    ['before a throw under the same condition', inCallback(`if (isLate) ${NOTICE}\nif (isLate) ${THROW}\n${LENT}`)],
   ])('refuses a notice %s', async (_, body) => {
     expect(await listRefusals(body)).toEqual(['publish-in-catch']);
   });
 
+  it("refuses a notice in a caller's transaction", async () => {
+    const helper = `async function record(trx, id) {\n${WRITE}\nif (id > 1) {\n${NOTICE}\n${THROW}\n}\n}\n`;
+    const { rewrite } = await open('await db.transaction((trx) => record(trx, id));', helper);
+    const { reasons } = await rewrite('record', '--form', form);
+    expect(reasons).toMatchObject([{ code: form === 'explicit' ? 'transaction-handed-in' : 'publish-in-catch' }]);
+  });
+
   it('gets a fault from check once its message is followed by a throw', async () => {
-    const { rewrite, run, read, write } = await open(inCallback(`if (isLate) {\n${NOTICE}\nconsole.log(id);\n}`));
+    const { rewrite, run, read, write } = await open(inCallback(`if (isLate) {\n${NOTICE}\nconsole.info(id);\n}`));
     await rewrite('lend', '--form', form);
     expect((await run('check')).problems).toEqual([]);
 
-    write('src/loans.js', read('src/loans.js').replace('console.log(id);', THROW));
+    write('src/loans.js', read('src/loans.js').replace('console.info(id);', THROW));
 
     expect((await run('check')).problems).toMatchObject([
       { severity: 'error', message: expect.stringContaining('tells of a failure') },
@@ -60,6 +80,9 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
 
   it.each([
     ['that a later error may undo', inCallback(`${LENT}\nif (isLate) ${THROW}`)],
+    ['that a helper may undo', inCallback(`${LENT}\nfailIf(isLate);`)],
+    ['of a branch that returns', inCallback(`if (!isLate) {\n${LENT}\nreturn;\n}\n${THROW}`)],
+    ['before a throw under the opposite condition', inCallback(`if (isLate) {\n} else ${LENT}\nif (isLate) ${THROW}`)],
     ['before a return', inCallback(`${LENT}\nif (!isLate) return;\n${THROW}`)],
     ['before a throw that follows the commit', `${inCallback(LENT)}\n${THROW}`],
     ['after the commit', `${inCallback('')}\nif (isLate) {\n${NOTICE}\n${THROW}\n}`],
