@@ -128,7 +128,7 @@ function describeFault(fault: ScopeFault): Wording {
         message: `${call} may wait for a message of ${name} inside a transaction, but that message is sent only after the commit.`,
         fix: 'Move the wait behind the transaction, or undo the rewrite.',
       };
-    case 'lost-notice':
+    case 'moved-send':
       return { rule: unsafeScope, message: `In ${name}, ${call}`, fix };
     case 'unrelated-write':
       return {

@@ -51,7 +51,7 @@ export const refusalReasons = {
   'publish-in-finally': 'The publish is in a `finally`: it also runs when the write has failed.',
   'conditional-publish': 'The publish is in a branch that the write does not share.',
   'publish-result-used':
-    "The code needs the broker's answer to the publish, or expects the message in the broker, before it is sent.",
+    "The code needs the broker's answer to the publish, or expects the message in the broker before it is sent, or without its id.",
   command: 'The publish is a request whose reply nobody reads. The relay sends only events.',
   'publish-options':
     'The publish has options, stamps or a callback that cannot be stored, or is called in a way that cannot be captured.',

@@ -42,8 +42,8 @@ export type FaultCause =
   | 'shared-limiter'
   /** Code waits for a message's effect inside the transaction that the message follows. */
   | 'awaited-job'
-  /** A message tells of a failure, and is rolled back with its transaction. */
-  | 'lost-notice'
+  /** A message follows a commit, although it tells of a failure, or another call to its broker needs it earlier. */
+  | 'moved-send'
   /** A message waits for a write that it is not about, and is dropped if that fails. */
   | 'unrelated-write'
   /** A publish is in a callback that may run after the commit. */

@@ -11,6 +11,7 @@ import type { CodemodContext, HandlerCodemod, HandlerFindings, Planned } from '.
 import { guarded, refuse } from '../engine/refusal.js';
 import { questionId } from '../engine/verdict.js';
 import { guardAbsentWrites } from './scope/absent-writes.js';
+import { checkMessages } from './scope/unfit-messages.js';
 import { planWithStoredCalls } from './scope/stored-calls.js';
 import { completeHandPatch, needsCompletion } from './explicit/by-hand/completion.js';
 import { planOutboxEvents } from './explicit/dual-publish.js';
@@ -43,6 +44,7 @@ export function planExplicitForm(findings: HandlerFindings, context: CodemodCont
     if (needsCompletion(findings))
       return planWithStoredCalls(code, findings, gapId, (trial) => completeHandPatch(trial, fn, findings));
     guardAbsentWrites(code, fn, findings);
+    checkMessages(code, findings);
     if (findings.length > 1 && context.aggregate.id !== null)
       refuse('several-publishes', `'${handler.name}' publishes several events, and '--aggregate-id' gives one id.`);
     return planWithStoredCalls(code, findings, gapId, (trial) =>

@@ -18,6 +18,7 @@ import { countProtected, isRefused } from '../engine/results.js';
 import { questionId } from '../engine/verdict.js';
 import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
 import { guardAbsentWrites } from './scope/absent-writes.js';
+import { checkMessages } from './scope/unfit-messages.js';
 import { withCallbacksAhead } from './scope/after-commit.js';
 import { findCatchWithEffects } from './scope/compensation.js';
 import { getBudget } from './scope/draft.js';
@@ -54,6 +55,7 @@ function chooseScope(findings: HandlerFindings, context: CodemodContext): Codemo
   if (fn === null || !hasDefaultScopes(code))
     return withServiceObstacle(code, findings, withNote(planOneTransaction(findings, context), adviseUpdate(code)));
   guardAbsentWrites(code, fn, findings);
+  checkMessages(code, findings);
   const inOneTransaction = (): CodemodResult =>
     planOneTransaction(findings, context, isCompensated(code, fn, findings));
   const early = findings.filter((finding) => isEarlyPublish(code, fn, finding));

@@ -67,6 +67,7 @@ const UNSAFE: Partial<Record<FaultCause, string>> = {
   'weak-spot': 'states more protection than it has',
   'shared-limiter': 'enters a shared limiter inside its scope',
   'awaited-job': 'may wait inside a transaction for a message that follows the commit',
+  'moved-send': 'has a message that must not wait for the commit',
 };
 
 function describeUnsafe({ cause, handler, culprit }: ScopeFault): Reason | [] {

@@ -7,6 +7,7 @@ import { forgetRuntimes } from '../../new-process.js';
 import { service } from '../service.js';
 
 const postgres = await service('postgres');
+const mariadb = await service('mariadb');
 const bus = {
   transport: 'test',
   read: ({ args }, newId) => ({
@@ -99,6 +100,14 @@ describe.skipIf(!postgres.available).for(setUps)(
       Object.assign(db, { query: pool.query.bind(pool) }).options.verify = verify;
       await place('a', { db }).finally(() => (taken.release(), db.end()));
       expect(sent).toEqual(['a']);
+    });
+
+    it('survives the end of an idle connection, which recovery keeps in the pool', async () => {
+      const { rows } = await pool.query('SELECT pg_backend_pid() AS pid');
+      expect(pool.listenerCount('error')).toBe(1);
+      await database.query(`SELECT pg_terminate_backend(${rows[0].pid})`);
+      await vi.waitFor(() => expect(pool.totalCount).toBe(0), 60_000);
+      expect(await place('a')).toBe('a');
     });
 
     it('waits for a locked outbox once, however many messages it stores', async () => {
@@ -511,3 +520,25 @@ describe.skipIf(!postgres.available).for(setUps)(
     });
   },
 );
+
+it.skipIf(!mariadb.available)("reads the results of its statements past Knex's postProcessResponse", async () => {
+  const folder = placeExplicitRuntime('knex', 'mysql');
+  forgetRuntimes();
+  const load = createRequire(`${folder}/package.json`);
+  const database = await createDatabase('mysql', mariadb.url);
+  const toUpperCase = (row) =>
+    Object.fromEntries(Object.entries(row ?? {}).map(([key, each]) => [key.toUpperCase(), each]));
+  const postProcessResponse = (result) => (Array.isArray(result) ? result.map(toUpperCase) : toUpperCase(result));
+  const db = load('knex')({ client: 'mysql2', connection: database.url, postProcessResponse });
+  onTestFinished(async () => {
+    await db.destroy();
+    await database.drop();
+    rmSync(folder, { recursive: true });
+  });
+  const [library] = load('./libraries.js').libraries;
+  const select = ({ handle }) => handle.runStatement('SELECT 1 AS one', []);
+
+  expect((await select(library.borrow(db))).rows).toEqual([{ one: 1 }]);
+  expect((await db.transaction((tx) => select(library.enter(tx)))).rows).toEqual([{ one: 1 }]);
+  expect(await db.select(db.raw('1 AS one'))).toEqual([{ ONE: 1 }]);
+});

@@ -33,6 +33,7 @@ import { findQueryingValidators } from '../transaction-rules/validators.js';
 import { readBinding, type Binding } from './bindings.js';
 import { reachDatabase } from './database-access.js';
 import { findCallAfter, findLastingChange, isComputation } from './inert-code.js';
+import { describeUnfitSetting } from './library-settings.js';
 import {
   addArgument,
   addParameter,
@@ -43,7 +44,7 @@ import {
 } from './parameters.js';
 import { checkArgumentTests } from './project-tests.js';
 import { checkRuntimeLevel } from './runtime-level.js';
-import { findSequelizeRetry, isSingleStatement, needsSingleStatement } from './single-statement.js';
+import { isSingleStatement, needsSingleStatement } from './single-statement.js';
 import type { FormState } from './sites.js';
 import { chooseName } from './statements.js';
 import { findModelWrapper } from './wrappers.js';
@@ -111,12 +112,8 @@ function mayRunAgain({ code }: FormState, { orm }: QueryStep): boolean {
 
 function checkStatement({ code }: FormState, write: QueryStep): void {
   const { node, orm } = write;
-  const retry = orm.id === 'sequelize' ? findSequelizeRetry(code, node) : null;
-  if (retry !== null)
-    refuse(
-      'query-unsupported',
-      `'${retry}' sets Sequelize's 'retry', which cannot repeat ${describe(node)} in a transaction.`,
-    );
+  const setting = describeUnfitSetting(code, orm.id, node);
+  if (setting !== null) refuse('query-unsupported', setting);
   if (!needsSingleStatement(code, orm.id)) return;
   if (!isSingleStatement(code, write))
     refuse(

@@ -1,4 +1,6 @@
 /** Checks a patch that a rewrite has written against today's rules, for `check` and `update`. */
+import type { Write } from '../../../core/finding.js';
+import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { callsIn, enclosingFunction, isFunctionNode, isInside, lineOf } from '../../../editing/ast.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
@@ -6,12 +8,13 @@ import type { ScopeFault } from '../../engine/scope-faults.js';
 import { Code } from '../reading/code/code.js';
 import { findEventOf } from '../reading/code/event-syntax.js';
 import { methodOf } from '../reading/code/method-name.js';
-import { describe, fileOf } from '../reading/code/steps.js';
+import { describe, fileOf, rangeOf } from '../reading/code/steps.js';
 import { calleeFunctions } from '../reading/values/origins.js';
 import { findRepositoryOverride } from './bindings.js';
+import { describeUnfitSetting } from './library-settings.js';
 import { findMockingTest } from './mocks.js';
 import { CALLBACK } from './own-placement.js';
-import { findSequelizeRetry, needsSingleStatement } from './single-statement.js';
+import { needsSingleStatement } from './single-statement.js';
 import { findWrapper } from './wrappers.js';
 
 /** One call of `store`, with what stands around it. */
@@ -27,7 +30,7 @@ export function recheckExplicitForm(findings: HandlerFindings, context: CodemodC
   const code = new Code(context, true);
   const [{ handler }] = findings;
   const fn = code.functionAt(handler.span);
-  const orms = findings.flatMap(({ writes }) => writes.map(({ orm }) => orm));
+  const writes = findings.flatMap((finding) => finding.writes);
   // One fault is enough, since the same command mends them all.
   for (const store of fn === null ? [] : callsIn(fn)) {
     const event = findEventOf(store, 'store');
@@ -35,11 +38,29 @@ export function recheckExplicitForm(findings: HandlerFindings, context: CodemodC
     const written = { code, store, event, opener: findOpener(store, event) };
     const { opener } = written;
     const isAdded = opener !== null && code.generatedName(opener) === 'transaction';
-    const description = isAdded ? checkAddedTransaction(code, opener, orms) : checkOwnTransaction(written);
+    const description = isAdded
+      ? checkAddedTransaction(
+          code,
+          opener,
+          writes.filter((each) => isMadeIn(opener, each)),
+        )
+      : checkOwnTransaction(written);
     if (description !== null)
       return [{ cause: 'unfit-patch', handler, culprit: { file: fileOf(store), line: lineOf(store), description } }];
   }
   return [];
+}
+
+function isMadeIn(call: ts.Node, write: Write): boolean {
+  return [write, ...write.path].some(({ span }) => isWithin(span, rangeOf(call)));
+}
+
+/** Returns `insert(row).timeout(500)` for `insert(row)`. */
+function findChainEnd(call: ts.Node): ts.Node {
+  const { parent } = call;
+  return ts.isPropertyAccessExpression(parent) && ts.isCallExpression(parent.parent)
+    ? findChainEnd(parent.parent)
+    : call;
 }
 
 function findOpener(store: ts.Node, event: ts.Node): ts.CallExpression | null {
@@ -48,10 +69,14 @@ function findOpener(store: ts.Node, event: ts.Node): ts.CallExpression | null {
   return null;
 }
 
-function checkAddedTransaction(code: Code, call: ts.CallExpression, orms: readonly string[]): string | null {
+function checkAddedTransaction(code: Code, call: ts.CallExpression, writes: readonly Write[]): string | null {
   const [, work = call, options] = call.arguments;
-  const retry = orms.includes('sequelize') ? findSequelizeRetry(code, work) : null;
-  if (retry !== null) return `Sequelize's 'retry' (${retry}) cannot repeat its write in the transaction.`;
+  const [setting] = writes.flatMap(({ orm, span }) => {
+    const write = code.callAt(span);
+    return write === null ? [] : (describeUnfitSetting(code, orm, findChainEnd(write)) ?? []);
+  });
+  if (setting !== undefined) return setting;
+  const orms = writes.map(({ orm }) => orm);
   if (options === undefined && orms.some((orm) => needsSingleStatement(code, orm)))
     return orms.includes('mikro-orm')
       ? 'Its transaction is on an entity manager that parallel calls share.'

@@ -13,10 +13,9 @@ import { oncePerService } from '../reading/code/sources.js';
 import type { QueryStep } from '../reading/code/steps.js';
 import { isModel } from '../reading/queries/models.js';
 import { isOnMysql } from '../reading/queries/queries.js';
+import { TYPEORM_COMPOUND } from '../reading/queries/typeorm-transactions.js';
 import { endsOf, keyOf } from '../reading/values/origins.js';
 
-/** The methods that load rows first, or keep the state of an entity. */
-const TYPEORM_COMPOUND = /^(?:save|remove|softRemove|recover)$/;
 const OBJECTION_COMPOUND = /AndFetch|^\$?relatedQuery$/;
 const PRISMA_NESTED = /^(?:create(?:Many)?|connect(?:OrCreate)?|disconnect|upsert|(?:update|delete)(?:Many)?)$/;
 /** These bypass the unit of work. */

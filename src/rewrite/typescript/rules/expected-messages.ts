@@ -8,13 +8,14 @@
  */
 import { ts } from '../../../core/typescript.js';
 import { callsIn, enclosingFunction, isInside } from '../../../editing/ast.js';
+import { amongReachedCalls } from '../reading/calls/reached-calls.js';
 import { oncePerView, type Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { describe, fileOf, type TraceFrame, levelsOf } from '../reading/code/steps.js';
 import { covers } from '../reading/region/region.js';
 import { cannotFollow } from '../reading/trace/branches.js';
 import { indexOf } from '../reading/trace/step-index.js';
-import { calleeFunctions, endsOf, keyOf, propertiesOf } from '../reading/values/origins.js';
+import { endsOf, keyOf, propertiesOf } from '../reading/values/origins.js';
 import type { PlanState } from './plan-state.js';
 
 /** Methods of BullMQ jobs that depend on child jobs. The names are distinctive enough without the receiver's type. */
@@ -79,7 +80,7 @@ export function findExpectation(
 }
 
 /** Returns the package that a call goes to, or '' if it goes to none. */
-function moduleOf(code: Code, call: ts.Node): string {
+export function moduleOf(code: Code, call: ts.Node): string {
   const callee = code.resolved(call)?.callee;
   if (callee?.kind !== 'external') return '';
   return callee.module;
@@ -135,20 +136,8 @@ const readingCallsAfter = oncePerView((code, site: ts.Node): readonly ts.CallExp
   );
 });
 
-/** Returns the calls that inspect a broker's messages, among `start` and the calls that it reaches. */
-const readersOf = oncePerView((code: Code, start: ts.CallExpression): readonly ts.CallExpression[] => {
-  const functions = new Set<ts.Node>(calleeFunctions(code, start));
-  for (let depth = 1; depth < MAX_DEPTH; depth += 1)
-    for (const fn of [...functions]) for (const callee of listCallees(code, fn)) functions.add(callee);
-  const own = isReader(code, start) ? [start] : [];
-  return [...new Set([...own, ...[...functions].flatMap((fn) => listReadersIn(code, fn))])];
-});
-
-const listCallees = oncePerView((code, fn: ts.Node): readonly ts.Node[] => [
-  ...new Set(callsIn(fn).flatMap((call) => calleeFunctions(code, call))),
-]);
-
-const listReadersIn = oncePerView((code, fn: ts.Node) => callsIn(fn).filter((call) => isReader(code, call)));
+/** Returns the calls that inspect a broker's messages, among a call and those that it reaches. */
+export const readersOf = amongReachedCalls(isReader);
 
 function isReader(code: Code, call: ts.CallExpression): boolean {
   const name = methodOf(call);
@@ -159,7 +148,7 @@ function isReader(code: Code, call: ts.CallExpression): boolean {
 }
 
 /** True if two calls are on queues with different literal names, as in `new Queue('mail')` and `new Queue('sms')`. */
-function isOtherQueue(code: Code, ...calls: readonly [ts.CallExpression, ts.CallExpression]): boolean {
+export function isOtherQueue(code: Code, ...calls: readonly [ts.CallExpression, ts.CallExpression]): boolean {
   const [one, other] = calls.map(({ expression }) => {
     const receiver = ts.isPropertyAccessExpression(expression) ? expression.expression : expression;
     const client =

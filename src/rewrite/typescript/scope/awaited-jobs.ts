@@ -9,26 +9,18 @@
  * Such a message cannot follow the commit, because the commit follows the message.
  */
 import { ts } from '../../../core/typescript.js';
-import {
-  callsIn,
-  enclosingFunction,
-  findIn,
-  isFunctionNode,
-  isInside,
-  nodesBelow,
-  type FunctionNode,
-} from '../../../editing/ast.js';
+import { callsIn, findIn, isFunctionNode, isInside, nodesBelow } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { findPackage } from '../reading/calls/outside-effects.js';
 import { isNewPromise } from '../reading/code/bluebird.js';
 import { oncePerView, type Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
-import { levelsOf, type PublishStep } from '../reading/code/steps.js';
+import type { Level } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
-import { readDecorators } from '../reading/trace/actions.js';
 import { cannotFollow } from '../reading/trace/branches.js';
 import { parameterOf } from '../reading/values/function-values.js';
 import { calleeFunctions } from '../reading/values/origins.js';
+import { listOpenStretches, type Stretch } from './open-stretches.js';
 
 const MAX_DEPTH = 4;
 const WAITING_METHODS = /^(?:waitUntilFinished|b[lr]pop(?:lpush)?|blmove|bzpopm(?:in|ax)|xread(?:group)?)$/i;
@@ -38,36 +30,11 @@ const WAITING_FUNCTIONS =
 const STREAM_EVENT = /^['"`](?:data|end|finish|close|error|drain|exit|open|connect|ready|response|timeout|abort)['"`]$/;
 
 /** Returns the first such wait after a publish, or undefined. */
-export function findWaitForJob(code: Code, publish: PublishStep): ts.Node | undefined {
-  const stack = levelsOf(publish).map(({ node }) => node);
-  // The trace knows the callers up to the region. Beyond it, all callers count.
-  const sites = new Set(stack.slice(0, 1));
-  for (const site of sites) {
-    const fn = enclosingFunction(site);
-    if (fn === null) continue;
-    const commit = callsIn(fn).findLast((call) => call.pos >= site.end && commits(call));
-    const wait = findWaitAfter(code, fn, site, commit?.pos ?? fn.end);
-    if (wait !== undefined) return wait;
-    if (commit !== undefined || isTransactionBody(code, fn)) continue;
-    const traced = stack.includes(site) ? stack[stack.indexOf(site) + 1] : undefined;
-    const host = traced ?? (ts.isCallOrNewExpression(fn.parent) ? fn.parent : undefined);
-    for (const caller of host === undefined ? code.callersOf(fn) : [host])
-      if (!code.isGenerated(caller.getSourceFile().fileName)) sites.add(caller);
-  }
-  return undefined;
+export function findWaitForJob(code: Code, publish: Level): ts.Node | undefined {
+  return listOpenStretches(code, publish).flatMap((stretch) => findWaitAfter(code, stretch) ?? [])[0];
 }
 
-function commits(call: ts.CallExpression): boolean {
-  return /^commit(?:Transaction)?$/.test(methodOf(call)) || /^['"`]commit\b/i.test(call.arguments[0]?.getText() ?? '');
-}
-
-function isTransactionBody(code: Code, fn: FunctionNode): boolean {
-  if (readDecorators(fn).isTransactional) return true;
-  if (!ts.isCallExpression(fn.parent)) return false;
-  return code.generatedName(fn.parent) === null && code.resolved(fn.parent)?.effects.transaction === true;
-}
-
-function findWaitAfter(code: Code, fn: FunctionNode, site: ts.Node, end: number): ts.Node | undefined {
+function findWaitAfter(code: Code, { fn, site, end }: Stretch): ts.Node | undefined {
   const frame = { parent: null, site: null, kind: 'root', fn } as const;
   return nodesBelow(fn).find((node) => {
     // `new Promise((resolve) => { waiting.set(id, resolve); publish(id); })`

@@ -227,7 +227,7 @@ function isThrown(node: ts.Node): boolean {
   return ts.isThrowStatement(node.parent) && !flowOf(levelAt(node), true).swallowers.length;
 }
 
-function mayThrow({ body }: Catch): boolean {
+export function mayThrow({ body }: Catch): boolean {
   if (ts.isBlock(body) && alwaysFails(body)) return true;
   return /\bthrow\b|\breject\b/.test(body.getText());
 }

@@ -33,6 +33,7 @@ import {
 import { isTail, useOf } from '../reading/code/uses.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { stepsUnder } from '../reading/trace/step-index.js';
+import { listFailingCalls } from './broker-calls.js';
 import { catchesAt, isLogOnly, passesOn } from './catches.js';
 import { findCompensation, isDropped, isEffect, isSameSend } from './compensation.js';
 import { describeEarlyConnect } from './early-connects.js';
@@ -92,6 +93,8 @@ function findCause(state: ScopeState, send: Send, stop: ts.Node | null): string 
   const publisher = isStoredCall(send.step) ? findPublisher(state.code, send.step.call) : null;
   const compensation = publisher?.undoing ?? findCompensation(state, [send]);
   if (compensation !== null) return `${describeReaction(compensation)} may undo or replace the work.`;
+  const [failing] = isAnsweredInPlace(send) ? listFailingCalls(state.code, send.step, send.step.call) : [];
+  if (failing !== undefined) return `${describe(failing)} would fail in the same outage.`;
   const buffer = findBuffer(send);
   if (buffer !== undefined) return `${describe(buffer)} may keep the message and send it later.`;
   const unread = findUnreadPublisher(state);

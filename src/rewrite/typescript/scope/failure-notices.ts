@@ -4,7 +4,7 @@
  */
 import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { isFunctionNode, isInside } from '../../../editing/ast.js';
+import { isInside } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
 import {
   describe,
@@ -18,9 +18,11 @@ import {
 import { alwaysFails, hasExit, useOf } from '../reading/code/uses.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import type { PlanState } from '../rules/plan-state.js';
+import { listCertainAfter } from './certain-statements.js';
+import { findLinkedFailure } from './linked-failures.js';
 import type { Send } from './sends.js';
 
-type Trace = Pick<PlanState, 'steps'>;
+type Trace = Pick<PlanState, 'code' | 'steps'>;
 
 export const MOVE_NOTICE = 'Publish it outside the transaction, as in a catch around that.';
 
@@ -39,32 +41,15 @@ export function describeLostNotice(
   const end = levelsOf(step)
     .flatMap((level) => findEnd(state, level) ?? [])
     .at(-1);
-  if (isPhantom || end === undefined) return null;
-  const isInCallers = isInTransaction && !isUndoneWith(state, step, step);
-  const undoes = isQuery(end) ? end.action === 'rollback' : isInCallers || isUndoneWith(state, step, end);
-  if (!undoes) return null;
-  return `${describe(step.node)} tells of a failure, but ${describe(end.node)} would roll its row back.`;
-}
-
-/** Returns the statements of a call's function that run in each run after it, up to the first that may return or jump. */
-export function listCertainAfter(call: ts.Node): readonly ts.Statement[] {
-  const certain: ts.Statement[] = [];
-  const conditions = new Set<string>();
-  const resolve = (each: ts.Statement): ts.Statement =>
-    ts.isIfStatement(each) && conditions.has(each.expression.getText()) ? each.thenStatement : each;
-  for (let node = call; !ts.isSourceFile(node) && !isFunctionNode(node); node = node.parent) {
-    const { parent } = node;
-    if (ts.isReturnStatement(node)) break;
-    if (ts.isIfStatement(parent) && parent.thenStatement === node) conditions.add(parent.expression.getText());
-    if (!ts.isBlock(parent) && !ts.isCaseOrDefaultClause(parent)) continue;
-    const rest = parent.statements.filter(({ pos }) => pos >= call.end).map(resolve);
-    const exit = rest.findIndex((each) => hasExit(each) && !alwaysFails(each));
-    // In `return fail()`, the call still runs.
-    if (exit >= 0)
-      return [...certain, ...rest.slice(0, exit), ...rest.slice(exit, exit + 1).filter(ts.isReturnStatement)];
-    certain.push(...rest);
-  }
-  return certain;
+  const isInOwn = isUndoneWith(state, step, step);
+  if (isPhantom) return null;
+  const undoes = (each: TraceStep): boolean =>
+    isQuery(each) ? each.action === 'rollback' : (isInTransaction && !isInOwn) || isUndoneWith(state, step, each);
+  if (end !== undefined && undoes(end))
+    return `${describe(step.node)} tells of a failure, but ${describe(end.node)} would roll its row back.`;
+  const linked = isInTransaction || isInOwn ? findLinkedFailure(state.code, step) : undefined;
+  if (linked === undefined) return null;
+  return `${describe(step.node)} may tell of a failure, but ${describe(linked)} would then roll its row back.`;
 }
 
 /** Returns the first throw, commit or rollback that one of those statements is certain to reach. */

@@ -27,6 +27,7 @@ import { flowOf } from '../reading/trace/flow.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { follow } from '../reading/values/constants.js';
 import { stepsOf } from '../rules/hooks.js';
+import { findDefaultIsolation, TYPEORM_COMPOUND } from '../reading/queries/typeorm-transactions.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { hasOrmTransaction, isAfterHook } from './hook-effects.js';
@@ -44,6 +45,11 @@ export function findForcedCommit(state: ScopeState, write: QueryStep, { step }: 
   if (hasFailingConcern(write)) {
     const cause = `The write concern of ${describe(write.node)} can fail, and the code has to get that error.`;
     return { level: write, cause, isCertain: true };
+  }
+  const level = isUndoneWith(state, write, step) ? undefined : findSerializableDefault(state, write);
+  if (level !== undefined) {
+    const cause = `${describe(level)} may apply to ${describe(write.node)}, whose commit can then fail.`;
+    return { level: write, cause, isCertain: false };
   }
   const reads = indexOf(steps)
     .queries.after(write)
@@ -84,6 +90,16 @@ export function findForcedCommit(state: ScopeState, write: QueryStep, { step }: 
     );
   });
   return spots.find(({ isCertain }) => isCertain) ?? spots[0] ?? findCommitInHook(state, write);
+}
+
+/** A serializable transaction of PostgreSQL commits where the code ends it. TypeORM opens one for `save` and `remove` too. */
+function findSerializableDefault(state: ScopeState, write: QueryStep): ts.Node | undefined {
+  const { code } = state;
+  if (write.orm.id !== 'typeorm' || code.context.service.database !== 'postgresql') return undefined;
+  const level = findDefaultIsolation(code);
+  if (level === undefined || /\bread\b/i.test(level.getText())) return undefined;
+  const opensOne = ts.isCallExpression(write.node) && TYPEORM_COMPOUND.test(methodOf(write.node));
+  return opensOne || isUndoneWith(state, write, write) ? level : undefined;
 }
 
 /** The same for the queries of the hooks that follow a write. Inside a transaction of the code, they commit nothing. */

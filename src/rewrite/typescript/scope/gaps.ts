@@ -16,6 +16,7 @@ import { listDeclarableCalls } from '../rules/harmless-calls.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { classifyCursor } from './cursors.js';
 import { findWaitForJob } from './awaited-jobs.js';
+import { describeCallInWay } from './broker-calls.js';
 import type { Draft } from './draft.js';
 import { classifyCall } from './holds.js';
 import { describeObservableReadHook } from './hook-effects.js';
@@ -99,7 +100,8 @@ function explainCause(draft: Draft, gap: Level): string | null {
     if (wait !== undefined)
       return `${describe(gap.node)} has to be sent inside your transaction, as today: ${describe(wait)} may wait for its subscriber.`;
     const why = send.isPhantom
-      ? "the code goes on with the broker's answer or error"
+      ? (describeCallInWay(state.code, send.step, send.step.call) ??
+        "the code goes on with the broker's answer or error")
       : 'it precedes every query of the scope';
     return `${describe(gap.node)} has to be sent inside your transaction, as today: ${why}.`;
   }

@@ -133,7 +133,7 @@ const hasPoolTimeout = oncePerService((code, _: null): boolean => {
  * True if the client may time a read out. The runtime commits before such a read, since the client would abandon the
  * connection that holds the write.
  */
-export function mayTimeOut(code: Code, { node }: Level): boolean {
+export function mayTimeOut(code: Code, { node }: Pick<Level, 'node'>): boolean {
   return OWN_TIMEOUT.test(node.getText()) || hasPoolTimeout(code, null);
 }
 

@@ -6,6 +6,7 @@ import { describe, fileOf } from '../reading/code/steps.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { listSharedLimiters } from '../writing/capture/shared-limiters.js';
 import { findWaitForJob } from './awaited-jobs.js';
+import { describeCallInWay, MOVE_BOTH } from './broker-calls.js';
 import { findStoredAhead, isEarlyPublish } from './early-publishes.js';
 import { describeLostNotice, MOVE_NOTICE } from './failure-notices.js';
 import type { Send } from './sends.js';
@@ -34,11 +35,14 @@ export function findUnsafeCode(fn: FunctionNode, { scope, state, sends }: Traced
   const faults = [
     ...limiters.map(({ call }) => toFault('shared-limiter', toCulprit(call.expression))),
     ...waits.map((wait) => toFault('awaited-job', toCulprit(wait))),
+    ...following.flatMap(({ step }) => {
+      const inWay = describeCallInWay(code, step, step.call);
+      const problem = `${describe(step.call)} follows the commit, but ${inWay ?? ''}.`;
+      return inWay === null ? [] : { ...toFault('moved-send', toCulprit(step.call)), problem, fix: MOVE_BOTH };
+    }),
     ...following.flatMap((each) => {
       const problem = describeLostNotice(state, each);
-      return problem === null
-        ? []
-        : { ...toFault('lost-notice', toCulprit(each.step.call)), problem, fix: MOVE_NOTICE };
+      return problem === null ? [] : { ...toFault('moved-send', toCulprit(each.step.call)), problem, fix: MOVE_NOTICE };
     }),
   ];
   const [send] = sends;

@@ -20,6 +20,7 @@ async function open(body, more = '') {
 const { queue } = require('./queue');
 async function tell(id) {\n${NOTICE}\n}
 async function decline(id) {\n${NOTICE}\n${THROW}\n}
+async function admit(id) {\nif (id > 1) {\n${NOTICE}\nreturn false;\n}\nreturn true;\n}
 function fail() {\n${THROW}\n}
 async function giveUp(id) {\nconsole.log(id);\nfail();\n}
 function failIf(isLate) {\nif (isLate) ${THROW}\n}
@@ -54,6 +55,26 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
     ],
     ['before a helper that throws', inCallback(`if (isLate) {\n${NOTICE}\nfail();\n}\n${LENT}`)],
     ['before a helper of a helper that throws', inCallback(`if (isLate) {\n${NOTICE}\nreturn giveUp(id);\n}\n${LENT}`)],
+    [
+      'that sets a flag',
+      inCallback(`let isOk = true;\nif (isLate) {\nisOk = false;\n${NOTICE}\n}\nif (!isOk) ${THROW}`),
+    ],
+    [
+      'whose flag chooses the rollback',
+      `const trx = await db.transaction();\n${WRITE}\nlet isOk = true;\nif (isLate) {\nisOk = false;\n${NOTICE}\n}\nif (isOk) await trx.commit();\nelse await trx.rollback();`,
+    ],
+    [
+      'of a loop that throws at its end',
+      inCallback(
+        `const late = [];\nfor (const id of isLate) if (id > 1) {\nlate.push(id);\n${NOTICE}\n}\nif (late.length > 0) ${THROW}`,
+      ),
+    ],
+    ['of a helper whose result leads to a throw', inCallback(`if (!(await admit(id))) ${THROW}`)],
+    ['of a helper whose kept result does', inCallback(`const isOk = await admit(id);\nif (!isOk) ${THROW}`)],
+    [
+      'that a condition names',
+      inCallback(`await queue.add(isLate ? 'declined' : 'lent', { id });\nif (isLate) ${THROW}`),
+    ],
     ['before a throw under the same condition', inCallback(`if (isLate) ${NOTICE}\nif (isLate) ${THROW}\n${LENT}`)],
   ])('refuses a notice %s', async (_, body) => {
     expect(await listRefusals(body)).toEqual(['publish-in-catch']);
@@ -80,6 +101,16 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
 
   it.each([
     ['that a later error may undo', inCallback(`${LENT}\nif (isLate) ${THROW}`)],
+    [
+      'whose flag rules the throw out',
+      inCallback(`let isLent = false;\nif (!isLate) {\nisLent = true;\n${LENT}\n}\nif (!isLent) ${THROW}`),
+    ],
+    ['of a helper whose result rules the throw out', inCallback(`if (await admit(id)) ${THROW}`)],
+    ['between two checks', inCallback(`if (!id) ${THROW}\n${LENT}\nif (isLate) ${THROW}`)],
+    [
+      'whose flag throws after the commit',
+      `let isOk = true;\n${inCallback(`if (isLate) {\nisOk = false;\n${NOTICE}\n}`)}\nif (!isOk) ${THROW}`,
+    ],
     ['that a helper may undo', inCallback(`${LENT}\nfailIf(isLate);`)],
     ['of a branch that returns', inCallback(`if (!isLate) {\n${LENT}\nreturn;\n}\n${THROW}`)],
     ['before a throw under the opposite condition', inCallback(`if (isLate) {\n} else ${LENT}\nif (isLate) ${THROW}`)],

@@ -25,6 +25,9 @@ describe('a new transaction', () => {
   const sequelize = (options: string) => `const { Sequelize } = require('sequelize');
 const db = new Sequelize({ ${options} });
 exports.Loan = db.define('Loan', {});`;
+  const typeorm = (options: string) => `const { DataSource } = require('typeorm');
+exports.Loan = class Loan {};
+exports.db = new DataSource({ type: 'postgres', ${options} });`;
   const mikroOrm = `const { MikroORM } = require('@mikro-orm/postgresql');
 exports.Loan = class Loan {};
 exports.orm = MikroORM.initSync({});`;
@@ -46,7 +49,32 @@ exports.orm = MikroORM.initSync({});`;
       packages: ['knex', 'pg'],
       database: "exports.db = require('knex')({ client: 'pg' });",
       head: "const { db } = require('./db');",
-      writes: { takesFromList: [ONCE, "await db('loans').insert({ id: flag.pop() });"] },
+      writes: {
+        takesFromList: [ONCE, "await db('loans').insert({ id: flag.pop() });"],
+        modifies: [UNFIT, "await db('loans').modify((query) => flag && query.transacting(flag)).insert({ id });"],
+        hasUserParams: [UNFIT, "await db.withUserParams({ flag }).table('loans').insert({ id });"],
+      },
+    },
+    {
+      title: "TypeORM with a data source's isolation level",
+      packages: ['typeorm', 'pg'],
+      database: typeorm("isolationLevel: 'REPEATABLE READ'"),
+      head: "const { db, Loan } = require('./db');",
+      writes: {
+        updates: [ONCE, 'await db.getRepository(Loan).update(id, { flag });'],
+        saves: [UNFIT, 'await db.getRepository(Loan).save({ id });'],
+      },
+    },
+    {
+      title: 'TypeORM with a subscriber of transactions',
+      packages: ['typeorm', 'pg'],
+      database: typeorm('subscribers: [class {\nafterTransactionStart() {}\n}]'),
+      head: "const { db, Loan } = require('./db');",
+      writes: {
+        updates: [UNFIT, 'await db.getRepository(Loan).update(id, { flag });'],
+        saves: [ONCE, 'await db.getRepository(Loan).save({ id });'],
+        savesChunks: [UNFIT, 'await db.getRepository(Loan).save(flag, { chunk: 2, transaction: false });'],
+      },
     },
     {
       title: 'TypeORM on MariaDB',
@@ -189,6 +217,35 @@ const head = "const { db } = require('./db');\nconst { shelf } = require('./shel
 const loop = (body: string) => `for (const each of ids) ${body}`;
 const sendEach = "await queue.add('lent', { each });";
 const ids = 'const ids = new Set([id, flag]);';
+
+it.each([
+  ['the pool', 'src/db.js', "client: 'pg'", "client: 'pg', connection: { query_timeout: 500 }"],
+  ['the statement', 'src/lend.js', '.insert({ id })', '.insert({ id }).timeout(500)'],
+])('a time limit of %s rules a new transaction out, also after the rewrite', async (_, file, plain, limited) => {
+  const handler = toHandler('lend', head, `await db('loans').insert({ id });\n${send}`);
+  const open = () => setUp({ ...knex, 'src/shelf.js': shelf, ...Object.fromEntries([handler]) }, ['knex', 'pg']);
+  const addLimit = (cwd: string) =>
+    writeFileSync(path.join(cwd, file), readFileSync(path.join(cwd, file), 'utf8').replace(plain, limited));
+  const [legacy, rewritten] = [await open(), await open()];
+  await outboxify(['rewrite', 'lend', '--to', 'dual-publish', '--write'], { cwd: rewritten });
+  [legacy, rewritten].forEach(addLimit);
+
+  expect(openPlanner(legacy).outcome('lend', explicit)).toBe('query-unsupported');
+  const { stdout } = await outboxify(['check', '--format', 'json'], { cwd: rewritten });
+  expect(JSON.parse(stdout).problems).toMatchObject([
+    { severity: 'error', message: expect.stringContaining('may time') },
+  ]);
+});
+
+it("a scope states that a serializable data source may commit TypeORM's save early", async () => {
+  const database = `const { DataSource } = require('typeorm');
+exports.Loan = class Loan {};
+exports.db = new DataSource({ type: 'postgres', isolationLevel: 'SERIALIZABLE' });`;
+  const save = `await db.getRepository(Loan).save({ id });\n${send}`;
+  const handler = toHandler('lend', "const { db, Loan } = require('./db');", save);
+  const files = { 'src/db.js': database, 'src/queue.js': queue, ...Object.fromEntries([handler]) };
+  expect(openPlanner(await setUp(files, ['typeorm', 'pg'])).outcome('lend')).toMatch(/ conditional$/);
+});
 
 describe('in a transaction that the code opens', () => {
   const handlers = {

@@ -14,6 +14,7 @@ const drivers = [pg, postgresJs, mysql] as readonly Library[];
 const drizzle: Library<Transactor> = {
   dialectOf: (given) =>
     hasMethod(given, 'selectDistinct') ? (driverOf(given)?.dialectOf(clientOf(given)) ?? null) : null,
+  prepare: (database) => driverOf(database)?.prepare?.(clientOf(database)),
   stateOf: (database) => driverOf(database)?.stateOf(clientOf(database)) ?? 'closed',
   findObstacle: (database) =>
     isTransaction(database) ? null : (driverOf(database)?.findObstacle?.(clientOf(database)) ?? null),

@@ -22,11 +22,17 @@ export async function run<Row>(
 ): Promise<Result<Row>> {
   // Knex has '?' where PostgreSQL has numbers.
   const inOrder = [...statement.matchAll(/\$(\d+)/g)].map(([, number]) => values[Number(number) - 1]);
-  const raw: unknown = await transaction.raw(
+  const query = transaction.raw(
     statement.replace(/\$\d+/g, '?'),
     (inOrder.length > 0 ? inOrder : [...values]) as Knex.RawBinding[],
   );
-  return toResult<Row>(raw);
+  // The service's `postProcessResponse` must not rename or reshape these results.
+  const { client } = query as { client?: { config?: { postProcessResponse?: unknown } } };
+  if (client?.config?.postProcessResponse !== undefined)
+    Object.assign(query, {
+      client: Object.create(client, { postProcessResponse: { value: (raw: unknown) => raw } }) as object,
+    });
+  return toResult<Row>(await query);
 }
 
 /** PostgreSQL returns an object, MySQL returns `[rows or header, fields]`, and SQLite returns the rows. */

@@ -6,12 +6,12 @@ import { classify } from '../../scope/connection/classify-statement.js';
 import { ignore, isAnswer, isJoinable, joined } from '../../core/connection/pool.js';
 import { settleBefore } from '../../scope/join/closing.js';
 import { bindToScope, outside } from '../../core/state/frames.js';
-import { log } from '../../telemetry/logger.js';
 import { belowOverrides, checkEarlierWrapper } from '../shared/checkout.js';
 import { beyondLimit } from '../shared/extra-connection.js';
 import { bindCallback, overlay, SqlPool } from '../shared/sql-pool.js';
 import type { Client, Route } from '../shared/sql-pool.js';
 import { sendBatch, takesBatches } from './batch-commit.js';
+import { listenToIdleErrors } from './idle-errors.js';
 import { asRuntimeValues, keepResetErrors } from './reset-errors.js';
 
 /** A client of node-postgres. */
@@ -27,7 +27,6 @@ interface DriverPool {
   connect(callback?: Callback): Promise<Raw> | undefined;
   emit?(event: string, ...args: unknown[]): unknown;
   on?(event: string, listener: (error: unknown, client: Raw) => void): unknown;
-  listenerCount?(event: string): number;
 }
 
 const longestTimerMs = 2 ** 31 - 1;
@@ -135,11 +134,6 @@ function submit(route: Route<Raw>, query: Submittable, rest: readonly unknown[])
   return query;
 }
 
-/** Recovery and claims leave a connection open in a process that had none. Without a listener, a restart of the database would then end the process. */
-function onIdleError(pool: DriverPool, error: unknown): void {
-  if (pool.listenerCount?.('error') === 1) log.warn(`an idle connection was lost.`, error);
-}
-
 /** Joins a Pool of node-postgres. Its `query` goes through `connect`. */
 export function joinDriverPool(given: unknown): void {
   const target = given as DriverPool;
@@ -164,7 +158,7 @@ export function joinDriverPool(given: unknown): void {
   });
   settleBefore(target, 'end', pool);
   target.on?.('release', (error, raw) => pool.noteRelease(raw, Boolean(error)));
-  target.on?.('error', (error) => onIdleError(target, error));
+  listenToIdleErrors(target);
   methods.connect = (callback): Promise<Raw> | undefined => {
     const borrowed = pool.borrow();
     if (callback === undefined) return borrowed ?? outside(acquire).then((raw) => pool.watch(raw));

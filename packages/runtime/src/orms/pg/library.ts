@@ -6,6 +6,7 @@ import { findQueryTimeout, beyondSize, toHandle } from '../../explicit/library-t
 import type { CommitWith } from '../../explicit/guard-types.js';
 import type { Body, Entered, Library } from '../../explicit/library-types.js';
 import { sendBatch, takesBatches } from './batch-commit.js';
+import { listenToIdleErrors } from './idle-errors.js';
 import type { Handle } from '../../store/run.js';
 
 interface Queryable extends Pick<NodeJS.EventEmitter, 'on' | 'removeListener'> {
@@ -27,6 +28,9 @@ const used = new WeakSet<object>();
 
 export const pg: Library<Queryable> = {
   dialectOf: (given) => (isPgPool(given) || hasMethod(given, 'escapeIdentifier') ? 'postgresql' : null),
+  prepare(database) {
+    if (isPgPool(database)) listenToIdleErrors(database);
+  },
   stateOf(database) {
     if (propertyOf(database, 'ending') === true) return 'closed';
     if (propertyOf(database, 'totalCount') !== 0) used.add(database);

@@ -78,9 +78,9 @@ function findOuterPublisher(code: Code, { publish, writes }: Finding): Span | un
 }
 
 /** True for a publish before a rollback, or in a `catch` or a `finally` that has made no write. It stays as it is. */
-function reportsFailure({ steps }: FormState, send: Send): boolean {
+function reportsFailure({ code, steps }: FormState, send: Send): boolean {
   const { step } = send;
-  if (describeLostNotice({ steps }, send) !== null) return true;
+  if (describeLostNotice({ code, steps }, send) !== null) return true;
   return isInFailurePath(step) && !indexOf(steps).writes.before(step).some(isInFailurePath);
 }
 

@@ -1,13 +1,15 @@
 /** Lists what stands between an `outboxEvent` and its protection, beyond what a scan sees. Completion and `check` share it. */
+import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction } from '../../../../editing/ast.js';
 import { describe } from '../../reading/code/steps.js';
+import { describeCallInWay, MOVE_BOTH } from '../../scope/broker-calls.js';
 import { describeLostNotice, MOVE_NOTICE } from '../../scope/failure-notices.js';
 import { describeCondition, listConditions, listMissing } from './conditions.js';
 import { findChangedConditions } from './earlier-publish.js';
 import { findWayFaults } from './helper-ways.js';
 import { findSendFaults } from './send-faults.js';
 import { findTransactionFaults } from './transaction-faults.js';
-import { listSteps, toFault, type PatchFault, type WrittenEvent } from './written-event.js';
+import { listOptions, listSteps, toFault, type PatchFault, type WrittenEvent } from './written-event.js';
 
 export function findPatchFaults(event: WrittenEvent): readonly PatchFault[] {
   const { call } = event;
@@ -23,6 +25,7 @@ export function findPatchFaults(event: WrittenEvent): readonly PatchFault[] {
   const all = [
     ...findTransactionFaults(event),
     ...findLostNotices(event),
+    ...findCallsInWay(event),
     ...findSendFaults(event),
     ...findUnstoredRuns(event),
     ...findWayFaults(event),
@@ -36,6 +39,19 @@ function findLostNotices(event: WrittenEvent): readonly PatchFault[] {
     const problem = describeLostNotice(event, { step, isInTransaction: false, isPhantom: false });
     return problem === null ? [] : toFault('publish-in-catch', step.node, problem, MOVE_NOTICE);
   });
+}
+
+/** Only a publish that stood in the transaction has changed its place among the other calls to its broker. */
+function findCallsInWay(event: WrittenEvent): readonly PatchFault[] {
+  const { code, call, stores, findings } = event;
+  if (!listOptions(call).includes('inTransaction')) return [];
+  const publishes = findings.flatMap(({ publish }) => code.callAt(publish.span) ?? []).filter(ts.isCallExpression);
+  return listSteps(event, stores).flatMap((step) =>
+    publishes
+      .flatMap((publish) => describeCallInWay(code, step, publish) ?? [])
+      .map((inWay) => `The message of ${describe(step.node)} follows the commit, but ${inWay}.`)
+      .map((problem) => toFault('publish-result-used', step.node, problem, MOVE_BOTH)),
+  );
 }
 
 /** A run that skips the only `store` publishes from `send`, and has then committed its earlier writes without a row. */

@@ -1,0 +1,36 @@
+/** Finds the settings of a database library under which a write acts otherwise in a transaction that we add. */
+import { ts } from '../../../core/typescript.js';
+import { findIn } from '../../../editing/ast.js';
+import type { Code } from '../reading/code/code.js';
+import { methodOf } from '../reading/code/method-name.js';
+import { sourcesWith } from '../reading/code/sources.js';
+import { describe } from '../reading/code/steps.js';
+import { findDefaultIsolation, TYPEORM_COMPOUND } from '../reading/queries/typeorm-transactions.js';
+import { mayTimeOut } from '../scope/outside.js';
+import { findSequelizeRetry } from './single-statement.js';
+
+/** These may give a query another transaction or connection, or are not allowed on a transaction. */
+const KNEX_REBINDING = /^(?:modify|connection|withUserParams)$/;
+const TYPEORM_SUBSCRIBERS = /\b(?:before|after)Transaction(?:Start|Commit|Rollback)\b/;
+
+/** Says what is in the way, as a sentence, or returns null. */
+export function describeUnfitSetting(code: Code, orm: string, write: ts.Node): string | null {
+  const name = describe(write);
+  const findCall = (methods: RegExp): ts.Node | undefined =>
+    findIn(write, (node) => ts.isCallExpression(node) && methods.test(methodOf(node)));
+  const retry = orm === 'sequelize' ? findSequelizeRetry(code, write) : null;
+  if (retry !== null) return `'${retry}' sets Sequelize's 'retry', which cannot repeat ${name} in a transaction.`;
+  // The ROLLBACK waits behind such a statement. If it times out too, an ORM returns the open transaction to its pool.
+  if (code.context.service.database !== 'mongodb' && mayTimeOut(code, { node: write }))
+    return `The client may time ${name} out, and could then not end its transaction.`;
+  if (orm === 'knex' && findCall(KNEX_REBINDING) !== undefined)
+    return `${name} may choose its own transaction or connection.`;
+  if (orm !== 'typeorm') return null;
+  if (/\btransaction\s*:/.test(write.getText())) return `${name} chooses whether it has a transaction.`;
+  if (findCall(TYPEORM_COMPOUND) !== undefined) {
+    const level = findDefaultIsolation(code);
+    return level === undefined ? null : `${name} would lose ${describe(level)}.`;
+  }
+  const [source] = sourcesWith(code, TYPEORM_SUBSCRIBERS);
+  return source === undefined ? null : `'${source.file}' listens to transactions, and ${name} has none today.`;
+}

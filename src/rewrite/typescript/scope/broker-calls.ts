@@ -1,0 +1,96 @@
+/**
+ * Finds the other calls to a message's broker that depend on when it is sent, or on the error of its send:
+ *
+ *     await queue.remove(id);        // in a transaction, the row's lock keeps these two together
+ *     await queue.add(name, data, { jobId: id });
+ *     await redis.del(key);          // fails in an outage, although recovery would send the job
+ */
+import { ts } from '../../../core/typescript.js';
+import { callsIn, enclosingFunction, isInside } from '../../../editing/ast.js';
+import { externalRole } from '../reading/calls/external-calls.js';
+import { amongReachedCalls } from '../reading/calls/reached-calls.js';
+import type { Code } from '../reading/code/code.js';
+import { methodOf } from '../reading/code/method-name.js';
+import { describe, levelsOf, type Level } from '../reading/code/steps.js';
+import { useOf } from '../reading/code/uses.js';
+import { removesMessages } from '../reading/stacks/buses.js';
+import { cannotFollow } from '../reading/trace/branches.js';
+import { isOtherQueue, moduleOf, readersOf } from '../rules/expected-messages.js';
+import { catchesAt } from './catches.js';
+import { levelAt, mayThrow } from './compensation.js';
+import { listOpenStretches } from './open-stretches.js';
+
+const ON_REDIS = /^(?:bullmq|bull|bee-queue|ioredis|redis)$/;
+
+export const MOVE_BOTH = 'Move both out of the transaction, or undo the rewrite.';
+
+/**
+ * Says why a message cannot follow the commit of its transaction, as a clause. Null if no call to its broker is in the
+ * way. `publish` is the call of the broker's client, and `step` is or runs that.
+ */
+export function describeCallInWay(code: Code, step: Level, publish: ts.CallExpression): string | null {
+  const stretches = listOpenStretches(code, step);
+  const module = moduleOf(code, publish);
+  const use = stretches
+    .flatMap(({ fn, site, end }) =>
+      callsIn(fn)
+        .filter((call) => call.end <= end)
+        .flatMap((call) => [...removalsOf(code, call), ...(follows(site, call) ? readersOf(code, call) : [])]),
+    )
+    .find((call) => moduleOf(code, call) === module && !isOtherQueue(code, publish, call));
+  if (use !== undefined) return `${describe(use)} works on its queue in that transaction`;
+  const isUncommitted = (call: ts.Node): boolean =>
+    stretches.some(({ fn, end }) => fn === enclosingFunction(call) && call.end <= end);
+  const failing = listFailingCalls(code, step, publish).find((call) => !isUncommitted(call));
+  return failing === undefined ? null : `in an outage, ${describe(failing)} would fail the handler after its commit`;
+}
+
+/** Returns the handler's later calls that fail it while the broker is down, as a failed send does today. */
+export function listFailingCalls(code: Code, step: Level, publish: ts.CallExpression): readonly ts.Node[] {
+  if (!ON_REDIS.test(moduleOf(code, publish))) return [];
+  const found: ts.Node[] = [];
+  for (const site of listSites(step)) {
+    const fn = enclosingFunction(site);
+    if (fn === null || useOf(site).kind === 'discarded') break;
+    const fails = (call: ts.CallExpression): boolean =>
+      follows(site, call) &&
+      passesErrorOn(site, call) &&
+      passesErrorOn(call, site) &&
+      redisCommandsOf(code, call).some((command) => command === call || passesErrorOn(command));
+    found.push(...callsIn(fn).filter(fails));
+    if (!passesErrorOn(site)) break;
+  }
+  return found;
+}
+
+/** Returns the calls that lead to a step, also those around its region, innermost first. */
+function listSites(step: Level): readonly ts.Node[] {
+  const sites = levelsOf(step).map(({ node }) => node);
+  const findHost = (): ts.Node | undefined => enclosingFunction(sites.at(-1) ?? step.node)?.parent;
+  for (let host = findHost(); host !== undefined && ts.isCallExpression(host); host = findHost()) sites.push(host);
+  return sites;
+}
+
+function follows(site: ts.Node, call: ts.Node): boolean {
+  const { frame } = levelAt(site);
+  return call.pos >= site.end && !cannotFollow({ frame, node: site }, { frame, node: call });
+}
+
+/** True if the error of a call leaves its function, or reaches a `catch` that is around `other` too. */
+function passesErrorOn(call: ts.Node, other?: ts.Node): boolean {
+  const { kind, swallowers } = useOf(call);
+  const lets = catchesAt(levelAt(call)).every(
+    (each) => mayThrow(each) || (other !== undefined && isInside(other, each.node)),
+  );
+  return kind !== 'discarded' && swallowers.length === 0 && lets;
+}
+
+const removalsOf = amongReachedCalls((code, call) => removesMessages(moduleOf(code, call), methodOf(call)));
+
+const redisCommandsOf = amongReachedCalls(
+  (code, call) =>
+    ON_REDIS.test(moduleOf(code, call)) &&
+    code.resolved(call)?.effects.publish !== true &&
+    /^(?:awaited|returned)$/.test(useOf(call).kind) &&
+    /^(?:other|queue)$/.test(externalRole(code, call) ?? ''),
+);

@@ -1,0 +1,65 @@
+/** Refuses the messages that neither form can store without changing what becomes of them. */
+import type { Finding } from '../../../core/finding.js';
+import { isWithin } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import { refuse } from '../../engine/refusal.js';
+import type { Code } from '../reading/code/code.js';
+import { methodOf } from '../reading/code/method-name.js';
+import { findInSources, oncePerService } from '../reading/code/sources.js';
+import { describe } from '../reading/code/steps.js';
+import { endsOf } from '../reading/values/origins.js';
+
+export function checkMessages(code: Code, findings: readonly Finding[]): void {
+  for (const finding of findings) {
+    checkEarlierWrite(finding);
+    checkListEntry(code, finding);
+  }
+}
+
+/** A message that opens a transaction may announce the write before it, which a rollback does not undo. */
+function checkEarlierWrite({ publish, writes }: Finding): void {
+  const earlier = writes.filter(({ order }) => order !== 'after');
+  const last = earlier.at(-1);
+  if (last === undefined || earlier.some(({ order }) => order !== 'committed')) return;
+  const isAround = writes.some(
+    ({ order, transaction }) =>
+      order === 'after' &&
+      transaction !== null &&
+      [publish, ...publish.path].some(({ span }) =>
+        transaction.style === 'query-runner'
+          ? span.file === transaction.span.file && span.start > transaction.span.end
+          : isWithin(span, transaction.span),
+      ),
+  );
+  if (isAround)
+    refuse(
+      'mixed-transactions',
+      `The publish (${publish.file}:${publish.line}) follows a write that has committed (${last.file}:${last.line}), but its row would be rolled back with a later transaction. Publish directly after the write that it announces.`,
+    );
+}
+
+/** The entry of a Redis list gains an `eventId`, so a text that is built again no longer matches it. */
+function checkListEntry(code: Code, { publish }: Finding): void {
+  const call = publish.bus === 'redis' ? code.callAt(publish.span) : null;
+  if (call === null || !ts.isCallExpression(call) || !/^[lr]push/i.test(methodOf(call))) return;
+  const lookUp = listLookUps(code, null).find((each) => !namesOtherList(code, call, each));
+  if (lookUp !== undefined)
+    refuse(
+      'publish-result-used',
+      `${describe(lookUp)} finds an entry by its text, which an added 'eventId' would change. Look it up by a field of the parsed entry.`,
+    );
+}
+
+const listLookUps = oncePerService((code, _: null) => {
+  const isBuilt = (value: ts.Expression): boolean =>
+    endsOf(code, value).some((end) => end.getText().startsWith('JSON.stringify('));
+  return findInSources(code, /\.l(?:rem|pos|insert)\(/i, ts.isCallExpression).filter(
+    (call) => /^l(?:rem|pos|insert)$/i.test(methodOf(call)) && call.arguments.slice(1).some(isBuilt),
+  );
+});
+
+function namesOtherList(code: Code, ...calls: readonly [ts.CallExpression, ts.CallExpression]): boolean {
+  const [one, other] = calls.map(({ arguments: [key] }) => (key === undefined ? undefined : endsOf(code, key)[0]));
+  if (one === undefined || other === undefined) return false;
+  return ts.isStringLiteralLike(one) && ts.isStringLiteralLike(other) && one.text !== other.text;
+}

@@ -1,0 +1,106 @@
+// Other calls to a message's broker must find it as they did, and fail the handler only as they did.
+import { describe, expect, it } from 'vitest';
+import { plannedProject, saveAnswers } from '../publish-kit.js';
+
+const WRITE = "await trx('loans').update({ id });";
+const SAVE = "await db('loans').update({ id });";
+const ADD = "await queue.add('due', { id }, { jobId: `due-${id}` });";
+const REMOVE = 'await queue.remove(`due-${id}`);';
+const DROP = 'await redis.del(`loan:${id}`);';
+const inCallback = (...body) => `await db.transaction(async (trx) => {\n${body.join('\n')}\n});`;
+
+async function open(body, more = '') {
+  const files = {
+    'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n",
+    'src/queue.js': `const { Queue } = require('bullmq');
+const Redis = require('ioredis');
+exports.queue = new Queue('loans');
+exports.mails = new Queue('mails');
+exports.redis = new Redis();\n`,
+    'src/loans.js': `const { db } = require('./db');
+const { queue, mails, redis } = require('./queue');
+async function cancel(id) {\n${REMOVE}\n}
+async function drop(id) {\n${DROP}\n}
+async function tryToDrop(id) {\ntry {\n${DROP}\n} catch (error) {\nconsole.log(error);\n}\n}
+exports.lend = async function lend(id, isOff) {\n${body}\n};\n${more}`,
+  };
+  const project = await plannedProject(files, ['bullmq', 'ioredis'], null);
+  saveAnswers(project.cwd, { entry: 'no', gap: 'as-is' });
+  return project;
+}
+
+describe.each(['explicit', 'captured'])('the %s form', (form) => {
+  const rewrite = async (body, more?) => {
+    const project = await open(body, more);
+    const result = await project.rewrite('lend', '--form', form);
+    return { ...project, ...result, refusal: (result.reasons ?? []).map(({ message }) => message).join(' ') };
+  };
+
+  it.each([
+    ['removes the job first', inCallback(WRITE, REMOVE, ADD)],
+    ['removes it through a helper', inCallback(WRITE, ADD, 'await cancel(id);')],
+    ['removes it on another branch', inCallback(WRITE, `if (isOff) ${REMOVE}\nelse ${ADD}`)],
+    ['reads it back', inCallback(WRITE, ADD, 'await (await queue.getJob(`due-${id}`)).promote();')],
+  ])('does not move a send out of a transaction that %s', async (_, body) => {
+    expect((await rewrite(body)).refusal).toContain('works on its queue in that transaction');
+  });
+
+  it('does not commit a transaction in an outage that then fails the handler', async () => {
+    expect((await rewrite(`${inCallback(WRITE, ADD)}\n${DROP}`)).refusal).toContain('would fail the handler');
+  });
+
+  it.each([
+    ["removes another queue's job", inCallback(WRITE, 'await mails.remove(id);', ADD)],
+    ['has read the queue before', inCallback('await queue.getJob(id);', WRITE, ADD)],
+    ['is followed by a call whose error is only logged', `${inCallback(WRITE, ADD)}\nawait tryToDrop(id);`],
+  ])('moves a send out of a transaction that %s', async (_, body) => {
+    const { run } = await rewrite(body);
+    expect((await run('scan')).findings).toMatchObject([
+      { stage: 'dual-publish', rewrite: { protection: 'all-writes' } },
+    ]);
+  });
+
+  it('gets a fault from check once its transaction removes a job', async () => {
+    const { run, read, write } = await rewrite(inCallback('console.info(id);', WRITE, ADD));
+    expect((await run('check')).problems).toEqual([]);
+
+    write('src/loans.js', read('src/loans.js').replace('console.info(id);', REMOVE));
+
+    expect((await run('check')).problems).toMatchObject([
+      { severity: 'error', message: expect.stringContaining('works on its queue') },
+    ]);
+  });
+
+  it.each([
+    [true, 'a command to Redis', `${SAVE}\n${ADD}\n${DROP}`],
+    [true, 'a helper with such a command', `${SAVE}\n${ADD}\nawait drop(id);`],
+    [true, 'a read of the queue', `${SAVE}\n${ADD}\nreturn { place: await queue.getWaitingCount() };`],
+    [true, 'a command in the same try', `try {\n${SAVE}\n${ADD}\n${DROP}\n} catch (error) {\nconsole.log(error);\n}`],
+    [false, 'a command whose error is only logged', `${SAVE}\n${ADD}\nawait tryToDrop(id);`],
+    [false, 'a command that nothing awaits', `${SAVE}\n${ADD}\nredis.del(id).catch(console.error);`],
+    [false, 'the end of the connection', `${SAVE}\n${ADD}\nawait queue.close();`],
+  ])('withdraws (%s) an event before %s', async (withdraws, _, body) => {
+    const { outcome, read } = await rewrite(body);
+    expect([outcome, read('src/loans.js').includes('withdraw: true')]).toEqual(['written', withdraws]);
+  });
+
+  it.each([
+    ['in a callback', inCallback(ADD, WRITE)],
+    ['by hand', `const trx = await db.transaction();\n${ADD}\n${WRITE}\nawait trx.commit();`],
+  ])('does not tie the message of a committed write to a later transaction %s', async (_, transaction) => {
+    expect((await rewrite(`${SAVE}\n${transaction}`)).reasons).toMatchObject([{ code: 'mixed-transactions' }]);
+  });
+
+  it.each([
+    [true, "redis.lrem('due', 0, JSON.stringify({ id }))"],
+    [false, "redis.lrem('done', 0, JSON.stringify({ id }))"],
+    [false, "redis.lrem('due', 0, id)"],
+  ])('refuses (%s) an entry of a list beside %s', async (refuses, lookUp) => {
+    const push = `${SAVE}\nawait redis.lpush('due', JSON.stringify({ id }));`;
+    const { refusal } = await rewrite(
+      push,
+      `exports.work = () => redis.brpop('due', 0);\nexports.cancel = (id) => ${lookUp};\n`,
+    );
+    expect(refusal.includes('finds an entry by its text')).toBe(refuses);
+  });
+});
