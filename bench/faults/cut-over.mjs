@@ -27,7 +27,7 @@ export async function runCutOver({ servers, code, dialect, events, hasNotes }) {
   const project = mkdtempSync(path.join(tmpdir(), 'outboxify-cut-over-'));
   writeFileSync(path.join(project, 'package.json'), JSON.stringify({ name: 'orders', dependencies: { pg: '*', amqplib: '*' } }));
   mkdirSync(path.join(project, 'src/outbox'), { recursive: true });
-  writeFileSync(path.join(project, 'src/outbox/routes.js'), "export const routes = { 'order.placed': {} };");
+  writeFileSync(path.join(project, 'src/outbox/routes.js'), "export const routes = { 'order.placed': {}, 'order.captured': {} };");
   const outboxify = async (...args) => JSON.parse((await promisify(execFile)(process.execPath, [cli, ...args, '--cwd', project, '--db', database.url, '--format', 'json'])).stdout);
   const folder = code.folder(dialect, 'rabbitmq');
   const env = { DATABASE_URL: database.url, AMQP_URL: url, BROKER: 'rabbitmq', BROKER_URL: url, EXCHANGE: name, OUTBOX: folder };
