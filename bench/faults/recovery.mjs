@@ -24,8 +24,7 @@ export function recoveryFaults(isQuick) {
     killed('in recovery, after taking rows', 'recovery before send', { FAILS: '3' }),
     killed('in recovery, after its send', 'recovery after send', { FAILS: '3' }),
     { point: 'recovery: broker down for 20 s, sends fail', mayRepeat: true, act: (fleet) => outage(fleet, 20_000) },
-    // Two of the three replicas stop without waiting for their marks, and the runtime listens for no signal.
-    { ...restarts, mayRepeat: true },
+    restarts,
     { point: 'recovery: broker down for five minutes, sends are held', env: { HOLDS: 'on', OUTBOX_RECOVERY_GRACE_MS: '' }, act: (fleet) => outage(fleet, 300_000) },
   ];
 }
