@@ -36,7 +36,8 @@ export function generateClient(prisma: string, engine: Engine, models = itemMode
     execFileSync(process.execPath, [path.join(prisma, 'node_modules/prisma/build/index.js'), 'generate'], {
       cwd: unfinished,
       stdio: 'pipe',
-      env: { ...process.env, CHECKPOINT_DISABLE: '1' },
+      // The command downloads the schema engine unless it is given a path. Generating never runs that.
+      env: { ...process.env, CHECKPOINT_DISABLE: '1', PRISMA_SCHEMA_ENGINE_BINARY: process.execPath },
     });
     if (existsSync(folder)) rmSync(unfinished, { recursive: true });
     else renameSync(unfinished, folder);
