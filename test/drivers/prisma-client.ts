@@ -36,8 +36,13 @@ export function generateClient(prisma: string, engine: Engine, models = itemMode
     execFileSync(process.execPath, [path.join(prisma, 'node_modules/prisma/build/index.js'), 'generate'], {
       cwd: unfinished,
       stdio: 'pipe',
-      // The command downloads the schema engine unless it is given a path. Generating never runs that.
-      env: { ...process.env, CHECKPOINT_DISABLE: '1', PRISMA_SCHEMA_ENGINE_BINARY: process.execPath },
+      // The command downloads each engine unless it is given a path. Generating runs neither.
+      env: {
+        ...process.env,
+        CHECKPOINT_DISABLE: '1',
+        PRISMA_SCHEMA_ENGINE_BINARY: process.execPath,
+        PRISMA_QUERY_ENGINE_LIBRARY: process.execPath,
+      },
     });
     if (existsSync(folder)) rmSync(unfinished, { recursive: true });
     else renameSync(unfinished, folder);
