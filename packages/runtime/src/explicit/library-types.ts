@@ -33,6 +33,8 @@ export interface Library<Given = unknown> {
   prepare?(database: Given): void;
   /** An `idle` one has no connection now, and opens one when it is used. A `closed` one must be left alone. */
   stateOf(database: Given): 'connected' | 'idle' | 'closed';
+  /** For a library that may make its pool at the first query, where set-up registers that. */
+  makePool?(database: Given): Promise<unknown>;
   /** Resolves to the reason if no transaction can be opened on it. */
   findObstacle?(database: Given): Promise<string | null> | string | null;
   /** Commits when `body` resolves, and rolls back when it rejects. Only on MongoDB is `body` called again. */

@@ -120,7 +120,9 @@ function withoutTransaction(database: unknown): unknown {
 
 async function findObstacle(found: Recognized, database: unknown): Promise<string | null> {
   const { library } = found;
-  if (!isPoolJoined() && findDatabase() === null) return NO_DATABASE;
+  const isRegistered = (): boolean => isPoolJoined() || findDatabase() !== null;
+  if (!isTestRun && !isRegistered()) await library.makePool?.(database);
+  if (!isRegistered()) return NO_DATABASE;
   if (isTestRun && (library.stateOf(database) !== 'connected' || isMocked(database))) return 'this is a unit test';
   const obstacle = (await library.findObstacle?.(database)) ?? null;
   if (obstacle !== null || !isTest() || library.enter(database) !== null) return obstacle;

@@ -4,6 +4,7 @@ import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { findQueryTimeout, toDialect } from '../../explicit/library-types.js';
 import type { Library } from '../../explicit/library-types.js';
 import { throughOrm } from '../shared/orm-handle.js';
+import { outlastTimeout } from '../shared/outlast-timeout.js';
 
 interface Pool {
   numFree(): number;
@@ -27,7 +28,13 @@ const knex: Library<Knex> = {
     return used.has(pool) ? 'connected' : 'idle';
   },
   transact: (database, body) =>
-    database.isTransaction === true ? body(database, false) : database.transaction((each) => body(each, true)),
+    database.isTransaction === true
+      ? body(database, false)
+      : outlastTimeout<Knex>(
+          (work) => database.transaction(work),
+          (each) => body(each, true),
+          (each) => each.raw('SELECT 1'),
+        ),
   withoutTransaction: (database) => database,
   enter(given) {
     const timeoutMs = findQueryTimeout(propertyOf(propertyOf(given.client, 'config'), 'connection'));

@@ -5,10 +5,12 @@ import { ignore } from '../../core/connection/pool.js';
 import { findQueryTimeout } from '../../explicit/library-types.js';
 import type { Dialect, Library } from '../../explicit/library-types.js';
 import { findPools } from '../../core/state/join-link.js';
+import type { Runner } from '../../store/run.js';
 import { mysql } from '../mysql/library.js';
 import { isPgPool, pg } from '../pg/library.js';
 import { postgresJs } from '../pg/postgres-js-library.js';
 import { throughOrm } from '../shared/orm-handle.js';
+import { outlastTimeout } from '../shared/outlast-timeout.js';
 
 type Database = Kysely<unknown>;
 
@@ -17,10 +19,15 @@ const kysely: Library<Database> = {
     hasMethod(given, 'selectFrom') && hasMethod(given, 'getExecutor') ? dialectOf(given as Database) : null,
   // It does not tell. Its pool does, which is what set-up registers.
   stateOf: () => 'connected',
+  makePool: (database) => database.connection().execute(() => Promise.resolve()),
   transact(database, body) {
     if (database.isTransaction) return body(database, false);
     listPools().forEach(listenToClients);
-    return database.transaction().execute((each) => body(each, true));
+    return outlastTimeout<Database>(
+      (work) => database.transaction().execute(work),
+      (each) => body(each, true),
+      (each) => (throughOrm(each) as unknown as Runner).runStatement('SELECT 1', []),
+    );
   },
   withoutTransaction: (database) => database,
   enter(given) {

@@ -49,9 +49,15 @@ async function transact(connection: Connection, body: Body): Promise<void> {
     const sessions: Session[] = [];
     const once = (session: Session): Promise<void> =>
       sessions.push(session) > 1 ? Promise.reject(again) : runBody(body, session);
-    await connection.transaction(once, transactionOptions).finally(() => sessions[0]?.endSession());
+    await connection.transaction(once, transactionOptions).finally(() => sessions[0] && end(sessions[0]));
   };
   await repeat(attempt, (error) => error === again);
+}
+
+/** A document keeps its session, whose client is circular. A copy such as `{ ...document }` must still give JSON. */
+function end(session: Session): unknown {
+  Object.defineProperty(session, 'toJSON', { value: () => undefined, configurable: true });
+  return session.endSession();
 }
 
 export const libraries = [mongoose] as readonly Library[];

@@ -3,11 +3,13 @@ import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { beyondSize, toHandle } from '../../explicit/library-types.js';
 import type { Body, Library } from '../../explicit/library-types.js';
 import type { Handle } from '../../store/run.js';
+import { hasCode } from '../../store/shared/database-errors.js';
 import { isOfMariadb, queryMariadb } from './mariadb.js';
 
 type Client = Record<string, (...args: unknown[]) => unknown>;
 
 const statusInTransaction = 1; // SERVER_STATUS_IN_TRANS of the protocol
+const readOnlyCodes = /^(?:1290|1792|1836)$/;
 const plainRows = { rowsAsArray: false, nestTables: false, typeCast: (_: unknown, next: () => unknown) => next() };
 const used = new WeakSet<object>();
 
@@ -33,7 +35,16 @@ export const mysql: Library<Client> = {
       return isOpen ? body(database, false) : transact(database, body);
     }
     const connection = (await call(database, 'getConnection')) as Client;
-    return transact(connection, body).finally(() => connection['release']?.());
+    let end = 'release';
+    try {
+      await transact(connection, body);
+    } catch (error) {
+      // After a failover, a pool of mysql2 gets to the new primary by closing such connections.
+      if (hasCode(error, readOnlyCodes)) end = 'destroy';
+      throw error;
+    } finally {
+      connection[end]?.();
+    }
   },
   withoutTransaction: (database) => database,
   enter: (connection) => (isPool(connection) ? null : { handle: handleOf(connection), attempt: connection }),

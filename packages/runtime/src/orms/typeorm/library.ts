@@ -5,6 +5,7 @@ import { findQueryTimeout, toDialect, toHandle, usualLevel } from '../../explici
 import type { Library, Runs } from '../../explicit/library-types.js';
 import { run } from '../../store/shared/database.js';
 import { throughOrm } from '../shared/orm-handle.js';
+import { outlastTimeout } from '../shared/outlast-timeout.js';
 
 /** It takes a data source, an entity manager, a repository or a query runner. */
 const typeorm: Library<object> = {
@@ -16,9 +17,12 @@ const typeorm: Library<object> = {
   transact(database, body) {
     const manager = managerOf(database);
     if (manager.queryRunner?.isTransactionActive === true) return body(manager, false);
-    const work = (each: EntityManager): Promise<void> => body(each, true);
-    if (optionOf(database, 'isolationLevel') === undefined) return manager.transaction(work);
-    return manager.transaction(usualLevel(typeorm.dialectOf(database)), work);
+    const level = optionOf(database, 'isolationLevel') === undefined ? null : usualLevel(typeorm.dialectOf(database));
+    return outlastTimeout<EntityManager>(
+      (work) => (level === null ? manager.transaction(work) : manager.transaction(level, work)),
+      (each) => body(each, true),
+      (each) => each.query('SELECT 1'),
+    );
   },
   withoutTransaction: managerOf,
   enter(given) {

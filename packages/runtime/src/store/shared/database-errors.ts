@@ -39,6 +39,13 @@ export function isInAbortedTransaction(error: unknown): boolean {
   return hasCode(error, /^25P02$/);
 }
 
+/** Whether pg's `query_timeout` has given a statement up. The server still runs it. */
+export function isClientTimeout(error: unknown): error is Error {
+  return [error, propertyOf(error, 'cause')].some((each) =>
+    /Query read timeout$/.test(String(propertyOf(each, 'message'))),
+  );
+}
+
 /** Whether a SQL driver's error is the database's answer, and not a timeout or a lost connection. */
 export function isFromServer(error: unknown): boolean {
   return Boolean(propertyOf(error, 'severity') ?? propertyOf(error, 'sqlState'));
