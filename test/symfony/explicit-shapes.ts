@@ -63,7 +63,13 @@ if ($isLarge) {
 
 const indent = (text: string): string => text.replace(/^(?=.)/gm, '        ');
 
-const methods = shapes.map(({ name, body }) => {
+export const LOOP_SIZE = 4_000;
+const loops = ['explicit', 'captured'].map((form) => ({
+  name: `${form}Loop`,
+  body: `$ids = range(1, ${LOOP_SIZE});\n${PERSIST}\n${FLUSH}\nforeach ($ids as $id) {\n    $this->bus->dispatch(new OrderPaid($id));\n}`,
+}));
+
+const methods = [...shapes, ...loops].map(({ name, body }) => {
   const head =
     name === '__invoke'
       ? 'public function __invoke(\\App\\Message\\PayOrder $command)'

@@ -1,14 +1,15 @@
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import amqp from 'amqplib';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { freePort } from '../../../scripts/services/system.mjs';
 import { runOk } from '../../release/command-line.js';
 import { repetitions, withoutRerun } from '../../repetitions.js';
 import { onMariadb } from '../../symfony/accounts.js';
-import { flushListener, shapes, tillFiles } from '../../symfony/explicit-shapes.js';
+import { flushListener, LOOP_SIZE, shapes, tillFiles } from '../../symfony/explicit-shapes.js';
 import { anyForm, Shop } from '../../symfony/rewrites.js';
 import { complete, pastePatch, readTask } from '../../symfony/tasks.js';
 import { installStack } from '../../symfony/vendor.js';
@@ -24,11 +25,19 @@ require __DIR__.'/config/bootstrap.php';
 $kernel = new App\\Kernel('prod', false);
 $kernel->boot();
 $container = $kernel->getContainer();
-if (str_contains($fault, 'LOCK')) {
-    $other = Doctrine\\DBAL\\DriverManager::getConnection($container->get('doctrine')->getConnection()->getParams());
-    $other->executeStatement($fault);
+$other = Doctrine\\DBAL\\DriverManager::getConnection($container->get('doctrine')->getConnection()->getParams());
+$lock = getenv('LOCK');
+if ('lock' === $fault) {
+    $other->executeStatement($lock);
 }
-$GLOBALS['statementObserver'] = function (string $moment, string $sql) use ($fault): void {
+$GLOBALS['statementObserver'] = function (string $moment, string $sql) use ($fault, $other, &$lock): void {
+    if ('COMMIT' === $sql && 'after' === $moment && 'lock later' === $fault && $lock) {
+        [$statement, $lock] = [$lock, null];
+        $other->executeStatement($statement);
+    }
+    if ('before' === $moment && str_contains($sql, 'SESSION lock_wait_timeout = 2')) {
+        file_put_contents('waits.txt', '.', FILE_APPEND);
+    }
     if ('COMMIT' === $sql && 'after' === $moment && 'kill' === $fault) {
         echo '{"error": "died"}';
         pcntl_exec('/bin/true');
@@ -53,6 +62,7 @@ describe.each([
 ] as const)('the explicit form on $dialect, with a flush listener: $hasListener', ({ dialect, hasListener }) => {
   describe.skipIf(!php.available || !rabbitmq.available || !isHere[dialect])('and RabbitMQ', () => {
     const queue = `till_${randomUUID()}`;
+    const LOCK = dialect === 'postgresql' ? 'BEGIN; LOCK TABLE outbox' : 'LOCK TABLES outbox WRITE';
     let shop: Shop;
     let db: Target;
     let env: NodeJS.ProcessEnv;
@@ -89,6 +99,9 @@ describe.each([
         const { reasons, record } = await shop.rewrite(`Till.${name}`, 'dual-publish', wishes);
         expect([reasons, record?.form === 'explicit'], name).toEqual([[], !needsScope]);
       }
+      if (!hasListener)
+        for (const form of ['explicit', 'captured'] as const)
+          expect((await shop.rewrite(`Till.${form}Loop`, 'dual-publish', { form })).reasons).toEqual([]);
       installStack(shop.folder, php.url);
       writeFileSync(path.join(shop.folder, 'call.php'), CALL);
       await run(['bin/console', 'doctrine:migrations:migrate', '--no-interaction']);
@@ -128,17 +141,44 @@ describe.each([
     );
 
     it('keeps the write if the table is locked, or the transport cannot be built', async () => {
-      const locked = await call(
-        'plain',
-        dialect === 'postgresql' ? 'BEGIN; LOCK TABLE outbox' : 'LOCK TABLES outbox WRITE',
-      );
+      const locked = await call('plain', 'lock', { LOCK });
       const unbuilt = await call('plain', '', { MESSENGER_TRANSPORT_DSN: 'unknown://' });
 
       expect([locked.error, unbuilt.error]).toEqual([null, expect.stringContaining('InvalidArgumentException')]);
       expect([await count('orders'), await count('outbox'), (await receive()).length]).toEqual([2, 0, 1]);
     });
 
+    it('does not wait for a lock that arrives between the commit and the mark', async () => {
+      expect(await call('plain', 'lock later', { LOCK })).toMatchObject({ error: null });
+      expect([await count('orders'), await count('outbox'), (await receive()).length]).toEqual([1, 1, 1]);
+    });
+
+    it.runIf(dialect === 'mariadb')('lets only the first process of a host wait for a locked table', async () => {
+      await call('plain');
+      writeFileSync(path.join(shop.folder, 'waits.txt'), '');
+      for (let round = 0; round < 3; round += 1) await call('plain', 'lock', { LOCK });
+
+      expect(readFileSync(path.join(shop.folder, 'waits.txt'), 'utf8')).toBe('.');
+      expect([await count('orders'), (await receive()).length]).toEqual([4, 4]);
+    });
+
     if (hasListener) return;
+
+    it('rolls back under doctrine_transaction if a message gets neither a row nor to the broker', async () => {
+      const down = { MESSENGER_TRANSPORT_DSN: `amqp://127.0.0.1:${await freePort()}` };
+      await db.run('ALTER TABLE outbox RENAME TO gone');
+      const failed = await call('__invoke', '', down).finally(() => db.run('ALTER TABLE gone RENAME TO outbox'));
+      const off = await call('__invoke', '', { ...down, OUTBOX_SCOPES: 'off' });
+
+      expect([failed.error, off.error, await count('orders')]).toEqual([expect.any(String), expect.any(String), 0]);
+    });
+
+    it.each(['explicit', 'captured'])('sends a loop whose %s stores would not fit into memory', async (form) => {
+      await run(['-d', 'memory_limit=24M', 'call.php', `${form}Loop`]);
+
+      expect([await count('orders'), (await channel.purgeQueue(queue)).messageCount]).toEqual([1, LOOP_SIZE]);
+      expect(await count("outbox WHERE status = 'sent'")).toBeGreaterThan(500);
+    });
 
     it('only sends while the table is missing, or the outbox is off', async () => {
       await db.run('ALTER TABLE outbox RENAME TO gone');
@@ -163,7 +203,18 @@ describe.each([
 
     it('is proved', async () => {
       const script = shapes.map(({ name }) => `"${php.url}" call.php ${name}`).join(' && ');
-      const command = [path.resolve('bin/outboxify.js'), 'prove', '--format', 'json', '--', 'sh', '-c', script];
+      const handlers = shapes.map(({ name }) => `Till.${name}`);
+      const command = [
+        path.resolve('bin/outboxify.js'),
+        'prove',
+        ...handlers,
+        '--format',
+        'json',
+        '--',
+        'sh',
+        '-c',
+        script,
+      ];
       const { stdout } = await promisify(execFile)(process.execPath, command, { cwd: shop.folder, env });
       await receive();
 

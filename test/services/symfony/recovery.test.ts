@@ -368,6 +368,21 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         expect([...logged('recovery cannot run'), ...logged('Cannot send to')]).toEqual([1, 1, 1, 1]);
       });
 
+      it('closes the connection that it has opened in an idle worker', async () => {
+        await shop.run(`${unsent}(new OrderPlaced(1));`);
+        const others =
+          dialect === 'mariadb'
+            ? 'SELECT id FROM information_schema.processlist WHERE db = DATABASE() AND id <> CONNECTION_ID()'
+            : "SELECT pid AS id FROM pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend' AND pid <> pg_backend_pid()";
+        const listOthers = async () => (await shop.database.query(others)).map(({ id }) => id);
+        const before = await listOthers();
+
+        shop.start(['messenger:consume', 'audit', '--sleep=0.02'], noGrace);
+        await eventually(states, ([state]) => state === 'sent recovered');
+
+        expect(await eventually(listOthers, (ids) => ids.every((id) => before.includes(id)))).toBeDefined();
+      });
+
       it('leaves a worker to its own messages after a send has hung', async () => {
         await shop.run(`${unsent}(new OrderPlaced(1)); foreach (range(1, 3) as $id) $this->send(new Reminder($id));`);
         writeFileSync(shop.file('async.times-out'), '');

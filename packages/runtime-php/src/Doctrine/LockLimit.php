@@ -6,8 +6,9 @@ namespace Outboxify\Bundle\Doctrine;
 
 use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Storage\HostMemory;
 
-/** @internal lets the insert of a message, and recovery in a worker, wait only briefly for a locked outbox */
+/** @internal lets the insert of a message, its mark, and recovery in a worker wait only briefly for a locked outbox */
 final class LockLimit
 {
     /** Begins its statements. They leave no setting behind, so a held write and a trace ignore them. */
@@ -17,26 +18,32 @@ final class LockLimit
     private const POSTGRESQL_TIMEOUT = '55P03';
     private const MYSQL_TIMEOUT = 1205;
 
-    /** After one insert has waited in vain, the next ones do not wait until one has succeeded. */
-    private bool $isLocked = false;
+    /** After one insert has waited in vain, no process of this host waits until one has succeeded. */
+    private const KEY = 'outbox is locked';
 
     public function __construct(
         private EntityManagerInterface $entityManager,
         private Sql $sql,
         private Transactions $transactions,
+        private ?HostMemory $memory = null,
     ) {}
 
     /** Runs $insert so that its failure leaves an open transaction usable. */
     public function run(callable $insert): mixed
     {
+        $isLocked = [true] === $this->memory?->read(self::KEY);
         try {
-            $result = $this->within($this->isLocked ? 0 : self::SECONDS, $insert);
+            $result = $this->within($isLocked ? 0 : self::SECONDS, $insert);
         } catch (DriverException $error) {
-            $this->isLocked = $this->isLocked || self::isTimeout($error);
+            if (!$isLocked && self::isTimeout($error)) {
+                $this->memory?->write(self::KEY, [true]);
+            }
 
             throw $error;
         }
-        $this->isLocked = false;
+        if ($isLocked) {
+            $this->memory?->write(self::KEY, []);
+        }
 
         return $result;
     }

@@ -39,10 +39,9 @@ final class Encoder
     /** Running out of memory cannot be caught, so it would also prevent the direct send. */
     private static function assertFitsInMemory(int $length): void
     {
-        $setting = (string) \ini_get('memory_limit');
-        $limit =
-            (int) $setting * (['k' => 1 << 10, 'm' => 1 << 20, 'g' => 1 << 30][strtolower(substr($setting, -1))] ?? 1);
-        if ($length > 1 << 20 && $limit > 0 && memory_get_usage() + self::COPIES * $length > $limit) {
+        if ($length > 1 << 20 && memory_get_usage() + self::COPIES * $length > MemoryLimit::read()) {
+            $setting = \ini_get('memory_limit');
+
             throw new \LengthException("It has $length bytes, which is too large for PHP's memory_limit of $setting.");
         }
     }

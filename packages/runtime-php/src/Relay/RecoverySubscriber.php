@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Relay;
 
+use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\RecoveryMode;
@@ -48,7 +49,7 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
 
     public static function getSubscribedServices(): array
     {
-        return [Recovery::class, Relay::class, Outages::class, Transactions::class];
+        return [Recovery::class, Relay::class, Outages::class, Transactions::class, EntityManagerInterface::class];
     }
 
     public function runIfDue(?object $event = null): void
@@ -57,7 +58,10 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
         if (Outages::now() < max($this->dueAt, $isBusy ? $this->pausedUntil : 0) || $this->isOff()) {
             return;
         }
+        $opened = null;
         try {
+            $connection = $this->services->get(EntityManagerInterface::class)->getConnection();
+            $opened = $connection->isConnected() ? null : $connection;
             $this->options ??= $this->start();
             // A lock that has outlasted one wait must not cost another between each two messages.
             $this->options->lockWaitSeconds = 0 === $this->failures ? LockLimit::SECONDS : 0;
@@ -74,6 +78,9 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
                     'exception' => $error,
                 ]);
             }
+        } finally {
+            // With `doctrine_close_connection`, an idle worker has no connection that the server could drop.
+            $opened?->close();
         }
     }
 

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Scope;
 
+use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Storage\Backlog;
 use Outboxify\Bundle\Storage\BacklogWatch;
 use Outboxify\Bundle\Storage\HostMemory;
@@ -20,7 +21,12 @@ final class BacklogGate
 
     private int $waitedAt = 0;
 
-    public function __construct(private Backlog $backlog, private BacklogWatch $watch, private HostMemory $memory) {}
+    public function __construct(
+        private Backlog $backlog,
+        private BacklogWatch $watch,
+        private HostMemory $memory,
+        private LockLimit $lockLimit,
+    ) {}
 
     /**
      * Puts the rows behind a backlog that holds, and returns whether there is one.
@@ -51,7 +57,7 @@ final class BacklogGate
      */
     public function joinAfterFailure(array $ids, string $destination, \Throwable $error): void
     {
-        ['renewedAt' => $renewedAt] = $this->backlog->readHold($destination);
+        ['renewedAt' => $renewedAt] = $this->readHold($destination);
         $this->backlog->add($ids, $destination, $renewedAt);
         $this->memory->write("clear $destination", []);
         $this->watch->noteFailedSend($destination, $error, null === $renewedAt);
@@ -64,7 +70,7 @@ final class BacklogGate
      */
     private function awaitEnd(string $destination): array
     {
-        $hold = $this->backlog->readHold($destination);
+        $hold = $this->readHold($destination);
         // A worker may be waiting for itself, and a command may have thousands of messages.
         $hasWaited = time() < $this->waitedAt + self::CLEAR_IN_SECONDS;
         if (!$hold['isFresh'] || $hold['count'] > self::SHORT_BACKLOG || $hasWaited || !$this->backlog->isMoving()) {
@@ -73,9 +79,15 @@ final class BacklogGate
         $this->waitedAt = time();
         for ($step = 0; $step < self::WAIT_STEPS && $hold['isFresh']; ++$step) {
             usleep(self::WAIT_STEP_IN_MICROSECONDS);
-            $hold = $this->backlog->readHold($destination);
+            $hold = $this->readHold($destination);
         }
 
         return $hold;
+    }
+
+    /** @return array{isFresh: bool, renewedAt: ?string, count: int} */
+    private function readHold(string $destination): array
+    {
+        return $this->lockLimit->within(LockLimit::SECONDS, fn(): array => $this->backlog->readHold($destination));
     }
 }

@@ -4,6 +4,8 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Scope;
 
+use Doctrine\DBAL\Exception\DriverException;
+use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\Messenger\AmqpTransports;
 use Outboxify\Bundle\RecoveryMode;
@@ -144,6 +146,10 @@ final class LegacySends
                 }
             }
         } catch (\Throwable $error) {
+            // A later call tries again. While the table is locked, it gets no new rows.
+            if ($error instanceof DriverException && LockLimit::isTimeout($error)) {
+                $this->outcomes += $outcomes ?? [];
+            }
             $this->logger?->warning(
                 'Could not record direct publishes in the outbox, so the relay may repeat them: {error}',
                 ['error' => $error->getMessage(), 'exception' => $error],

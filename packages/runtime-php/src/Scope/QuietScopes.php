@@ -12,6 +12,7 @@ use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Sql;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\Messenger\SendError;
+use Outboxify\Bundle\Payload\MemoryLimit;
 use Psr\Log\LoggerInterface;
 
 /** @internal runs default scopes: a publish is stored, the held write commits, and then the message is sent */
@@ -35,6 +36,7 @@ final class QuietScopes
         private Sql $sql,
         private OutsideFlush $outsideFlush,
         private LockLimit $lockLimit,
+        private MemoryLimit $memoryLimit,
         private ?LoggerInterface $logger = null,
     ) {}
 
@@ -76,6 +78,12 @@ final class QuietScopes
         $waitsForFlush = [] !== $flushing && 0 === end($flushing)->level;
         if (!$waitsForFlush && 0 === $publish->scope->level && $publish->hasAny($publish->scope->quiet->beforeFlush)) {
             $publish->sendWithoutRow();
+        }
+        if (!$waitsForFlush && MemoryLimit::isNear()) {
+            $this->commitAndSend();
+            if (!$this->memoryLimit->hasRoomFor(reset($publish->messages) ?: $publish)) {
+                $publish->sendWithoutRow();
+            }
         }
         $isIdle = 0 === $this->transactions->level();
         $followsWrite = $this->scopes->held?->lastWrite->number > end($this->scopes->quiet)->writesBefore;

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Storage;
 
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Sql;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\EventId;
@@ -40,6 +41,7 @@ final class LegacyNotes
         private EntityManagerInterface $entityManager,
         private Sql $sql,
         private Transactions $transactions,
+        private LockLimit $lockLimit,
     ) {}
 
     /** Returns the `last_error` of a row in the backlog of a transport or port. */
@@ -108,9 +110,11 @@ final class LegacyNotes
      */
     public function write(array $ids, bool $wasSent): void
     {
-        $repeated = $wasSent ? $this->findRepeated($ids) : [];
-        $this->writeNote(array_values(array_diff($ids, $repeated)), $wasSent ? self::SENT : self::NOT_CONFIRMED);
-        $this->writeNote($repeated, self::TO_REPEAT);
+        $this->lockLimit->run(function () use ($ids, $wasSent): void {
+            $repeated = $wasSent ? $this->findRepeated($ids) : [];
+            $this->writeNote(array_values(array_diff($ids, $repeated)), $wasSent ? self::SENT : self::NOT_CONFIRMED);
+            $this->writeNote($repeated, self::TO_REPEAT);
+        });
     }
 
     /**
