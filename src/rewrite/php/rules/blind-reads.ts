@@ -6,7 +6,7 @@
 import { oncePerText } from '../../../core/memo.js';
 import { shortName } from '../../../ir/php.js';
 import { toTableKey } from '../../engine/shared-transaction.js';
-import { reachOf, tablesReadBy } from '../reading/trace/reads.js';
+import { dependsOnColumns, reachOf, tablesReadBy } from '../reading/trace/reads.js';
 import { findRowChanges, type RowChange } from '../reading/trace/row-changes.js';
 import { type TraceStep, isSameUnit, mayPrecede, loopsAround, unitOf } from '../reading/trace/steps.js';
 import { isCommittedBetween } from './partial-commits.js';
@@ -22,8 +22,7 @@ export function findBlindReads(plan: ScopePlan): readonly TraceStep[] {
 }
 
 /**
- * Returns an earlier change to a table that a read counts or searches, which would no longer be committed by then. A
- * search can miss only an insert. A read of a whole `set`, such as a count, can also miss an update.
+ * Returns an earlier change to a table that a read counts or searches, which would no longer be committed by then.
  */
 export function findHiddenChange(
   plan: ScopePlan,
@@ -36,9 +35,9 @@ export function findHiddenChange(
   if (reach === 'row') return undefined;
   const tables = tablesReadBy(plan.code, read);
   return changes.find(
-    ({ step, kind, table, entity }) =>
+    ({ step, kind, table, entity, columns = [] }) =>
       step.index < read.index &&
-      (reach === 'set' || kind === 'insert') &&
+      (reach === 'set' || kind === 'insert' || dependsOnColumns(read, columns)) &&
       step.kind !== 'read' &&
       (tables.has(table) || tables.has(toEntityKey(entity?.name ?? table))) &&
       isNewlyJoined(step, read) &&

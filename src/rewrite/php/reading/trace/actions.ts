@@ -22,7 +22,7 @@ import {
   type Located,
 } from '../source/nodes.js';
 import { oncePerService, type PhpCode } from './code.js';
-import { findCountedEntities } from './collections.js';
+import { findCountedEntities, findLoadedEntities, mayLoadCollection } from './collections.js';
 import { assignedProperty } from './entity-changes.js';
 import {
   isExternal,
@@ -40,9 +40,10 @@ import type { TraceFrame, StepKind } from './steps.js';
 
 /**
  * The kind of a step, or an instruction to the tracer: follow a `call`, a `dispatch` or a `mail`, check whether an assignment
- * changes an entity or drops a lock, or add a flush and follow its listeners.
+ * changes an entity or drops a lock, add a flush and follow its listeners, or check whether a collection's `load` matters.
  */
-export type Effect = StepKind | 'call' | 'dispatch' | 'mail' | 'assign' | 'assign-or-unlock' | 'flush-and-listeners';
+export type Effect =
+  StepKind | 'call' | 'dispatch' | 'mail' | 'assign' | 'assign-or-unlock' | 'flush-and-listeners' | 'load';
 
 /** A node that adds steps to a trace, with what surrounds it among the statements that run. */
 export interface Action {
@@ -108,6 +109,7 @@ function mayBeAction(node: PhpNode): boolean {
     isDrop(node) ||
     assignedProperty(node) !== undefined ||
     isThrowOrExit(node) ||
+    mayLoadCollection(node) ||
     node.type === 'shell_command_expression' ||
     (node.type === 'name' && node.parent?.type === 'expression_statement')
   );
@@ -139,6 +141,7 @@ function effectsOf(code: PhpCode, place: Located): readonly Effect[] {
   if (node.type === 'throw_expression') return ['throw'];
   if (isDrop(node) && dropsLock(place)) return ['assign-or-unlock'];
   if (isDrop(node) || assignedProperty(node) !== undefined) return ['assign'];
+  if (mayLoadCollection(node)) return findLoadedEntities(code, place).length > 0 ? ['load'] : [];
   if (!isCall(node)) return [node.type === 'shell_command_expression' ? 'external' : 'exit'];
   const resolved = code.resolved(place);
   const use = lockUseOf(code, place, resolved);

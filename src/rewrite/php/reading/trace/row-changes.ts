@@ -26,6 +26,8 @@ export interface RowChange {
   readonly table: string;
   /** The expressions that choose its rows, in terms of the handler's variables. */
   readonly keys: () => readonly string[];
+  /** The properties or columns that an update sets. Empty for a delete, and if they are unknown. */
+  readonly columns?: readonly string[];
   readonly entity: PhpClass | null;
   /** The statement with its SQL, or the entity's file. */
   readonly text: string;
@@ -73,7 +75,7 @@ function readEntityChange(code: PhpCode, change: TraceStep, step: TraceStep | un
   // Few rules get as far as comparing keys.
   let expanded: string | undefined;
   const key = (): string => (expanded ??= expand(origin));
-  const isNew = /^(?:object_creation|scoped_call)_expression$/.test(origin.node.type);
+  const isNew = CREATION.test(origin.node.type);
   const isLoaded = (): boolean => !isNew && (key().includes(VARYING) || /->(?:find|get|load)\w*\(/.test(key()));
   // `persist` of a loaded entity writes nothing.
   if (isPersist && isLoaded()) return null;
@@ -86,7 +88,15 @@ function readEntityChange(code: PhpCode, change: TraceStep, step: TraceStep | un
   const { text } = entity.file;
   const table = tableOf(entity);
   const source = origins.findLast((each) => sourceOf(each.file, each.node) === '$this')?.frame.caller ?? change;
-  return { source, step, kind: isPersist ? 'insert' : 'update', table, keys: () => [key()], entity, text };
+  const columns = property === undefined ? [] : [sourceOf(change.file, fieldOf(property, 'name'))];
+  return { source, step, kind: isPersist ? 'insert' : 'update', table, keys: () => [key()], columns, entity, text };
+}
+
+const CREATION = /^(?:object_creation|scoped_call)_expression$/;
+
+/** Whether a property belongs to an object that the handler has made. */
+export function isOfNewObject({ frame, file, node }: Level): boolean {
+  return CREATION.test(originsOf({ frame, file, node: fieldOf(node, 'object') ?? node }).at(-1)?.node.type ?? '');
 }
 
 const tableOf = oncePerObject(({ file, name }: PhpClass) =>
@@ -135,6 +145,7 @@ function readStatement(step: TraceStep): RowChange | null {
     kind,
     table: normalize(table),
     keys: () => keys.filter((key) => key.includes('$')),
+    columns: /\bSET\b(.*?)\bWHERE\b/is.exec(text)?.[1]?.match(/\w+(?=\W?\s*=)/g) ?? [],
     entity: null,
     text,
   };

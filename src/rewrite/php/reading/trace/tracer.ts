@@ -12,12 +12,15 @@ import { classAround } from '../source/project.js';
 import { actionsIn, type Action, type Effect } from './actions.js';
 import { calleesOf, isHandedDown, isOnThis, listenersOf, locateAll, mailListeners } from './callees.js';
 import type { PhpCode } from './code.js';
+import { findLoadedEntities } from './collections.js';
 import { assignedProperty, mayBeManaged } from './entity-changes.js';
 import { flagsOf, isSwitchedOff } from './flags.js';
 import { flushListeners } from './flush-listeners.js';
 import { listLoadListeners } from './load-listeners.js';
 import { messageClass } from './message-class.js';
+import { keyOf } from './reads.js';
 import { handlesInTransaction, isOnFlushingBus, mayLeave } from './routing.js';
+import { findRowChanges, isOfNewObject } from './row-changes.js';
 import { feedsPublish, levelsOf, rootOf, type TraceFrame, type Level, type TraceStep, type StepKind } from './steps.js';
 
 /** A trace enters at most this many functions, counting each once for each situation. */
@@ -101,6 +104,8 @@ class Tracer {
   private writes = 0;
   /** The last change to an entity, unless a flush has followed it. */
   private unflushed: TraceStep | undefined;
+  /** The tables that the first `writes` have changed. */
+  private written: { readonly writes: number; readonly keys: readonly string[] } | undefined;
 
   constructor(private readonly code: PhpCode) {}
 
@@ -126,6 +131,7 @@ class Tracer {
     if (effect === 'mail') return this.mail(site);
     if (effect === 'flush-and-listeners') return this.flush(site);
     if (effect === 'assign' || effect === 'assign-or-unlock') return this.assign(site, effect !== 'assign');
+    if (effect === 'load') return this.load(site);
     this.add(effect, site);
     if (effect === 'read' && this.writes > 0) this.runLoadListeners(site);
     if (effect === 'begin') this.transactions = [...this.transactions, level];
@@ -149,6 +155,17 @@ class Tracer {
     if (kind === 'flush' || kind === 'statement') this.writes += 1;
     if (kind === 'flush') this.unflushed = undefined;
     if (kind === 'change') this.unflushed = this.steps.at(-1);
+  }
+
+  /** A collection may have been loaded before. So it counts as a read only where it has rows of a table that was written. */
+  private load(site: Site): void {
+    if (this.writes === 0 || isOfNewObject(site.level)) return;
+    const loaded = findLoadedEntities(this.code, site.level).map(keyOf);
+    if (this.written?.writes !== this.writes) {
+      const changes = findRowChanges(this.code, this.steps, []);
+      this.written = { writes: this.writes, keys: changes.map(({ entity, table }) => keyOf(entity?.name ?? table)) };
+    }
+    if (this.written.keys.some((key) => loaded.includes(key))) this.add('read', site);
   }
 
   private assign(site: Site, dropsLock: boolean): void {
