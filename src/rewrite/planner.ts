@@ -54,10 +54,19 @@ export function planRewrite(findings: HandlerFindings, to: RewriteStage, context
       : null;
     if (again !== null) return again;
     const planned = planInLanguage(findings, to, context);
-    return planAfterMove(planned, findings, context, (moved, after) => planInLanguage(moved, to, after));
+    const final = planAfterMove(planned, findings, context, (moved, after) => planInLanguage(moved, to, after));
+    return to === 'dual-publish' && findings[0].handler.entry === 'subscriber' ? withRedelivery(final) : final;
   } catch (error) {
     return { codemod: null, result: { kind: 'skip', reason: toRefusal(error, findings[0].handler) } };
   }
+}
+
+function withRedelivery(planned: Planned): Planned {
+  const { result } = planned;
+  if (result.kind !== 'edits') return planned;
+  const text =
+    "A subscriber runs this handler. If a crash or an outage makes it run again, each run's write gets its event, with an id of its own. Give that subscriber an inbox with '--transaction' to prevent the second run.";
+  return { ...planned, result: { ...result, followUps: [...result.followUps, text] } };
 }
 
 function planInLanguage(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {

@@ -58,7 +58,7 @@ export function planEvent(shared: FormState, site: PlacedSite, taken: Set<string
       verdict.notes.addAbout(
         describe(expression),
         (calls) =>
-          `A message that was sent inside a transaction now follows the commit: ${calls}. A failed send does not roll that transaction back: it is logged, and the message stays in the outbox. Its locks no longer keep the messages of several replicas in order.`,
+          `A message that was sent inside a transaction now follows the commit: ${calls}. A failed send does not roll that transaction back: it is logged, and the message stays in the outbox. Its locks no longer keep the messages of concurrent requests in order.`,
       );
   }
   writeCaptures(state, blocks);

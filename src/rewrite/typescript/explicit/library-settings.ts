@@ -1,9 +1,10 @@
 /** Finds the settings of a database library under which a write acts otherwise in a transaction that we add. */
 import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
+import { filesIn } from '../../../workspace/workspace.js';
 import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
-import { sourcesWith } from '../reading/code/sources.js';
+import { oncePerService, sourcesWith } from '../reading/code/sources.js';
 import { describe } from '../reading/code/steps.js';
 import { findDefaultIsolation, TYPEORM_COMPOUND } from '../reading/queries/typeorm-transactions.js';
 import { mayTimeOut } from '../scope/outside.js';
@@ -25,6 +26,12 @@ export function describeUnfitSetting(code: Code, orm: string, write: ts.Node): s
     return `The client may time ${name} out, and could then not end its transaction.`;
   if (orm === 'knex' && findCall(KNEX_REBINDING) !== undefined)
     return `${name} may choose its own transaction or connection.`;
+  const schema =
+    orm === 'mongoose' ? sourcesWith(code, /\bwriteConcern\b/).find(({ text }) => /Schema\b/.test(text)) : undefined;
+  if (schema !== undefined) return `${name} could lose the write concern of a schema in '${schema.file}'.`;
+  const deferring = orm === 'prisma' ? findDeferredConstraint(code, null) : undefined;
+  if (deferring !== undefined)
+    return `'${deferring}' has a deferred constraint, whose error Prisma does not translate at a commit.`;
   if (orm !== 'typeorm') return null;
   if (/\btransaction\s*:/.test(write.getText())) return `${name} chooses whether it has a transaction.`;
   if (findCall(TYPEORM_COMPOUND) !== undefined) {
@@ -34,3 +41,9 @@ export function describeUnfitSetting(code: Code, orm: string, write: ts.Node): s
   const [source] = sourcesWith(code, TYPEORM_SUBSCRIBERS);
   return source === undefined ? null : `'${source.file}' listens to transactions, and ${name} has none today.`;
 }
+
+const findDeferredConstraint = oncePerService(({ context: { workspace, service } }, _: null) =>
+  filesIn(workspace, service.root).find(
+    (file) => file.endsWith('.sql') && /\bINITIALLY\s+DEFERRED\b/i.test(workspace.read(file) ?? ''),
+  ),
+);

@@ -6,6 +6,7 @@ import { ts } from '../../../core/typescript.js';
 import { isInside, isInTry, isStatementList, unwrap } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
 import { describeCallInWay } from '../scope/broker-calls.js';
+import { describeLockedValue } from '../scope/locked-values.js';
 import { catchesAt, passesOn } from '../scope/catches.js';
 import { loopsAround } from '../scope/order.js';
 import { describe, fileOf, rangeOf } from '../reading/code/steps.js';
@@ -79,7 +80,9 @@ function checkPhantom(
   const level = { frame: body, node: expression };
   const isInTransaction = (node: ts.Node): boolean => commit === null || !isInside(commit, node);
   const isCaught = catchesAt(level).some((each) => isInTransaction(each.node) && !passesOn(state.code, each));
-  const inWay = send.isPhantom ? describeCallInWay(state.code, send.step, send.step.call) : null;
+  const inWay = send.isPhantom
+    ? (describeCallInWay(state.code, send.step, send.step.call) ?? describeLockedValue(state.code, send.step))
+    : null;
   if (inWay !== null) refuse('publish-result-used', `${describe(expression)} cannot follow the commit: ${inWay}.`);
   if (isRead || send.isPhantom || isCaught || timing === 'unawaited')
     refuse(

@@ -13,6 +13,7 @@ import { oncePerService } from '../reading/code/sources.js';
 import type { QueryStep } from '../reading/code/steps.js';
 import { isModel } from '../reading/queries/models.js';
 import { isOnMysql } from '../reading/queries/queries.js';
+import { textOf } from '../reading/queries/row-changes.js';
 import { TYPEORM_COMPOUND } from '../reading/queries/typeorm-transactions.js';
 import { endsOf, keyOf } from '../reading/values/origins.js';
 
@@ -32,7 +33,7 @@ export function needsSingleStatement(code: Code, orm: string): boolean {
 
 export function isSingleStatement(code: Code, { node }: QueryStep): boolean {
   const chain = isInvocation(node) ? findChain(code, node) : null;
-  if (chain === null) return false;
+  if (chain === null || /;\s*(?:INSERT|UPDATE|DELETE|REPLACE)\b/i.test(textOf(code, node))) return false;
   const calls = (methods: RegExp): boolean => chain.links.some(({ method }) => methods.test(method));
   switch (chain.orm.id) {
     case 'typeorm':

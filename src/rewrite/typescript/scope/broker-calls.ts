@@ -4,6 +4,7 @@
  *     await queue.remove(id);        // in a transaction, the row's lock keeps these two together
  *     await queue.add(name, data, { jobId: id });
  *     await redis.del(key);          // fails in an outage, although recovery would send the job
+ *     channel.ack(message);          // so does this, after a publish through amqplib
  */
 import { ts } from '../../../core/typescript.js';
 import { callsIn, enclosingFunction, isInside } from '../../../editing/ast.js';
@@ -18,9 +19,14 @@ import { cannotFollow } from '../reading/trace/branches.js';
 import { isOtherQueue, moduleOf, readersOf } from '../rules/expected-messages.js';
 import { catchesAt } from './catches.js';
 import { levelAt, mayThrow } from './compensation.js';
-import { listOpenStretches } from './open-stretches.js';
+import { listCallers, listOpenStretches } from './open-stretches.js';
 
 const ON_REDIS = /^(?:bullmq|bull|bee-queue|ioredis|redis)$/;
+/** On a closed channel of amqplib, the first throw at once, and the others reject. */
+const [THROWS_AT_ONCE, ASKS_BROKER] = [
+  /^(?:publish|sendToQueue|ack(?:All)?|nack(?:All)?|reject)$/,
+  /^(?:waitForConfirms|close|get|(?:check|assert|bind|purge|delete)(?:Queue|Exchange))$/,
+];
 
 export const MOVE_BOTH = 'Move both out of the transaction, or undo the rewrite.';
 
@@ -39,36 +45,43 @@ export function describeCallInWay(code: Code, step: Level, publish: ts.CallExpre
     )
     .find((call) => moduleOf(code, call) === module && !isOtherQueue(code, publish, call));
   if (use !== undefined) return `${describe(use)} works on its queue in that transaction`;
+  const closes = (call: ts.CallExpression): boolean =>
+    moduleOf(code, call) === module && /^(?:close|disconnect|quit)$/.test(methodOf(call));
+  const [end] = stretches.flatMap(({ fn, site, end }) =>
+    callsIn(fn).filter((call) => call.end <= end && follows(site, call) && closes(call)),
+  );
+  if (end !== undefined) return `${describe(end)} closes its client in that transaction`;
   const isUncommitted = (call: ts.Node): boolean =>
     stretches.some(({ fn, end }) => fn === enclosingFunction(call) && call.end <= end);
   const failing = listFailingCalls(code, step, publish).find((call) => !isUncommitted(call));
   return failing === undefined ? null : `in an outage, ${describe(failing)} would fail the handler after its commit`;
 }
 
-/** Returns the handler's later calls that fail it while the broker is down, as a failed send does today. */
+/** Returns the later calls of the handler and its callers that fail while the broker is down, as a failed send does today. */
 export function listFailingCalls(code: Code, step: Level, publish: ts.CallExpression): readonly ts.Node[] {
-  if (!ON_REDIS.test(moduleOf(code, publish))) return [];
+  const isAmqp = moduleOf(code, publish) === 'amqplib';
+  if (!isAmqp && !ON_REDIS.test(moduleOf(code, publish))) return [];
   const found: ts.Node[] = [];
-  for (const site of listSites(step)) {
+  const stack = levelsOf(step).map(({ node }) => node);
+  const sites = new Set(stack.slice(0, 1));
+  for (const site of sites) {
     const fn = enclosingFunction(site);
-    if (fn === null || useOf(site).kind === 'discarded') break;
+    if (fn === null) continue;
+    // What a publisher does on its channel belongs to its send.
+    const isInPublisher = stack.slice(0, -1).includes(site);
+    const listCommands = (call: ts.CallExpression): readonly ts.CallExpression[] =>
+      isAmqp
+        ? channelCallsOf(code, call).filter((each) => !isInPublisher || throwsAtOnce(code, each))
+        : redisCommandsOf(code, call);
     const fails = (call: ts.CallExpression): boolean =>
       follows(site, call) &&
-      passesErrorOn(site, call) &&
-      passesErrorOn(call, site) &&
-      redisCommandsOf(code, call).some((command) => command === call || passesErrorOn(command));
+      passesErrorOn(code, site, call) &&
+      passesErrorOn(code, call, site) &&
+      listCommands(call).some((command) => command === call || passesErrorOn(code, command));
     found.push(...callsIn(fn).filter(fails));
-    if (!passesErrorOn(site)) break;
+    if (passesErrorOn(code, site)) for (const caller of listCallers(code, stack, site, fn)) sites.add(caller);
   }
   return found;
-}
-
-/** Returns the calls that lead to a step, also those around its region, innermost first. */
-function listSites(step: Level): readonly ts.Node[] {
-  const sites = levelsOf(step).map(({ node }) => node);
-  const findHost = (): ts.Node | undefined => enclosingFunction(sites.at(-1) ?? step.node)?.parent;
-  for (let host = findHost(); host !== undefined && ts.isCallExpression(host); host = findHost()) sites.push(host);
-  return sites;
 }
 
 function follows(site: ts.Node, call: ts.Node): boolean {
@@ -77,13 +90,24 @@ function follows(site: ts.Node, call: ts.Node): boolean {
 }
 
 /** True if the error of a call leaves its function, or reaches a `catch` that is around `other` too. */
-function passesErrorOn(call: ts.Node, other?: ts.Node): boolean {
+function passesErrorOn(code: Code, call: ts.Node, other?: ts.Node): boolean {
   const { kind, swallowers } = useOf(call);
   const lets = catchesAt(levelAt(call)).every(
     (each) => mayThrow(each) || (other !== undefined && isInside(other, each.node)),
   );
-  return kind !== 'discarded' && swallowers.length === 0 && lets;
+  return (kind !== 'discarded' || throwsAtOnce(code, call)) && swallowers.length === 0 && lets;
 }
+
+function throwsAtOnce(code: Code, call: ts.Node): boolean {
+  return ts.isCallExpression(call) && THROWS_AT_ONCE.test(methodOf(call)) && moduleOf(code, call) === 'amqplib';
+}
+
+const channelCallsOf = amongReachedCalls(
+  (code, call) =>
+    moduleOf(code, call) === 'amqplib' &&
+    code.resolved(call)?.effects.publish !== true &&
+    (throwsAtOnce(code, call) || ASKS_BROKER.test(methodOf(call))),
+);
 
 const removalsOf = amongReachedCalls((code, call) => removesMessages(moduleOf(code, call), methodOf(call)));
 

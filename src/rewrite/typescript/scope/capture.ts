@@ -262,7 +262,7 @@ function checkSend(state: ScopeState, send: Send): void {
   verdict.notes.addAbout(
     describe(step.call),
     (calls) =>
-      `A message that was sent inside a transaction now follows the commit: ${calls}. A failed send does not roll that transaction back: it is logged, and the message stays in the outbox. Its locks no longer keep the messages of several replicas in order.`,
+      `A message that was sent inside a transaction now follows the commit: ${calls}. A failed send does not roll that transaction back: it is logged, and the message stays in the outbox. Its locks no longer keep the messages of concurrent requests in order.`,
   );
 }
 

@@ -35,6 +35,7 @@ import { runsInSeries } from '../reading/trace/callbacks.js';
 import { indexOf, stepsUnder } from '../reading/trace/step-index.js';
 import { findWaitForJob } from './awaited-jobs.js';
 import { describeCallInWay } from './broker-calls.js';
+import { describeLockedValue } from './locked-values.js';
 import { catchesAround, isLogOnly, type Catch } from './catches.js';
 import { isAnswerOfHelper, isSentByHelper } from './inner-scopes.js';
 import { isInLoop, isRepeatedWith, leavesLoop, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
@@ -205,6 +206,7 @@ function needsAnswer({ code, steps }: ScopeState, { step, flow, block, isSynchro
     !(ts.isBlock(handler.body) && alwaysFails(handler.body)) &&
     !indexOf(steps).controls.all.some((control) => isUnder(control, handler));
   if (findWaitForJob(code, step) !== undefined || describeCallInWay(code, step, step.call) !== null) return true;
+  if (describeLockedValue(code, step) !== null) return true;
   if (flow.isUnawaited || isSynchronous) return false;
   if (catchesAround(step).some(continuesTransaction)) return true;
   if (flow.reader === null) return false;

@@ -17,8 +17,11 @@ export function describeEarlyConnect({ steps }: ScopeState, sends: readonly Send
     sends.some((send) => precedes(steps, step, send.step));
   const connect = steps.find(precedesMessage);
   if (connect === undefined) return null;
+  const outcome = sends.some((send) => send.isInTransaction)
+    ? 'your transaction fails, as today'
+    : 'the write stays and the event is lost, as today; move it before the write to prevent that';
   return note(
     'outage',
-    `${describe(connect.node)} runs before the message is stored. If an outage of the broker makes it fail, the write stays and the event is lost, as today; move it before the write to prevent that. If only the send fails, the handler goes on, and recovery sends the event later. A client that only queues it is waited for, as today.`,
+    `${describe(connect.node)} runs before the message is stored. If an outage of the broker makes it fail, ${outcome}. If only the send fails, the handler goes on, and recovery sends the event later. A client that only queues it is waited for, as today.`,
   );
 }

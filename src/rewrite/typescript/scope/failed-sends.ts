@@ -93,7 +93,8 @@ function findCause(state: ScopeState, send: Send, stop: ts.Node | null): string 
   const publisher = isStoredCall(send.step) ? findPublisher(state.code, send.step.call) : null;
   const compensation = publisher?.undoing ?? findCompensation(state, [send]);
   if (compensation !== null) return `${describeReaction(compensation)} may undo or replace the work.`;
-  const [failing] = isAnsweredInPlace(send) ? listFailingCalls(state.code, send.step, send.step.call) : [];
+  const failsInPlace = isAnsweredInPlace(send) || (send.isSynchronous && !send.isInTransaction);
+  const [failing] = failsInPlace ? listFailingCalls(state.code, send.step, send.step.call) : [];
   if (failing !== undefined) return `${describe(failing)} would fail in the same outage.`;
   const buffer = findBuffer(send);
   if (buffer !== undefined) return `${describe(buffer)} may keep the message and send it later.`;

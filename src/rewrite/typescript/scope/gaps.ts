@@ -17,6 +17,7 @@ import { indexOf } from '../reading/trace/step-index.js';
 import { classifyCursor } from './cursors.js';
 import { findWaitForJob } from './awaited-jobs.js';
 import { describeCallInWay } from './broker-calls.js';
+import { describeLockedValue } from './locked-values.js';
 import type { Draft } from './draft.js';
 import { classifyCall } from './holds.js';
 import { describeObservableReadHook } from './hook-effects.js';
@@ -78,6 +79,8 @@ function explainCause(draft: Draft, gap: Level): string | null {
   if (hook !== null) return `${describe(gap.node)} may run ${hook}.`;
   if (call?.read !== undefined && classifyCursor(code, steps, call.read) === 'certain')
     return `The write has to commit before ${describe(gap.node)}, whose cursor runs outside the transaction and could miss it.`;
+  if (call?.isBlind === true)
+    return `The write has to commit before ${describe(gap.node)}, or concurrent requests would miss each other's rows.`;
   if (own !== undefined && isQuery(own) && own.action === 'transaction')
     return `The write has to commit before ${describe(gap.node)}, which begins a transaction of its own.`;
   if (isInvocation(gap.node) && findChain(code, gap.node) !== null && mayTimeOut(code, gap))
@@ -101,6 +104,7 @@ function explainCause(draft: Draft, gap: Level): string | null {
       return `${describe(gap.node)} has to be sent inside your transaction, as today: ${describe(wait)} may wait for its subscriber.`;
     const why = send.isPhantom
       ? (describeCallInWay(state.code, send.step, send.step.call) ??
+        describeLockedValue(state.code, send.step) ??
         "the code goes on with the broker's answer or error")
       : 'it precedes every query of the scope';
     return `${describe(gap.node)} has to be sent inside your transaction, as today: ${why}.`;

@@ -16,7 +16,6 @@ export interface Stretch {
 /** The innermost comes first. */
 export function listOpenStretches(code: Code, publish: Level): readonly Stretch[] {
   const stack = levelsOf(publish).map(({ node }) => node);
-  // The trace knows the callers up to the region. Beyond it, all callers count.
   const sites = new Set(stack.slice(0, 1));
   const stretches: Stretch[] = [];
   for (const site of sites) {
@@ -25,12 +24,22 @@ export function listOpenStretches(code: Code, publish: Level): readonly Stretch[
     const commit = callsIn(fn).findLast((call) => call.pos >= site.end && endsTransaction(call, 'commit'));
     stretches.push({ fn, site, end: commit?.pos ?? fn.end });
     if (commit !== undefined || isTransactionBody(code, fn)) continue;
-    const traced = stack.includes(site) ? stack[stack.indexOf(site) + 1] : undefined;
-    const host = traced ?? (ts.isCallOrNewExpression(fn.parent) ? fn.parent : undefined);
-    for (const caller of host === undefined ? code.callersOf(fn) : [host])
-      if (!code.isGenerated(caller.getSourceFile().fileName)) sites.add(caller);
+    for (const caller of listCallers(code, stack, site, fn)) sites.add(caller);
   }
   return stretches;
+}
+
+/** Returns the calls that run `fn`, which has `site`. The trace's `stack` knows them up to the region. Beyond it, all count. */
+export function listCallers(
+  code: Code,
+  stack: readonly ts.Node[],
+  site: ts.Node,
+  fn: FunctionNode,
+): readonly ts.Node[] {
+  const traced = stack.includes(site) ? stack[stack.indexOf(site) + 1] : undefined;
+  const host = traced ?? (ts.isCallOrNewExpression(fn.parent) ? fn.parent : undefined);
+  const callers: readonly ts.Node[] = host === undefined ? code.callersOf(fn) : [host];
+  return callers.filter((caller) => !code.isGenerated(caller.getSourceFile().fileName));
 }
 
 const ENDS = {

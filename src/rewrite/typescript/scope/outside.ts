@@ -39,6 +39,7 @@ import { commonFrameOf } from '../reading/trace/branches.js';
 import { usesOtherPool } from '../reading/trace/separate-work.js';
 import { framesOf, indexOf } from '../reading/trace/step-index.js';
 import { keyOf } from '../reading/values/origins.js';
+import { findHiddenWrite } from './blind-reads.js';
 import { classifyCursor } from './cursors.js';
 import { withAcknowledgements } from './deliveries.js';
 import { isFirstUse } from './first-use.js';
@@ -49,7 +50,7 @@ import type { Wait } from './waits.js';
 /**
  * Returns the steps with those added that a trace does not list: the release of a lock, a change to a cache in memory, and a
  * scope that is no default scope. A read becomes an outside call if it goes through another data layer, if its client may time it out,
- * if it opens a MongoDB cursor on the write, or if it runs a hook that reaches outside.
+ * if it would miss the writes of other replicas, if it opens a MongoDB cursor on the write, or if it runs a hook that reaches outside.
  */
 export function withSharedState(state: PlanState): readonly TraceStep[] {
   const { code, region, steps } = state;
@@ -84,13 +85,17 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
     const chain = isInvocation(step.node) ? findChain(code, step.node) : null;
     if (chain !== null && usesOtherPool(code, chain)) return 'certain';
     if (writes.every(({ orm }) => orm !== step.orm)) return 'possible';
-    const own = mayTimeOut(code, step) ? 'certain' : classifyCursor(code, steps, step);
+    const own =
+      mayTimeOut(code, step) || findHiddenWrite(state, step) !== undefined
+        ? 'certain'
+        : classifyCursor(code, steps, step);
     const wait = own === 'none' && describeObservableReadHook(state, step) !== null ? 'possible' : own;
     return wait !== 'none' && isUndoneWith(state, step, step) ? 'none' : wait;
   };
   const all = steps.map((step): TraceStep => {
     const wait = isQuery(step) ? classifyRead(step) : 'none';
-    if (isQuery(step) && wait !== 'none') return { ...toOutsideCall(step, wait), read: step };
+    if (isQuery(step) && wait !== 'none')
+      return { ...toOutsideCall(step, wait), read: step, isBlind: findHiddenWrite(state, step) !== undefined };
     const isSetUp = step.kind === 'external' && (getsClient(steps, step) || isFirstUse(code, steps, step));
     if (isSetUp) return { ...step, role: 'broker' };
     return step.kind === 'external' ? withAcknowledgements(code, step) : step;

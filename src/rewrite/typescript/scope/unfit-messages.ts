@@ -10,11 +10,28 @@ import { describe } from '../reading/code/steps.js';
 import { endsOf } from '../reading/values/origins.js';
 
 export function checkMessages(code: Code, findings: readonly Finding[]): void {
+  checkPoolQueue(code);
   for (const finding of findings) {
     checkEarlierWrite(finding);
     checkListEntry(code, finding);
   }
 }
+
+/** Marks and polls take connections of the service's pool, so a request could find none. */
+function checkPoolQueue(code: Code): void {
+  const [option] = listPoolsWithoutQueue(code, null);
+  if (option !== undefined)
+    refuse(
+      'query-unsupported',
+      `${describe(option)} would fail requests while the outbox uses a connection. Let the pool wait.`,
+    );
+}
+
+const listPoolsWithoutQueue = oncePerService((code, _: null) =>
+  findInSources(code, /\bwaitForConnections\b/, ts.isPropertyAssignment).filter((each) =>
+    /^waitForConnections\s*:\s*false$/.test(each.getText()),
+  ),
+);
 
 /** A message that opens a transaction may announce the write before it, which a rollback does not undo. */
 function checkEarlierWrite({ publish, writes }: Finding): void {

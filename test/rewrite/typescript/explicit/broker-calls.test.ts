@@ -7,6 +7,7 @@ const SAVE = "await db('loans').update({ id });";
 const ADD = "await queue.add('due', { id }, { jobId: `due-${id}` });";
 const REMOVE = 'await queue.remove(`due-${id}`);';
 const DROP = 'await redis.del(`loan:${id}`);';
+const PUBLISH = "channel.publish('loans', 'due', Buffer.from(id));";
 const inCallback = (...body) => `await db.transaction(async (trx) => {\n${body.join('\n')}\n});`;
 
 async function open(body, more = '') {
@@ -19,12 +20,16 @@ exports.mails = new Queue('mails');
 exports.redis = new Redis();\n`,
     'src/loans.js': `const { db } = require('./db');
 const { queue, mails, redis } = require('./queue');
+let channel;
+exports.start = async () => {
+channel = await (await require('amqplib').connect('')).createConfirmChannel();
+};
 async function cancel(id) {\n${REMOVE}\n}
 async function drop(id) {\n${DROP}\n}
 async function tryToDrop(id) {\ntry {\n${DROP}\n} catch (error) {\nconsole.log(error);\n}\n}
 exports.lend = async function lend(id, isOff) {\n${body}\n};\n${more}`,
   };
-  const project = await plannedProject(files, ['bullmq', 'ioredis'], null);
+  const project = await plannedProject(files, ['bullmq', 'ioredis', 'amqplib'], null);
   saveAnswers(project.cwd, { entry: 'no', gap: 'as-is' });
   return project;
 }
@@ -43,6 +48,62 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
     ['reads it back', inCallback(WRITE, ADD, 'await (await queue.getJob(`due-${id}`)).promote();')],
   ])('does not move a send out of a transaction that %s', async (_, body) => {
     expect((await rewrite(body)).refusal).toContain('works on its queue in that transaction');
+  });
+
+  const BUMP = "const [row] = await trx('loans').where({ id }).increment('version', 1).returning('*');";
+  const LOCK = "const row = await trx('loans').where({ id }).forUpdate().first();";
+  it.each([
+    [true, 'a counter', inCallback(BUMP, "await queue.add('due', { id, version: row.version });")],
+    [true, 'the whole row', inCallback(BUMP, WRITE, "const data = { row };\nawait queue.add('due', data);")],
+    [
+      true,
+      'what it has computed',
+      inCallback(LOCK, 'const left = row.left - 1;', WRITE, "await queue.add('due', { left });"),
+    ],
+    [true, 'a value from a helper', inCallback('const { version } = await bump(trx, id);', 'await tell(version);')],
+    [
+      true,
+      'a value that it has read back',
+      inCallback(WRITE, "const row = await trx('loans').where({ id }).first();", "await queue.add('due', row);"),
+    ],
+    [
+      false,
+      'a value of another table',
+      inCallback(WRITE, "const row = await trx('books').first();", "await queue.add('due', row);"),
+    ],
+    [false, 'only ids', inCallback(BUMP, "await queue.add('due', { id: row.id, userId: row.user_id });")],
+    [
+      false,
+      'a new row',
+      inCallback("const [row] = await trx('loans').insert({ id }, '*');", "await queue.add('due', row);"),
+    ],
+    [false, 'the row after the commit', `const row = ${inCallback(BUMP, 'return row;')}\nawait queue.add('due', row);`],
+  ])("leaves a send under its row's lock (%s) if it has %s", async (stays, _, body) => {
+    const helpers = `async function bump(trx, id) {\n${BUMP}\nreturn row;\n}
+async function tell(version) {\nawait queue.add('due', { version });\n}\n`;
+    const { refusal, outcome } = await rewrite(body, helpers);
+    expect([refusal.includes('keeps its messages in order'), outcome === 'written']).toEqual([stays, !stays]);
+  });
+
+  it.each([
+    [true, `await exports.lend(id);\n${DROP}`],
+    [false, `await exports.lend(id).catch(console.error);\n${DROP}`],
+    [false, `${DROP}\nawait exports.lend(id);`],
+  ])("withdraws (%s) an event by what the handler's caller does next", async (withdraws, caller) => {
+    const { outcome, read } = await rewrite(`${SAVE}\n${ADD}`, `exports.serve = async (id) => {\n${caller}\n};\n`);
+    expect([outcome, read('src/loans.js').includes('withdraw: true')]).toEqual(['written', withdraws]);
+  });
+
+  it.each([
+    ['would fail the handler', `${inCallback(WRITE, PUBLISH)}\nchannel.ack(isOff);`],
+    ['closes its client', inCallback(WRITE, PUBLISH, 'await channel.close();')],
+  ])('does not move a publish through amqplib if a later call %s', async (reason, body) => {
+    expect((await rewrite(body)).refusal).toContain(reason);
+  });
+
+  it('refuses beside a pool that lets no request wait', async () => {
+    const { refusal } = await rewrite(`${SAVE}\n${ADD}`, 'exports.pool = { waitForConnections: false };\n');
+    expect(refusal).toContain('Let the pool wait');
   });
 
   it('does not commit a transaction in an outage that then fails the handler', async () => {
@@ -78,6 +139,10 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
     [true, 'a command in the same try', `try {\n${SAVE}\n${ADD}\n${DROP}\n} catch (error) {\nconsole.log(error);\n}`],
     [false, 'a command whose error is only logged', `${SAVE}\n${ADD}\nawait tryToDrop(id);`],
     [false, 'a command that nothing awaits', `${SAVE}\n${ADD}\nredis.del(id).catch(console.error);`],
+    [true, 'a wait for confirms', `${SAVE}\n${PUBLISH}\nawait channel.waitForConfirms();`],
+    [true, 'a question to RabbitMQ', `${SAVE}\n${PUBLISH}\nreturn await channel.checkQueue('due');`],
+    [true, 'an acknowledgement', `${SAVE}\n${PUBLISH}\nchannel.ack(isOff);`],
+    [false, 'nothing else on its channel', `${SAVE}\n${PUBLISH}`],
     [false, 'the end of the connection', `${SAVE}\n${ADD}\nawait queue.close();`],
   ])('withdraws (%s) an event before %s', async (withdraws, _, body) => {
     const { outcome, read } = await rewrite(body);

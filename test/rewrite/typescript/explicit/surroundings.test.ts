@@ -41,6 +41,7 @@ exports.orm = MikroORM.initSync({});`;
         inserts: [AGAIN, "await db('loans').insert({ id });"],
         builds: [AGAIN, "await db('loans').insert(rows.add(id));"],
         takesFromList: ['reassigned-variable', "await db('loans').insert({ id: flag.pop() });"],
+        makesTwo: [UNFIT, "await db.raw('INSERT INTO loans VALUES (1); INSERT INTO notes VALUES (1)');"],
         counts: ['reassigned-variable', "await db('loans').insert({ id: next() });"],
       },
     },
@@ -151,6 +152,26 @@ exports.Archive = class Archive extends Repository {
         upserts: [AGAIN, 'await db.loan.upsert({ where: { id }, create: { id }, update: { flag } });'],
         nests: [UNFIT, 'await db.loan.create({ data: { id, fees: { create: [{ id }] } } });'],
       },
+    },
+    {
+      title: 'Prisma with a deferred constraint',
+      packages: ['@prisma/client'],
+      database: "const { PrismaClient } = require('@prisma/client');\nexports.db = new PrismaClient();",
+      files: {
+        'prisma/schema.prisma': 'datasource db {\n  provider = "postgresql"\n}\nmodel Loan {\n  id Int @id\n}\n',
+        'prisma/migrations/1_keys/migration.sql': 'ALTER TABLE "Loan" ADD UNIQUE (id) DEFERRABLE INITIALLY DEFERRED;',
+      },
+      head: "const { db } = require('./db');",
+      writes: { creates: [UNFIT, 'await db.loan.create({ data: { id } });'] },
+    },
+    {
+      title: "Mongoose with a schema's write concern",
+      packages: ['mongoose'],
+      database: `const mongoose = require('mongoose');
+mongoose.connect(process.env.DATABASE_URL);
+exports.Loan = mongoose.model('Loan', new mongoose.Schema({}, { writeConcern: { w: 'majority' } }));`,
+      head: "const { Loan } = require('./db');",
+      writes: { creates: [UNFIT, 'await Loan.create({ id });'] },
     },
     {
       title: 'MikroORM',

@@ -124,6 +124,8 @@ export interface ExternalStep extends Level {
   readonly merged?: readonly ExternalStep[];
   /** For a read that counts as an outside call: that read. */
   readonly read?: QueryStep;
+  /** True if that read would miss the uncommitted writes of concurrent requests. */
+  readonly isBlind?: boolean;
   /** For a step that a default scope adds to the trace: whether a held write commits there. */
   readonly wait?: 'certain' | 'possible' | 'none';
   /** For such a step: it releases a lock. */

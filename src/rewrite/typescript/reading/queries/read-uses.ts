@@ -29,6 +29,7 @@ function isUsed(value: ts.Node, levels: readonly Level[], depth: number): boolea
   const [level, caller] = levels;
   if (level === undefined || depth > MAX_DEPTH) return true;
   if (ts.isExpressionStatement(parent) || (ts.isCallExpression(parent) && isLogging(parent))) return false;
+  if (ts.isForOfStatement(parent)) return !onlyLogs(parent.statement);
   if (ts.isReturnStatement(parent) || ts.isArrowFunction(parent)) {
     if (ts.findAncestor(parent, ts.isFunctionLike) !== level.frame.fn) return true;
     return caller !== undefined && isUsed(caller.node, levels.slice(1), depth + 1);
@@ -55,6 +56,11 @@ function isUsed(value: ts.Node, levels: readonly Level[], depth: number): boolea
     );
   }
   return !carriesValue(parent) || isUsed(parent, levels, depth + 1);
+}
+
+function onlyLogs(body: ts.Statement): boolean {
+  if (ts.isBlock(body)) return body.statements.every(onlyLogs);
+  return ts.isExpressionStatement(body) && ts.isCallExpression(body.expression) && isLogging(body.expression);
 }
 
 /** True for a node whose value is, or contains, that of its child. */

@@ -58,9 +58,9 @@ export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
   // A read counts only if it locks its rows.
   if (step.action === 'read') {
     const [first] = calls;
-    if (first === undefined || (lockingOf(text) === null && !LOCKING_CALL.test(text))) return null;
+    if (first === undefined || !locksRows(text)) return null;
     const [table] = findReadTables(statements.join(' '));
-    const criteria = table === undefined ? criteriaOf(calls) : parametersAfterWhere(calls, statements);
+    const criteria = criteriaOfRead(code, step.node);
     return { step, kind: 'update', isKeyed, table: normalizeTableName(table ?? findTableText(first, calls)), criteria };
   }
   // A write through a method of the ORM.
@@ -87,10 +87,41 @@ export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
   };
 }
 
+/** Whether a call of a data layer, or one before it in its chain, updates or locks rows. It needs no trace. */
+export function locksExistingRows(code: Code, call: ts.CallExpression): boolean {
+  const effects = code.resolved(call)?.effects;
+  if (code.resolved(call)?.callee.kind === 'project' || (effects?.write !== true && effects?.read !== true))
+    return false;
+  const kinds = [
+    ...callsOf(call).map((each) => classifyMethod(code, each)),
+    ...statementsOf(code, call).map((each) => findWrite(each)?.kind),
+  ];
+  return kinds.includes('update') || locksRows(textOf(code, call));
+}
+
+/** Whether a read names the table of a write. */
+export function sharesTable(code: Code, write: ts.Expression, read: ts.Expression): boolean {
+  const inSql = statementsOf(code, write).flatMap((each) => findWrite(each)?.table ?? []);
+  const written = inSql.length > 0 ? inSql.map(normalizeTableName) : tablesReadBy(code, write);
+  return tablesReadBy(code, read).some((table) => written.includes(table));
+}
+
+function locksRows(text: string): boolean {
+  return lockingOf(text) !== null || LOCKING_CALL.test(text);
+}
+
 /** Returns the text of a query, with the SQL that it is given. */
 export const textOf = oncePerView((code: Code, node: ts.Expression): string =>
   [node.getText(), ...statementsOf(code, node)].join('\n'),
 );
+
+/** Returns the arguments that select the rows of a read. */
+export function criteriaOfRead(code: Code, node: ts.Expression): readonly ts.Node[] {
+  const [calls, statements] = [callsOf(node), statementsOf(code, node)];
+  return findReadTables(statements.join(' ')).length === 0
+    ? criteriaOf(calls)
+    : parametersAfterWhere(calls, statements);
+}
 
 /** Returns the tables that a read names, as `RowChange.table` has them. */
 export const tablesReadBy = oncePerView((code: Code, node: ts.Expression): readonly string[] => {

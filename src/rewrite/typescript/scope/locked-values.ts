@@ -1,0 +1,66 @@
+/**
+ * Finds a message that tells of a row's state while its transaction holds that row's lock. The lock puts the messages of
+ * all replicas in order, which a send behind the commit would not:
+ *
+ *     const [row] = await trx('lots').where({ id }).increment('price', 1).returning('*');
+ *     await queue.add('price', { id, price: row.price });
+ */
+import { ts } from '../../../core/typescript.js';
+import { callsIn, enclosingFunction, isInside } from '../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
+import { amongReachedCalls } from '../reading/calls/reached-calls.js';
+import type { Code } from '../reading/code/code.js';
+import { describe, type Level } from '../reading/code/steps.js';
+import { locksExistingRows, sharesTable } from '../reading/queries/row-changes.js';
+import { listOpenStretches } from './open-stretches.js';
+
+const ID = /^(?:_?id|uuid)$|(?:Id|ID|_id)s?$/;
+
+/** Says why the message has to be sent before the commit, as a clause. Null if it has no value from a locked row. */
+export function describeLockedValue(code: Code, publish: Level): string | null {
+  const [lock] = listOpenStretches(code, publish).flatMap(({ fn, site }) => {
+    const sources = listSources(site)
+      .filter((source) => isInside(source, fn))
+      .flatMap(callsIn);
+    const isReadBack = (earlier: ts.CallExpression, update: ts.CallExpression): boolean =>
+      sources.some(
+        (each) => each.pos >= earlier.end && readsOf(code, each).some((read) => sharesTable(code, update, read)),
+      );
+    return callsIn(fn)
+      .filter((call) => call.end <= site.end)
+      .flatMap((call) => locksOf(code, call).filter((each) => sources.includes(call) || isReadBack(call, each)));
+  });
+  return lock === undefined
+    ? null
+    : `it has a value of a row that ${describe(lock)} has locked, which keeps its messages in order`;
+}
+
+const locksOf = amongReachedCalls(locksExistingRows);
+const readsOf = amongReachedCalls((code, call) => code.resolved(call)?.effects.read === true);
+
+/** Returns the initial values of the variables from which a node reads more than ids, also through other variables. */
+function listSources(node: ts.Node): readonly ts.Node[] {
+  const readers = new Set([node]);
+  for (const reader of readers)
+    for (const name of identifiersIn(reader).filter((each) => !isId(each))) {
+      const variable = findVariable(name, name.text);
+      const declaration =
+        variable && (ts.isBindingElement(variable) ? ts.walkUpBindingElementsAndPatterns(variable) : variable);
+      if (declaration?.initializer !== undefined && enclosingFunction(declaration) !== null)
+        readers.add(declaration.initializer);
+    }
+  return [...readers].slice(1);
+}
+
+/** True for `userId`, and for `row` in `row.id` or `row.rows[0].id`. */
+function isId(name: ts.Identifier): boolean {
+  let access: ts.Node = name;
+  const goesOn = ({ parent }: ts.Node): boolean =>
+    ts.isNonNullExpression(parent) ||
+    ((ts.isPropertyAccessExpression(parent) || ts.isElementAccessExpression(parent)) && parent.expression === access);
+  while (goesOn(access)) access = access.parent;
+  return access
+    .getText()
+    .split(/[.[\]!?]+/)
+    .some((part) => ID.test(part));
+}
