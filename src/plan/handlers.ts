@@ -20,6 +20,7 @@ import { weakestOf } from '../core/protection.js';
 import type { ScanResult } from '../core/report.js';
 import { handlerSubject, labelOf } from '../core/subject.js';
 import { serviceOf } from '../workspace/services.js';
+import { staysAheadOfWrite } from '../rewrite/engine/stage-guard.js';
 import { distinctEvents, nameEvent, type NamedEvent } from './named-events.js';
 import { subscribersOf } from './subscriptions.js';
 
@@ -168,7 +169,9 @@ function toState({ handler, findings, stores }: Group, { result, services, named
 
 function stageOf(findings: readonly Finding[]): Stage {
   if (findings.every(({ stage }) => stage === 'outbox-only')) return 'outbox-only';
-  return findings.some(({ stage }) => stage === 'legacy') ? 'legacy' : 'dual-publish';
+  const legacy = findings.filter(({ stage }) => stage === 'legacy');
+  // A rewrite leaves a publish that precedes its write as it is.
+  return legacy.length < findings.length && legacy.every(staysAheadOfWrite) ? 'dual-publish' : 'legacy';
 }
 
 function kindOf(findings: readonly Finding[]): FindingKind | null {

@@ -107,10 +107,10 @@ function findExcuse({ warning, isConfirmedGuess }: Finding, skipsGuesses: boolea
 }
 
 function aboutFindings(
-  { findings, subject }: HandlerState,
+  { findings, subject, stage }: HandlerState,
   skipsGuesses: boolean,
 ): readonly (readonly [id: string, About])[] {
-  const canRewrite = findings.every(hasCodemod);
+  const canRewrite = stage === 'legacy' && findings.every(hasCodemod);
   return findings.map((finding) => {
     const { id, publish, handler } = finding;
     const line = publish.path[0]?.line ?? (publish.file === handler.file ? publish.line : handler.line);

@@ -254,11 +254,13 @@ function writeText({ order, transaction }: Write, { kind, mayBeUncommitted }: Fi
   return { committed: 'committed', pending: 'written, not committed yet', after: 'written afterwards' }[order];
 }
 
-function crashText({ kind, stage, protection, mayBeUncommitted }: Finding, event: string): string {
+function crashText({ kind, stage, protection, mayBeUncommitted, handler }: Finding, event: string): string {
   if (protection === 'gap') return `a crash here still loses ${event}`;
   if (protection === 'conditional') return `a crash here loses ${event} only in a run whose write commits early`;
   if (stage !== 'legacy') return `a crash here loses nothing: ${event} is in the outbox`;
   if (mayBeUncommitted === true) return `if committed, a crash here loses ${event}`;
+  if (kind === 'lost-event' && handler.entry === 'subscriber')
+    return `a crash here loses ${event}, unless a redelivery repeats the work`;
   return kind === 'lost-event'
     ? `a crash here loses ${event}, and no log says so`
     : `a failure here leaves ${event} announced, and nothing saved`;
