@@ -148,6 +148,17 @@ const surroundings = {
       },
     }),
   },
+  'caller: a copy of the saved document as JSON': {
+    first: 'mongoose',
+    fits: ({ name }) => name === 'mongoose',
+    shapes: inNewTransaction,
+    draw: () => ({
+      caller: `let saved;
+        Item.on('save', (document) => (saved = document));
+        const serve = (id) => handle(id, 0).then(() => JSON.parse(JSON.stringify({ ...saved }))._doc._id);`,
+      play: async ({ start }) => (await start()).request(['item']),
+    }),
+  },
   'caller: a wrapper that passes on fewer arguments': {
     first: 'knex',
     shapes: ['helperOwnsTransaction', 'helperWrites'],
@@ -216,6 +227,33 @@ const surroundings = {
         const commits = await database.query('SELECT amount FROM commits ORDER BY position');
         const outOfOrder = readSent().filter((message, at) => message !== `seed ${commits[at]?.amount}`);
         return { results, sent: readSent().length, outOfOrder };
+      },
+    }),
+  },
+  'contention: two replicas finish the last two rows': {
+    first: 'knex',
+    fits: (stack) => isPostgres(stack) && stack.findOpen,
+    draw: () => ({
+      shape: 'lastOneAnnounces',
+      writes: ['update'],
+      isRace: true,
+      async play({ database, start, readSent, connectRival, until }) {
+        await database.query("INSERT INTO items (id) VALUES ('a'), ('b')");
+        const [one, other, rival] = await Promise.all([start(), start(), connectRival()]);
+        const waiting =
+          "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'transactionid'";
+        const unannounced = [];
+        for (let round = 1; round <= 12; round += 1) {
+          // The rival lets both updates go on at one moment.
+          await rival("UPDATE items SET amount = 0 WHERE id <> 'seed'");
+          await rival('BEGIN; SELECT FROM items FOR UPDATE');
+          const asking = Promise.all([one.request(['a', round]), other.request(['b', round])]);
+          await until(async () => (await database.query(waiting)).length === 2);
+          await rival('COMMIT');
+          await asking;
+          if (!readSent().some((message) => message.endsWith(` ${round}`))) unannounced.push(round);
+        }
+        return { unannounced };
       },
     }),
   },
@@ -322,6 +360,34 @@ const surroundings = {
       },
     }),
   },
+  "options: pg's own time limit in the address, and a locked row": {
+    first: 'knex',
+    fits: (stack) => isPostgres(stack) && !/Postgres\.js|mikro-orm/.test(stack.name),
+    shapes: inNewTransaction,
+    draw: (_, stack) => ({
+      // TypeORM's `save` has a transaction, and this fault, of its own.
+      writes: [stack.remove ? 'remove' : 'update'],
+      poolSize: 1,
+      // Without a transaction, the write that has timed out still commits.
+      isRace: true,
+      caller: `const serve = async (id, amount) => (amount ? handle(id, amount) : (await ${stack.insert(null)}, id));`,
+      async play({ database, start, connectRival }) {
+        const host = await start({ DATABASE_URL: `${database.url}?query_timeout=3000` });
+        const rival = await connectRival();
+        await rival('BEGIN; UPDATE items SET amount = 5');
+        const [result] = await host.request(['seed', 2]);
+        // A ROLLBACK that waits behind the update times out meanwhile.
+        await pause(3_500);
+        await rival('COMMIT');
+        const next = await host.request(['other', 0]);
+        return {
+          hasFailed: result.startsWith('failed'),
+          next,
+          saved: await database.query("SELECT id FROM items WHERE id = 'other'"),
+        };
+      },
+    }),
+  },
 
   'versions: the newest major version': {
     first: 'drizzle on Postgres.js',
@@ -425,6 +491,22 @@ const surroundings = {
       return { mayLackRows: true, play: whileOperator(pick('BEGIN; DELETE FROM outbox', copy)) };
     },
   },
+  'operator: a failover that leaves a connection read-only': {
+    first: 'mysql2',
+    fits: ({ name }) => name === 'mysql2',
+    shapes: inNewTransaction,
+    draw: () => ({
+      poolSize: 1,
+      // Recovery may be the first to meet that connection.
+      isRace: true,
+      caller: "const serve = (id) => (id ? handle(id, 0) : db.query('SET SESSION TRANSACTION READ ONLY'));",
+      async play({ start }) {
+        const host = await start();
+        await host.requestInLists([[[''], ['first']]]);
+        return host.request(['second']);
+      },
+    }),
+  },
   'operator: a time series collection': {
     first: 'mongoose',
     fits: isOn('mongodb'),
@@ -464,8 +546,7 @@ const names = Object.keys(surroundings);
 /** The number of seeds after which each kind of surroundings has had its turn. */
 export const ROUND = names.length;
 
-export function drawScenario(seed) {
-  const name = names[seed % ROUND];
+export function drawScenario(seed, name = names[seed % ROUND]) {
   const random = createRandom(seed);
   const pick = (...choices) => choices[seed < ROUND ? 0 : Math.floor(random() * choices.length)];
   const { first, fits = () => true, shapes, draw } = surroundings[name];

@@ -17,6 +17,9 @@ const shapes = {
   publishInTransaction: ({ write, transact, publish }) => [transact(`await ${write('tx')};\n${publish}`)],
   publishBeforeRelease: ({ write, transact, publish }) => [transact(`await ${write('tx')};`, publish)],
   publisherReads: ({ write }) => [`await ${write(null)};\nawait tell(id, amount);`],
+  lastOneAnnounces: ({ write, findOpen, publish }) => [
+    `await ${write(null)};\nconst open = ${findOpen};\nif (open.length === 0) {\n${publish}\n}`,
+  ],
   helperWrites: ({ write, publish, save }) => [`${save}\n${publish}`, `await ${write(null)};`],
   helperOwnsTransaction: ({ write, transact, publish, save }) => [
     `${save}\n${publish}`,
@@ -24,8 +27,11 @@ const shapes = {
   ],
 };
 
+/** Returns those that publish in every call. */
 export const listShapes = (stack) =>
-  Object.keys(shapes).filter((shape) => shape !== 'publishBeforeRelease' || stack.isByHand);
+  Object.keys(shapes).filter(
+    (shape) => shape !== 'lastOneAnnounces' && (shape !== 'publishBeforeRelease' || stack.isByHand),
+  );
 
 const importDatabase = (stack) => `const { ${stack.names.join(', ')} } = require('./db');`;
 
@@ -38,7 +44,13 @@ export const nameCaller = ({ seed, isTest }) => `src/caller${seed}${isTest ? '.t
 function renderHandler({ stack, shape, hasLoop }, write, name) {
   const publish = hasLoop ? `for (const amount of amounts) {\n${send}\n}` : send;
   const save = `await repository.save(id${hasLoop ? '' : ', amount'});`;
-  const [body, method] = shapes[shape]({ write: stack[write], transact: stack.transact, publish, save });
+  const [body, method] = shapes[shape]({
+    write: stack[write],
+    transact: stack.transact,
+    findOpen: stack.findOpen,
+    publish,
+    save,
+  });
   return [
     importDatabase(stack),
     "const { queue } = require('./queue');",

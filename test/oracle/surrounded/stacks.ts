@@ -17,6 +17,7 @@ const pg = () => ({
   insert: (on) => `${on ?? 'db'}.query('INSERT INTO items (id) VALUES ($1)', [id])`,
   update: (on) => `${on ?? 'db'}.query('UPDATE items SET amount = $1 WHERE id = $2', [amount, id])`,
   read: "db.query('SELECT id FROM parts')",
+  findOpen: "(await db.query('SELECT id FROM items WHERE amount = 0')).rows",
   transact: byHand('connect'),
   isByHand: true,
   close: 'db.end()',
@@ -45,6 +46,7 @@ const knex = (driver) => ({
   update: (on) => `${on ?? 'db'}('items').where({ id }).update({ amount })`,
   remove: (on) => `${on ?? 'db'}('items').where({ id }).del()`,
   read: "db('parts').select('id')",
+  findOpen: "await db('items').where({ amount: 0 })",
   transact: inCallback('db.transaction'),
   transaction: 'db.transaction',
   close: 'db.destroy()',
@@ -68,16 +70,17 @@ class Item extends Model {\nstatic tableName = 'items';\n}`,
   resultOptions: knex('pg').resultOptions,
 });
 
-const kysely = () => ({
+const kysely = (isLazy = false) => ({
   packages: ['kysely', 'pg'],
   open: `const { Kysely, PostgresDialect } = require('kysely');
 const { Pool } = require('pg');
-const pool = new Pool({ connectionString: ${url}, max: ${size} });
+const pool = ${isLazy ? 'async () => ' : ''}new Pool({ connectionString: ${url}, max: ${size} });
 const db = new Kysely({ dialect: new PostgresDialect({ pool }), ...options });`,
   names: ['db', 'pool'],
   insert: (on) => `${on ?? 'db'}.insertInto('items').values({ id }).execute()`,
   update: (on) => `${on ?? 'db'}.updateTable('items').set({ amount }).where('id', '=', id).execute()`,
   read: "db.selectFrom('parts').select('id').execute()",
+  findOpen: "await db.selectFrom('items').select('id').where('amount', '=', 0).execute()",
   transact: inCallback('db.transaction().execute'),
   close: 'db.destroy()',
   resultOptions: ["{ plugins: [new (require('kysely').CamelCasePlugin)()] }"],
@@ -95,6 +98,7 @@ const db = drizzle(client);`,
   insert: (on) => `${on ?? 'db'}.insert(items).values({ id })`,
   update: (on) => `${on ?? 'db'}.update(items).set({ amount }).where(eq(items.id, id))`,
   read: 'db.select().from(items)',
+  findOpen: 'await db.select().from(items).where(eq(items.amount, 0))',
   transact: inCallback('db.transaction'),
   transaction: 'db.transaction',
   close: 'client.end()',
@@ -114,6 +118,7 @@ const ready = db.initialize();`,
   update: (on) => `${on ?? 'db'}.getRepository(Item).save({ id, amount })`,
   remove: (on) => `${on ?? 'db'}.getRepository(Item).delete({ id })`,
   read: 'db.getRepository(Item).count()',
+  findOpen: 'await db.getRepository(Item).findBy({ amount: 0 })',
   transact: inCallback('db.transaction'),
   transaction: 'db.transaction',
   close: 'db.destroy()',
@@ -135,6 +140,7 @@ const Item = db.define('item', { id: { type: DataTypes.STRING, primaryKey: true 
     update: (on) => `Item.update({ amount }, { where: { id }, ${passing(on)} })`,
     remove: (on) => `Item.destroy({ where: { id }, ${passing(on)} })`,
     read: 'Item.count()',
+    findOpen: 'await Item.findAll({ where: { amount: 0 } })',
     transact: inCallback('db.transaction'),
     transaction: 'db.transaction',
     ambient: hasCls && { begin: 'db.transaction', select: "(text) => db.query(text, { type: 'SELECT' })" },
@@ -173,6 +179,7 @@ const db = new PrismaClient({ adapter, transactionOptions: { maxWait: 60000, tim
   insert: (on) => `${on ?? 'db'}.item.create({ data: { id } })`,
   update: (on) => `${on ?? 'db'}.item.update({ where: { id }, data: { amount } })`,
   read: 'db.part.count()',
+  findOpen: 'await db.item.findMany({ where: { amount: 0 } })',
   transact: inCallback('db.$transaction'),
   transaction: 'db.$transaction',
   close: 'db.$disconnect()',
@@ -252,3 +259,4 @@ export const stacks = [
 
 /** No other test runs this version. Its command is large, so no seed draws it. */
 export const [prisma6] = on('postgresql', { 'prisma 6': { ...prisma(), prismaVersion: '6.19.3' } });
+export const [lazyKysely] = on('postgresql', { 'kysely with a lazy pool': { ...kysely(true), needsNewerNode } });

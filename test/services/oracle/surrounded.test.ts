@@ -4,13 +4,22 @@ import { describeScenarios } from '../../oracle/surrounded/suite.js';
 import { isLong } from '../../repetitions.js';
 
 /** Parallel flushes, a wrapper that is added later, an unused MongoClient, a pool's type parser, and a stored call's context. */
-const rareSeeds = '5017,14500,5282,5037,5059,5117';
-const usual = isLong() ? `${ROUND}-${5 * ROUND}` : `0-${ROUND},${rareSeeds}`;
-const ranges = process.env['OUTBOXIFY_TEST_SEEDS'] ?? usual;
-const scenarios = ranges.split(',').flatMap((range) => {
-  const [first, end = first + 1] = range.split('-').map(Number);
-  return Array.from({ length: end - first }, (_, at) => drawScenario(first + at));
-});
+const rare = [
+  [5017, 'caller: parallel calls in one request'],
+  [14500, 'caller: parallel calls in one request'],
+  [5282, 'caller: a wrapper that passes on fewer arguments'],
+  [5037, 'process: an idle replica whose library connects lazily'],
+  [5059, 'options: another shape of results'],
+  [5117, 'options: another shape of results'],
+].map(([seed, name]) => drawScenario(seed, name));
+
+const draw = (ranges) =>
+  ranges.split(',').flatMap((range) => {
+    const [first, end = first + 1] = range.split('-').map(Number);
+    return Array.from({ length: end - first }, (_, at) => drawScenario(first + at));
+  });
+const chosen = process.env['OUTBOXIFY_TEST_SEEDS'] ?? (isLong() ? `${ROUND}-${5 * ROUND}` : undefined);
+const scenarios = chosen === undefined ? [...draw(`0-${ROUND}`), ...rare] : draw(chosen);
 
 await describeScenarios('a service in its surroundings', scenarios, ({ explicit, captured }) => {
   const count = (kinds, kind) => kinds.filter((each) => each === kind).length;
