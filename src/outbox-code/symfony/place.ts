@@ -58,6 +58,7 @@ const shared = [
   'Messenger/SendError.php',
   'Messenger/TransportSetup.php',
   'Messenger/Transports.php',
+  'Payload/MemoryLimit.php',
   'Scope/DeferredSend.php',
   'Scope/LegacySends.php',
   'Scope/OutsideFlush.php',
