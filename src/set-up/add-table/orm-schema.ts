@@ -70,7 +70,11 @@ function findOrmSchema(workspace: Workspace, service: ServiceConfig): OrmSchema 
       : readSources(workspace, root, connection.file);
   const all = sources
     .filter(({ file, text }) => !isOfTests(file) && /\b(?:schema|searchPath)\b/.test(text))
-    .flatMap((source) => readSchemas(source, orm === 'knex' ? 'searchPath' : 'schema', connection.beside));
+    .flatMap((source) => {
+      const hasPath = orm === 'knex' || /\bprependSearchPath\b/.test(source.text);
+      const path = hasPath ? readSchemas(source, 'searchPath', connection.beside) : [];
+      return orm === 'knex' || path.length > 0 ? path : readSchemas(source, 'schema', connection.beside);
+    });
   const [first] = all;
   if (first === undefined || all.some(({ name }) => name !== first.name)) return null;
   if (first.isComputed) return hasEntity(orm) ? first : null;

@@ -394,6 +394,8 @@ describe("the ORM's schema", () => {
     ['typeorm', source("process.env.SCHEMA ?? 'apiary'"), 'apiary'],
     ['typeorm', source('process.env.SCHEMA'), 'public'],
     ['sequelize', "new Sequelize(url, { dialect: 'postgres', define: { schema: 'apiary' } });", 'apiary'],
+    ['sequelize', "new Sequelize({ searchPath: 'apiary', dialectOptions: { prependSearchPath: true } });", 'apiary'],
+    ['sequelize', "new Sequelize({ searchPath: 'apiary', dialect: 'postgres' });", ''],
     ['knex', "knex({ client: 'pg', searchPath: ['apiary', 'public'] });", 'apiary'],
     ['knex', "knex({ client: 'pg' }); route({ url: '/', schema: 'hive' });", ''],
   ])('is followed for %s: %s', async (orm, code, schema) => {

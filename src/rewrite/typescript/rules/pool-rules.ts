@@ -18,7 +18,7 @@ import { sharedLibraryQuestion } from '../../engine/questions/databases.js';
 import { questionId } from '../../engine/verdict.js';
 import { Code } from '../reading/code/code.js';
 import { findImportingServices } from '../reading/code/peers.js';
-import { isInSources, passesPool, oncePerService } from '../reading/code/sources.js';
+import { findInSources, isInSources, passesPool, oncePerService } from '../reading/code/sources.js';
 import { describe, fileOf, type QueryStep } from '../reading/code/steps.js';
 import { choosePool, isPassedToJoin, namesReplica } from '../reading/pools/pool-choice.js';
 import type { PoolInstance } from '../reading/pools/pool-instances.js';
@@ -139,19 +139,31 @@ export function checkTenants({ code, verdict }: PlanState): void {
   else if (tables !== null) verdict.refuse('no-outbox', `${tables.message} ${tables.fix}`);
 }
 
-/** pg-promise sets its `schema` only on connections that it has used, so recovery could look for the outbox in another. */
+/** pg-promise and Sequelize set the search path only on connections that they have used, so recovery could look in another schema. */
 export function checkSearchPath({ code, verdict }: PlanState): void {
   const { workspace, service } = code.context;
-  if (service.orm !== 'pg' || readGenerated(workspace, service)?.tables.schema !== null) return;
-  const schema = choosePool(code)
-    .chosen.flatMap(({ maker }) => findPgPromiseSetUp(code, maker)?.arguments[0] ?? [])
-    .flatMap((options) => propertiesOf(code, options, 'schema'))
-    .find((value) => !/^\W+public\W+$/.test(value.getText()));
+  const find = service.orm === 'pg' ? findPgPromiseSchema : service.orm === 'sequelize' ? findSequelizePath : null;
+  const schema = readGenerated(workspace, service)?.tables.schema === null ? find?.(code) : undefined;
   if (schema !== undefined)
     verdict.refuse(
       'no-outbox',
-      `${describe(schema.parent)} sets the search path only for pg-promise's own queries, and the outbox is named without a schema. Set 'tables.schema' in outboxify.json to the schema that holds it, and run 'outboxify update --write'.`,
+      `${describe(schema.parent)} sets the search path only for that library's own queries, and the outbox is named without a schema. Set 'tables.schema' in outboxify.json to the schema that holds it, and run 'outboxify update --write'.`,
     );
+}
+
+function findPgPromiseSchema(code: Code): ts.Node | undefined {
+  return choosePool(code)
+    .chosen.flatMap(({ maker }) => findPgPromiseSetUp(code, maker)?.arguments[0] ?? [])
+    .flatMap((options) => propertiesOf(code, options, 'schema'))
+    .find((value) => !/^\W+public\W+$/.test(value.getText()));
+}
+
+/** `checkTenants` judges a path that is computed. */
+function findSequelizePath(code: Code): ts.Node | undefined {
+  return findInSources(code, /\bprependSearchPath\b/, ts.isPropertyAssignment).find(
+    ({ name, initializer }) =>
+      name.getText() === 'searchPath' && ts.isStringLiteralLike(initializer) && !/\bpublic\b/.test(initializer.text),
+  )?.initializer;
 }
 
 /** Refuses a Drizzle `withReplicas(…)` client that is not joined: its reads would miss the transaction's writes. */

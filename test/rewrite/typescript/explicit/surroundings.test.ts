@@ -220,6 +220,21 @@ exports.Loan = mongoose.model('Loan', new mongoose.Schema({}, { writeConcern: { 
   );
 });
 
+it("refuses an outbox that Sequelize's search path could hide", async () => {
+  const database = (options) => `const { Sequelize } = require('sequelize');
+exports.Loan = new Sequelize({ dialect: 'postgres', ${options} }).define('Loan', {});`;
+  const searchPath = "searchPath: 'library', dialectOptions: { prependSearchPath: true }";
+  const [file, text] = toHandler('lend', "const { Loan } = require('./db');", `await Loan.create({ id });\n${send}`);
+  const open = (options) =>
+    setUp({ [file]: text, 'src/db.js': database(options), 'src/queue.js': queue }, ['sequelize', 'pg']);
+  expect(openPlanner(await open(searchPath)).outcome('lend')).toMatch(FITS);
+
+  const cwd = await open('logging: false');
+  writeFileSync(`${cwd}/src/db.js`, readFileSync(`${cwd}/src/db.js`, 'utf8').replace('logging: false', searchPath));
+
+  expect(openPlanner(cwd).outcome('lend')).toBe('no-outbox');
+});
+
 const knex = { 'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n", 'src/queue.js': queue };
 const inTransaction = (rest = '') =>
   `await db.transaction(async (trx) => {\nawait trx('loans').insert({ id });\n${rest}\n});`;
