@@ -68,6 +68,7 @@ const UNSAFE: Partial<Record<FaultCause, string>> = {
   'shared-limiter': 'enters a shared limiter inside its scope',
   'awaited-job': 'may wait inside a transaction for a message that follows the commit',
   'moved-send': 'has a message that must not wait for the commit',
+  'unfit-patch': 'has to be redone',
 };
 
 function describeUnsafe({ cause, handler, culprit }: ScopeFault): Reason | [] {

@@ -8,6 +8,7 @@ import type { FaultCause, ScopeFault } from '../../engine/scope-faults.js';
 import type { UndoRecord } from '../../engine/undo-records.js';
 import { contains, describe, findAll, isCall, nameOf, ofType, spanOf, type Located } from '../reading/source/nodes.js';
 import { PhpCode } from '../reading/trace/code.js';
+import { mayLoadCollection } from '../reading/trace/collections.js';
 import { flushListeners } from '../reading/trace/flush-listeners.js';
 import { findFlushObserver } from '../reading/trace/observing-bundles.js';
 import { findOutboxCalls } from '../reading/trace/regions.js';
@@ -57,6 +58,12 @@ export function recheckExplicitForm(
   const call = observer === null ? store && describeListenersCall(code) : `a listener of ${observer}`;
   if (call != null) return toFault('observed-flush', transaction, call);
   const opener = { file, node: transaction };
+  const isJoined = (level: Level): boolean => level.file === file && contains(transaction, level.node);
+  const load = traceBody(code, { file, node: method }).find(
+    (step) => step.kind === 'read' && mayLoadCollection(step.node) && levelsOf(step).some(isJoined),
+  );
+  if (load !== undefined)
+    return toFault('unfit-patch', transaction, `${describe(load)} misses the rows of concurrent transactions.`);
   const needsScope = code.isOnMysql && store !== undefined && form !== 'explicit' && canHoldCommits(code.context);
   return [
     ...toFault('unfit-patch', transaction, describeUnfitTransaction(code, opener) ?? (needsScope ? MYSQL_RISK : null)),

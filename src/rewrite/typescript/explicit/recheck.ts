@@ -1,5 +1,5 @@
 /** Checks a patch that a rewrite has written against today's rules, for `check` and `update`. */
-import type { Write } from '../../../core/finding.js';
+import type { Finding, Write } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { callsIn, enclosingFunction, isFunctionNode, isInside, lineOf } from '../../../editing/ast.js';
@@ -10,7 +10,13 @@ import { findEventOf } from '../reading/code/event-syntax.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { describe, fileOf, rangeOf } from '../reading/code/steps.js';
 import { calleeFunctions } from '../reading/values/origins.js';
+import { describeDoubledEvent, passesErrorOn } from '../scope/broker-calls.js';
+import { levelAt } from '../scope/compensation.js';
+import { describeLockedValue } from '../scope/locked-values.js';
+import { describeUnfitMessages } from '../scope/unfit-messages.js';
 import { findRepositoryOverride } from './bindings.js';
+import { findChainEnd } from './by-hand/outline.js';
+import { findStoredCall, listOptions } from './by-hand/written-event.js';
 import { describeUnfitSetting } from './library-settings.js';
 import { findMockingTest } from './mocks.js';
 import { CALLBACK } from './own-placement.js';
@@ -38,13 +44,14 @@ export function recheckExplicitForm(findings: HandlerFindings, context: CodemodC
     const written = { code, store, event, opener: findOpener(store, event) };
     const { opener } = written;
     const isAdded = opener !== null && code.generatedName(opener) === 'transaction';
-    const description = isAdded
+    const unfit = isAdded
       ? checkAddedTransaction(
           code,
           opener,
           writes.filter((each) => isMadeIn(opener, each)),
         )
       : checkOwnTransaction(written);
+    const description = unfit ?? checkSend(written, findings) ?? describeUnfitMessages(code, findings);
     if (description !== null)
       return [{ cause: 'unfit-patch', handler, culprit: { file: fileOf(store), line: lineOf(store), description } }];
   }
@@ -53,14 +60,6 @@ export function recheckExplicitForm(findings: HandlerFindings, context: CodemodC
 
 function isMadeIn(call: ts.Node, write: Write): boolean {
   return [write, ...write.path].some(({ span }) => isWithin(span, rangeOf(call)));
-}
-
-/** Returns `insert(row).timeout(500)` for `insert(row)`. */
-function findChainEnd(call: ts.Node): ts.Node {
-  const { parent } = call;
-  return ts.isPropertyAccessExpression(parent) && ts.isCallExpression(parent.parent)
-    ? findChainEnd(parent.parent)
-    : call;
 }
 
 function findOpener(store: ts.Node, event: ts.Node): ts.CallExpression | null {
@@ -125,6 +124,24 @@ function checkOwnTransaction({ code, store, event, opener }: WrittenStore): stri
   const test = findMockingTest(code, fileOf(store), [opener, ...inner]);
   if (test !== undefined) return `'${test}' may mock ${describe(opener.expression)}, and then reaches no 'store'.`;
   return owner === undefined ? null : describeWrapper(code, opener, owner);
+}
+
+function checkSend({ code, store, event }: WrittenStore, findings: readonly Finding[]): string | null {
+  const options = listOptions(event);
+  if (options.includes('inTransaction')) {
+    const locked = describeLockedValue(code, levelAt(store));
+    return locked && `Its message follows the commit, but ${locked}.`;
+  }
+  const send = callsIn(enclosingFunction(event) ?? event).find((call) => findEventOf(call, 'send') === event);
+  if (send === undefined || options.includes('withdraw') || /\bstoredCall\(/.test(store.getText())) return null;
+  const [doubled = null] = findings.flatMap((finding) => {
+    const { publish } = finding;
+    const [call, ...way] = [publish, ...publish.path].flatMap(({ span }) => code.callAt(span) ?? []);
+    if (call === undefined || !ts.isCallExpression(call) || findStoredCall(event, finding) === undefined) return [];
+    const reachesSend = [call, ...way].every((each) => passesErrorOn(code, each));
+    return (reachesSend ? describeDoubledEvent(code, levelAt(send), call) : null) ?? [];
+  });
+  return doubled;
 }
 
 function opensWithCallback(code: Code, call: ts.CallExpression): boolean {

@@ -84,13 +84,19 @@ export function listFailingCalls(code: Code, step: Level, publish: ts.CallExpres
   return found;
 }
 
+/** For a patch that does not withdraw its event: says in a sentence how an outage doubles it, or returns null. */
+export function describeDoubledEvent(code: Code, step: Level, publish: ts.CallExpression): string | null {
+  const [failing] = listFailingCalls(code, step, publish);
+  return failing === undefined ? null : `In an outage, ${describe(failing)} fails, although its event follows.`;
+}
+
 function follows(site: ts.Node, call: ts.Node): boolean {
   const { frame } = levelAt(site);
   return call.pos >= site.end && !cannotFollow({ frame, node: site }, { frame, node: call });
 }
 
 /** True if the error of a call leaves its function, or reaches a `catch` that is around `other` too. */
-function passesErrorOn(code: Code, call: ts.Node, other?: ts.Node): boolean {
+export function passesErrorOn(code: Code, call: ts.Node, other?: ts.Node): boolean {
   const { kind, swallowers } = useOf(call);
   const lets = catchesAt(levelAt(call)).every(
     (each) => mayThrow(each) || (other !== undefined && isInside(other, each.node)),

@@ -93,8 +93,7 @@ function findCause(state: ScopeState, send: Send, stop: ts.Node | null): string 
   const publisher = isStoredCall(send.step) ? findPublisher(state.code, send.step.call) : null;
   const compensation = publisher?.undoing ?? findCompensation(state, [send]);
   if (compensation !== null) return `${describeReaction(compensation)} may undo or replace the work.`;
-  const failsInPlace = isAnsweredInPlace(send) || (send.isSynchronous && !send.isInTransaction);
-  const [failing] = failsInPlace ? listFailingCalls(state.code, send.step, send.step.call) : [];
+  const [failing] = failsInPlace(send) ? listFailingCalls(state.code, send.step, send.step.call) : [];
   if (failing !== undefined) return `${describe(failing)} would fail in the same outage.`;
   const buffer = findBuffer(send);
   if (buffer !== undefined) return `${describe(buffer)} may keep the message and send it later.`;
@@ -151,6 +150,11 @@ function findReader({ code }: ScopeState, send: Send, stop: ts.Node | null): ts.
 /** Whether the message is sent where the code sends it, and the code waits for the broker's answer. */
 function isAnsweredInPlace({ isAnswered, isDeferred }: Send): boolean {
   return isAnswered && !isDeferred;
+}
+
+/** Whether a failed send, as it is today, keeps the code behind it from running. */
+export function failsInPlace(send: Send): boolean {
+  return isAnsweredInPlace(send) || (send.isSynchronous && !send.isInTransaction);
 }
 
 /** Returns the levels from a send up to the handler's own statement. */

@@ -2,7 +2,7 @@
 import type { Finding } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { refuse } from '../../engine/refusal.js';
+import { findRefusal, refuse } from '../../engine/refusal.js';
 import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { findInSources, oncePerService } from '../reading/code/sources.js';
@@ -15,6 +15,15 @@ export function checkMessages(code: Code, findings: readonly Finding[]): void {
     checkEarlierWrite(finding);
     checkListEntry(code, finding);
   }
+}
+
+/** The same for a patch that is there, as a sentence. It has changed the order of the writes, so that is left out. */
+export function describeUnfitMessages(code: Code, findings: readonly Finding[]): string | null {
+  const refusal = findRefusal(() => {
+    checkPoolQueue(code);
+    for (const finding of findings) checkListEntry(code, finding);
+  });
+  return refusal?.message ?? null;
 }
 
 /** Marks and polls take connections of the service's pool, so a request could find none. */

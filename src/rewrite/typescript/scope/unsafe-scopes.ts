@@ -6,12 +6,15 @@ import { describe, fileOf } from '../reading/code/steps.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { listSharedLimiters } from '../writing/capture/shared-limiters.js';
 import { findWaitForJob } from './awaited-jobs.js';
-import { describeCallInWay, MOVE_BOTH } from './broker-calls.js';
+import { describeCallInWay, describeDoubledEvent, MOVE_BOTH } from './broker-calls.js';
 import { findStoredAhead, isEarlyPublish } from './early-publishes.js';
+import { failsInPlace } from './failed-sends.js';
 import { describeLostNotice, MOVE_NOTICE } from './failure-notices.js';
+import { describeLockedValue } from './locked-values.js';
 import type { Send } from './sends.js';
+import { describeUnfitMessages } from './unfit-messages.js';
 import { isBesideTransaction } from './useless-scopes.js';
-import { readOption, type WrittenScope } from './written-scopes.js';
+import { isInCallOf, readOption, type WrittenScope } from './written-scopes.js';
 
 interface TracedScope {
   readonly scope: WrittenScope;
@@ -45,6 +48,8 @@ export function findUnsafeCode(fn: FunctionNode, { scope, state, sends }: Traced
       return problem === null ? [] : { ...toFault('moved-send', toCulprit(each.step.call)), problem, fix: MOVE_NOTICE };
     }),
   ];
+  const unfit = describeUnfitSends({ scope, state, sends }, following);
+  if (unfit !== null) faults.push(toFault('unfit-patch', { ...toCulprit(scope.work), description: unfit }));
   const [send] = sends;
   if (
     send !== undefined &&
@@ -55,6 +60,21 @@ export function findUnsafeCode(fn: FunctionNode, { scope, state, sends }: Traced
   if (early === undefined) return faults;
   const { file, line } = early.publish;
   return [toFault('stored-ahead', { file, line, description: `a publish (${file}:${line})` }), ...faults];
+}
+
+function describeUnfitSends({ scope, state: { code }, sends }: TracedScope, following: readonly Send[]): string | null {
+  const [locked] = following.flatMap(({ step }) => describeLockedValue(code, step) ?? []);
+  if (locked !== undefined) return `Its message follows the commit, but ${locked}.`;
+  const isWithdrawn = ({ step }: Send): boolean =>
+    readOption(scope, 'withdraw') !== null ||
+    isInCallOf(
+      step,
+      (call) => code.generatedName(call) === 'sendAs' && /^.withdrawn/.test(call.arguments[0]?.getText() ?? ''),
+    );
+  const [doubled] = sends
+    .filter((send) => failsInPlace(send) && !send.isScoped && !isWithdrawn(send))
+    .flatMap(({ step }) => describeDoubledEvent(code, step, step.call) ?? []);
+  return doubled ?? describeUnfitMessages(code, scope.findings);
 }
 
 function toCulprit(node: ts.Node): Culprit {

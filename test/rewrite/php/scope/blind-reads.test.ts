@@ -1,5 +1,6 @@
 // A read that looks at the rows of concurrent workers has to follow the commit of the handler's own write.
 import { expect, it } from 'vitest';
+import { run } from '../../../release/command-line.js';
 import { entity } from '../../../symfony/accounts.js';
 import { anyForm } from '../../../symfony/rewrites.js';
 import { FLUSH, open, SEND } from '../../../symfony/rules.js';
@@ -48,4 +49,17 @@ it.each([
   const shop = open({ name, signature, body, files, outcome: '' }, 'dual-publish');
 
   expect((await shop.rewrite('Subject.run', 'dual-publish', anyForm)).protection).toBe(protection);
+});
+
+it('fails the check once the transaction of a patch walks a collection of its written table', async () => {
+  const body = [FINISH, FLUSH, SEND].join('\n');
+  const shop = open({ name: '', signature, body, files, outcome: '' }, 'dual-publish');
+  await shop.rewrite('Subject.run', 'dual-publish', anyForm);
+  expect((await run(shop.folder, ['check'])).stdout).not.toContain('has to be redone');
+
+  const before = shop.read('Subject');
+  const after = before.replace(FLUSH, `${FLUSH} $batch->isComplete();`);
+  shop.write([{ file: 'src/Service/Subject.php', before, after }]);
+
+  expect((await run(shop.folder, ['check'])).stdout).toContain('misses the rows of concurrent transactions');
 });

@@ -30,7 +30,7 @@ async function tryToDrop(id) {\ntry {\n${DROP}\n} catch (error) {\nconsole.log(e
 exports.lend = async function lend(id, isOff) {\n${body}\n};\n${more}`,
   };
   const project = await plannedProject(files, ['bullmq', 'ioredis', 'amqplib'], null);
-  saveAnswers(project.cwd, { entry: 'no', gap: 'as-is' });
+  saveAnswers(project.cwd, { entry: 'no', gap: 'as-is', 'repeat:ioredis:lpush': 'yes' });
   return project;
 }
 
@@ -133,6 +133,27 @@ async function tell(version) {\nawait queue.add('due', { version });\n}\n`;
   });
 
   it.each([
+    ['although its event follows', `${SAVE}\n${ADD}\nconsole.info(id);`, 'console.info(id);', DROP],
+    ['although its event follows', `${SAVE}\n${PUBLISH}\nchannel.ack(isOff);`, 'withdraw: true', 'idInBody: false'],
+    ['keeps its messages in order', inCallback(BUMP, ADD), '{ id }, { jobId', '{ row }, { jobId'],
+    [
+      'finds an entry by its text',
+      `${SAVE}\nawait redis.lpush('due', JSON.stringify({ id }));`,
+      'async function cancel(',
+      "exports.take = (id) => redis.lrem('due', 0, JSON.stringify({ id }));\nasync function cancel(",
+    ],
+  ])('gets the fault "%s" from check once a rewrite would differ', async (fault, body, before, after) => {
+    const { run, read, write } = await rewrite(body, "exports.work = () => redis.brpop('due', 0);\n");
+    expect((await run('check')).problems).toEqual([]);
+
+    write('src/loans.js', read('src/loans.js').replace(before, after));
+
+    expect((await run('check')).problems).toMatchObject([
+      { severity: 'error', message: expect.stringContaining(fault) },
+    ]);
+  });
+
+  it.each([
     [true, 'a command to Redis', `${SAVE}\n${ADD}\n${DROP}`],
     [true, 'a helper with such a command', `${SAVE}\n${ADD}\nawait drop(id);`],
     [true, 'a read of the queue', `${SAVE}\n${ADD}\nreturn { place: await queue.getWaitingCount() };`],
@@ -145,8 +166,9 @@ async function tell(version) {\nawait queue.add('due', { version });\n}\n`;
     [false, 'nothing else on its channel', `${SAVE}\n${PUBLISH}`],
     [false, 'the end of the connection', `${SAVE}\n${ADD}\nawait queue.close();`],
   ])('withdraws (%s) an event before %s', async (withdraws, _, body) => {
-    const { outcome, read } = await rewrite(body);
+    const { outcome, read, run } = await rewrite(body);
     expect([outcome, read('src/loans.js').includes('withdraw: true')]).toEqual(['written', withdraws]);
+    expect((await run('check')).problems.filter(({ severity }) => severity === 'error')).toEqual([]);
   });
 
   it.each([
@@ -168,4 +190,12 @@ async function tell(version) {\nawait queue.add('due', { version });\n}\n`;
     );
     expect(refusal.includes('finds an entry by its text')).toBe(refuses);
   });
+});
+
+it('warns of a channel that is opened in the gap', async () => {
+  const body = `${SAVE}\nconst own = await connection.createChannel();\nawait fetch(isOff);\n${PUBLISH.replace('channel', 'own')}`;
+  const connect =
+    "let connection;\nexports.connect = async () => {\nconnection = await require('amqplib').connect('');\n};\n";
+  const result = await (await open(body, connect)).rewrite('lend');
+  expect(JSON.stringify(result)).toContain('the write stays and the event is lost');
 });
