@@ -38,7 +38,7 @@ export function configure(given: Configuration): void {
   if (version.localeCompare(minVersion, 'en', { numeric: true }) < 0)
     fail(`version ${version} is installed, but this project needs ${minVersion} or later. Update the dependency.`);
   for (const kind of ['dataLayer', 'dialect'] as const)
-    if (given[kind]?.kind !== kind) fail(`configure() needs '${kind}', imported from this package.`);
+    if (given[kind]?.kind !== kind) fail(`configure() needs '${kind}', as this package provides it.`);
   for (const key of ['outbox', 'inbox', 'schema', 'columns'] as const)
     if (given[key] === undefined) fail(`configure() needs '${key}'.`);
   const first = (Reflect.get(globalThis, firstSettings) ?? settings) as object;

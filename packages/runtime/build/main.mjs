@@ -90,7 +90,7 @@ function writeSelector(module, source = module) {
     `${file}.js`,
     `const { loadVariant } = require(${specifier(file, 'index')});`,
     `module.exports = loadVariant('${module}'${fallback});`,
-    '// Node reads the names that an ES module can import from this line.',
+    '// From this line, Node reads the names that an ES module can import.',
     `0 && (module.exports = { ${[...homes.keys()].join(', ')} });`,
   );
   const types = ['Database', 'Transaction'];

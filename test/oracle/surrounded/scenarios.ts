@@ -125,6 +125,20 @@ const surroundings = {
   },
   'caller: an ambient transaction with parallel branches': inAmbientTransaction(false),
   'caller: an ambient transaction with parallel branches, and no outbox': inAmbientTransaction(true),
+  'caller: ambient transactions that have filled the pool': {
+    first: 'mikro-orm',
+    fits: (stack) => stack.ambient,
+    shapes: inNewTransaction,
+    draw: (pick, { ambient }) => ({
+      poolSize: 2,
+      caller: `const wait = () => (${ambient.select})('SELECT 1 FROM pg_sleep(0.3)');
+        const serve = (id) => ${ambient.begin}(async () => [await wait(), await handle(id, 0), await wait()]);`,
+      async play({ start }) {
+        const service = await start();
+        return [await service.request(...inserts(2)), await service.request(['later'])];
+      },
+    }),
+  },
   'caller: a retry after a failed commit': {
     first: 'knex',
     fits: isPostgres,
@@ -215,7 +229,7 @@ const surroundings = {
       writes: ['update'],
       poolSize: pick(5, 3),
       isRace: true,
-      async play({ database, start, readSent }) {
+      async play({ database, start, readSent, isRewritten }) {
         await database.query('CREATE TABLE commits (position serial, amount integer)');
         // An update goes on only after the one before it was answered, so that the service learns of them in their order.
         const others = `SELECT FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()
@@ -226,7 +240,8 @@ const surroundings = {
         const results = await (await start()).request(...times(15, (at) => ['seed', at + 2]));
         const commits = await database.query('SELECT amount FROM commits ORDER BY position');
         const outOfOrder = readSent().filter((message, at) => message !== `seed ${commits[at]?.amount}`);
-        return { results, sent: readSent().length, outOfOrder };
+        // On a busy machine the original loses that order too, which a rewrite need not repeat.
+        return { results, sent: readSent().length, outOfOrder: isRewritten ? outOfOrder : [] };
       },
     }),
   },

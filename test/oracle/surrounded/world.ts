@@ -56,6 +56,7 @@ export async function play(scenario, { cwd, readPatch }, servers) {
   const countUnsent = async () => (await readOutbox()).filter(({ status }) => status !== 'sent').length;
 
   const world = {
+    isRewritten: patch.kind !== 'none',
     database,
     readSent,
     countUnsent,

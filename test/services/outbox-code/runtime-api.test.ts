@@ -81,6 +81,15 @@ test.each(releases)('the package has the paths, values and types of $version', (
   expect(released.filter((each) => !kept.has(String(each)) && !isRemoved(...each))).toEqual([]);
 });
 
+test('the package has no text that Vitest 2 takes for an ES module, and so loads a second time', () => {
+  const looksLikeModule =
+    /(?:^|[\s;])(?:import[\s\w*,{}]*from|import\s*["'*{]|export\s*(?:[*{]|default|class|type|function|const|var|let))/m;
+  const files = globSync('dist/**/*.js', { cwd: installed('current'), absolute: true });
+
+  expect(files.length).toBeGreaterThan(100);
+  expect(files.filter((file) => looksLikeModule.test(readFileSync(file, 'utf8')))).toEqual([]);
+});
+
 test('the package does not export the folders of its sources', () => {
   const { resolve } = createRequire(path.join(root, 'current/'));
   expect(() => resolve('@outboxify/runtime/core/state/frames')).toThrow(/not defined by "exports"/);

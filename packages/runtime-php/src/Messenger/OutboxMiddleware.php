@@ -51,7 +51,6 @@ final class OutboxMiddleware implements MiddlewareInterface
         if (DeduplicationLocks::areTakenBy($envelope)) {
             $this->scopes->releaseRolledBackLocks();
         }
-        $envelope = $this->storedMessages?->keepInPlaceWithoutRow($envelope) ?? $envelope;
         $ofStored = $this->storedMessages?->resume($envelope, $stack);
         $stack = $ofStored ?? $stack;
         if ($this->scopes->tracer->isTracing($envelope->getMessage())) {

@@ -203,7 +203,11 @@ export class StoredPublish implements Pending {
     };
     const atOnce = state === 'open' ? null : stored;
     const note = (ids: readonly string[]): void => {
-      afterCommit(() => stored.note(ids));
+      afterCommit(() => {
+        // A note that came before the commit has found no row, and has released it.
+        if (atOnce !== null) holdRows(ids.map((id) => ({ id })));
+        stored.note(ids);
+      });
       atOnce?.note(ids);
     };
     const remove = async (ids: readonly string[]): Promise<void> => {

@@ -139,13 +139,16 @@ export class ClientPublisher implements Publisher {
     // Routes with one connection share a publisher, as they do in the relay.
     const offers: readonly (readonly [OpenClient | string, OpenClient])[] =
       'client' in way
-        ? listOffers(way.client, message).map((open) => [open, open] as const)
+        ? findClients(way.client).map((open) => [open, open] as const)
         : [[`${transport} ${connection}`, lendPublisher(way.publisher)]];
     const resender = 'client' in way ? way.resender : throughPublisher;
     const needsAll = resender.identify !== undefined && offers.length > 1;
     const fitting: unknown[] = [];
     let failure: Error | null = null;
-    for (const [key, open] of offers) {
+    // The clients with the route's name may all belong to other destinations.
+    const [newest] = 'client' in way ? findNewestClient(message.type, message.delivery.destination) : [];
+    for (const [key, open] of newest === undefined ? offers : [...offers, [newest, newest] as const]) {
+      if (open === newest && fitting.length > 0) break;
       try {
         const client = await this.borrow(key, open);
         if (!tried.has(client) && (await resender.fits?.(client, message)) !== false) fitting.push(client);
@@ -170,11 +173,6 @@ export class ClientPublisher implements Publisher {
     if (failure !== undefined) throw failure;
     return loan.client;
   }
-}
-
-function listOffers(name: string, { type, delivery }: CapturedOutboxMessage): readonly OpenClient[] {
-  const named = findClients(name);
-  return named.length > 0 ? named : findNewestClient(type, delivery.destination);
 }
 
 function openLoan(open: OpenClient, openedAt: number): Loan {

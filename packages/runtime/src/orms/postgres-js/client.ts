@@ -1,6 +1,7 @@
 // Wraps the `sql` object of Postgres.js for `joinPool`, so that a query inside a scope runs on the scope's connection.
 
 import { readFile } from 'fs';
+import { hasServer } from '../../common/active-handles.js';
 import { processWide } from '../../common/process-wide.js';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { isHolding } from '../../output/state.js';
@@ -12,6 +13,7 @@ import { findTableWait } from '../../scope/connection/table-waits.js';
 import { settleBefore } from '../../scope/join/closing.js';
 import { currentScope } from '../../scope/join/current-scope.js';
 import { outside } from '../../core/state/frames.js';
+import { postgresJs } from '../pg/postgres-js-library.js';
 import { SqlPool } from '../shared/sql-pool.js';
 import type { Client, Route, Watch } from '../shared/sql-pool.js';
 
@@ -124,7 +126,10 @@ export function joinPostgresJs(sql: Sql): Sql {
     'reserve() or the handler of a query',
   );
   const [direct, reserve, begin] = [directHandlerOf(sql), sql.reserve.bind(sql), sql.begin.bind(sql)];
-  const pool = new SqlPool(client, { acquire: reserve, release, size: propertyOf(propertyOf(sql, 'options'), 'max') });
+  const size = propertyOf(propertyOf(sql, 'options'), 'max');
+  // It cannot close one connection, and a script that has not used its pool will not close that either.
+  const mayPoll = (): boolean => postgresJs.stateOf(sql) !== 'idle' || hasServer();
+  const pool = new SqlPool(client, { acquire: reserve, release, size, mayPoll });
   settleBefore(sql, 'end', pool);
   const handler: Handler = (query) => {
     const scope = currentScope();

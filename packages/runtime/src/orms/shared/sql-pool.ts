@@ -45,6 +45,7 @@ export interface Source<Raw> {
   release(raw: Raw, isBroken: boolean): void;
   /** Returns the source of connections beyond the pool's size, if the pool can make them. */
   findExtra?(): Source<Raw> | null;
+  mayPoll?(): boolean;
   /** The pool of pg that these come from. */
   readonly driverPool?: object;
   /** The pool's setting for the most connections. */
@@ -101,6 +102,10 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
     this.hidesFailedCommits = source.hidesFailedCommits === true;
     notePool(this, 'joined');
     activate();
+  }
+
+  mayPoll(): boolean {
+    return this.source.mayPoll?.() ?? true;
   }
 
   /** Returns a proxy of the connection of the caller's scope, or null if the caller needs a real connection. */
