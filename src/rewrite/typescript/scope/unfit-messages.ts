@@ -7,13 +7,14 @@ import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { findInSources, oncePerService } from '../reading/code/sources.js';
 import { describe } from '../reading/code/steps.js';
-import { endsOf } from '../reading/values/origins.js';
+import { endsOf, propertiesOf } from '../reading/values/origins.js';
 
 export function checkMessages(code: Code, findings: readonly Finding[]): void {
   checkPoolQueue(code);
   for (const finding of findings) {
     checkEarlierWrite(finding);
     checkListEntry(code, finding);
+    checkSchedule(code, finding);
   }
 }
 
@@ -21,7 +22,10 @@ export function checkMessages(code: Code, findings: readonly Finding[]): void {
 export function describeUnfitMessages(code: Code, findings: readonly Finding[]): string | null {
   const refusal = findRefusal(() => {
     checkPoolQueue(code);
-    for (const finding of findings) checkListEntry(code, finding);
+    for (const finding of findings) {
+      checkListEntry(code, finding);
+      checkSchedule(code, finding);
+    }
   });
   return refusal?.message ?? null;
 }
@@ -63,6 +67,24 @@ function checkEarlierWrite({ publish, writes }: Finding): void {
       `The publish (${publish.file}:${publish.line}) follows a write that has committed (${last.file}:${last.line}), but its row would be rolled back with a later transaction. Publish directly after the write that it announces.`,
     );
 }
+
+/** A repeatable job is a lasting state, and no inbox can skip a late copy of it. */
+function checkSchedule(code: Code, { publish }: Finding): void {
+  const call = /^bull/.test(publish.bus) ? code.callAt(publish.span) : null;
+  const options = call !== null && ts.isCallExpression(call) ? call.arguments.slice(1).at(-1) : undefined;
+  const [removal] = options === undefined ? [] : listScheduleRemovals(code, null);
+  if (options !== undefined && removal !== undefined && propertiesOf(code, options, 'repeat').length > 0)
+    refuse(
+      'publish-options',
+      `Recovery could add this repeatable job after ${describe(removal)} has removed it. Restore the schedules from your own rows at start-up instead.`,
+    );
+}
+
+const listScheduleRemovals = oncePerService((code, _: null) =>
+  findInSources(code, /\bremove(?:Repeatable|JobScheduler)/, ts.isCallExpression).filter((call) =>
+    /^remove(?:Repeatable|JobScheduler)/.test(methodOf(call)),
+  ),
+);
 
 /** The entry of a Redis list gains an `eventId`, so a text that is built again no longer matches it. */
 function checkListEntry(code: Code, { publish }: Finding): void {

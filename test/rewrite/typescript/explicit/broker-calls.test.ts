@@ -101,6 +101,16 @@ async function tell(version) {\nawait queue.add('due', { version });\n}\n`;
     expect((await rewrite(body)).refusal).toContain(reason);
   });
 
+  it.each([
+    [true, "{ repeat: { pattern: '0 * * * *' } }", 'removeRepeatableByKey'],
+    [false, "{ repeat: { pattern: '0 * * * *' } }", 'getJobScheduler'],
+    [false, '{ delay: 100 }', 'removeRepeatableByKey'],
+  ])('refuses (%s) a job with %s beside %s', async (refuses, options, method) => {
+    const add = `${SAVE}\nawait queue.add('due', { id }, ${options});`;
+    const { refusal, outcome } = await rewrite(add, `exports.stop = (key) => queue.${method}(key);\n`);
+    expect([refusal.includes('repeatable job'), outcome === 'written']).toEqual([refuses, !refuses]);
+  });
+
   it('refuses beside a pool that lets no request wait', async () => {
     const { refusal } = await rewrite(`${SAVE}\n${ADD}`, 'exports.pool = { waitForConnections: false };\n');
     expect(refusal).toContain('Let the pool wait');

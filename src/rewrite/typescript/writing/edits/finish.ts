@@ -202,7 +202,7 @@ function addToRecovery(scopes: readonly PlannedEdits[], routes: Map<string, NewF
 
 export const GAINS_ID = note(
   'body-id',
-  "A message that is a JSON object gains the field 'eventId', unless it has one. A subscriber that rejects unknown fields has to allow it.",
+  "A message that is a JSON object gains the field 'eventId', unless it has one of your own. A subscriber that rejects unknown fields has to allow it.",
 );
 
 /** Returns what the owner has to know about messages whose id goes into their body. */
