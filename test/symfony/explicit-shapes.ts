@@ -58,7 +58,11 @@ if ($isLarge) {
     $this->bus->dispatch(new OrderPlaced($order->getId()));
 }`,
   },
-  { name: '__invoke', messages: 1, body: `${PERSIST}\n${FLUSH}\n${PAID}` },
+  {
+    name: '__invoke',
+    messages: 2,
+    body: `${PERSIST}\n${FLUSH}\n${PAID}\n$this->bus->dispatch(new OrderPlaced(1), [new TransportMessageIdStamp(1)]);`,
+  },
 ];
 
 const indent = (text: string): string => text.replace(/^(?=.)/gm, '        ');

@@ -75,6 +75,9 @@ describe('the explicit form', () => {
     ['a helper that adds a stamp', 'bridge', TELL, { members: helper('$this->bus->dispatch($event, [new DelayStamp(1)]);') }],
     ['a helper that makes another message', 'bridge', TELL, { members: helper(SEND) }],
     ['a helper that calls outside', 'publisher-does-more', TELL, { members: helper(`${HTTP} $this->bus->dispatch($event);`) }],
+    ['a stamp from a getter', '', lines(FLUSH, '$this->bus->dispatch(new OrderPaid(1), [new TransportMessageIdStamp($order->getId())]);')],
+    ['a stamp that counts', 'publish-options', lines('$delay = 0;', FLUSH, '$this->bus->dispatch(new OrderPaid(1), [new DelayStamp($delay += 100)]);')],
+    ['a stamp by chance', 'publish-options', lines(FLUSH, '$this->bus->dispatch(new OrderPaid(1), [new DelayStamp(random_int(1, 9))]);')],
     ['deduplication', 'publisher-does-more', lines(FLUSH, "$this->bus->dispatch(new OrderPaid(1), [new DeduplicateStamp('a')]);")],
     ['a message that gives itself stamps', 'publisher-does-more', lines(FLUSH, '$this->bus->dispatch(new Own());'), { files: ownStamps }],
     ['a nested transaction on MySQL', 'transaction-shape', lines('$this->add();', SEND), { members: "private function add() { $this->db->transactional(fn () => $this->db->insert('log', [])); }", files: onMariadb }],
@@ -88,6 +91,21 @@ describe('the explicit form', () => {
     const prepared = await open({ name, outcome, body, ...rest }, 'dual-publish').rewrite('Subject.run', 'dual-publish', explicit);
 
     expect(outcomeOf(prepared), prepared.reasons[0]?.message).toBe(outcome);
+  });
+
+  it.each([
+    ['publish-in-catch', '$subject->run(); throw $error;'],
+    ['', '$subject->run();'],
+    ['', '$this->db->rollBack(); $subject->run(); throw $error;'],
+  ])("gets '%s' in either form if a caller's catch in a transaction has %s", async (outcome, clause) => {
+    const attempt = `private function attempt(Subject $subject) { try { f(); } catch (\\Exception $error) { ${clause} } }`;
+    const caller = `public function accept(Subject $subject) { $this->db->transactional(fn () => $this->attempt($subject)); }`;
+    const shop = open(
+      { name: '', outcome, body: PLAIN, files: service('Desk', `${caller} ${attempt}`) },
+      'dual-publish',
+    );
+
+    expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', anyForm))).toBe(outcome);
   });
 
   it('is the default where it protects as much as a scope, and states what it protects', async () => {
@@ -169,6 +187,20 @@ describe('the explicit form', () => {
     await shop.rewrite('Subject.run', 'dual-publish', anyForm);
     const added = service('Hook', `public function ${event}(): void { ${code} }`);
     shop.write(Object.entries(added).map(([file, after]) => ({ file, before: null, after })));
+
+    expect(await listFaults(shop)).toEqual(['unsafe-scope']);
+  });
+
+  it.each([
+    ['[new DelayStamp(1)]', /DelayStamp\(1/g, 'DelayStamp(rand()'],
+    ['', /(?<=dispatch\(\$\w+)\)/, ', [new DispatchAfterCurrentBusStamp()])'],
+  ])('fails the check for the stamps that an earlier patch could have (%#)', async (stamps, before, after) => {
+    const body = lines(FLUSH, `$this->bus->dispatch(new OrderPaid(1), ${stamps});`.replace(', )', ')'));
+    const shop = open({ name: '', outcome: '', body }, 'dual-publish');
+    await shop.rewrite('Subject.run', 'dual-publish', explicit);
+    expect(await listFaults(shop)).toEqual([]);
+
+    edit(shop, 'src/Service/Subject.php', (text) => text.replace(before, after));
 
     expect(await listFaults(shop)).toEqual(['unsafe-scope']);
   });

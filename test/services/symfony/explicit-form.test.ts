@@ -30,7 +30,7 @@ $lock = getenv('LOCK');
 if ('lock' === $fault) {
     $other->executeStatement($lock);
 }
-$GLOBALS['statementObserver'] = function (string $moment, string $sql) use ($fault, $other, &$lock): void {
+$GLOBALS['statementObserver'] = function (string $moment, string $sql) use ($container, $fault, $other, &$lock): void {
     if ('COMMIT' === $sql && 'after' === $moment && 'lock later' === $fault && $lock) {
         [$statement, $lock] = [$lock, null];
         $other->executeStatement($statement);
@@ -43,6 +43,9 @@ $GLOBALS['statementObserver'] = function (string $moment, string $sql) use ($fau
         pcntl_exec('/bin/true');
     }
     if ('COMMIT' === $sql && 'before' === $moment && 'rollback' === $fault) {
+        // A commit that fails ends its transaction.
+        $container->get('doctrine')->getConnection()->getNativeConnection()->exec('ROLLBACK');
+
         throw new DomainException();
     }
 };
@@ -164,6 +167,15 @@ describe.each([
 
     if (hasListener) return;
 
+    it('keeps the order of two messages under doctrine_transaction', async () => {
+      await call('__invoke');
+
+      expect((await receive()).map((body) => /Order(?:Paid|Placed)/.exec(body)?.[0])).toEqual([
+        'OrderPaid',
+        'OrderPlaced',
+      ]);
+    });
+
     it('rolls back under doctrine_transaction if a message gets neither a row nor to the broker', async () => {
       const down = { MESSENGER_TRANSPORT_DSN: `amqp://127.0.0.1:${await freePort()}` };
       await db.run('ALTER TABLE outbox RENAME TO gone');
@@ -198,7 +210,7 @@ describe.each([
       await call('aggregate', 'rollback', variables);
       await call('__invoke', '', variables);
 
-      expect([await count('orders'), await count('messenger_messages'), await count('outbox')]).toEqual([3, 4, 0]);
+      expect([await count('orders'), await count('messenger_messages'), await count('outbox')]).toEqual([3, 5, 0]);
     });
 
     it('is proved', async () => {

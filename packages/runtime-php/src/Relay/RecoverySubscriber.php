@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Relay;
 
+use Doctrine\DBAL\Connections\PrimaryReadReplicaConnection;
 use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Transactions;
@@ -61,7 +62,11 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
         $opened = null;
         try {
             $connection = $this->services->get(EntityManagerInterface::class)->getConnection();
-            $opened = $connection->isConnected() ? null : $connection;
+            $isOpen =
+                $connection instanceof PrimaryReadReplicaConnection
+                    ? $connection->isConnectedToPrimary()
+                    : $connection->isConnected();
+            $opened = $isOpen ? null : $connection;
             $this->options ??= $this->start();
             // A lock that has outlasted one wait must not cost another between each two messages.
             $this->options->lockWaitSeconds = 0 === $this->failures ? LockLimit::SECONDS : 0;
@@ -80,6 +85,7 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
             }
         } finally {
             // With `doctrine_close_connection`, an idle worker has no connection that the server could drop.
+            // And a worker that only reads goes back to its replica.
             $opened?->close();
         }
     }

@@ -37,9 +37,6 @@ final class StoredMessages
 
     private int $batch = 0;
 
-    /** The last message that got neither a row nor an entry in $awaited, nor a DispatchAfterCurrentBusStamp. */
-    private ?\WeakReference $skipped = null;
-
     public function __construct(
         private Scopes $scopes,
         private QuietScopes $quietScopes,
@@ -64,9 +61,6 @@ final class StoredMessages
         [$message, $stored] = [$envelope->getMessage(), StoredMessage::create($scope, $this->batch)];
         $stored->givenStamps = $envelope->all();
         if (!$this->memoryLimit->hasRoomFor($message)) {
-            $isPostponed = isset($stored->givenStamps[DispatchAfterCurrentBusStamp::class]);
-            $this->skipped = $isPostponed ? null : \WeakReference::create($message);
-
             return $envelope->with($envelope->last(Settings::stampClass()) ?? Settings::createStamp());
         }
         $tracer = $this->scopes->tracer;
@@ -100,30 +94,6 @@ final class StoredMessages
         $stored = StoredMessage::create($scope, null);
         $stored->id = $row->last(Settings::stampClass());
         $this->awaited[$row->getMessage()] = [$stored];
-    }
-
-    /**
-     * Under `doctrine_transaction`, a patch moves its dispatch behind the commit. A message without a row stays in
-     * place: its error has to roll the write back, or Messenger's retry would make that a second time.
-     */
-    public function keepInPlaceWithoutRow(Envelope $envelope): Envelope
-    {
-        $message = $envelope->getMessage();
-        $stored = $this->awaited[$message][0] ?? null;
-        $lacksRow =
-            null === $stored
-                ? $this->skipped?->get() === $message
-                : null === $stored->id &&
-                    !$stored->isQueued &&
-                    !isset($stored->givenStamps[DispatchAfterCurrentBusStamp::class]);
-        // A second stamp is a decorator's, and a message may give itself one.
-        $isOfPatch =
-            1 === \count($envelope->all(DispatchAfterCurrentBusStamp::class)) &&
-            !method_exists($message, 'getDefaultStamps');
-
-        return $lacksRow && $isOfPatch && $this->transactions->level() > 0
-            ? $envelope->withoutAll(DispatchAfterCurrentBusStamp::class)
-            : $envelope;
     }
 
     /** Returns what takes the place of the remaining middleware, or null if the message has not been stored. */

@@ -11,6 +11,7 @@ import {
   describe,
   findAll,
   findOwn,
+  isCall,
   isLoop,
   nameOf,
   ofType,
@@ -71,6 +72,8 @@ export function readDispatch(plan: ScopePlan, call: PhpNode, findings: readonly 
     refuse('publisher-does-more', `${describe(other ?? publish)} does more than send the message of ${at}.`);
   if (levels.some(({ file, frame }) => sourceOf(file, frame.fn).includes('DeduplicateStamp')))
     refuse('publisher-does-more', `${at} drops duplicates by a 'DeduplicateStamp', whose lock outlives a rollback.`);
+  const varying = stamps && findVarying({ file: region.file, node: stamps });
+  if (varying !== undefined) refuse('publish-options', `${describe(varying)} would run for the 'store' too.`);
   const lineages = findings.flatMap((each) => each.publish.messageClasses ?? []).flatMap(code.project.lineage);
   if (lineages.includes(OWN_STAMPS))
     refuse('publisher-does-more', `A message of ${at} gives itself stamps, whose effect may outlive a rollback.`);
@@ -93,6 +96,18 @@ export function readDispatch(plan: ScopePlan, call: PhpNode, findings: readonly 
     bus: findBus(code, findings, at),
     outcome,
   };
+}
+
+/** Finds a part of an expression that may change something, or give another value when it runs again. */
+export function findVarying({ file, node: root }: Located): Located | undefined {
+  const [node] = findAll([root], (each) => mayVary({ file, node: each }));
+  return node && { file, node };
+}
+
+function mayVary({ file, node }: Located): boolean {
+  if (/assignment_expression$|^update_expression$/.test(node.type)) return true;
+  if (node.type === 'object_creation_expression') return createdClass({ file, node })?.endsWith('Stamp') !== true;
+  return isCall(node) && (argumentsOf(node).length > 0 || !/^(?:get|is)[A-Z]/.test(nameOf(file, node)));
 }
 
 function findBus(code: PhpCode, findings: readonly Finding[], at: string): string | null {

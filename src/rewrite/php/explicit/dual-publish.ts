@@ -87,7 +87,7 @@ export function planExplicit(state: Plan, findings: HandlerFindings, keepsWork =
   if (writer.usesEnvelopes && !dispatches.every((each) => takesEnvelope(plan, each) && !hasOuter))
     refuseAsOutdated(plan);
   const edits = isHeld
-    ? dispatches.flatMap((each) => storeInPlace(writer, each, isUnderBus && !isMocked && mayGetStamp(each)))
+    ? dispatches.flatMap((each) => storeInPlace(writer, each))
     : runs.flatMap((run) => enclose(plan, writer, run, splitRun(writer, run), isMocked));
 
   // A message for `doctrine://` needs no route: `store` queues it in the transaction.
@@ -139,18 +139,6 @@ function takesEnvelope({ code }: ScopePlan, { publish, bus, findings }: Dispatch
 
 function isPostponed({ publish, isPostponedByWrapper }: Dispatch): boolean {
   return isPostponedByWrapper || hasStamp(publish);
-}
-
-/** The runtime waits for the commit in any case. The stamp says so, where nothing can change the message meanwhile. */
-function mayGetStamp(dispatch: Dispatch): boolean {
-  const { publish, stamps, message, findings } = dispatch;
-  const isDirect = publish.frame.caller === null && stamps === undefined;
-  return (
-    isDirect &&
-    message.type === 'object_creation_expression' &&
-    !isPostponed(dispatch) &&
-    !findings.some(needsOnlyTransaction)
-  );
 }
 
 /** Refuses a dispatch inside a transaction that the handler opens, or that is a flush's own. */

@@ -6,7 +6,17 @@ import { hasSymfonyCode } from '../../../outbox-code/common/php-application.js';
 import { contextFor, type RewriteInput } from '../../engine/context.js';
 import type { FaultCause, ScopeFault } from '../../engine/scope-faults.js';
 import type { UndoRecord } from '../../engine/undo-records.js';
-import { contains, describe, findAll, isCall, nameOf, ofType, spanOf, type Located } from '../reading/source/nodes.js';
+import {
+  argumentsOf,
+  contains,
+  describe,
+  findAll,
+  isCall,
+  nameOf,
+  ofType,
+  spanOf,
+  type Located,
+} from '../reading/source/nodes.js';
 import { PhpCode } from '../reading/trace/code.js';
 import { mayLoadCollection } from '../reading/trace/collections.js';
 import { flushListeners } from '../reading/trace/flush-listeners.js';
@@ -15,6 +25,7 @@ import { findOutboxCalls } from '../reading/trace/regions.js';
 import { levelsOf, type Level, type TraceStep } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
 import { canHoldCommits } from '../rules/runtime.js';
+import { findVarying } from './dispatches.js';
 import { breaksAfterDeadlock, findInsertIdReader, MYSQL_RISK } from './mysql.js';
 import { findEarlyFailure, findEarlyListenersCall, staysInProcess } from './surroundings.js';
 
@@ -39,7 +50,12 @@ export function recheckExplicitForm(
       : [{ cause, handler, culprit: { file: path, line: lineOf(file, node.start), description } }];
   const findCalls = (pattern: RegExp): readonly PhpNode[] =>
     findAll([method], (each) => isCall(each) && pattern.test(nameOf(file, each)));
-  const [store] = findOutboxCalls({ file, node: method }, /^store(?:ForRelay)?$/);
+  const stores = findOutboxCalls({ file, node: method }, /^store(?:ForRelay)?$/);
+  const [store] = stores;
+  const [unfitStamps] = stores.flatMap((node) =>
+    toFault('unfit-patch', node, describeUnfitStamps({ file, node }, findCalls(/^dispatch$/))),
+  );
+  if (unfitStamps !== undefined) return [unfitStamps];
   const idRead = findCalls(/^lastInsertId$/).find(({ start }) => code.isOnMysql && start > (store?.end ?? Infinity));
   if (idRead !== undefined)
     return toFault('unfit-patch', idRead, "Its 'store' resets what 'lastInsertId()' then reads.");
@@ -69,6 +85,20 @@ export function recheckExplicitForm(
     ...toFault('unfit-patch', transaction, describeUnfitTransaction(code, opener) ?? (needsScope ? MYSQL_RISK : null)),
     ...toFault('unmended-deadlock', transaction, needsUpdate(code, opener) ? describe(opener) : null),
   ];
+}
+
+function describeUnfitStamps({ file, node }: Located, dispatches: readonly PhpNode[]): string | null {
+  const [message, stamps] = argumentsOf(node).filter((each) => fieldOf(each, 'name') === undefined);
+  const dispatch = dispatches.find(
+    (each) => each.start > node.end && sourceOf(file, argumentsOf(each)[0]) === sourceOf(file, message),
+  );
+  if (dispatch === undefined) return null;
+  const varying = stamps && findVarying({ file, node: stamps });
+  if (varying !== undefined) return `${describe(varying)} runs for its 'store' and again for its dispatch.`;
+  const postpones = (call: PhpNode): boolean => sourceOf(file, call).includes('DispatchAfterCurrentBusStamp');
+  return postpones(dispatch) && !postpones(node)
+    ? "Its added 'DispatchAfterCurrentBusStamp' lets later messages overtake this one."
+    : null;
 }
 
 function describeListenersCall(code: PhpCode): string | null {

@@ -16,7 +16,6 @@ import {
 } from '../reading/source/layout.js';
 import {
   ancestorsOf,
-  argumentsOf,
   contains,
   describe,
   findAll,
@@ -68,17 +67,14 @@ export function splitRun(writer: Writer, { statements, dispatches }: Run): Split
   return split;
 }
 
-/** Returns the edits that store a message directly before its dispatch. With `postpones`, that gets Messenger's stamp. */
-export function storeInPlace(writer: Writer, dispatch: Dispatch, postpones: boolean): readonly Edit[] {
-  const { file, imports } = writer;
-  const { statement, call } = dispatch;
+/** Returns the edits that store a message directly before its dispatch. The runtime lets the send wait for the commit. */
+export function storeInPlace(writer: Writer, dispatch: Dispatch): readonly Edit[] {
+  const { file } = writer;
+  const { start } = dispatch.statement;
   const split = new Splitter(writer, []);
   split.addDispatch(dispatch);
-  const lead = split.stores.map((line) => `${line}\n${indentAt(file.text, statement.start)}`).join('');
-  const at = (offset: number, text: string): Edit => replace(file, { start: offset, end: offset }, text);
-  const last = argumentsOf(call).at(-1) ?? call;
-  const stamp = postpones ? [at(last.end, `, [new ${imports.nameFor(POSTPONING_STAMP)}()]`)] : [];
-  return [at(statement.start, lead), ...split.edits, ...stamp];
+  const lead = split.stores.map((line) => `${line}\n${indentAt(file.text, start)}`).join('');
+  return [replace(file, { start, end: start }, lead), ...split.edits];
 }
 
 class Splitter implements Split {

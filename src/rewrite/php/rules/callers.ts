@@ -8,14 +8,16 @@ import { transactionsOf, type ResolvedCall, type TransactionSite } from '../../.
 import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import { isSameSpan } from '../../../core/place.js';
-import type { PhpNode } from '../../../frontends/php/syntax.js';
+import { sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import {
   ancestorsOf,
   describe,
+  findOwn,
   isCall,
   isClosure,
   isFunction,
   nameOf,
+  ofType,
   spanOf,
   type Located,
 } from '../reading/source/nodes.js';
@@ -121,6 +123,24 @@ export function hasCallerWithTransaction(
     const caller = methodAround(site);
     return caller !== undefined && hasCallerWithTransaction(code, caller, countsBuses, seen);
   });
+}
+
+/**
+ * Finds a call on the way to a function that stands in a `catch`, before a `throw`. Unless a bus has the transaction, one
+ * that its `try` opens or rolls back has ended by then.
+ */
+export function findRethrowingCaller(code: PhpCode, fn: Located, isUnderBus: boolean): Located | undefined {
+  const functions = new Map([[fn.node, fn]]);
+  for (const callee of functions.values())
+    for (const site of callsOf(code, callee).flatMap(({ span }) => code.project.locate(span) ?? [])) {
+      const clause = ancestorsOf(site.node).find(ofType('catch_clause'));
+      const throws = findOwn(clause?.children ?? [], ofType('throw_expression'));
+      const hasEnded = (): boolean => /transaction|rollback/i.test(sourceOf(site.file, clause?.parent ?? undefined));
+      if (throws.some(({ start }) => start >= site.node.end) && (isUnderBus || !hasEnded())) return site;
+      const caller = methodAround(site);
+      if (caller !== undefined && !functions.has(caller.node)) functions.set(caller.node, caller);
+    }
+  return undefined;
 }
 
 function isInTransaction(site: Located, call: ResolvedCall): boolean {

@@ -3,6 +3,7 @@
  * announce no write, so a write that fails must not drop them.
  */
 import { fieldOf } from '../../../frontends/php/syntax.js';
+import { findRethrowingCaller, findOuterTransactions, methodAround } from '../rules/callers.js';
 import { isToOwnDatabase } from '../rules/own-database.js';
 import type { ScopePlan } from '../rules/plan-state.js';
 import { leavesFunction } from '../reading/source/flow.js';
@@ -46,13 +47,21 @@ export function isNoticeBefore(steps: readonly TraceStep[], publish: TraceStep, 
  * `plan` has the steps of the whole handler. `hasOuter` says whether a caller may have a transaction open.
  */
 export function checkFailureNotice(plan: ScopePlan, publish: TraceStep, hasOuter: boolean): void {
-  const reason = isToOwnDatabase(plan, publish) ? null : explainLoss(plan.steps, publish, hasOuter);
+  if (isToOwnDatabase(plan, publish)) return;
+  const reason = explainLoss(plan.steps, publish, hasOuter) ?? (hasOuter ? explainLossByCaller(plan, publish) : null);
   if (reason === null) return;
   const code = finallyAround(publish) === undefined ? 'publish-in-catch' : 'publish-in-finally';
   plan.verdict.refuse(
     code,
     `${describe(publish)} is sent today although ${reason}. In the outbox it would be rolled back. Dispatch it outside the transaction.`,
   );
+}
+
+function explainLossByCaller(plan: ScopePlan, publish: TraceStep): string | null {
+  const handler = methodAround(rootOf(publish));
+  const isUnderBus = findOuterTransactions(plan).some(({ style }) => style === 'ambient');
+  const call = handler && findRethrowingCaller(plan.code, handler, isUnderBus);
+  return call === undefined ? null : `the 'catch' around ${describe(call)} then undoes its transaction`;
 }
 
 /** The short names of the classes with which a `catch` may take an error of the database. */
