@@ -15,6 +15,7 @@ export const refusalDetails: Readonly<Record<string, readonly string[]>> = {
   ],
   'query-unsupported': [
     "In Node, this covers TRUNCATE, a session setting with Prisma or without a joined pool, and a write to a capped or time series collection. Without a joined pool, or before `update`, it also covers mysql2's `prepare`, MongoDB's bulk builders, `client.bulkWrite` and `sql.file`. If the publish follows the handler's own MongoDB transaction, move it into that transaction.",
+    'So it does a pool with `waitForConnections: false`, and Postgres.js 3 with `fetch_types: false` or a small `max_pipeline`.',
     "The explicit form opens no transaction around MikroORM's `flush`, beside Sequelize's `retry`, or on MySQL around more than one statement that can run again.",
     'In PHP, it covers TRUNCATE, `LOCK TABLES`, a `RESET` that a rollback would undo, and a `SET LOCAL` that would reach later queries.',
   ],

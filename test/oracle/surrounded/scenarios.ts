@@ -508,13 +508,13 @@ const surroundings = {
   },
   'operator: a failover that leaves a connection read-only': {
     first: 'mysql2',
-    fits: ({ name }) => name === 'mysql2',
+    fits: ({ name }) => name === 'mysql2' || name === 'pg',
     shapes: inNewTransaction,
-    draw: () => ({
+    draw: (pick, { name }) => ({
       poolSize: 1,
       // Recovery may be the first to meet that connection.
       isRace: true,
-      caller: "const serve = (id) => (id ? handle(id, 0) : db.query('SET SESSION TRANSACTION READ ONLY'));",
+      caller: `const serve = (id) => id ? handle(id, 0) : db.query('SET SESSION ${name === 'pg' ? 'CHARACTERISTICS AS' : ''} TRANSACTION READ ONLY');`,
       async play({ start }) {
         const host = await start();
         await host.requestInLists([[[''], ['first']]]);

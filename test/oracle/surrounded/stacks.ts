@@ -260,3 +260,10 @@ export const stacks = [
 /** No other test runs this version. Its command is large, so no seed draws it. */
 export const [prisma6] = on('postgresql', { 'prisma 6': { ...prisma(), prismaVersion: '6.19.3' } });
 export const [lazyKysely] = on('postgresql', { 'kysely with a lazy pool': { ...kysely(true), needsNewerNode } });
+const mikroOrm6 = stacks.find(({ name }) => name === 'mikro-orm 6');
+export const connectedMikroOrm = {
+  ...mikroOrm6,
+  name: 'mikro-orm 6 that connects at start-up',
+  names: [...mikroOrm6.names, 'ready'],
+  open: `${mikroOrm6.open}\nconst ready = Promise.resolve().then(() => db.connect());`,
+};

@@ -1,11 +1,11 @@
 import { expect } from 'vitest';
 import { listNewestScenarios } from '../../oracle/surrounded/scenarios.js';
-import { lazyKysely, prisma6, stacks } from '../../oracle/surrounded/stacks.js';
+import { connectedMikroOrm, lazyKysely, prisma6, stacks } from '../../oracle/surrounded/stacks.js';
 import { describeScenarios } from '../../oracle/surrounded/suite.js';
 import { isLong, repetitions } from '../../repetitions.js';
 
 const chosen = stacks.filter(({ from, needsNewerNode = false }) => from === undefined && needsNewerNode === isLong());
-const scenarios = [...chosen, ...repetitions(prisma6, lazyKysely)].flatMap(listNewestScenarios);
+const scenarios = [...chosen, ...repetitions(prisma6, lazyKysely, connectedMikroOrm)].flatMap(listNewestScenarios);
 
 await describeScenarios('a service on a major version of its library', scenarios, ({ explicit, captured }) => {
   expect([new Set(explicit), new Set(captured)]).toEqual([new Set(['explicit']), new Set(['scope'])]);

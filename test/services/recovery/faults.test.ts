@@ -30,6 +30,7 @@ describe.skipIf(!redis.available)('an error of BullMQ', () => {
     const circular = { socket: {} };
     circular.socket = circular;
     const errors = [queue.add('plot.closed', { text: 'long' }, { sizeLimit: 1 }), queue.add('lent', circular)];
+    errors.push(queue.add('child', {}, { parent: { id: 'timeout', queue: 'bull:closed' } }));
     for (const error of await Promise.all(errors.map(caught))) expect(kindOf(error)).toBe('Error');
   });
 

@@ -4,6 +4,8 @@ import type * as Dialect from 'kysely-postgres-js';
 import postgres from 'postgres';
 import { expect, it, onTestFinished } from 'vitest';
 import { redisPubSubBus } from '../../../packages/runtime/src/brokers/redis/bus.js';
+import { findOpenPools, runAlone } from '../../../packages/runtime/src/core/connection/separate-connection.js';
+import { joinPostgresJs } from '../../../packages/runtime/src/orms/postgres-js/client.js';
 import { placeRuntime } from '../../drivers/runtime.js';
 import { createDatabase } from '../../drivers/server.js';
 import { service } from '../service.js';
@@ -37,4 +39,21 @@ it.skipIf(!server.available).each([1, 3])('stores %i captured messages through P
   const row = { payload: { id: 'a' }, delivery: { destination: 'items' } };
   expect(await database.rows('outbox')).toMatchObject(Array.from({ length: count }, () => row));
   expect(await database.rows('inbox')).toHaveLength(1);
+});
+
+it.skipIf(!server.available)('serves queries after the runtime has lost its connection in a statement', async () => {
+  const sql = joinPostgresJs(postgres(server.url, { max: 1 }));
+  onTestFinished(() => sql.end({ timeout: 0 }));
+  const pool = findOpenPools().at(-1);
+  const lose = (runner) => runner.runStatement('SELECT pg_sleep(60) FROM pg_terminate_backend(pg_backend_pid())', []);
+
+  await expect(runAlone(pool, lose)).rejects.toMatchObject({ code: expect.stringMatching(/57P01|CONNECTION/) });
+  // Postgres.js itself gives that error to the next query once more.
+  await sql`SELECT 1`.catch(() => undefined);
+
+  for (const id of [1, 2, 3]) {
+    const reserved = await sql.reserve();
+    expect(await reserved`SELECT ${id}::int AS id`).toEqual([{ id }]);
+    reserved.release();
+  }
 });

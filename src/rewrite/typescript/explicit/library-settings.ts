@@ -12,6 +12,7 @@ import { findSequelizeRetry } from './single-statement.js';
 
 /** These may give a query another transaction or connection, or are not allowed on a transaction. */
 const KNEX_REBINDING = /^(?:modify|connection|withUserParams)$/;
+const POOL_WRAPPER = /(?:pool|db|database|client|\bpg)\w*(?: as \w+\))?\.(?:query|execute)\s*=[^=]/i;
 const TYPEORM_SUBSCRIBERS = /\b(?:before|after)Transaction(?:Start|Commit|Rollback)\b/;
 
 /** Says what is in the way, as a sentence, or returns null. */
@@ -26,6 +27,8 @@ export function describeUnfitSetting(code: Code, orm: string, write: ts.Node): s
     return `The client may time ${name} out, and could then not end its transaction.`;
   if (orm === 'knex' && findCall(KNEX_REBINDING) !== undefined)
     return `${name} may choose its own transaction or connection.`;
+  const [wrapping] = /^(?:pg|mysql2?|drizzle)$/.test(orm) ? sourcesWith(code, POOL_WRAPPER) : [];
+  if (wrapping !== undefined) return `'${wrapping.file}' wraps the pool's queries, which ${name} would bypass.`;
   const schema =
     orm === 'mongoose' ? sourcesWith(code, /\bwriteConcern\b/).find(({ text }) => /Schema\b/.test(text)) : undefined;
   if (schema !== undefined) return `${name} could lose the write concern of a schema in '${schema.file}'.`;

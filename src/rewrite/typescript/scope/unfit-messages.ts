@@ -38,6 +38,12 @@ function checkPoolQueue(code: Code): void {
       'query-unsupported',
       `${describe(option)} would fail requests while the outbox uses a connection. Let the pool wait.`,
     );
+  const [unfit] = listPostgresJsOptions(code, null);
+  if (unfit !== undefined)
+    refuse(
+      'query-unsupported',
+      `With ${describe(unfit)}, Postgres.js 3 cannot keep a connection for the outbox. Remove that option, or use version 4.`,
+    );
 }
 
 const listPoolsWithoutQueue = oncePerService((code, _: null) =>
@@ -45,6 +51,12 @@ const listPoolsWithoutQueue = oncePerService((code, _: null) =>
     /^waitForConnections\s*:\s*false$/.test(each.getText()),
   ),
 );
+
+const listPostgresJsOptions = oncePerService((code, _: null) => {
+  const isOld = /^\D*[0-3]\b/.test(code.project.dependency(code.context.service.root, 'postgres') ?? '');
+  const options = isOld ? findInSources(code, /\b(?:fetch_types|max_pipeline)\b/, ts.isPropertyAssignment) : [];
+  return options.filter((each) => /^(?:fetch_types\s*:\s*false|max_pipeline\s*:\s*\d\d?)$/.test(each.getText()));
+});
 
 /** A message that opens a transaction may announce the write before it, which a rollback does not undo. */
 function checkEarlierWrite({ publish, writes }: Finding): void {

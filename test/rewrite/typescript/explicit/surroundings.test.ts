@@ -154,6 +154,18 @@ exports.Archive = class Archive extends Repository {
       },
     },
     {
+      title: "pg with a wrapper of the pool's queries",
+      packages: ['pg'],
+      flags: ['--tool', 'sql'],
+      database: `const { Pool } = require('pg');
+const pool = new Pool();
+const query = pool.query.bind(pool);
+pool.query = async (text, values) => ({ ...(await query(text, values)), text });
+exports.pool = pool;`,
+      head: "const { pool } = require('./db');",
+      writes: { inserts: [UNFIT, "await pool.query('INSERT INTO loans VALUES ($1)', [id]);"] },
+    },
+    {
       title: 'Prisma with a deferred constraint',
       packages: ['@prisma/client'],
       database: "const { PrismaClient } = require('@prisma/client');\nexports.db = new PrismaClient();",
@@ -218,6 +230,31 @@ exports.Loan = mongoose.model('Loan', new mongoose.Schema({}, { writeConcern: { 
       }
     },
   );
+});
+
+it.each([
+  ['^3.4.0', 'fetch_types: false', /query-unsupported/],
+  ['^3.4.0', 'max_pipeline: 0', /query-unsupported/],
+  ['^3.4.0', 'prepare: false', FITS],
+  ['^4.0.0', 'fetch_types: false', FITS],
+])('judges Postgres.js %s with %s', async (postgres, option, expected) => {
+  const database = `const { drizzle } = require('drizzle-orm/postgres-js');
+const postgres = require('postgres');
+exports.db = drizzle(postgres(process.env.DATABASE_URL, { ${option} }));`;
+  const [file, text] = toHandler(
+    'lend',
+    "const { db } = require('./db');",
+    `await db.insert(flag).values({ id });\n${send}`,
+  );
+  const manifest = JSON.stringify({ name: 'library', dependencies: { bullmq: '*', 'drizzle-orm': '*', postgres } });
+  const cwd = await setUp(
+    { [file]: text, 'src/db.js': database, 'src/queue.js': queue, 'package.json': manifest },
+    [],
+    '--tool',
+    'sql',
+  );
+
+  expect(openPlanner(cwd).outcome('lend')).toMatch(expected);
 });
 
 it("refuses an outbox that Sequelize's search path could hide", async () => {

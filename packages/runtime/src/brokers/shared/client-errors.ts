@@ -31,7 +31,7 @@ const beginnings: Signs = [
   [/^(?:fetch failed|Connection is closed\.|[Cc]hannel closed)$/, 'unsure'],
   [/^(?:4 DEADLINE_EXCEEDED|8 RESOURCE_EXHAUSTED|10 ABORTED|13 INTERNAL): /, 'unsure'],
   [/^(?:3 INVALID_ARGUMENT|5 NOT_FOUND|7 PERMISSION_DENIED|9 FAILED_PRECONDITION): /, 'rejected'],
-  [/^(?:The size of job |Invalid (?:topic|messages? ))/, 'rejected'],
+  [/^(?:The size of job |Missing key for (?:parent )?job |The parent job |Invalid (?:topic|messages? ))/, 'rejected'],
 ];
 
 const connectionWords =

@@ -3,6 +3,7 @@
 
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { ignore, isJoinable, joined, requireMember } from '../../core/connection/pool.js';
+import type { Pool } from '../../core/connection/pool.js';
 import { enableAsyncHooks } from '../../scope/join/bluebird.js';
 import { settleBefore } from '../../scope/join/closing.js';
 import { tryBeforeFirstScope } from '../../scope/join/join-check.js';
@@ -25,11 +26,12 @@ const disposed = '__knex__disposed';
 const dialects = { postgresql: /^(?:postgresql|cockroachdb)$/, mysql: /^(?:mysql|mariadb)$/ };
 let lastEventId = 0;
 
-export function joinKnex(knex: unknown): void {
+/** Returns null if it is joined already, or cannot be. */
+export function joinKnex(knex: unknown): Pool | null {
   const target = propertyOf(knex, 'client') as KnexClient;
   const dialect = propertyOf(target, 'dialect');
   if (!isJoinable(typeof dialect === 'string' && dialects[client.dialect].test(dialect), 'Knex') || joined.has(target))
-    return;
+    return null;
   requireMember(
     hasMethod(target, 'acquireConnection') && hasMethod(target, 'releaseConnection'),
     'client.acquireConnection',
@@ -72,6 +74,7 @@ export function joinKnex(knex: unknown): void {
   };
   watchTimeouts(target);
   tryBeforeFirstScope(() => (knex as { raw(sql: string): PromiseLike<unknown> }).raw('SELECT 1'));
+  return pool;
 }
 
 /** Early releases of 0.20 call Bluebird's methods on a checkout. Closing a client that has no pool shows their class. */

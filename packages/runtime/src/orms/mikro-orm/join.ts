@@ -3,6 +3,7 @@
 import type { EntityManager } from '@mikro-orm/core';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { isJoinable, joined } from '../../core/connection/pool.js';
+import { notePool } from '../../core/connection/separate-connection.js';
 import { isWriting } from '../../scope/join/current-scope.js';
 import { openFrame, outside } from '../../core/state/frames.js';
 import { findQuiet } from '../../core/state/scope.js';
@@ -17,6 +18,11 @@ interface Driver {
 
 interface Connection {
   transactional(work: (transaction?: unknown) => unknown, options?: object): unknown;
+}
+
+interface KnexOwner {
+  getKnex(): unknown;
+  connect(): unknown;
 }
 
 interface UnitOfWork {
@@ -41,10 +47,24 @@ export function joinPool<MikroOrm>(orm: MikroOrm): MikroOrm {
     );
     return orm;
   }
-  joinKnex((connection as { getKnex(): unknown }).getKnex());
+  joinEachKnex(connection as KnexOwner);
   joinReplicas((manager as { getDriver(): Driver }).getDriver());
   joinFlushes(connection as Connection);
   return orm;
+}
+
+/** Each `connect` puts a new Knex in the place of the last one, and does not close that. */
+function joinEachKnex(owner: KnexOwner): void {
+  let pool = joinKnex(owner.getKnex());
+  if (pool === null || !hasMethod(owner, 'connect')) return;
+  const connect = owner.connect.bind(owner);
+  owner.connect = () => {
+    const result = connect();
+    const next = joinKnex(owner.getKnex());
+    if (next !== null && pool !== null) notePool(pool, 'closed');
+    pool = next ?? pool;
+    return result;
+  };
 }
 
 /** A replica cannot see what a scope has written. */

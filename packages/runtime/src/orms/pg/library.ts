@@ -8,7 +8,6 @@ import type { Body, Entered, Library } from '../../explicit/library-types.js';
 import { sendBatch, takesBatches } from './batch-commit.js';
 import { listenToIdleErrors } from './idle-errors.js';
 import type { Handle } from '../../store/run.js';
-import { isClientTimeout } from '../../store/shared/database-errors.js';
 
 interface Queryable extends Pick<NodeJS.EventEmitter, 'on' | 'removeListener'> {
   query(text: string, values?: unknown[]): Promise<{ rows?: unknown[]; rowCount?: number; command?: string }>;
@@ -114,7 +113,8 @@ export async function withClient<T>(pool: Pool, work: (client: Queryable) => Pro
   try {
     return await work(client);
   } catch (error) {
-    if (isClientTimeout(error)) broken.add(client);
+    // As `pool.query` does. The connection may have become read-only, or hold a prepared statement that no longer fits.
+    broken.add(client);
     throw error;
   } finally {
     const isBroken = broken.delete(client);

@@ -55,7 +55,7 @@ export function stopIfLost<Handed>(
 }
 
 /** Postgres.js gives the error of a query these fields, and Drizzle wraps it. */
-function isLost(error: unknown): boolean {
+export function isLost(error: unknown): boolean {
   const isOfQuery = [error, propertyOf(error, 'cause')].some((each) =>
     ['args', 'types'].every((name) => name in Object(each)),
   );

@@ -13,7 +13,7 @@ import { findTableWait } from '../../scope/connection/table-waits.js';
 import { settleBefore } from '../../scope/join/closing.js';
 import { currentScope } from '../../scope/join/current-scope.js';
 import { outside } from '../../core/state/frames.js';
-import { postgresJs } from '../pg/postgres-js-library.js';
+import { isLost, postgresJs } from '../pg/postgres-js-library.js';
 import { SqlPool } from '../shared/sql-pool.js';
 import type { Client, Route, Watch } from '../shared/sql-pool.js';
 
@@ -103,7 +103,11 @@ const client: Client<Sql> = {
     const options = statement.startsWith('BEGIN')
       ? { onexecute: (connection: Socket) => observe(sql, connection) }
       : {};
-    const rows = await sql.unsafe(statement, values, options);
+    const rows = await sql.unsafe(statement, values, options).catch((error: Error) => {
+      // A connection without a transaction has no such callback.
+      if (isLost(error) && !sessions.has(sql)) sessions.set(sql, { connection: { onclose: null }, error });
+      throw error;
+    });
     return { rows, affected: rows.count ?? 0, command: rows.command ?? '' };
   },
   watch(sql, watch) {

@@ -45,7 +45,11 @@ export function tryDriverPool(given: unknown): void {
   const pool = (propertyOf(given, 'pool') ?? given) as { query(sql: string, done: (error: unknown) => void): unknown };
   if (!joined.has(pool) && !joined.has(given as object)) return;
   const query: TrialQuery = () =>
-    new Promise((resolve, reject) => void pool.query('SELECT 1', (error) => (error ? reject : resolve)(error)));
+    new Promise((resolve, reject) => {
+      const result = pool.query('SELECT 1', (error) => (error ? reject : resolve)(error));
+      // The service's own wrapper of that method may expect no callback.
+      if (result instanceof Promise) result.catch(ignore);
+    });
   tryBeforeFirstScope(query);
 }
 
