@@ -423,7 +423,7 @@ class Outbox implements OutboxInterface
             $destination->server = $this->servers?->describe($destination->transports);
         }
         $note = $alsoSends && null !== $notes ? self::firstNote($envelope, $destination) : null;
-        $insert = fn(): object => $this->insertWithFreeId($envelope, $destination, $note);
+        $insert = fn(): object => $this->insertWithFreeId($envelope, $destination, $note, $isQuiet && $alsoSends);
         $stamp = $isQuiet ? $insert() : $this->transactions->storeMessage($insert);
         $this->legacySends?->watch(
             $stamp,
@@ -452,13 +452,17 @@ class Outbox implements OutboxInterface
         };
     }
 
-    private function insertWithFreeId(Envelope $envelope, Destination $destination, ?string $legacyNote): object
-    {
+    private function insertWithFreeId(
+        Envelope $envelope,
+        Destination $destination,
+        ?string $legacyNote,
+        bool $mayBeSkipped,
+    ): object {
         $id =
             EventId::parse($envelope->last(Settings::stampClass())?->getEventId()) ??
             EventId::of($envelope->getMessage());
-        $store = function (object $stamp) use ($envelope, $destination, $legacyNote): bool {
-            $row = $this->factory->create($stamp->getEventId(), $envelope, $destination);
+        $store = function (object $stamp) use ($envelope, $destination, $legacyNote, $mayBeSkipped): bool {
+            $row = $this->factory->create($stamp->getEventId(), $envelope, $destination, $mayBeSkipped);
             $row->legacyNote = $legacyNote;
 
             return $this->repository->store($row);

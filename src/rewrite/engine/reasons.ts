@@ -64,7 +64,7 @@ export const refusalReasons = {
   'message-not-object': 'The message is not an object, so it cannot carry an `eventId`.',
   'message-has-event-id': 'The message already has an `eventId`, or an `occurredAt` that is not a time.',
   'message-shape-unknown':
-    "The source does not show the message's type. With `--integration-event`, the message cannot be mapped to a class of primitives.",
+    "The source does not show the message's type. With `--integration-event`, the message cannot be mapped to a class of primitives. In PHP, a transport's serializer would load the relations of its entities.",
   'entity-as-message': explicitOnly(
     'The message is an ORM entity, so the source does not show which fields and relations it has.',
   ),

@@ -108,6 +108,30 @@ describe('the explicit form', () => {
     expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', anyForm))).toBe(outcome);
   });
 
+  const COLLECTION = '\\Doctrine\\Common\\Collections\\Collection';
+  const POSTPONED = '$this->bus->dispatch(new Own($order), [new DispatchAfterCurrentBusStamp()]);';
+  it.each([
+    ['message-shape-unknown', COLLECTION, true, lines(FLUSH, POSTPONED)],
+    ['message-shape-unknown', 'Order', true, lines(FLUSH, POSTPONED)],
+    ['', 'int', true, lines(FLUSH, POSTPONED)],
+    ['entity?', 'Order', false, lines(FLUSH, POSTPONED)],
+    ['message-changed-behind', 'Order', false, lines('$this->em->persist($order);', POSTPONED, FLUSH)],
+  ])("gets '%s' for a message with %s, and a serializer: %s", async (outcome, type, hasSerializer, body) => {
+    const serializer = hasSerializer ? '        serializer: { default_serializer: json }\n' : '';
+    const files = {
+      ...edited(
+        'config/packages/messenger.yaml',
+        '        routing:',
+        `${serializer}$&\n            App\\Service\\Own: async`,
+      ),
+      'src/Service/Own.php': php(`class Own { public function __construct(public ${type} $held) {} }`),
+      ...service('Consumer', '#[AsMessageHandler] public function __invoke(Own $own): void {}'),
+    };
+    const shop = open({ name: '', outcome, body, files }, 'dual-publish');
+
+    expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', anyForm))).toBe(outcome);
+  });
+
   it('is the default where it protects as much as a scope, and states what it protects', async () => {
     const plan = async (body: string, wishes: object = anyForm) => {
       const { record } = await open({ name: '', outcome: '', body }, 'dual-publish').rewrite(

@@ -46,6 +46,22 @@ it.each([
   expect(shop.read('Subject')).toContain(`$this->inbox->${method}(`);
 });
 
+it.each([
+  ['', 'handleOnce'],
+  [', [new DispatchAfterCurrentBusStamp()]', 'skipDuplicates'],
+])("chooses the kind for plain work that dispatches a synchronous message with '%s'", async (stamps, method) => {
+  const files = {
+    'src/Service/Book.php': php('class Book {}'),
+    'src/Service/Booker.php': php(`#[AsMessageHandler] class Booker {
+      public function __construct(private Connection $db) {}
+      public function __invoke(Book $book): void { $this->db->insert('log', []); }
+    }`),
+  };
+  const shop = openInbox(`${FLUSH} $this->bus->dispatch(new Book()${stamps});`, { files });
+  await shop.rewrite(subject, 'inbox');
+  expect(shop.read('Subject')).toContain(`$this->inbox->${method}(`);
+});
+
 it('finds a write outside a claim', async () => {
   const shop = openInbox(`$this->inbox->skipDuplicates('a', $event, function () { ${HTTP} }); ${FLUSH}`, {
     members: 'private \\Outboxify\\Bundle\\InboxInterface $inbox;',

@@ -140,6 +140,15 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         expect(await state()).toEqual({ purchases: [], rows: 0, sent: [1] });
       });
 
+      it('lets no postponed message overtake one that has waited for the commit', async () => {
+        await run(`
+        $this->commandBus->dispatch(new Call(fn () => [
+            $quiet(fn () => [$insert(1), $this->send(new OrderPlaced(1))], inTransaction: true),
+            $this->send(new OrderPlaced(2), new DispatchAfterCurrentBusStamp()),
+        ]));`);
+        expect(await state()).toEqual({ purchases: [1], rows: 1, sent: [1, 2] });
+      });
+
       it('sends a message that precedes its write also after a throw, unless that write fails', async () => {
         await run(`
         $attempt = fn (int $id, callable $next) => $this->attempt(fn () => $quiet(

@@ -166,11 +166,22 @@ describe.each([
       );
     });
 
+    it.runIf(hasBroker)('gets no row that recovery would refuse, and is sent', async () => {
+      const sent = await shop.run(
+        String.raw`${MAIL}
+        $receipts->buy(1, (new Symfony\Bridge\Twig\Mime\TemplatedEmail())->context(['queue' => new SplQueue()]));
+        return $this->countSent();`,
+        { MAILS_DSN: 'file://mails' },
+      );
+      expect([await shop.purchases(), sent, await shop.rows()]).toEqual([[1], 1, []]);
+    });
+
     it.runIf(hasBroker)('is not rebuilt with an object that runs code of its own', async () => {
       await shop.run(String.raw`
         $mail = (new Symfony\Bridge\Twig\Mime\TemplatedEmail())->context(['queue' => new SplQueue()]);
         $message = new Symfony\Component\Mailer\Messenger\SendEmailMessage($mail);
-        $this->em->wrapInTransaction(fn () => $this->outbox->store($message, alsoSends: true));`);
+        $this->em->wrapInTransaction(fn () => $this->outbox->store($message));
+        $this->em->getConnection()->executeStatement("UPDATE outbox SET last_error = 'legacy publish: not confirmed'");`);
       await shop.start(['app:outbox:dispatch', '--once'], { OUTBOX_RECOVERY_GRACE_MS: '0' }).ended;
       expect((await shop.rows())[0]?.error).toContain('"SplQueue", which is not on the whitelist');
     });

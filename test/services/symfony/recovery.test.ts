@@ -231,6 +231,15 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         expect(await states()).toEqual([waits('audit'), 'sent recovered']);
       });
 
+      it("holds no message back from its first transport for the second one's backlog", async () => {
+        const publish = `${RECOVERING} $publish(new OrderShipped(1)); $publish(new OrderShipped(2));`;
+        await during('audit.down', () => shop.whileHeld(() => shop.run(publish)));
+        expect([orders(), await states()]).toEqual([
+          [1, 2],
+          [waits('audit'), waits('audit')],
+        ]);
+      });
+
       it('throws, and withdraws the row, where recovery would not deliver it', async () => {
         const down = 'The broker is down.';
         await during('async.down', async () => {

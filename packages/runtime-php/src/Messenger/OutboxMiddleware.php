@@ -73,6 +73,9 @@ final class OutboxMiddleware implements MiddlewareInterface
             }
             $envelope = $envelope->withoutAll(DispatchAfterCurrentBusStamp::class);
         }
+        if ($this->depth > 0 && null !== $envelope->last(DispatchAfterCurrentBusStamp::class)) {
+            $stack = $this->afterCommittedSends($stack);
+        }
         $handle = fn(): Envelope => ($this->inner ?? $stack->next())->handle($envelope, $stack);
         $taken = $this->quietSenders?->taken;
         ++$this->depth;
@@ -106,6 +109,18 @@ final class OutboxMiddleware implements MiddlewareInterface
             }
             $this->scopes->sendCommitted();
         }
+    }
+
+    /** Messenger resumes a postponed message behind this middleware. It must not overtake what has committed by then. */
+    private function afterCommittedSends(StackInterface $stack): StackInterface
+    {
+        return new StackMiddleware(
+            ClosureMiddleware::create(function (Envelope $envelope) use ($stack): Envelope {
+                $this->scopes->sendCommitted();
+
+                return $stack->next()->handle($envelope, $stack);
+            }),
+        );
     }
 
     /** Queues the send of a message that a default scope has stored, where Messenger would have queued the message. */

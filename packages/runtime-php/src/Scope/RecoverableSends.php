@@ -81,18 +81,13 @@ final class RecoverableSends
         return $this->transactions->isIdle();
     }
 
+    /** The backlog of a later transport must not hold a message back from the first. */
     private function joinsBacklog(QuietPublish $publish): bool
     {
-        return true ===
-            $this->tryWithBacklog(function () use ($publish): bool {
-                foreach ($publish->destinations as $destination) {
-                    if ($this->gate->joinIfHeld($publish->rowIds, $destination)) {
-                        return true;
-                    }
-                }
+        [$first] = $publish->destinations + [null];
 
-                return false;
-            });
+        return null !== $first &&
+            true === $this->tryWithBacklog(fn(): bool => $this->gate->joinIfHeld($publish->rowIds, $first));
     }
 
     /** A failure only costs the order. A relay that repeats every message has no backlog: it keeps its own order. */

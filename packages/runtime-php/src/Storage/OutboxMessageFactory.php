@@ -29,12 +29,20 @@ final class OutboxMessageFactory
         private ?PayloadCipher $cipher = null,
     ) {}
 
-    public function create(string $id, Envelope $envelope, Destination $destination): OutboxRow
-    {
+    /** @param bool $mayBeSkipped the message can go without a row, which is better than one that recovery refuses */
+    public function create(
+        string $id,
+        Envelope $envelope,
+        Destination $destination,
+        bool $mayBeSkipped = false,
+    ): OutboxRow {
         $message = $envelope->getMessage();
         try {
             $data = Encoder::encode([] === $destination->transports ? $message : $this->toPublished($message, $id));
             $content = ['message' => $data, 'stamps' => self::encodeStamps($envelope)];
+            if ($mayBeSkipped && $this->whitelist->allows($message::class)) {
+                $this->assertRestorable($data['@class'] ?? $message::class, $content);
+            }
             $payload = Encoder::toJson($this->encrypt($content) + $destination->toPayload());
         } catch (\Exception $error) {
             throw new \InvalidArgumentException(
@@ -90,6 +98,15 @@ final class OutboxMessageFactory
         $row->isDelayed = $envelope->last(DelayStamp::class)?->getDelay() > 0;
 
         return [self::withRemainingDelay($envelope, $row->ageInSeconds), Destination::fromPayload($payload)];
+    }
+
+    private function assertRestorable(string $class, array $content): void
+    {
+        foreach ($this->nestedClasses->findForbidden($class, Decoder::classesIn($content)) as $forbidden) {
+            throw new \UnexpectedValueException(
+                sprintf('Its "%s" is not on the whitelist. Name that class in a "@param" or a "@var".', $forbidden),
+            );
+        }
     }
 
     private function encrypt(array $content): array

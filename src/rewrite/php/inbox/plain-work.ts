@@ -9,6 +9,7 @@ import { listenersAfter, ownMiddleware } from '../reading/trace/middleware.js';
 import { isFlushObserved } from '../reading/trace/observing-bundles.js';
 import { levelsOf, type StepKind } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
+import { hasStamp } from '../rules/deferred-handlers.js';
 import { bundleNamespace } from '../../../workspace/bundle.js';
 
 const PLAIN_STEPS: readonly StepKind[] = ['flush', 'statement', 'read', 'change', 'publish', 'library', 'throw'];
@@ -32,6 +33,8 @@ export function isPlainWork(code: PhpCode, { span }: Subscriber): boolean {
     if (isFlushObserved(code) && steps.some(({ kind }) => kind === 'flush')) return false;
     // The trace also reaches listeners and the handlers of in-process messages.
     const reached = steps.flatMap(levelsOf).map(({ frame }) => ({ file: frame.file, node: frame.fn }));
+    // A postponed handler runs after the commit, so the record would skip its retry.
+    if ([handler, ...reached].some((fn) => postponesHandler(code, fn))) return false;
     const seen = new Set<PhpNode>();
     return [handler, ...reached].every((fn) => hasOnlyKnownCalls(code, fn, seen));
   } catch (error) {
@@ -39,6 +42,12 @@ export function isPlainWork(code: PhpCode, { span }: Subscriber): boolean {
     if (error instanceof Refusal) return false;
     throw error;
   }
+}
+
+function postponesHandler(code: PhpCode, { file, node: fn }: Located): boolean {
+  const runsHere = (call: Located): boolean =>
+    code.resolved(call)?.deliveries?.some(({ listeners }) => listeners.length > 0) === true;
+  return findAll([fn], isCall).some((node) => runsHere({ file, node }) && hasStamp({ file, node }));
 }
 
 function aroundHandlers(code: PhpCode): readonly Located[] {

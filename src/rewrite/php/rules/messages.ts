@@ -21,15 +21,33 @@ import { requireFeature } from './runtime.js';
 export function checkMessage(plan: Plan, message: string): void {
   const { code, verdict } = plan;
   if (message === SEND_EMAIL_MESSAGE) return checkMail(plan);
-  const held = familyOf(code, message)
-    .flatMap(propertiesOf)
-    .flatMap(({ type }) => type ?? [])
-    .flatMap((type) => code.project.findClass(type) ?? [])
-    .find((each) => isEntity(code, each));
-  if (held !== undefined)
+  const held = findHeldEntity(code, message);
+  const isLazy = held !== undefined || listPropertyTypes(code, message).some((type) => COLLECTIONS.test(type));
+  const { transports } = code.settings.messenger;
+  const serializing = listTransportNames(code, message).find((name) => transports.get(name)?.serializer != null);
+  if (isLazy && serializing !== undefined)
+    verdict.refuse(
+      'message-shape-unknown',
+      `'${shortName(message)}' holds entities, whose relations the serializer of '${serializing}' loads. A stored copy would lack them. Give the message ids or plain values.`,
+    );
+  else if (held !== undefined)
     verdict.decide({ id: questionId('entity', message), ...entityQuestion(shortName(message), shortName(held.name)) });
   noteFields(plan, message);
   checkEventId(plan, message);
+}
+
+const COLLECTIONS = /^Doctrine\\(?:Common\\Collections\\(?:Readable)?|ORM\\Persistent)Collection$/;
+
+function listPropertyTypes(code: PhpCode, message: string): readonly string[] {
+  return familyOf(code, message)
+    .flatMap(propertiesOf)
+    .flatMap(({ type }) => type ?? []);
+}
+
+export function findHeldEntity(code: PhpCode, message: string): PhpClass | undefined {
+  return listPropertyTypes(code, message)
+    .flatMap((type) => code.project.findClass(type) ?? [])
+    .find((each) => isEntity(code, each));
 }
 
 const STORED_MAIL =

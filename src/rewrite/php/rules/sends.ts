@@ -1,7 +1,9 @@
 /** Rules for one dispatch in any kind of scope: its result, and later changes to its message. */
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { argumentValues, describe, findAll, isCall, type Located } from '../reading/source/nodes.js';
-import { levelsOf, type TraceStep } from '../reading/trace/steps.js';
+import { levelsOf, rootOf, type TraceStep } from '../reading/trace/steps.js';
+import { messageClass } from '../reading/trace/message-class.js';
+import { findHeldEntity } from './messages.js';
 import { actsAtDispatch, ownMiddleware } from '../reading/trace/middleware.js';
 import { traceBody } from '../reading/trace/traces.js';
 import { hasStamp } from './deferred-handlers.js';
@@ -16,8 +18,10 @@ export const SEND_ERRORS =
  * Refuses code that changes a message after dispatching it with `DispatchAfterCurrentBusStamp`. Messenger serializes
  * such a message when the handler has ended, but a scope does so at the dispatch and would miss the change.
  */
-export function checkLaterChange({ verdict }: ScopePlan, step: TraceStep): void {
+export function checkLaterChange(plan: ScopePlan, step: TraceStep): void {
+  const { verdict } = plan;
   if (!sourceOf(step.file, step.frame.fn).includes('DispatchAfterCurrentBusStamp')) return;
+  checkUnflushedEntity(plan, step);
   for (const { file, node, frame } of levelsOf(step)) {
     const [argument] = argumentValues(node);
     if (argument === undefined) continue;
@@ -37,6 +41,21 @@ export function checkLaterChange({ verdict }: ScopePlan, step: TraceStep): void 
         `${describe({ file, node: change })} changes a message that Messenger has not sent yet, and the stored one would lack the change. Move it before the dispatch.`,
       );
   }
+}
+
+/** The flush that follows gives a new entity its id, and runs its callbacks. */
+function checkUnflushedEntity({ code, verdict }: ScopePlan, publish: TraceStep): void {
+  const message = levelsOf(publish).some(hasStamp) ? messageClass(code, publish, 0) : null;
+  if (message === null || findHeldEntity(code, message) === undefined) return;
+  const { file, frame, node } = rootOf(publish);
+  const last = traceBody(code, { file, node: frame.fn }).findLast(
+    (step) => /^(?:flush|change)$/.test(step.kind) && rootOf(step).node.end <= node.start,
+  );
+  if (last?.kind === 'change')
+    verdict.refuse(
+      'message-changed-behind',
+      `The message of ${describe(publish)} holds an entity that is flushed only later, so the stored one could lack its id. Flush before the dispatch.`,
+    );
 }
 
 /** Messenger runs the middleware of a postponed message after the handler's commit. A scope does so at the dispatch. */
