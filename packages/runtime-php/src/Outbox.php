@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle;
 
+use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\Messenger\Redispatches;
 use Outboxify\Bundle\Messenger\Servers;
@@ -54,6 +55,7 @@ class Outbox implements OutboxInterface
         private ?ProtectionCheck $protectionCheck = null,
         private ?Redispatches $redispatches = null,
         private ?StoredMessages $storedMessages = null,
+        private ?LockLimit $lockLimit = null,
     ) {
         // In a caller's transaction, a handler may write before its scope begins.
         $scopes->tracer->watchConnection();
@@ -431,7 +433,7 @@ class Outbox implements OutboxInterface
             fn(array $ids, bool $wasSent) => $this->scopes->runAside(static fn() => $notes?->write($ids, $wasSent)),
             fn(array $ids): array => $this->scopes->runAside(static fn() => $notes?->renew($ids) ?? []),
         );
-        $this->scopes->noteStored($stamp, fn(array $ids): array => $this->repository->findExisting($ids));
+        $this->scopes->noteStored($stamp, fn(array $ids): array => $this->findExisting($ids));
         if (null !== $this->rowCheck && $this->scopes->tracer->isOn()) {
             $check = $this->rowCheck->prepare($stamp->getEventId(), $envelope->getMessage(), $destination);
             $this->scopes->tracer->noteRow($stamp, $check);
@@ -450,6 +452,16 @@ class Outbox implements OutboxInterface
             // Messenger handles a message without a transport in this process, where no send is seen.
             default => LegacyNotes::CANNOT_BE_CONFIRMED,
         };
+    }
+
+    /** A migration that has waited for the table gets it at the commit. */
+    private function findExisting(array $ids): array
+    {
+        $find = fn(): array => $this->repository->findExisting($ids);
+
+        return null !== $this->lockLimit && $this->transactions->isIdle()
+            ? $this->lockLimit->within(LockLimit::SECONDS, $find)
+            : $find();
     }
 
     private function insertWithFreeId(

@@ -156,6 +156,14 @@ describe.each([
       expect([await count('orders'), await count('outbox'), (await receive()).length]).toEqual([1, 1, 1]);
     });
 
+    it("leaves its messages to recovery if a lock arrives with a caller's commit", async () => {
+      expect(await call('__invoke', 'lock later', { LOCK })).toMatchObject({ error: null });
+      await recover();
+
+      expect([await count('orders'), await count('outbox')]).toEqual([1, 2]);
+      expect(await receiveIds()).toEqual(await rowIds());
+    });
+
     it.runIf(dialect === 'mariadb')('lets only the first process of a host wait for a locked table', async () => {
       await call('plain');
       writeFileSync(path.join(shop.folder, 'waits.txt'), '');

@@ -4,9 +4,11 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Scope;
 
+use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Doctrine\HeldTransaction;
 use Outboxify\Bundle\Doctrine\InsertId;
+use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\Messenger\CapturingSender;
 use Outboxify\Bundle\Messenger\AfterCommitSubscriber;
@@ -540,7 +542,17 @@ final class Scopes
     {
         $ids = array_merge(...array_map(static fn(DeferredSend $send): array => $send->rowIds, $sends));
         $unsure = array_diff(array_unique(array_filter($ids)), array_keys($committed));
+        try {
+            return [] === $unsure ? [] : array_diff($unsure, ($this->findExisting)($unsure));
+        } catch (DriverException $error) {
+            if (!LockLimit::isTimeout($error)) {
+                throw $error;
+            }
+            $this->logger?->warning('The outbox is locked, so recovery will send {ids} if they are committed.', [
+                'ids' => implode(', ', $unsure),
+            ]);
 
-        return [] === $unsure ? [] : array_diff($unsure, ($this->findExisting)($unsure));
+            return $unsure;
+        }
     }
 }
