@@ -110,22 +110,28 @@ describe.skipIf(!postgres.available).for(setUps)(
       expect(await place('a')).toBe('a');
     });
 
-    it('waits for a locked outbox once, however many messages it stores', async () => {
+    it('waits for a locked outbox once, however many messages and calls store, until it is free again', async () => {
       const other = await connect('postgresql', database.url);
       await other.query('BEGIN; LOCK TABLE outbox');
       const limits = [];
-      const event = runtime.outboxEvent(route);
-      await runtime.transaction(pool, async (tx) => {
-        const query = (text, values) => (/limit', \$2/.test(text) && limits.push(values[1]), tx.query(text, values));
-        const watched = Object.create(tx, { query: { value: query } });
-        await insert(tx, 'a');
-        for (const id of ['a', 'a+']) await event.store(watched, () => publish(id));
-      });
+      const storeAll = async (...ids) => {
+        const event = runtime.outboxEvent(route);
+        await runtime.transaction(pool, async (tx) => {
+          const query = (text, values) => (/limit', \$2/.test(text) && limits.push(values[1]), tx.query(text, values));
+          const watched = Object.create(tx, { query: { value: query } });
+          await insert(tx, ids[0]);
+          for (const id of ids) await event.store(watched, () => publish(id));
+        });
+        await event.send();
+      };
+      await storeAll('a', 'a+');
+      await storeAll('b');
       await other.end();
-      await event.send();
+      await storeAll('c');
+      await storeAll('d');
       expect([limits.map(Number), sent]).toEqual([
-        [2000, 1],
-        ['a', 'a+'],
+        [2000, 1, 10, 10, 2000],
+        ['a', 'a+', 'b', 'c', 'd'],
       ]);
     });
 

@@ -143,17 +143,13 @@ class Insert {
   }
 
   /** Only one of an event's inserts waits for a locked outbox. */
-  private async withLimit<T>(work: (limit: LockLimit) => Promise<T>): Promise<T> {
+  private withLimit<T>(work: (limit: LockLimit) => Promise<T>): Promise<T> {
     const { pool, refusal } = this.first;
     const limit = new LockLimit(
       pool,
       refusal.since === undefined ? (this.target.entered.timeoutMs ?? Infinity) / 3 : 1,
     );
-    try {
-      return await work(limit);
-    } finally {
-      limit.end();
-    }
+    return limit.endWith(work(limit));
   }
 }
 

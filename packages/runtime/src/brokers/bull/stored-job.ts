@@ -113,7 +113,7 @@ function withoutColons(id: string): string {
   return id.split(':').join('-');
 }
 
-/** Without a `ttl`, the id holds until its job has ended. With `replace` or `keepLastIfActive`, the newest data is kept anyway. */
+/** Without a `ttl`, the id holds until its job has ended. With `replace` or `keepLastIfActive`, the last to arrive is kept. */
 async function lateDeduplication(queue: JobQueue, message: CapturedOutboxMessage): Promise<Fields> {
   const found = deduplicationOf(optionsOf(message.delivery));
   if (found === undefined || found.settings['keepLastIfActive']) return {};

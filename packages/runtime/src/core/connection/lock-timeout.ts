@@ -1,8 +1,9 @@
 // A locked outbox must neither hold a handler up nor fill the pool, so the insert of its rows waits only briefly.
 
 import { now } from '../../common/real-timers.js';
-import { hasMethod } from '../../common/reflection.js';
+import { hasMethod, propertyOf } from '../../common/reflection.js';
 import type { Handle, Runner } from '../../store/run.js';
+import { hasCode } from '../../store/shared/database-errors.js';
 import { ignore, limits } from './pool.js';
 import type { Pool } from './pool.js';
 import { runAloneInTime } from './separate-connection.js';
@@ -63,7 +64,18 @@ function withRowLockTimeout(pool: Pool, handle: Handle, ms: number): Handle {
 /** The inserts under way in each pool. */
 const running = new WeakMap<Pool, Set<LockLimit>>();
 
-/** How long one insert may wait for a lock. Only a third of the pool gets the full time. Call `end` afterwards. */
+/** For each pool whose last insert has waited in vain, the time of that. */
+const locked = new WeakMap<Pool, number>();
+
+/** True just after an insert has waited in vain. Any other statement on the outbox would only occupy a connection. */
+export function isOutboxLocked(pool: Pool): boolean {
+  return now() - (locked.get(pool) ?? -Infinity) < 2 * limits.patienceMs;
+}
+
+/**
+ * How long one insert may wait for a lock. Only a third of the pool gets the full time, and none does after that has passed
+ * in vain, until an insert succeeds. Call `end` afterwards.
+ */
 export class LockLimit {
   readonly isShortened: boolean;
   readonly ms: number;
@@ -73,9 +85,11 @@ export class LockLimit {
   constructor(pool: Pool, maxMs = Infinity) {
     const others = running.get(pool) ?? new Set<LockLimit>();
     this.pool = pool;
-    this.isShortened = pool.dialect !== 'mongodb' && others.size >= Math.max(1, Math.floor((pool.size ?? 10) / 3));
+    const isCrowded = others.size >= Math.max(1, Math.floor((pool.size ?? 10) / 3));
+    this.isShortened = pool.dialect !== 'mongodb' && (isCrowded || locked.has(pool));
     const briefMs = limits.patienceMs / 10;
-    const seemsLocked = this.isShortened && Array.from(others).some(({ beganAt }) => this.beganAt - beganAt > briefMs);
+    const seemsLocked =
+      locked.has(pool) || (isCrowded && Array.from(others).some(({ beganAt }) => this.beganAt - beganAt > briefMs));
     const shortMs = seemsLocked ? briefMs / 20 : briefMs;
     this.ms = Math.max(1, Math.ceil(Math.min(maxMs, this.isShortened ? shortMs : limits.patienceMs)));
     running.set(pool, others.add(this));
@@ -86,8 +100,23 @@ export class LockLimit {
     return pool.dialect === 'mysql' ? withLockTimeout(withRowLockTimeout(pool, handle, ms), ms) : handle;
   }
 
-  end(): void {
+  /** Ends the limit with an insert that resolves to its failure. */
+  async endWith<T>(inserting: Promise<T>): Promise<T> {
+    let failure: unknown;
+    try {
+      const outcome = await inserting;
+      failure = propertyOf(outcome, 'error');
+      return outcome;
+    } finally {
+      this.end(failure);
+    }
+  }
+
+  /** `error` is that of a failed insert. */
+  end(error?: unknown): void {
     running.get(this.pool)?.delete(this);
+    if (!hasCode(error, /^(?:55P03|1205|ER_LOCK_WAIT_TIMEOUT)$/)) locked.delete(this.pool);
+    else if (!this.isShortened || locked.has(this.pool)) locked.set(this.pool, now());
   }
 }
 
@@ -97,6 +126,7 @@ export function storeApart(pool: Pool, work: Work): Promise<void> {
     const limit = new LockLimit(pool);
     const needsTransaction =
       pool.dialect === 'postgresql' && limit.isShortened && connection.resumeTransaction?.() !== true;
+    let failure: unknown;
     try {
       if (!needsTransaction) return await work(limit.addTo(handle));
       await connection.begin(false);
@@ -104,10 +134,11 @@ export function storeApart(pool: Pool, work: Work): Promise<void> {
       await work(handle);
       await connection.commit();
     } catch (error) {
+      failure = error;
       if (needsTransaction) await connection.rollBack();
       throw error;
     } finally {
-      limit.end();
+      limit.end(failure);
     }
   });
 }

@@ -1,4 +1,5 @@
 // Runs recovery's queries on a connection from the service's pool.
+import { isOutboxLocked } from '../../core/connection/lock-timeout.js';
 import { checkPool } from '../../core/connection/pool-check.js';
 import type { Pool } from '../../core/connection/pool.js';
 import { runAlone, runUrgently } from '../../core/connection/separate-connection.js';
@@ -11,6 +12,7 @@ import { learnPorts } from './liveness.js';
 /** `findPatience` returns how long to wait for the pool before an extra connection is opened, or null for no such connection. */
 export function openStore(pool: Pool, findPatience: () => number | null = (): null => null): RecoveryStore {
   const run = async <T>(work: (handle: Handle) => Promise<T>, isOneStatement = true): Promise<T> => {
+    if (isOutboxLocked(pool)) throw new Error('The outbox is locked.');
     const results: T[] = [];
     const keep = async (handle: Handle): Promise<void> => void results.push(await work(handle));
     const waitMs = findPatience();

@@ -87,9 +87,7 @@ function guarded({ pool, handle }: OuterTransaction): Handle {
     if (!statement.startsWith('INSERT')) return run(handle);
     const conditions = { limit: new LockLimit(pool), refusal: {}, needsWrite: false };
     const insert: Work = async (given) => void (await run(given));
-    const insertion = await guard
-      .insert({ handle, attempt: handle }, insert, conditions)
-      .finally(() => conditions.limit.end());
+    const insertion = await conditions.limit.endWith(guard.insert({ handle, attempt: handle }, insert, conditions));
     if (insertion.kind === 'failed') throw insertion.error;
     if (insertion.kind !== 'stored') throw new Error('The transaction has ended.');
     return { rows: [], affected: 0 };

@@ -281,6 +281,7 @@ export class QuietTransaction<Real extends Connection> {
     }
     const limit = new LockLimit(this.shared.pool, (this.expiresAt - now()) / 3);
     const first = this.hasSavepoint ? [lockTimeout(limit.ms)] : [savepoint, lockTimeout(limit.ms)];
+    let failure: unknown;
     try {
       if (commitWith === null) {
         if (this.shared.pool.dialect === 'postgresql') await connection.sql?.control(first);
@@ -291,10 +292,11 @@ export class QuietTransaction<Real extends Connection> {
       }
       return null;
     } catch (error) {
+      failure = error;
       await this.recover(error);
       return { error };
     } finally {
-      limit.end();
+      limit.end(failure);
     }
   }
 
@@ -306,15 +308,17 @@ export class QuietTransaction<Real extends Connection> {
     const isReadCommitted = await allowsReadCommitted(shared.pool, connection);
     await shared.begin(() => connection.begin(isReadCommitted));
     const limit = new LockLimit(shared.pool);
+    let failure: unknown;
     try {
       if (shared.pool.dialect === 'postgresql') await connection.sql?.control([lockTimeout(limit.ms)]);
       await shared.commit((handle) => work(limit.addTo(handle)));
     } catch (error) {
+      failure = error;
       noteRefusedLevel(shared.pool, error);
       await shared.rollBack();
       throw error;
     } finally {
-      limit.end();
+      limit.end(failure);
     }
   }
 }
