@@ -1,5 +1,6 @@
-import { foldersUp, joinPath } from './paths.js';
-import type { Workspace } from './workspace.js';
+import { foldersUp, isInFolder, joinPath } from './paths.js';
+import { listRepositoryFiles } from './repository-files.js';
+import { isBeside, type Workspace } from './workspace.js';
 
 export interface Instruction {
   /** In upper case, such as `COPY`. */
@@ -15,6 +16,22 @@ export interface Dockerfile {
   readonly text: string;
   /** Each begins with its `FROM`. */
   readonly stages: readonly (readonly Instruction[])[];
+}
+
+const DOCKERFILE = /(?:^|[/._-])(?:Docker|Container)file(?:[._-][\w.-]+)?$/i;
+
+export function isDockerfile(file: string): boolean {
+  return DOCKERFILE.test(file) && !/\.(?:dockerignore|md|[jt]s)$/.test(file);
+}
+
+/** Returns the Dockerfiles anywhere in a service's folder, but for those of other packages. */
+export function listDockerfiles(workspace: Workspace, root: string): readonly string[] {
+  const isOwn = (file: string): boolean =>
+    foldersUp(joinPath(file, '..')).find((folder) => workspace.read(joinPath(folder, 'package.json')) !== null) ===
+    root;
+  return listRepositoryFiles(workspace).filter(
+    (file) => !isBeside(file) && isDockerfile(file) && isInFolder(file, root) && isOwn(file),
+  );
 }
 
 /** Returns the Dockerfile in a service's folder, or else the nearest above it. */
@@ -48,9 +65,9 @@ export function parseStages(text: string): Dockerfile['stages'] {
   return stages;
 }
 
-/** Returns the files and folders that a service's own Dockerfile copies, taking its folder for the build context. */
-export function listCopiedPaths(workspace: Pick<Workspace, 'read'>, root: string): readonly string[] {
-  return parseStages(workspace.read(joinPath(root, 'Dockerfile')) ?? '')
+/** Returns the files and folders that a Dockerfile copies, taking `root` for the build context. */
+export function listCopiedPaths(workspace: Pick<Workspace, 'read'>, root: string, file: string): readonly string[] {
+  return parseStages(workspace.read(file) ?? '')
     .flat()
     .filter(({ keyword, rest }) => ['COPY', 'ADD'].includes(keyword) && !rest.includes('--from='))
     .flatMap(({ rest }) => rest.match(/[^\s"[\],]+/g)?.slice(0, -1) ?? [])

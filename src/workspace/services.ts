@@ -21,7 +21,7 @@ import {
 } from './storage.js';
 import { filesIn, readingOnce, type Workspace } from './workspace.js';
 import { withoutRuntime, ownRuntime, withLayout } from './layout.js';
-import { listCopiedPaths } from './dockerfile.js';
+import { listCopiedPaths, listDockerfiles } from './dockerfile.js';
 import { libraryOutboxes } from './library-outboxes.js';
 import { oncePerObject } from '../core/memo.js';
 import { outerFolders, phpOutboxFolder } from './php-sources.js';
@@ -133,8 +133,12 @@ function outboxOf(workspace: Workspace, root: string): string {
 function inImage(workspace: Workspace, root: string, parent: string): string {
   const usual = joinPath(parent, 'outbox');
   if (filesIn(workspace, usual).length > 0) return usual;
-  const copied = listCopiedPaths(workspace, root);
-  if (copied.some((folder) => isInFolder(usual, folder))) return usual;
+  // An image that names its folders has no new one at the top.
+  const dockerfiles = parent === root ? listDockerfiles(workspace, root) : [];
+  const copied = [...new Set([joinPath(root, 'Dockerfile'), ...dockerfiles])]
+    .map((file) => listCopiedPaths(workspace, root, file))
+    .filter((paths) => !paths.some((folder) => isInFolder(usual, folder)))
+    .flat();
   const countSources = (folder: string): number =>
     filesIn(workspace, folder).filter((file) => /\.[cm]?[jt]s$/.test(file) && !isOfTests(file)).length;
   const [main] = copied

@@ -1,7 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { ServiceConfig } from '../../src/core/config.js';
+import { openWorkspace } from '../../src/workspace/disk.js';
 import { detectServices, serviceOf } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { temporaryProject } from '../project.js';
 
 const json = JSON.stringify;
 const typeorm = json({
@@ -378,4 +380,17 @@ test('the variable that a schema of Prisma names', () => {
       'datasource db {\n  provider = "postgresql"\n  url = env("MAIL_DB")\n  directUrl = env("DIRECT")\n}\n',
   };
   expect(detectServices(memoryWorkspace(files))).toMatchObject([{ databaseUrlEnv: 'MAIL_DB' }]);
+});
+
+test.each([
+  ['core/outbox', { 'build/Dockerfile': 'COPY common /app/common\nCOPY core /app/core' }],
+  ['core/outbox', { Dockerfile: 'COPY . .', 'Dockerfile.prod': 'COPY core core' }],
+  ['outbox', { 'docker/Dockerfile': 'COPY . .' }],
+  ['outbox', { 'web/package.json': '{}', 'web/Dockerfile': 'COPY core core' }],
+])('the outbox is in %s, which each image copies, beside %j', (outbox, images) => {
+  const dockerfiles = Object.entries(images).map(([file, text]) => [file, text.replace(/^COPY/, 'FROM node\nCOPY')]);
+  const sources = { 'common/db.js': "require('pg');", 'core/main.js': '', 'core/orders.js': '' };
+  const files = { 'package.json': json({ dependencies: { pg: '8', bull: '4' } }), ...sources };
+  const cwd = temporaryProject({ ...files, ...Object.fromEntries(dockerfiles) });
+  expect(detectServices(openWorkspace(cwd, { exclude: [] }))).toMatchObject([{ outbox }]);
 });

@@ -4,12 +4,11 @@ import type { ServiceConfig } from '../../core/config.js';
 import { matchesGlob } from '../../core/glob.js';
 import { usualLineEnd } from '../../core/line-ends.js';
 import { bundleFolder } from '../../workspace/bundle.js';
-import { parseStages } from '../../workspace/dockerfile.js';
+import { isDockerfile, parseStages } from '../../workspace/dockerfile.js';
 import { foldersUp, joinPath } from '../../workspace/paths.js';
 import { listRepositoryFiles } from '../../workspace/repository-files.js';
 import type { Change } from '../../workspace/sink.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
-import { isDockerfile } from '../sharing/build-context.js';
 import { readTransfers, type Transfer } from '../sharing/image-files.js';
 import { ignoreFileNames, unignore } from '../sharing/tarball.js';
 

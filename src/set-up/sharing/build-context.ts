@@ -1,7 +1,7 @@
 // A Dockerfile does not name its build context, so that is inferred from what it copies.
 import path from 'node:path';
 import { isCoveredBy } from '../../core/glob.js';
-import { parseStages } from '../../workspace/dockerfile.js';
+import { isDockerfile, parseStages } from '../../workspace/dockerfile.js';
 import { findInstallFolder } from '../../workspace/package-manager.js';
 import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
 import { listRepositoryFiles } from '../../workspace/repository-files.js';
@@ -16,12 +16,7 @@ export interface Image {
   readonly alternatives: readonly string[];
 }
 
-const DOCKERFILE = /(?:^|[/._-])(?:Docker|Container)file(?:[._-][\w.-]+)?$/i;
 const WORKSPACE_COMMAND = /\b(?:turbo|nx|lerna|workspaces?)\b|--filter\b/;
-
-export function isDockerfile(file: string): boolean {
-  return DOCKERFILE.test(file) && !/\.(?:dockerignore|md|[jt]s)$/.test(file);
-}
 
 /** Returns the project's Dockerfiles. `home` is a package that one of another folder may be built in. */
 export function listImages(workspace: Workspace, home: string): Image[] {

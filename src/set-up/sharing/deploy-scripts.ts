@@ -5,7 +5,7 @@ import { findInstallFolder } from '../../workspace/package-manager.js';
 import { foldersUp, isInFolder, isOfTests, joinPath } from '../../workspace/paths.js';
 import { listRepositoryFiles, readRepositoryFile } from '../../workspace/repository-files.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
-import { isDockerfile } from './build-context.js';
+import { isDockerfile } from '../../workspace/dockerfile.js';
 
 const SCRIPT =
   /\.(?:sh|bash|ps1|bat|cmd|mk|ya?ml|toml|tf|nix)$|(?:^|\/)(?:[\w-]+|(?:package|project|workspace|angular|nx)\.json)$/;
