@@ -6,6 +6,7 @@ import { ts } from '../../../core/typescript.js';
 import { isInside, isInTry, isStatementList, unwrap } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
 import { describeCallInWay } from '../scope/broker-calls.js';
+import { describeHookBeforeSend } from '../scope/commit-hooks.js';
 import { describeLockedValue } from '../scope/locked-values.js';
 import { catchesAt, passesOn } from '../scope/catches.js';
 import { loopsAround } from '../scope/order.js';
@@ -89,6 +90,8 @@ function checkPhantom(
       'publish-result-used',
       `The transaction goes on by the outcome of ${describe(expression)}, or does not wait for it.`,
     );
+  const hook = describeHookBeforeSend(state.code, null);
+  if (hook !== null && state.isByHand !== true) refuse('transaction-shape', hook);
   const loop = loopsAround(level).find(({ frame, node }) => frame === body && isInTransaction(node));
   if (loop !== undefined)
     refuse('publish-in-loop', `${describe(expression)} runs in a loop, whose stores would prolong your transaction.`);

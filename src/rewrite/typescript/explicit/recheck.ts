@@ -11,6 +11,7 @@ import { methodOf } from '../reading/code/method-name.js';
 import { describe, fileOf, rangeOf } from '../reading/code/steps.js';
 import { calleeFunctions } from '../reading/values/origins.js';
 import { describeDoubledEvent, passesErrorOn } from '../scope/broker-calls.js';
+import { describeHookBeforeSend } from '../scope/commit-hooks.js';
 import { levelAt } from '../scope/compensation.js';
 import { describeLockedValue } from '../scope/locked-values.js';
 import { describeUnfitMessages } from '../scope/unfit-messages.js';
@@ -130,7 +131,7 @@ function checkSend({ code, store, event }: WrittenStore, findings: readonly Find
   const options = listOptions(event);
   if (options.includes('inTransaction')) {
     const locked = describeLockedValue(code, levelAt(store));
-    return locked && `Its message follows the commit, but ${locked}.`;
+    return locked === null ? describeHookBeforeSend(code, null) : `Its message follows the commit, but ${locked}.`;
   }
   const send = callsIn(enclosingFunction(event) ?? event).find((call) => findEventOf(call, 'send') === event);
   if (send === undefined || options.includes('withdraw') || /\bstoredCall\(/.test(store.getText())) return null;

@@ -26,6 +26,7 @@ import { indexOf } from '../reading/trace/step-index.js';
 import { seesOtherValues } from '../rules/changed-values.js';
 import { readsChangingVariable } from '../rules/deferral.js';
 import { isInFinally } from '../rules/lock-shapes.js';
+import { findChangeByCaller } from './commit-hooks.js';
 import { findCatchWithEffects, levelAt } from './compensation.js';
 import { precedes } from './order.js';
 import type { Send } from './sends.js';
@@ -138,6 +139,7 @@ export function writeStoreAhead(state: ScopeState, { step, parts, ahead, isSynch
     readsChangingVariable({ frame, node: fn }) ||
     seesOtherValues(state, { frame, node: fn }) ||
     levelsOf({ frame, node: fn }).some(({ node }) => seesOtherValues(state, levelAt(node))) ||
+    findChangeByCaller(state.code, { frame, node: fn }) !== undefined ||
     findIn(fn, readsField) !== undefined;
   // The call of such a callback commits, so no later message could be stored with the write.
   const { awaits, publishes } = indexOf(steps);

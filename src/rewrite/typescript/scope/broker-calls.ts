@@ -18,6 +18,7 @@ import { removesMessages } from '../reading/stacks/buses.js';
 import { cannotFollow } from '../reading/trace/branches.js';
 import { isOtherQueue, moduleOf, readersOf } from '../rules/expected-messages.js';
 import { catchesAt } from './catches.js';
+import { listCommitHooks } from './commit-hooks.js';
 import { levelAt, mayThrow } from './compensation.js';
 import { listCallers, listOpenStretches } from './open-stretches.js';
 
@@ -53,7 +54,12 @@ export function describeCallInWay(code: Code, step: Level, publish: ts.CallExpre
   if (end !== undefined) return `${describe(end)} closes its client in that transaction`;
   const isUncommitted = (call: ts.Node): boolean =>
     stretches.some(({ fn, end }) => fn === enclosingFunction(call) && call.end <= end);
-  const failing = listFailingCalls(code, step, publish).find((call) => !isUncommitted(call));
+  const failsInHook = (call: ts.CallExpression): boolean =>
+    passesErrorOn(code, call) && (module === 'amqplib' ? channelCallsOf : redisCommandsOf)(code, call).length > 0;
+  const hooks = module === 'amqplib' || ON_REDIS.test(module) ? listCommitHooks(code, stretches) : [];
+  const failing =
+    listFailingCalls(code, step, publish).find((call) => !isUncommitted(call)) ??
+    hooks.flatMap(callsIn).find(failsInHook);
   return failing === undefined ? null : `in an outage, ${describe(failing)} would fail the handler after its commit`;
 }
 

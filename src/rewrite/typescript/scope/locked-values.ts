@@ -14,7 +14,7 @@ import { describe, type Level } from '../reading/code/steps.js';
 import { locksExistingRows, sharesTable } from '../reading/queries/row-changes.js';
 import { listOpenStretches } from './open-stretches.js';
 
-const ID = /^(?:_?id|uuid)$|(?:Id|ID|_id)s?$/;
+export const ID = /^(?:_?id|uuid)$|(?:Id|ID|_id)s?$/;
 
 /** Says why the message has to be sent before the commit, as a clause. Null if it has no value from a locked row. */
 export function describeLockedValue(code: Code, publish: Level): string | null {
@@ -53,7 +53,7 @@ function listSources(node: ts.Node): readonly ts.Node[] {
 }
 
 /** True for `userId`, and for `row` in `row.id` or `row.rows[0].id`. */
-function isId(name: ts.Identifier): boolean {
+export function isId(name: ts.Identifier): boolean {
   let access: ts.Node = name;
   const goesOn = ({ parent }: ts.Node): boolean =>
     ts.isNonNullExpression(parent) ||

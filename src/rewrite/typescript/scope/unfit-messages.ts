@@ -7,7 +7,8 @@ import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { findInSources, oncePerService } from '../reading/code/sources.js';
 import { describe } from '../reading/code/steps.js';
-import { endsOf, propertiesOf } from '../reading/values/origins.js';
+import { endsOf, keyOf, propertiesOf } from '../reading/values/origins.js';
+import { ID } from './locked-values.js';
 
 export function checkMessages(code: Code, findings: readonly Finding[]): void {
   checkPoolQueue(code);
@@ -15,6 +16,7 @@ export function checkMessages(code: Code, findings: readonly Finding[]): void {
     checkEarlierWrite(finding);
     checkListEntry(code, finding);
     checkSchedule(code, finding);
+    checkReplacement(code, finding);
   }
 }
 
@@ -25,6 +27,7 @@ export function describeUnfitMessages(code: Code, findings: readonly Finding[]):
     for (const finding of findings) {
       checkListEntry(code, finding);
       checkSchedule(code, finding);
+      checkReplacement(code, finding);
     }
   });
   return refusal?.message ?? null;
@@ -97,6 +100,24 @@ const listScheduleRemovals = oncePerService((code, _: null) =>
     /^remove(?:Repeatable|JobScheduler)/.test(methodOf(call)),
   ),
 );
+
+/** BullMQ keeps the data that arrives last, which may be a recovered job's. */
+function checkReplacement(code: Code, { publish }: Finding): void {
+  const call = publish.bus === 'bullmq' ? code.callAt(publish.span) : null;
+  const [, data, options] = call !== null && ts.isCallExpression(call) ? call.arguments : [];
+  if (data === undefined || options === undefined) return;
+  const replaces = ['deduplication', 'debounce']
+    .flatMap((name) => propertiesOf(code, options, name))
+    .flatMap((settings) => ['replace', 'keepLastIfActive'].flatMap((name) => propertiesOf(code, settings, name)))
+    .some((value) => value.getText() !== 'false');
+  const hasOnlyIds = (end: ts.Node): boolean =>
+    ts.isObjectLiteralExpression(end) && end.properties.every((each) => ID.test(keyOf(each) ?? ''));
+  if (replaces && !endsOf(code, data).every(hasOnlyIds))
+    refuse(
+      'publish-options',
+      `A recovered copy of ${describe(call ?? data)} could replace a newer job. Give it only ids, and let the worker read the rest.`,
+    );
+}
 
 /** The entry of a Redis list gains an `eventId`, so a text that is built again no longer matches it. */
 function checkListEntry(code: Code, { publish }: Finding): void {

@@ -7,6 +7,7 @@ import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { listSharedLimiters } from '../writing/capture/shared-limiters.js';
 import { findWaitForJob } from './awaited-jobs.js';
 import { describeCallInWay, describeDoubledEvent, MOVE_BOTH } from './broker-calls.js';
+import { findChangeByCaller } from './commit-hooks.js';
 import { findStoredAhead, isEarlyPublish } from './early-publishes.js';
 import { failsInPlace } from './failed-sends.js';
 import { describeLostNotice, MOVE_NOTICE } from './failure-notices.js';
@@ -65,6 +66,10 @@ export function findUnsafeCode(fn: FunctionNode, { scope, state, sends }: Traced
 function describeUnfitSends({ scope, state: { code }, sends }: TracedScope, following: readonly Send[]): string | null {
   const [locked] = following.flatMap(({ step }) => describeLockedValue(code, step) ?? []);
   if (locked !== undefined) return `Its message follows the commit, but ${locked}.`;
+  const [change] = sends.flatMap(({ ahead }) =>
+    ahead?.parent == null ? [] : (findChangeByCaller(code, { frame: ahead.parent, node: ahead.fn }) ?? []),
+  );
+  if (change !== undefined) return `Its message is built before ${describe(change)} changes its values.`;
   const isWithdrawn = ({ step }: Send): boolean =>
     readOption(scope, 'withdraw') !== null ||
     isInCallOf(

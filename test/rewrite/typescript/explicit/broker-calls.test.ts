@@ -111,6 +111,16 @@ async function tell(version) {\nawait queue.add('due', { version });\n}\n`;
     expect([refusal.includes('repeatable job'), outcome === 'written']).toEqual([refuses, !refuses]);
   });
 
+  it.each([
+    [true, '{ id, isOff }', 'deduplication: { id, ttl: 900, replace: true }'],
+    [true, 'isOff', 'deduplication: { id, keepLastIfActive: true }'],
+    [false, '{ id, userId: isOff }', 'deduplication: { id, ttl: 900, replace: true }'],
+    [false, '{ id, isOff }', 'deduplication: { id, ttl: 900, replace: false }'],
+  ])('refuses (%s) a job of %s with %s', async (refuses, data, option) => {
+    const { refusal, outcome } = await rewrite(`${SAVE}\nawait queue.add('due', ${data}, { ${option} });`);
+    expect([refusal.includes('replace a newer job'), outcome === 'written']).toEqual([refuses, !refuses]);
+  });
+
   it('refuses beside a pool that lets no request wait', async () => {
     const { refusal } = await rewrite(`${SAVE}\n${ADD}`, 'exports.pool = { waitForConnections: false };\n');
     expect(refusal).toContain('Let the pool wait');

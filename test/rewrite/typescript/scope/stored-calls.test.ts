@@ -168,7 +168,11 @@ const publisher = new EventPublisher();`;
   };
   const { agree, read } = await plannedProject(script(clients, handlers), ['@temporalio/client', '@acme/kafka-client']);
 
-  for (const name of Object.keys(handlers)) expect(await agree(name)).toMatch(/"written".*Protection: all-writes/);
+  for (const name of Object.keys(handlers)) {
+    const report = await agree(name);
+    expect(report).toMatch(/"written".*Protection: all-writes/);
+    expect(report).not.toContain('gains the field');
+  }
   expect(read('src/loans.js').match(/storedCall\(/g)).toHaveLength(2);
 });
 

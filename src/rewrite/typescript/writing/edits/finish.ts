@@ -8,6 +8,7 @@ import type { Finding } from '../../../../core/finding.js';
 import { note, type Note } from '../../../../core/note.js';
 import type { CodemodResult, NewFile } from '../../../../core/outcome.js';
 import type { MessageRecord, RewriteRecord, Sender } from '../../../../core/rewrite-record.js';
+import { ts } from '../../../../core/typescript.js';
 import { codeFile, findCodeFile } from '../../../../outbox-code/common/language.js';
 import { isRecovered, readRecovery } from '../../../../outbox-code/node/recovery.js';
 import { chooseJoinExport } from '../../../../outbox-code/node/join.js';
@@ -17,6 +18,7 @@ import type { HandlerFindings } from '../../../engine/codemod.js';
 import { describeRecord } from '../../../engine/record-notes.js';
 import { listSharedEdits } from '../../../engine/shared-edits.js';
 import type { Verdict } from '../../../engine/verdict.js';
+import { lacksBus } from '../../reading/calls/repeated-calls.js';
 import type { Code } from '../../reading/code/code.js';
 import { describe, isQuery, type PublishStep, type TraceStep } from '../../reading/code/steps.js';
 import { writeOffers, type Offer } from '../recovery/offer.js';
@@ -206,7 +208,12 @@ export const GAINS_ID = note(
 );
 
 /** Returns what the owner has to know about messages whose id goes into their body. */
-export function bodyIdNotes(code: Code, findings: readonly Finding[]): readonly Note[] {
+export function bodyIdNotes(code: Code, all: readonly Finding[]): readonly Note[] {
+  // The runtime cannot reach the message of a package that it does not know.
+  const findings = all.filter(({ publish }) => {
+    const call = code.callAt(publish.span);
+    return call === null || !ts.isCallExpression(call) || !lacksBus(code, call);
+  });
   if (findings.length === 0) return [];
   const bare = findings
     .filter(({ publish }) => hasOnlyBody(publish))

@@ -1,0 +1,59 @@
+// A callback that runs behind the code's own commit must see what it saw, and fail only what it failed.
+import { expect, it } from 'vitest';
+import { plannedProject } from '../publish-kit.js';
+
+const CREATE = 'const loan = await Loan.create({ id }, { transaction });';
+const inTransaction = (body) => `await sequelize.transaction(async (transaction) => {\n${body}\n});`;
+
+async function rewrite(source) {
+  const head = `const { Sequelize } = require('sequelize');
+const sequelize = new Sequelize('postgres://localhost/library');
+const Loan = sequelize.define('loan', {});
+const queue = new (require('bullmq').Queue)('loans');
+const redis = new (require('ioredis'))();\n`;
+  const dependencies = { sequelize: '6', pg: '8', bullmq: '5', ioredis: '5' };
+  const files = { 'package.json': JSON.stringify({ name: 'library', dependencies }), 'src/loans.js': head + source };
+  const project = await plannedProject(files, [], null);
+  const { outcome, reasons = [] } = await project.rewrite('lend');
+  return { outcome, refusal: reasons.map(({ message }) => message).join(' '), patched: project.read('src/loans.js') };
+}
+
+it.each([
+  [true, 'loan.toJSON()', "await loan.update({ state: 'paid' }, { transaction });"],
+  [true, '{ first: loan.lines[0] }', 'loan.lines = [];'],
+  [true, '{ state: loan.state }', 'settle(loan);'],
+  [true, '{ state: given.state }', "given.state = 'paid';"],
+  [false, '{ id: loan.id }', "await loan.update({ state: 'paid' }, { transaction });"],
+  [false, '{ state: loan.state }', 'console.log(loan.state);'],
+])('refuses (%s) a callback that sends %s, if a caller goes on with %s', async (refuses, data, later) => {
+  const { outcome, refusal } = await rewrite(`async function lend(id, given, transaction) {
+${CREATE}
+transaction.afterCommit(() => queue.add('lent', ${data}));
+return loan;
+}
+function settle(loan) {\nloan.state = 'paid';\n}
+async function pass(id, given, transaction) {\nreturn lend(id, given, transaction);\n}
+exports.serve = async (id, given) => {
+${inTransaction(`const loan = await pass(id, given, transaction);\n${later}`)}
+};`);
+
+  expect([refusal.includes('cannot begin before the commit'), outcome === 'written']).toEqual([refuses, !refuses]);
+});
+
+const beside = (hook) =>
+  rewrite(
+    `exports.lend = async (id) => {\n${inTransaction(`${CREATE}\n${hook}\nawait queue.add('lent', { id });`)}\n};`,
+  );
+
+it('does not commit in an outage that then fails a hook', async () => {
+  const { refusal } = await beside("transaction.afterCommit(() => redis.del('loans'));");
+
+  expect(refusal).toContain('has to get the error of a failed send: it rolls your transaction back');
+});
+
+it.each([
+  ["transaction.afterCommit(() => fetch('http://search/refresh'));", 'dualPublish('],
+  ['', 'outboxEvent('],
+])("lets no hook stand between the commit and the send, beside '%s'", async (hook, call) => {
+  expect((await beside(hook)).patched).toContain(call);
+});
