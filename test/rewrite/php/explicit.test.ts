@@ -108,6 +108,27 @@ describe('the explicit form', () => {
     expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', anyForm))).toBe(outcome);
   });
 
+  const UPDATE = "$this->db->update('orders', ['state' => $state], ['id' => $id]);";
+  const LOCK = "$left = $this->db->fetchOne('SELECT left FROM orders FOR UPDATE');";
+  it.each([
+    [true, lines('$order->pay();', FLUSH), '$order->getStatus()'],
+    [true, UPDATE, '$state'],
+    [true, lines(LOCK, UPDATE, '$next = $left - 1;'), '$next'],
+    [false, lines('$order->pay();', FLUSH), '$order->getId()'],
+    [false, UPDATE, '$id, $note'],
+    [false, "$this->db->insert('orders', ['state' => $state]);", '$state'],
+  ])("leaves a dispatch under its row's lock (%s) after %s, if it has %s", async (stays, write, values) => {
+    const work = lines(write, `$this->bus->dispatch(new OrderPaid(${values}));`);
+    const body = `$this->em->wrapInTransaction(function () use ($order, $id, $state, $note) {\n${work}\n});`;
+    const { reasons } = await open({ name: '', outcome: '', body }, 'dual-publish').rewrite(
+      'Subject.run',
+      'dual-publish',
+      anyForm,
+    );
+
+    expect(reasons.map(({ message }) => /keeps its messages in order/.test(message))).toEqual(stays ? [true] : []);
+  });
+
   const COLLECTION = '\\Doctrine\\Common\\Collections\\Collection';
   const POSTPONED = '$this->bus->dispatch(new Own($order), [new DispatchAfterCurrentBusStamp()]);';
   it.each([

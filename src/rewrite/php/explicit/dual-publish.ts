@@ -28,6 +28,7 @@ import { checkCallbacks } from '../rules/callbacks.js';
 import { checkConnection } from '../rules/connection.js';
 import { checkDeferredHandlers, hasStamp } from '../rules/deferred-handlers.js';
 import { checkFlushAfterScope } from '../rules/late-flushes.js';
+import { checkLockedValue } from '../rules/locked-values.js';
 import { needsOnlyTransaction, OWN_DATABASE_NEEDS_NO_RELAY } from '../rules/own-database.js';
 import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
 import { hasStoredInstances, refuseAsOutdated } from '../rules/runtime.js';
@@ -186,6 +187,7 @@ export function checkRules(plan: ScopePlan, handler: Located, dispatches: readon
   checkConnection(plan);
   for (const { publish } of dispatches) {
     checkFailureNotice(plan, publish, hasOuter);
+    checkLockedValue(plan, publish);
     checkAbortedTransaction(plan, publish, hasOuter);
     checkLaterChange(plan, publish);
     checkCallbacks(plan, publish);

@@ -37,6 +37,7 @@ import { checkFlushingCallers, findOuterTransactions, hasCallerWithTransaction }
 import { checkConnection } from '../rules/connection.js';
 import { checkDeferredHandlers, hasStamp } from '../rules/deferred-handlers.js';
 import { checkFlushAfterScope } from '../rules/late-flushes.js';
+import { checkLockedValue } from '../rules/locked-values.js';
 import {
   hasDeferredDispatch,
   isToOwnDatabase,
@@ -319,6 +320,7 @@ function checkDefaultScope(survey: ScopePlan, handler: Located, commits: Commits
   );
   for (const step of taken) {
     checkFailureNotice(survey, step, hasOuter);
+    checkLockedValue(survey, step);
     checkAbortedTransaction(survey, step, hasOuter);
     checkCallbacks({ ...plan, steps: survey.steps }, step);
   }

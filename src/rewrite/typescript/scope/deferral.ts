@@ -200,13 +200,15 @@ function withSameRoutes(state: ScopeState, sends: readonly Send[], chosen: reado
 }
 
 /** True if code inside its own transaction goes on with the broker's answer, after its error, or once the job has run. Such a send cannot follow the commit. */
-function needsAnswer({ code, steps }: ScopeState, { step, flow, block, isSynchronous }: Send): boolean {
+function needsAnswer({ code, steps }: ScopeState, { step, flow, block, isSynchronous, ahead }: Send): boolean {
   const continuesTransaction = (handler: Catch): boolean =>
     !isLogOnly(code, handler) &&
     !(ts.isBlock(handler.body) && alwaysFails(handler.body)) &&
     !indexOf(steps).controls.all.some((control) => isUnder(control, handler));
-  if (findWaitForJob(code, step) !== undefined || describeCallInWay(code, step, step.call) !== null) return true;
-  if (describeLockedValue(code, step) !== null) return true;
+  if (findWaitForJob(code, step) !== undefined) return true;
+  // The send of a callback follows the commit already.
+  if (ahead === null && (describeCallInWay(code, step, step.call) ?? describeLockedValue(code, step)) !== null)
+    return true;
   if (flow.isUnawaited || isSynchronous) return false;
   if (catchesAround(step).some(continuesTransaction)) return true;
   if (flow.reader === null) return false;

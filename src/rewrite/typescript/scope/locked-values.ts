@@ -4,17 +4,22 @@
  *
  *     const [row] = await trx('lots').where({ id }).increment('price', 1).returning('*');
  *     await queue.add('price', { id, price: row.price });
+ *
+ * A value that the update writes counts too.
  */
 import { ts } from '../../../core/typescript.js';
 import { callsIn, enclosingFunction, isInside } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { amongReachedCalls } from '../reading/calls/reached-calls.js';
 import type { Code } from '../reading/code/code.js';
+import { methodOf } from '../reading/code/method-name.js';
 import { describe, type Level } from '../reading/code/steps.js';
 import { locksExistingRows, sharesTable } from '../reading/queries/row-changes.js';
 import { listOpenStretches } from './open-stretches.js';
 
 export const ID = /^(?:_?id|uuid)$|(?:Id|ID|_id)s?$/;
+const HANDLE =
+  /^(?:tr?x|txn|t|em|db|client|session|options|opts|conn(?:ection)?|queryRunner)$|(?:transaction|manager|repo(?:sitory)?)$/i;
 
 /** Says why the message has to be sent before the commit, as a clause. Null if it has no value from a locked row. */
 export function describeLockedValue(code: Code, publish: Level): string | null {
@@ -26,9 +31,14 @@ export function describeLockedValue(code: Code, publish: Level): string | null {
       sources.some(
         (each) => each.pos >= earlier.end && readsOf(code, each).some((read) => sharesTable(code, update, read)),
       );
+    const sent = [...(ts.isCallExpression(site) ? site.arguments : []), ...listSources(site)].flatMap(listValues);
+    const isWritten = (call: ts.CallExpression): boolean =>
+      call.end <= site.pos && listValues(call).some((variable) => sent.includes(variable));
     return callsIn(fn)
       .filter((call) => call.end <= site.end)
-      .flatMap((call) => locksOf(code, call).filter((each) => sources.includes(call) || isReadBack(call, each)));
+      .flatMap((call) =>
+        locksOf(code, call).filter((each) => sources.includes(call) || isReadBack(call, each) || isWritten(call)),
+      );
   });
   return lock === undefined
     ? null
@@ -37,6 +47,18 @@ export function describeLockedValue(code: Code, publish: Level): string | null {
 
 const locksOf = amongReachedCalls(locksExistingRows);
 const readsOf = amongReachedCalls((code, call) => code.resolved(call)?.effects.read === true);
+
+/** Returns the local variables that a node reads, but for ids, the criteria of a query, and the transaction. */
+function listValues(node: ts.Node): readonly ts.Node[] {
+  const isCriterion = (each: ts.Node): boolean =>
+    (ts.isPropertyAssignment(each) && each.name.getText() === 'where') ||
+    (ts.isCallExpression(each.parent) && each.parent.expression !== each && /where/i.test(methodOf(each.parent)));
+  return identifiersIn(node)
+    .filter((name) => !isId(name) && !HANDLE.test(name.text))
+    .filter((name) => !ts.findAncestor(name, (each) => (each === node ? 'quit' : isCriterion(each))))
+    .flatMap((name) => findVariable(name, name.text) ?? [])
+    .filter((variable) => enclosingFunction(variable) !== null);
+}
 
 /** Returns the initial values of the variables from which a node reads more than ids, also through other variables. */
 function listSources(node: ts.Node): readonly ts.Node[] {

@@ -31,6 +31,7 @@ export function findUnsafeCode(fn: FunctionNode, { scope, state, sends }: Traced
     handler: scope.findings[0].handler,
   });
   const following = readOption(scope, 'inTransaction') === 'false' ? [] : sends.filter((send) => send.isInTransaction);
+  const moved = following.filter(({ ahead }) => ahead === null);
   const early =
     scope.findings.find((each) => following.length === 0 && isEarlyPublish(code, fn, each)) ??
     findStoredAhead(state, scope.findings, sends);
@@ -39,7 +40,7 @@ export function findUnsafeCode(fn: FunctionNode, { scope, state, sends }: Traced
   const faults = [
     ...limiters.map(({ call }) => toFault('shared-limiter', toCulprit(call.expression))),
     ...waits.map((wait) => toFault('awaited-job', toCulprit(wait))),
-    ...following.flatMap(({ step }) => {
+    ...moved.flatMap(({ step }) => {
       const inWay = describeCallInWay(code, step, step.call);
       const problem = `${describe(step.call)} follows the commit, but ${inWay ?? ''}.`;
       return inWay === null ? [] : { ...toFault('moved-send', toCulprit(step.call)), problem, fix: MOVE_BOTH };
@@ -49,7 +50,7 @@ export function findUnsafeCode(fn: FunctionNode, { scope, state, sends }: Traced
       return problem === null ? [] : { ...toFault('moved-send', toCulprit(each.step.call)), problem, fix: MOVE_NOTICE };
     }),
   ];
-  const unfit = describeUnfitSends({ scope, state, sends }, following);
+  const unfit = describeUnfitSends({ scope, state, sends }, moved);
   if (unfit !== null) faults.push(toFault('unfit-patch', { ...toCulprit(scope.work), description: unfit }));
   const [send] = sends;
   if (
@@ -63,8 +64,8 @@ export function findUnsafeCode(fn: FunctionNode, { scope, state, sends }: Traced
   return [toFault('stored-ahead', { file, line, description: `a publish (${file}:${line})` }), ...faults];
 }
 
-function describeUnfitSends({ scope, state: { code }, sends }: TracedScope, following: readonly Send[]): string | null {
-  const [locked] = following.flatMap(({ step }) => describeLockedValue(code, step) ?? []);
+function describeUnfitSends({ scope, state: { code }, sends }: TracedScope, moved: readonly Send[]): string | null {
+  const [locked] = moved.flatMap(({ step }) => describeLockedValue(code, step) ?? []);
   if (locked !== undefined) return `Its message follows the commit, but ${locked}.`;
   const [change] = sends.flatMap(({ ahead }) =>
     ahead?.parent == null ? [] : (findChangeByCaller(code, { frame: ahead.parent, node: ahead.fn }) ?? []),

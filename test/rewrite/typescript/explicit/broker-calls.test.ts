@@ -71,6 +71,16 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
       'a value of another table',
       inCallback(WRITE, "const row = await trx('books').first();", "await queue.add('due', row);"),
     ],
+    [
+      true,
+      'a value that it has written',
+      inCallback("await trx('loans').where({ id }).update({ isOff });", "await queue.add('due', { id, isOff });"),
+    ],
+    [
+      false,
+      'only what has chosen the row',
+      inCallback("await trx('loans').where({ isOff }).update({ due: 1 });", "await queue.add('due', { isOff });"),
+    ],
     [false, 'only ids', inCallback(BUMP, "await queue.add('due', { id: row.id, userId: row.user_id });")],
     [
       false,

@@ -57,3 +57,23 @@ it.each([
 ])("lets no hook stand between the commit and the send, beside '%s'", async (hook, call) => {
   expect((await beside(hook)).patched).toContain(call);
 });
+
+it.each([
+  [
+    'a value of its locked row',
+    'const [, [loan]] = await Loan.update({ id }, { where: { id }, transaction });',
+    'loan',
+  ],
+  ['another hook beside it', `${CREATE}\ntransaction.afterCommit(() => redis.del('loans'));`, '{ id }'],
+])('protects a send that already followed the commit, with %s', async (_, write, data) => {
+  const send = `transaction.afterCommit(() => queue.add('lent', ${data}));`;
+  const { refusal, patched } = await rewrite(
+    `exports.lend = async (id) => {\n${inTransaction(`${write}\n${send}`)}\n};`,
+  );
+
+  expect([refusal, patched.includes('storeAhead('), /withdraw|inTransaction: false/.test(patched)]).toEqual([
+    '',
+    true,
+    false,
+  ]);
+});

@@ -1,0 +1,66 @@
+/**
+ * Refuses a message that tells of a row's state while its transaction holds that row's lock. The lock puts the messages of
+ * all workers in order, which a send behind the commit would not:
+ *
+ *     $lot->setPrice($price);
+ *     $em->flush();
+ *     $bus->dispatch(new PriceChanged($lot->getId(), $price));
+ */
+import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
+import { argumentValues, describe, findAll, ofType, type Located } from '../reading/source/nodes.js';
+import { findRowChanges, type RowChange } from '../reading/trace/row-changes.js';
+import { levelsOf, mayPrecede, rootOf, type TraceStep } from '../reading/trace/steps.js';
+import { assignedValues } from '../reading/trace/types.js';
+import { hasStamp } from './deferred-handlers.js';
+import { isToOwnDatabase } from './own-database.js';
+import type { ScopePlan } from './plan-state.js';
+
+const ACCESS = /\$(?!this\b)\w+(?:\??->\w+(?:\(\))?)*/g;
+const ID = /(?:\$|>)(?:id|uuid|ulid)\b|(?:Id|ID|Uuid|Ulid)s?\b/;
+
+export function checkLockedValue(plan: ScopePlan, publish: TraceStep): void {
+  const [opening] = publish.transactions;
+  if (!plan.isAlwaysInTransaction && opening === undefined) return;
+  if (levelsOf(publish).some(hasStamp) || isToOwnDatabase(plan, publish)) return;
+  const isHeld = ({ kind, step }: RowChange): boolean =>
+    kind === 'update' &&
+    step.index < publish.index &&
+    step.node !== publish.node &&
+    mayPrecede(step, publish) &&
+    (plan.isAlwaysInTransaction || step.transactions[0]?.node === opening?.node);
+  const sent = listSentValues(rootOf(publish));
+  const lock = findRowChanges(plan.code, plan.steps, [])
+    .filter(isHeld)
+    .find((change) => listRowValues(change).some((value) => sent.some((each) => isPartOf(each, value))));
+  if (lock !== undefined)
+    plan.verdict.refuse(
+      'publish-result-used',
+      `${describe(publish)} has a value of a row that ${describe(lock.step)} has locked, which keeps its messages in order. Behind the commit, an older one could arrive last. Give it only ids, or add a 'DispatchAfterCurrentBusStamp' if the order does not matter.`,
+    );
+}
+
+function isPartOf(access: string, value: string): boolean {
+  return access === value || access.startsWith(`${value}->`) || access.startsWith(`${value}?->`);
+}
+
+function listValues(text: string): readonly string[] {
+  return (text.match(ACCESS) ?? []).filter((access) => !ID.test(access));
+}
+
+/** Also those from which its variables were computed. */
+function listSentValues({ file, node }: Located): readonly string[] {
+  const given = argumentValues(node);
+  const isValue = (each: Located['node']): boolean => fieldOf(each.parent ?? each, 'object') !== each;
+  const sources = findAll(given, ofType('variable_name'))
+    .filter((each) => isValue(each) && !ID.test(sourceOf(file, each)))
+    .flatMap((each) => assignedValues({ file, node: each }));
+  return [...given, ...sources].flatMap((each) => listValues(sourceOf(file, each)));
+}
+
+/** Returns the changed entity, what it was given, and the variable that a query's result is assigned to. */
+function listRowValues({ source }: RowChange): readonly string[] {
+  const { file, node } = rootOf(source);
+  const whole = node.parent?.type === 'assignment_expression' ? node.parent : node;
+  const receiver = /^\$(?!this\b)\w+/.exec(sourceOf(file, whole)) ?? [];
+  return [...receiver, ...listValues(sourceOf(file, whole))];
+}
