@@ -68,6 +68,9 @@ describe('the explicit form', () => {
     ['a dispatch inside the transaction', 'transaction-shape', `$this->em->wrapInTransaction(function () { ${PLAIN} });`],
     ['a catch that undoes the work', 'transaction-shape', lines(FLUSH, 'try {', SEND, '} catch (\\Throwable $e) {', "$this->db->delete('orders', []);", '}')],
     ['a caught send before another', 'catch-in-span', lines(FLUSH, 'try {', SEND, '} catch (\\Throwable $e) {', '}', SEND)],
+    ['a caught message that is built', 'catch-in-span', lines(FLUSH, 'try {', SEND, '} catch (\\Throwable $e) {', '}')],
+    ['a caught error of the transport', '', lines(FLUSH, 'try {', SEND, '} catch (TransportException $e) {', '}')],
+    ['an isolation level in a nested transaction', 'transaction-shape', lines('$this->add();', SEND), { members: "private function add() { $this->db->transactional(function () { $this->db->executeStatement('SET TRANSACTION ISOLATION LEVEL SERIALIZABLE'); $this->db->insert('log', []); }); }" }],
     ['a caught write', 'transaction-shape', lines('try {', FLUSH, '} catch (\\Throwable $e) {', '}', SEND)],
     ['two writes in one call', 'transaction-shape', lines('$this->both();', SEND), { members: `private function both() { ${FLUSH} $this->db->insert('log', []); }` }],
     ['a retry after a failed commit', 'transaction-shape', PLAIN, { members: 'function retry() { try { f(); } catch (\\Doctrine\\ORM\\OptimisticLockException $e) {} }' }],
@@ -83,6 +86,7 @@ describe('the explicit form', () => {
     ['a nested transaction on MySQL', 'transaction-shape', lines('$this->add();', SEND), { members: "private function add() { $this->db->transactional(fn () => $this->db->insert('log', [])); }", files: onMariadb }],
     ['a read of the last id on MySQL', 'transaction-shape', READS_ID, { files: onMariadb }],
     ['a read of the last id on PostgreSQL', '', READS_ID],
+    ['middleware that writes', 'publisher-does-more', PLAIN, { files: middleware("$this->db->insert('jobs', []);") }],
     ['middleware that calls outside', 'publisher-does-more', PLAIN, { files: middleware(HTTP) }],
     ["a package's middleware", 'publisher-does-more', PLAIN, { files: onBus('acme.lock') }],
     ['an onFlush that calls outside', 'hook', PLAIN, { files: service('Hook', `public function onFlush(): void { ${HTTP} }`) }],
@@ -104,6 +108,52 @@ describe('the explicit form', () => {
       { name: '', outcome, body: PLAIN, files: service('Desk', `${caller} ${attempt}`) },
       'dual-publish',
     );
+
+    expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', anyForm))).toBe(outcome);
+  });
+
+  const STAMP = '$envelope->last(ReceivedStamp::class)';
+  const PASS_ON = 'return $stack->next()->handle($envelope, $stack);';
+  it.each([
+    [true, `if (null === ${STAMP}) { ${HTTP} }`],
+    [true, `if (null !== ${STAMP}) { ${PASS_ON} } ${HTTP}`],
+    [true, `$seconds = ${STAMP} ? 300 : 10; ${HTTP}`],
+    [true, `if (rand() && ${STAMP} === null) { ${HTTP} }`],
+    [true, `if (rand() || ${STAMP}) { ${HTTP} }`],
+    [true, `if (${STAMP}) { $seconds = 300; } ${HTTP}`],
+    [true, `if (rand() && !${STAMP}) { ${PASS_ON} } ${HTTP}`],
+    [false, `if (rand() || !${STAMP}) { ${PASS_ON} } ${HTTP}`],
+    [false, `if (rand() && ${STAMP} !== null) { ${HTTP} }`],
+    [false, `$stamp = ${STAMP}; if (!$stamp instanceof ReceivedStamp) { ${PASS_ON} } ${HTTP}`],
+    [false, `if (empty($envelope->all(ConsumedByWorkerStamp::class))) { $seconds = 10; } else { ${HTTP} }`],
+  ])('sees that a middleware calls outside at a dispatch (%s) in %s', async (acts, code) => {
+    const shop = open({ name: '', outcome: '', body: PLAIN, files: middleware(code) }, 'dual-publish');
+
+    expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', explicit))).toBe(
+      acts ? 'publisher-does-more' : '',
+    );
+  });
+
+  it.each([
+    [true, "$this->db->insert('spare', []); return $envelope;"],
+    [false, 'throw $error;'],
+  ])('withdraws (%s) an event whose error a middleware catches with %s', async (withdraws, reaction) => {
+    const files = middleware(`try { ${PASS_ON} } catch (TransportException $error) { ${reaction} }`);
+
+    expect((await planForm(PLAIN, files)).said.includes('a failed send throws as before')).toBe(withdraws);
+  });
+
+  it.each([
+    ['publisher-does-more', 'public function set(int $id): void { $this->id = $id; }'],
+    ['', ''],
+  ])("gets '%s' if the transport's serializer has a service with '%s'", async (outcome, setter) => {
+    const serializer = '        serializer: { default_serializer: App\\Service\\Encoder }\n$&';
+    const files = {
+      ...edited('config/packages/messenger.yaml', '        routing:', serializer),
+      'src/Service/Encoder.php': php('class Encoder { public function __construct(private Tenant $tenant) {} }'),
+      'src/Service/Tenant.php': php(`class Tenant { private int $id = 0; ${setter} }`),
+    };
+    const shop = open({ name: '', outcome, body: PLAIN, files }, 'dual-publish');
 
     expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', anyForm))).toBe(outcome);
   });

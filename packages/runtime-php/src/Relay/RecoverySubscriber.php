@@ -59,7 +59,7 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
         if (Outages::now() < max($this->dueAt, $isBusy ? $this->pausedUntil : 0) || $this->isOff()) {
             return;
         }
-        $opened = null;
+        [$opened, $startedAt] = [null, Outages::now()];
         try {
             $connection = $this->services->get(EntityManagerInterface::class)->getConnection();
             $isOpen =
@@ -76,7 +76,10 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
             $this->dueAt =
                 Outages::now() + min($this->options->idleMaxMs / 1000, $isIdle ? \INF : self::TURN_IN_SECONDS / 10);
         } catch (\Throwable $error) {
-            $this->dueAt = Outages::now() + ($this->options?->outageDelay($this->failures + 1) ?? \INF);
+            // A database that does not answer has held the worker's own messages up until its timeout.
+            $blocked = Outages::now() - $startedAt - LockLimit::SECONDS - self::TURN_IN_SECONDS;
+            $delay = $this->options?->outageDelay($this->failures + 1) ?? \INF;
+            $this->dueAt = Outages::now() + max($delay, self::PAUSE_FACTOR * $blocked);
             if (0 === $this->failures++) {
                 $this->logger?->error('Outbox recovery cannot run in this worker: {error}', [
                     'error' => $error->getMessage(),

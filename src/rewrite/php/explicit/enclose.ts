@@ -87,6 +87,9 @@ function guardNewTransaction(plan: ScopePlan, statement: PhpNode): void {
   const fits = (step: TraceStep): boolean => {
     if (/^(?:publish|connection|exit|lock|unlock)$/.test(step.kind) || isSetting(step)) return false;
     if (step.kind === 'statement' && (needsOwnTransaction(step) || needsCommitFirst(code, step))) return false;
+    // In a nested transaction, the server rejects that.
+    if (/\bSET\s+TRANSACTION\b/i.test(sourceOf(step.file, step.frame.caller === null ? step.node : step.frame.fn)))
+      return false;
     const queries = isWrite(step) || step.kind === 'read';
     if (queries && swallowersOf(step, /./).some(isLocal)) return false;
     if (isOfUnit(step)) return !loopsAround(step.transactions[0] ?? step).some(isLocal);

@@ -21,7 +21,7 @@ import {
 } from '../reading/source/nodes.js';
 import type { PhpCode } from '../reading/trace/code.js';
 import { setsUnmappedProperty } from '../reading/trace/entity-changes.js';
-import { isWrite, rootOf, swallowersOf, type Level, type TraceStep } from '../reading/trace/steps.js';
+import { caughtTypes, isWrite, rootOf, swallowersOf, type Level, type TraceStep } from '../reading/trace/steps.js';
 import type { ScopePlan } from '../rules/plan-state.js';
 import { guardWork, isLogging } from './by-hand/work.js';
 import type { Dispatch } from './dispatches.js';
@@ -69,6 +69,7 @@ export function findRuns(plan: ScopePlan, dispatches: readonly Dispatch[], keeps
   for (const statement of work) guardWork(plan, statement, moved);
   guardLayout(plan, run);
   guardCaughtErrors(run);
+  guardCaughtBuilding(plan, run);
   return [run, ...findRuns(plan, dispatches.slice(own.length), keepsWork)];
 }
 
@@ -173,6 +174,20 @@ function guardCaughtErrors({ statements, dispatches }: Run): void {
     const clause = swallowersOf(dispatch.publish, /./).find((each) => !skipsRest(each));
     if (clause !== undefined && (isRepeated || dispatch !== last))
       refuse('catch-in-span', `After ${describe(clause)}, the code goes on to send further messages.`);
+  }
+}
+
+/** The code that builds a message leaves its `try`, so its error would fail the request, and roll the write back. */
+function guardCaughtBuilding({ region: { file } }: ScopePlan, { statements, dispatches }: Run): void {
+  const takesAnyError = (node: PhpNode): boolean =>
+    node.type === 'catch_clause' &&
+    caughtTypes({ file, node }).some((type) => !/^(?:Transport|AMQP)\w*Exception$|^ExceptionInterface$/.test(type));
+  const builds = (node: PhpNode): boolean =>
+    (isCall(node) || node.type === 'object_creation_expression') && dispatches.every(({ call }) => call !== node);
+  for (const attempt of statements.filter(({ children }) => children.some(takesAnyError))) {
+    const moved = statementsOf(fieldOf(attempt, 'body') ?? attempt).filter((node) => !isLogging({ file, node }));
+    const [node] = findAll(moved, builds);
+    if (node !== undefined) refuse('catch-in-span', `${describe({ file, node })} would leave its 'try'.`);
   }
 }
 

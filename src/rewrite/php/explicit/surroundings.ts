@@ -4,11 +4,12 @@ import { describe, findAll, ofType, type Located } from '../reading/source/nodes
 import { classAround, isTestFile } from '../reading/source/project.js';
 import type { PhpCode } from '../reading/trace/code.js';
 import { flushListeners, hasFlushListeners } from '../reading/trace/flush-listeners.js';
-import { actsAtDispatch, ownMiddleware } from '../reading/trace/middleware.js';
+import { ownMiddleware, traceAtDispatch } from '../reading/trace/middleware.js';
 import { findFlushObserver } from '../reading/trace/observing-bundles.js';
 import { outsideEffectOf } from '../reading/trace/outside-effects.js';
 import type { TraceStep } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
+import { isOnlyInWorker } from '../reading/trace/worker-tests.js';
 
 /** Refuses a transaction around a flush that a package reports to others, which it would then do before the commit. */
 export function guardFlushObserver(code: PhpCode): void {
@@ -97,16 +98,17 @@ export function guardBus(code: PhpCode, bus: string): void {
       const own = ownMiddleware(code).filter((each) => family.includes(classAround(each)?.name ?? ''));
       if (own.length === 0)
         refuse('publisher-does-more', `The middleware '${id}' is a package's, and may do anything.`);
-      return own.filter(actsAtDispatch);
+      return own;
     });
   const listeners = sourcesWith(SEND_EVENT).flatMap(({ file, node }) =>
     findAll([node], ofType('method_declaration')).map((method) => ({ file, node: method })),
   );
   for (const method of [...handlers, ...listeners]) {
-    const [attempt] = handlers.includes(method) ? findAll([method.node], ofType('catch_clause')) : [];
+    const catches = handlers.includes(method) ? findAll([method.node], ofType('catch_clause')) : [];
+    const attempt = catches.find((node) => !isOnlyInWorker({ ...method, node }));
     const culprit =
       attempt === undefined
-        ? traceBody(code, method).find((step) => !staysInProcess(code, step))
+        ? traceAtDispatch(code, method).find((step) => !staysInProcess(code, step))
         : { ...method, node: attempt };
     if (culprit !== undefined)
       refuse(

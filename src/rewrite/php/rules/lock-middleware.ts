@@ -3,9 +3,8 @@
  * whose handler writes, the middleware would release its lock before that write commits, and the next process would get
  * the lock and not see the write.
  */
-import { actsAtDispatch, ownMiddleware } from '../reading/trace/middleware.js';
+import { ownMiddleware, traceAtDispatch } from '../reading/trace/middleware.js';
 import { isWrite, levelsOf, type Level, type TraceStep } from '../reading/trace/steps.js';
-import { traceBody } from '../reading/trace/traces.js';
 import type { ScopePlan } from './plan-state.js';
 
 /**
@@ -21,7 +20,6 @@ export function findMiddlewareRelease({ code, steps }: ScopePlan): TraceStep | u
     isWrite(step) && step.transactions.every(isDispatch) && levelsOf(step).some(isDispatch);
   if (!steps.some(isDispatchedWrite)) return undefined;
   return ownMiddleware(code)
-    .filter(actsAtDispatch)
-    .flatMap((handle) => traceBody(code, handle))
+    .flatMap((handle) => traceAtDispatch(code, handle))
     .find(({ kind }) => kind === 'lock' || kind === 'unlock');
 }

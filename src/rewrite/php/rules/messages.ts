@@ -9,7 +9,7 @@ import { isInService } from '../../../workspace/services.js';
 import { consumerQuestion, entityQuestion, eventIdQuestion } from '../../engine/questions/messages.js';
 import { describeSecrets, describeUnseenFields, isIdName } from '../../engine/secrets.js';
 import { questionId } from '../../engine/verdict.js';
-import { describe, enclosingFunction, findAll, ofType, type Located } from '../reading/source/nodes.js';
+import { describe, enclosingFunction, findAll, nameOf, ofType, type Located } from '../reading/source/nodes.js';
 import { findMethod, propertiesOf, type PhpClass } from '../reading/source/project.js';
 import type { PhpCode } from '../reading/trace/code.js';
 import { isEntity } from '../reading/trace/entities.js';
@@ -32,8 +32,35 @@ export function checkMessage(plan: Plan, message: string): void {
     );
   else if (held !== undefined)
     verdict.decide({ id: questionId('entity', message), ...entityQuestion(shortName(message), shortName(held.name)) });
+  checkSerializer(plan, message);
   noteFields(plan, message);
   checkEventId(plan, message);
+}
+
+const OF_REQUEST = /\\(?:TokenStorageInterface|RequestStack|Security)$/;
+
+/** A message is encoded at its send, which may now follow a commit, or be made by recovery in another process. */
+function checkSerializer({ code, verdict }: Plan, message: string): void {
+  const { project, settings } = code;
+  const changes = (type: string): boolean =>
+    [project.findClass(type) ?? [], ...project.descendants(type)]
+      .flat()
+      .some(({ file, node }) =>
+        findAll([node], ofType('method_declaration')).some(
+          (method) => nameOf(file, method) !== '__construct' && /\$this->\w+\s*=[^=]/.test(sourceOf(file, method)),
+        ),
+      );
+  for (const name of listTransportNames(code, message)) {
+    const id = settings.messenger.transports.get(name)?.serializer ?? '';
+    const target = settings.aliases.get(id) ?? id;
+    const serializer = settings.services.get(target)?.className ?? target;
+    const context = listPropertyTypes(code, serializer).find((type) => OF_REQUEST.test(type) || changes(type));
+    if (context !== undefined)
+      verdict.refuse(
+        'publisher-does-more',
+        `The serializer of '${name}' can read '${shortName(context)}', which may differ when a stored message is sent. Put that value into a stamp, in a middleware.`,
+      );
+  }
 }
 
 const COLLECTIONS = /^Doctrine\\(?:Common\\Collections\\(?:Readable)?|ORM\\Persistent)Collection$/;

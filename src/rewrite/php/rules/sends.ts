@@ -4,7 +4,7 @@ import { argumentValues, describe, findAll, isCall, type Located } from '../read
 import { levelsOf, rootOf, type TraceStep } from '../reading/trace/steps.js';
 import { messageClass } from '../reading/trace/message-class.js';
 import { findHeldEntity } from './messages.js';
-import { actsAtDispatch, ownMiddleware } from '../reading/trace/middleware.js';
+import { ownMiddleware, traceAtDispatch } from '../reading/trace/middleware.js';
 import { traceBody } from '../reading/trace/traces.js';
 import { hasStamp } from './deferred-handlers.js';
 import { withoutEnvelope } from '../reading/trace/types.js';
@@ -62,8 +62,7 @@ function checkUnflushedEntity({ code, verdict }: ScopePlan, publish: TraceStep):
 export function checkEarlyMiddleware({ code, verdict }: ScopePlan, step: TraceStep): void {
   if (!levelsOf(step).some(hasStamp)) return;
   const read = ownMiddleware(code)
-    .filter(actsAtDispatch)
-    .flatMap((handle) => traceBody(code, handle))
+    .flatMap((handle) => traceAtDispatch(code, handle))
     .find(({ kind }) => kind === 'read');
   if (read !== undefined)
     verdict.refuse(

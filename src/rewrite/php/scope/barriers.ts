@@ -14,7 +14,7 @@ import type { ScopePlan } from '../rules/plan-state.js';
 import { isSetting } from '../rules/tenants.js';
 import { argumentValues, nameOf } from '../reading/source/nodes.js';
 import { isUnknownCall, mayWriteUnseen } from '../reading/trace/external-calls.js';
-import { actsAtDispatch, ownMiddleware } from '../reading/trace/middleware.js';
+import { ownMiddleware, traceAtDispatch } from '../reading/trace/middleware.js';
 import { outsideEffectOf } from '../reading/trace/outside-effects.js';
 import { isLockingRead } from '../reading/trace/row-changes.js';
 import {
@@ -29,7 +29,6 @@ import {
   type Level,
   type TraceStep,
 } from '../reading/trace/steps.js';
-import { traceBody } from '../reading/trace/traces.js';
 import { parameterOf } from '../reading/trace/types.js';
 import { isFlushObserved } from '../reading/trace/observing-bundles.js';
 import { leadsTo, runsWith } from './order.js';
@@ -231,7 +230,6 @@ function findMiddlewareCalls(plan: ScopePlan, publishes: readonly TraceStep[]): 
 export function findCallsInMiddleware(plan: ScopePlan): readonly TraceStep[] {
   const { code } = plan;
   return ownMiddleware(code)
-    .filter(actsAtDispatch)
-    .flatMap((handle) => traceBody(code, handle))
+    .flatMap((handle) => traceAtDispatch(code, handle))
     .filter((step) => /^(?:external|lock|cache-read)$/.test(step.kind) && isBarrier(plan, step));
 }

@@ -8,8 +8,10 @@ import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
 import { findSendReaction } from '../rules/reactions.js';
 import { sendsStoredMessages } from '../rules/runtime.js';
 import { useOf } from '../rules/sends.js';
-import { describe, type Located } from '../reading/source/nodes.js';
-import type { PhpCode } from '../reading/trace/code.js';
+import { describe, findAll, isCall, nameOf, type Located } from '../reading/source/nodes.js';
+import { oncePerService, type PhpCode } from '../reading/trace/code.js';
+import { ownMiddleware } from '../reading/trace/middleware.js';
+import { isOnlyInWorker } from '../reading/trace/worker-tests.js';
 
 export interface SendOutcome {
   /** The scope's option. `recover` is the default of `scope()`. */
@@ -54,7 +56,16 @@ export function isResultUsed(way: Way): boolean {
 function findNeedForError(code: PhpCode, way: Way): string | undefined {
   const send = way.at(-1);
   if (send !== undefined && isResultUsed(way)) return `the result of ${describe(send)} is used`;
-  const reaction = findSendReaction(code, way);
+  const reaction = findSendReaction(code, way) ?? findReactionOfMiddleware(code);
   if (reaction === undefined) return undefined;
   return `${describe(reaction)} may undo or repeat the work when a send fails`;
 }
+
+/** A middleware may catch the error of a transport, and use another one. */
+const findReactionOfMiddleware = oncePerService((code: PhpCode): Located | undefined =>
+  ownMiddleware(code)
+    .flatMap(({ file, node: method }) => findAll([method], isCall).map((node) => ({ file, node })))
+    .filter((call) => nameOf(call.file, call.node) === 'handle' && !isOnlyInWorker(call))
+    .map((call) => findSendReaction(code, [call]))
+    .find((clause) => clause !== undefined),
+);

@@ -174,6 +174,9 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   if (name === 'flush' && isDoctrine) return ['flush-and-listeners'];
   const writesAtOnce = resolved?.effects.write === true && WRITES.test(name) && !isOfOtherStore(resolved);
   if (writesAtOnce) return [/^(?:dispatch|handle|doHandle)$/.test(name) ? 'flush' : 'statement'];
+  // The analysis has not read code that no handler reaches, such as a middleware.
+  if (resolved === undefined && isDoctrine && /^(?:insert|update|delete|executeStatement)$/.test(name))
+    return ['statement'];
   const control = isDoctrine ? CONTROL.find(([names]) => names.test(name))?.[1] : undefined;
   if (control !== undefined) return [control];
   const read: readonly Effect[] = READS.test(name) && (isDoctrine || isOfRepository(resolved)) ? ['read'] : [];

@@ -3,6 +3,9 @@ import { getOrMake } from '../../../../core/memo.js';
 import { findAll, nameOf, type Located } from '../source/nodes.js';
 import { classesIn, findMethod, namesIn, type PhpClass } from '../source/project.js';
 import { oncePerService, type PhpCode } from './code.js';
+import { rootOf, type TraceStep } from './steps.js';
+import { traceBody } from './traces.js';
+import { isOnlyInWorker } from './worker-tests.js';
 
 /** Returns the `handle` method of each of the project's middleware that a bus lists. */
 export const ownMiddleware = oncePerService((code: PhpCode): readonly Located[] => {
@@ -28,16 +31,9 @@ export const ownMiddleware = oncePerService((code: PhpCode): readonly Located[] 
   );
 });
 
-/** An `if` that tests for a worker's stamp, and whether its first statement only passes the envelope on. */
-const WORKER_TEST = /\bif\s*\((.*\b(?:Received|ConsumedByWorker)Stamp::class.*)\)\s*\{?\s*(return \$\w+->next\(\))?/g;
-const IS_ABSENT = /^\s*(?:!|(?:null|\[\])\s*===?)|[^!=]===?\s*(?:null|\[\])\s*$/;
-
-/** A middleware that looks for a worker's stamps is taken to act only there, unless its work is where they are absent. */
-export function actsAtDispatch({ file: { text } }: Located): boolean {
-  const worksWithout = [...text.matchAll(WORKER_TEST)].some(
-    ([, condition = '', passesOn]) => IS_ABSENT.test(condition) === (passesOn === undefined),
-  );
-  return worksWithout || !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(text);
+/** Returns the steps of a middleware that may run at a dispatch. */
+export function traceAtDispatch(code: PhpCode, handle: Located): readonly TraceStep[] {
+  return traceBody(code, handle).filter((step) => !isOnlyInWorker(rootOf(step)));
 }
 
 /** From Symfony 7.4, a listener can hear that a message was sent. A scope commits and sends before it does. */
