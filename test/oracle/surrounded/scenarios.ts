@@ -351,6 +351,12 @@ const surroundings = {
     shapes: publishAfterCommit,
     draw: (pick, { resultOptions }) => ({ options: pick(...resultOptions), play: restart }),
   },
+  "options: MongoDB's strict Stable API": {
+    first: 'mongoose',
+    fits: ({ engine }) => engine === 'mongodb',
+    shapes: publishAfterCommit,
+    draw: () => ({ options: "{ serverApi: { version: '1', strict: true, deprecationErrors: true } }", play: restart }),
+  },
   "options: Sequelize's retry": {
     first: 'sequelize on MariaDB',
     fits: ({ name }) => name === 'sequelize on MariaDB',

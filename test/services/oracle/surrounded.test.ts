@@ -3,7 +3,7 @@ import { drawScenario, ROUND } from '../../oracle/surrounded/scenarios.js';
 import { describeScenarios } from '../../oracle/surrounded/suite.js';
 import { isLong } from '../../repetitions.js';
 
-/** Parallel flushes, a wrapper that is added later, an unused MongoClient, a pool's type parser, a stored call's context, and a joined Postgres.js. */
+/** Parallel flushes, a wrapper that is added later, an unused MongoClient, a pool's type parser, a stored call's context, pg's failover, and a joined Postgres.js. */
 const rare = [
   [5017, 'caller: parallel calls in one request'],
   [14500, 'caller: parallel calls in one request'],
@@ -11,6 +11,7 @@ const rare = [
   [5037, 'process: an idle replica whose library connects lazily'],
   [5059, 'options: another shape of results'],
   [5117, 'options: another shape of results'],
+  [5000, 'operator: a failover that leaves a connection read-only'],
   [4477, 'process: a script that never uses its pool'],
 ].map(([seed, name]) => drawScenario(seed, name));
 

@@ -5,7 +5,7 @@ import { rmSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer } from 'node:net';
 import { SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
-import { ClientKafka } from '@nestjs/microservices';
+import { ClientKafka, ClientRedis } from '@nestjs/microservices';
 import amqp from 'amqplib';
 import Bull from 'bull';
 import { Queue } from 'bullmq';
@@ -245,6 +245,18 @@ it("a failed first use of Nest's Kafka client leaves it able to connect", async 
   const before = connections;
   await client.connect().catch(ignore);
   expect(connections).toBeGreaterThan(before);
+});
+
+it.skipIf(!redis.available)("a failed first use of Nest's Redis client leaves it able to connect", async () => {
+  const server = await ownBroker('redis');
+  onTestFinished(() => server.remove());
+  await server.stop();
+  const client = new ClientRedis({ host: '127.0.0.1', port: Number(new URL(server.url).port), retryAttempts: 1 });
+  expect(await recover('nest', nestResender, client, { destination: 'loans' })).toMatch(/^waits/);
+  await server.start();
+  await client.connect();
+  expect(await recover('nest', nestResender, client, { destination: 'loans' })).toBe('sent');
+  await client.close();
 });
 
 it("a message that may have been sent keeps the caller's id while the broker remembers that", () => {

@@ -12,6 +12,8 @@ import { findSequelizeRetry } from './single-statement.js';
 
 /** These may give a query another transaction or connection, or are not allowed on a transaction. */
 const KNEX_REBINDING = /^(?:modify|connection|withUserParams)$/;
+const OBJECTION_CALLBACKS = /^(?:onError|runBefore|runAfter)$/;
+const OWN_BUILDER = /\bextends\s+[\w.]*QueryBuilder\b/;
 const POOL_WRAPPER = /(?:pool|db|database|client|\bpg)\w*(?: as \w+\))?\.(?:query|execute)\s*=[^=]/i;
 const TYPEORM_SUBSCRIBERS = /\b(?:before|after)Transaction(?:Start|Commit|Rollback)\b/;
 
@@ -27,6 +29,14 @@ export function describeUnfitSetting(code: Code, orm: string, write: ts.Node): s
     return `The client may time ${name} out, and could then not end its transaction.`;
   if (orm === 'knex' && findCall(KNEX_REBINDING) !== undefined)
     return `${name} may choose its own transaction or connection.`;
+  if (/^(?:knex|objection)$/.test(orm)) {
+    if (findCall(OBJECTION_CALLBACKS) !== undefined) return `A callback of ${name} would run inside the transaction.`;
+    const [running] = [
+      ...sourcesWith(code, OWN_BUILDER).filter(({ text }) => /\b(?:onError|runBefore|runAfter|execute)\(/.test(text)),
+      ...(findCall(/AndFetch|Graph/) === undefined ? [] : sourcesWith(code, /\b(?:before|after)Find\s*\(/)),
+    ];
+    if (running !== undefined) return `Code in '${running.file}' may run inside ${name}, without its transaction.`;
+  }
   const [wrapping] = /^(?:pg|mysql2?|drizzle)$/.test(orm) ? sourcesWith(code, POOL_WRAPPER) : [];
   if (wrapping !== undefined) return `'${wrapping.file}' wraps the pool's queries, which ${name} would bypass.`;
   const schema =

@@ -91,6 +91,8 @@ function followError(
     const { frame } = level;
     if (isPromise && isDropped(level.node)) return null;
     const { kind, isStarted } = useOf(level.node);
+    const undoing = listErrorOperators(level).find((handler) => hasEffects(code, handler, send));
+    if (undoing !== undefined) return undoing.body;
     const catches = catchesAt(level);
     // A continuation or a `catch` may hand the error to a callback.
     const rejects: boolean =
@@ -115,6 +117,16 @@ function followError(
     return goesOnToAct ? swallower : null;
   }
   return null;
+}
+
+/** Returns the callbacks of `catchError` in a `pipe` that follows a call. */
+function listErrorOperators(level: Level): readonly Catch[] {
+  return ancestorsOf(level)
+    .filter(ts.isCallExpression)
+    .filter((call) => methodOf(call) === 'pipe' && isInside(level.node, call.expression))
+    .flatMap((call) => call.arguments.filter(ts.isCallExpression))
+    .filter((operator) => operator.expression.getText().endsWith('catchError'))
+    .flatMap((node) => node.arguments.map((body) => ({ frame: level.frame, node, body })));
 }
 
 /** Whether nothing can get the rejection of a call's promise. */

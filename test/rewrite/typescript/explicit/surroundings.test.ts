@@ -31,6 +31,11 @@ exports.db = new DataSource({ type: 'postgres', ${options} });`;
   const mikroOrm = `const { MikroORM } = require('@mikro-orm/postgresql');
 exports.Loan = class Loan {};
 exports.orm = MikroORM.initSync({});`;
+  const objection = (members: string) => `const { Model } = require('objection');
+const knex = require('knex')({ client: 'pg' });
+Model.knex(knex);
+class Loan extends Model {\n${members}\n}
+module.exports = { knex, Loan };`;
   const services = [
     {
       title: 'Knex on MySQL',
@@ -152,6 +157,25 @@ exports.Archive = class Archive extends Repository {
         upserts: [AGAIN, 'await db.loan.upsert({ where: { id }, create: { id }, update: { flag } });'],
         nests: [UNFIT, 'await db.loan.create({ data: { id, fees: { create: [{ id }] } } });'],
       },
+    },
+    {
+      title: 'Objection with a hook for reads',
+      packages: ['objection', 'knex', 'pg'],
+      database: objection('async $afterFind() {\nthis.fees = await Loan.query().resultSize();\n}'),
+      head: "const { Loan } = require('./db');",
+      writes: {
+        inserts: [ONCE, 'await Loan.query().insert({ id });'],
+        fetches: [UNFIT, 'await Loan.query().insertAndFetch({ id });'],
+        catches: [UNFIT, 'await Loan.query().insert({ id }).onError(() => null);'],
+      },
+    },
+    {
+      title: "Objection with a builder that runs the project's code",
+      packages: ['objection', 'knex', 'pg'],
+      database: objection(`static QueryBuilder = class extends Model.QueryBuilder {
+insert(row) {\nreturn super.insert(row).runAfter((loan) => loan);\n}\n};`),
+      head: "const { Loan } = require('./db');",
+      writes: { inserts: [UNFIT, 'await Loan.query().insert({ id });'] },
     },
     {
       title: "pg with a wrapper of the pool's queries",

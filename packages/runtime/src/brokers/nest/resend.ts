@@ -5,11 +5,11 @@ import { NatsHeaders } from '../nats/capture-headers.js';
 import type { Resender } from '../shared/resender.js';
 import { headersOf, optionsOf, storedKeyOf, valueOf } from '../shared/stored-message.js';
 import type { Fields } from '../shared/stored-message.js';
+import { prepareReset } from './first-connect.js';
 import { withStoredOutput } from './serialized.js';
 
 interface Client {
   emit(pattern: unknown, data: unknown): { subscribe(observer: object): unknown };
-  close(): unknown;
 }
 
 /** Lets recovery resend through a ClientProxy of Nest. */
@@ -18,12 +18,11 @@ export const nestResender: Resender = {
   order: 'key',
   identify: (client) => [propertyOf(client, 'constructor'), propertyOf(client, 'options'), propertyOf(client, 'port')],
   async send(client, message) {
-    const isFirstUse = propertyOf(client, 'initialized') === null;
+    const reset = prepareReset(client);
     try {
       await emit(client as Client, message);
     } catch (error) {
-      // Nest's Kafka client keeps the error of its first connect permanently, and the service's requests would get it.
-      if (isFirstUse && (await hasFailedToConnect(client))) await (client as Client).close();
+      await reset?.();
       throw error;
     }
   },
@@ -36,13 +35,6 @@ function emit(client: Client, message: CapturedOutboxMessage): Promise<void> {
     const data = withStoredOutput(client, toData(message), message.delivery);
     client.emit(given, data).subscribe({ complete: resolve, error: reject });
   });
-}
-
-function hasFailedToConnect(client: unknown): Promise<boolean> {
-  return Promise.resolve(propertyOf(client, 'initialized')).then(
-    () => false,
-    () => true,
-  );
 }
 
 /** Builds what the service passed to `emit`. The records are looked up by name, as older versions of Nest have none. */

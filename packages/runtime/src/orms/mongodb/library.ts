@@ -18,6 +18,7 @@ interface Client {
 /** A transaction cannot read from a secondary, whatever the client prefers. */
 export const transactionOptions = { readPreference: 'primary' };
 
+const commandNotFound = 59;
 const standalone = new WeakMap<object, boolean>();
 const known = new WeakSet<object>();
 
@@ -39,8 +40,16 @@ export function createLibrary(findClient: (given: unknown) => unknown): Library<
       if (isSession(database)) return null;
       const client = clientOf(database);
       if (client === undefined) return 'its database is not connected yet';
+      if (propertyOf(propertyOf(client, 'writeConcern'), 'w') === 0) return "its client has 'w: 0'";
+      const level = String(propertyOf(propertyOf(client, 'readConcern'), 'level'));
+      if (/^(?:linearizable|available)$/.test(level)) return `none can have its client's read concern '${level}'`;
       if (!standalone.has(client)) {
-        const { setName, msg } = await client.db('admin').command({ isMaster: 1 });
+        const admin = client.db('admin');
+        // The strict Stable API lacks the older command, and early servers the newer one.
+        const { setName, msg } = await admin.command({ hello: 1 }).catch((error: unknown) => {
+          if (propertyOf(error, 'code') !== commandNotFound) throw error;
+          return admin.command({ isMaster: 1 });
+        });
         standalone.set(client, setName === undefined && msg !== 'isdbgrid');
       }
       return standalone.get(client) === true ? 'a standalone MongoDB has none' : null;

@@ -27,7 +27,7 @@ import type { PlanState } from '../../rules/plan-state.js';
 import { isMadeForRequest } from './nest-modules.js';
 import { findHome, mayBeMadeLate, runsInRequest, type Offer, type RecoveryEdits } from './offer.js';
 import { findCallersRecipe, findRecipe } from './recipe.js';
-import { canTakeNewest, clientName, throughClient, throughPublisher } from './ways.js';
+import { canTakeNewest, clientName, mayShareName, throughClient, throughPublisher } from './ways.js';
 
 type State = Pick<PlanState, 'code' | 'steps' | 'verdict'> & { readonly edits: RecoveryEdits };
 
@@ -44,8 +44,9 @@ export function planRecovery(
   { route: given, file, publishes }: RouteToRecover,
   offered: Offer[],
 ): string {
-  // Two modules may export publishers of one name, so each is lent under its route's type.
-  const route = publishes.some(isStoredCall) ? { ...given, lentAs: `call:${given.type}` } : given;
+  // Two modules may have publishers or clients of one name, so each is lent under its route's type.
+  const kind = publishes.some(isStoredCall) ? 'call' : mayShareName(state.code, given) ? 'nest' : null;
+  const route = kind === null ? given : { ...given, lentAs: `${kind}:${given.type}` };
   const { code, verdict, edits } = state;
   const [first] = publishes;
   if (first === undefined) return file.content;

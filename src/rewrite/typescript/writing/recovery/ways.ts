@@ -15,8 +15,11 @@ import type { RouteWay } from '../../../../outbox-code/node/recovery.js';
 import { wordsOf, type NewRoute } from '../../../../outbox-code/node/route-file.js';
 import { isPlainFunction } from '../../reading/calls/package-publish.js';
 import type { Code } from '../../reading/code/code.js';
+import { sourcesWith } from '../../reading/code/sources.js';
 import type { PublishStep } from '../../reading/code/steps.js';
 import type { BusRewriter } from '../../reading/stacks/seams.js';
+
+const MAX_WORDS = 8;
 
 type Address = Pick<NewRoute, 'transport' | 'connection' | 'client' | 'findClient' | 'heldClient'> & {
   readonly lentAs?: string;
@@ -56,7 +59,16 @@ export function clientName({ transport, connection, client, findClient, heldClie
     /^[^]*it has to return |\bfind\(/g,
     '',
   );
-  return [transport, wordsOf(clientText).slice(0, 8).join('-')].filter((part) => part !== '').join(':');
+  return [transport, wordsOf(clientText).slice(0, MAX_WORDS).join('-')].filter((part) => part !== '').join(':');
+}
+
+/** A row does not name the queue of a Nest client. So a name that is cut short, or a token that is registered twice, could lead to another's. */
+export function mayShareName(code: Code, { transport, client, findClient }: Address): boolean {
+  if (transport !== 'nest') return false;
+  const token = client?.text.replace(/\W/g, '\\$&');
+  if (token === undefined) return wordsOf(findClient?.text ?? '').length > MAX_WORDS;
+  const registration = new RegExp(String.raw`\b(?:name|provide)\s*:\s*${token.replace(/\\['"]/g, `['"]`)}\s*[,}]`, 'g');
+  return sourcesWith(code, registration).flatMap(({ text }) => text.match(registration) ?? []).length > 1;
 }
 
 /**
