@@ -81,7 +81,7 @@ export const refusalReasons = {
   'destination-varies': explicitOnly('The destination is built at run time, and a message type has one route.'),
   'no-event-name': explicitOnly('The source shows no name for the event; `--event <name>` gives it one.'),
   'route-conflict':
-    'The message type has another route already, or its publishes use clients or destinations that one route cannot cover.',
+    'The message type has another route already, or its publishes use clients or destinations that one route cannot cover. A sweep of your own that sends it counts too.',
   'routes-unreadable': '`routes.ts` of the outbox has no object literal `routes` to add the route to.',
   'exit-in-span':
     'A `return`, `throw`, `break`, `continue` or `exit` leaves the code that would become the transaction, and the rewrite cannot preserve its effect.',

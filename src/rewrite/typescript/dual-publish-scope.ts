@@ -18,6 +18,7 @@ import { countProtected, isRefused } from '../engine/results.js';
 import { questionId } from '../engine/verdict.js';
 import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
 import { guardAbsentWrites } from './scope/absent-writes.js';
+import { checkExecutionPromise } from './scope/commit-hooks.js';
 import { checkMessages } from './scope/unfit-messages.js';
 import { withCallbacksAhead } from './scope/after-commit.js';
 import { findCatchWithEffects } from './scope/compensation.js';
@@ -56,6 +57,7 @@ function chooseScope(findings: HandlerFindings, context: CodemodContext): Codemo
     return withServiceObstacle(code, findings, withNote(planOneTransaction(findings, context), adviseUpdate(code)));
   guardAbsentWrites(code, fn, findings);
   checkMessages(code, findings);
+  checkExecutionPromise(code, fn);
   const inOneTransaction = (): CodemodResult =>
     planOneTransaction(findings, context, isCompensated(code, fn, findings));
   const early = findings.filter((finding) => isEarlyPublish(code, fn, finding));

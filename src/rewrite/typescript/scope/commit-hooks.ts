@@ -6,14 +6,16 @@
 import { ts } from '../../../core/typescript.js';
 import { callsIn, isFunctionNode, isInside, type FunctionNode } from '../../../editing/ast.js';
 import { identifiersIn } from '../../../editing/scope.js';
+import { refuse } from '../../engine/refusal.js';
 import { amongReachedCalls } from '../reading/calls/reached-calls.js';
 import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { findInSources, oncePerService } from '../reading/code/sources.js';
 import { describe, type Level } from '../reading/code/steps.js';
-import { endsOf } from '../reading/values/origins.js';
+import { calleeFunctions, endsOf } from '../reading/values/origins.js';
 import { changedBy, changedByHelper, findLater } from '../rules/changed-values.js';
 import { localsIn } from '../rules/deferral.js';
+import { findCommitHooks } from '../rules/hooks.js';
 import { levelAt } from './compensation.js';
 import { isId } from './locked-values.js';
 import { listOpenStretches, type Stretch } from './open-stretches.js';
@@ -45,6 +47,24 @@ export const describeHookBeforeSend = oncePerService((code, _: null): string | n
   const [hook] = [...registrations.filter(registersHook), ...listSubscribers(code, null)];
   return hook === undefined ? null : `If ${describe(hook)} fails behind the commit, the send is not reached.`;
 });
+
+const waitsIn = amongReachedCalls((code, call) =>
+  calleeFunctions(code, call).some((fn) => listPromiseHooks(code).some((hook) => isInside(hook, fn))),
+);
+
+function listPromiseHooks(code: Code): readonly ts.Node[] {
+  return findCommitHooks(code, null).filter(({ text }) => text === 'executionPromise');
+}
+
+/** A scope can neither hold a commit that others wait for, nor store the message of a callback that follows it. */
+export function checkExecutionPromise(code: Code, handler: FunctionNode): void {
+  if (listPromiseHooks(code).length === 0) return;
+  const hook =
+    listPromiseHooks(code).find((each) => isInside(each, handler))?.parent ??
+    callsIn(handler).flatMap((call) => waitsIn(code, call))[0];
+  if (hook !== undefined)
+    refuse('hook', `${describe(hook)} acts at a commit. Move that work behind the 'await' of the transaction.`);
+}
 
 /** Finds where a caller changes, before the commit, an object from which a callback reads more than ids. */
 export function findChangeByCaller(code: Code, callback: Level): ts.Node | undefined {

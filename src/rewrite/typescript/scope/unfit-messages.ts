@@ -9,6 +9,7 @@ import { findInSources, oncePerService } from '../reading/code/sources.js';
 import { describe } from '../reading/code/steps.js';
 import { endsOf, keyOf, propertiesOf } from '../reading/values/origins.js';
 import { ID } from './locked-values.js';
+import { checkSweep, checkWholeBody } from './neighbours.js';
 
 export function checkMessages(code: Code, findings: readonly Finding[]): void {
   checkPoolQueue(code);
@@ -17,6 +18,8 @@ export function checkMessages(code: Code, findings: readonly Finding[]): void {
     checkListEntry(code, finding);
     checkSchedule(code, finding);
     checkReplacement(code, finding);
+    checkSweep(code, finding);
+    checkWholeBody(code, finding);
   }
 }
 
