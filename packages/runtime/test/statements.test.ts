@@ -6,6 +6,7 @@ const summaryOf = ({ kind, reason, locks, settings }) =>
 
 it.each([
   ['SELECT count(*), "update" FROM a WHERE b IN (1) AND c = \'; DELETE\'', 'read'],
+  ['select * from information_schema.columns where (a, b) = (current_database(), current_schema())', 'read'],
   ['(SELECT 1) UNION (SELECT 2)', 'read'],
   ["SELECT E'it\\'s; COMMIT', $tag$ ; COMMIT $tag$", 'read'],
   ['WITH gone AS (DELETE FROM a RETURNING *) SELECT * FROM gone', 'write'],

@@ -35,7 +35,7 @@ export function noteGuesses(
   const restsOn = (ids: readonly GuessId[]): boolean => {
     const result = plan({ ...context, disabledGuesses: [...(context.disabledGuesses ?? []), ...ids] });
     const cause = findQuotedCode(result);
-    if (cause !== undefined) for (const id of ids) causes.set(id, ` about ${cause}`);
+    if (cause !== undefined) for (const id of ids) causes.set(id, `, without which ${cause} would be in its way`);
     return isWeaker('protection' in result ? result : {}, stated);
   };
   const candidates = guessIds.filter((id) => matchedIn(context.analysis).has(id));

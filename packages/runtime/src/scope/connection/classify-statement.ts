@@ -29,7 +29,7 @@ const neutral =
 const harmless = new RegExp(
   '^(?:select|from|where|join|on|using|and|or|not|in|as|by|exists|any|all|some|values|distinct|union|case|when|then|else|having|over|filter|group|lateral' +
     '|between|i?like|limit|offset|array|row|cast|count|sum|avg|min|max|coalesce|nullif|ifnull|if|greatest|least|lower|upper|length|concat|trim|round|abs' +
-    '|now|extract|date(?:_trunc)?|unnest|(?:array|string|jsonb?|bool)_\\w+|(?:row_)?to_jsonb?|row_number|version|current_setting|set_config|(?:var)?char|numeric|decimal)$',
+    '|now|extract|date(?:_trunc)?|unnest|(?:array|string|jsonb?|bool)_\\w+|(?:row_)?to_jsonb?|row_number|version|current_(?:setting|database|schemas?)|database|set_config|(?:var)?char|numeric|decimal)$',
 );
 
 /** More functions that only read. */
