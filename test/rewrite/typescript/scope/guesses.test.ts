@@ -59,7 +59,7 @@ it('prints each guess that a protection rests on, and has a gap if that guess is
   for (const [at, id] of guessIds.entries()) {
     const output = await preview(`lend${at}`);
     expect(listGuesses(output)).toEqual([id]);
-    expect(JSON.stringify(output)).toContain(`about '${calls[id].replace(/^await |;$/g, '')}' (src/loans.js:`);
+    expect(JSON.stringify(output)).toContain(`without which '${calls[id].replace(/^await |;$/g, '')}' (src/loans.js:`);
     library.write('outboxify.json', JSON.stringify({ ...config, disabledHeuristics: [id] }));
     expect((await preview(`lend${at}`)).questions).toMatchObject([{ id: expect.stringMatching(/^gap:/) }]);
     expect(readFileSync('docs/reference.md', 'utf8')).toContain(`| \`${id}\` |`);
