@@ -237,7 +237,9 @@ exports.start = (id) => db.transaction(async (trx) => {\n  await handle(trx, id)
   });
 
   const saves = "await trx('items').insert({ id });\n  await tell(id);";
-  const polls = 'while ((await queue.count()) === 0) await new Promise((resolve) => setTimeout(resolve, 5));';
+  // A poll that failed in an outage would keep the send in its transaction.
+  const polls =
+    'while ((await queue.count().catch(() => 0)) === 0) await new Promise((resolve) => setTimeout(resolve, 5));';
 
   it.each([
     ['its caller polls', inCaller(saves, polls)],

@@ -111,7 +111,7 @@ final class OutboxMiddleware implements MiddlewareInterface
         }
     }
 
-    /** Messenger resumes a postponed message behind this middleware. It must not overtake what has committed by then. */
+    /** Messenger resumes a postponed message behind this middleware. It must not overtake what has committed. */
     private function afterCommittedSends(StackInterface $stack): StackInterface
     {
         return new StackMiddleware(

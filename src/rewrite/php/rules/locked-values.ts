@@ -28,15 +28,23 @@ export function checkLockedValue(plan: ScopePlan, publish: TraceStep): void {
     step.node !== publish.node &&
     mayPrecede(step, publish) &&
     (plan.isAlwaysInTransaction || step.transactions[0]?.node === opening?.node);
-  const sent = listSentValues(rootOf(publish));
-  const lock = findRowChanges(plan.code, plan.steps, [])
-    .filter(isHeld)
-    .find((change) => listRowValues(change).some((value) => sent.some((each) => isPartOf(each, value))));
+  const held = findRowChanges(plan.code, plan.steps, []).filter(isHeld);
+  const sent = listSentValues(rootOf(publish)).filter((access) => !isUnchanged(access, held));
+  const lock = held.find((change) => listRowValues(change).some((value) => sent.some((each) => isPartOf(each, value))));
   if (lock !== undefined)
     plan.verdict.refuse(
       'publish-result-used',
       `${describe(publish)} has a value of a row that ${describe(lock.step)} has locked, which keeps its messages in order. Behind the commit, an older one could arrive last. Give it only ids, or add a 'DispatchAfterCurrentBusStamp' if the order does not matter.`,
     );
+}
+
+/** True for a property of a changed entity, or its getter, that none of the changes sets. */
+function isUnchanged(access: string, changes: readonly RowChange[]): boolean {
+  const name = /^\$\w+\??->(?:get|is(?=[A-Z]))?(\w+)/.exec(access)?.[1]?.toLowerCase();
+  const keeps = ({ entity, columns = [] }: RowChange): boolean =>
+    entity !== null && columns.length > 0 && columns.every((each) => each.toLowerCase() !== name);
+  const declares = ({ text }: RowChange): boolean => new RegExp(`\\$this->${name ?? ''}\\b`, 'i').test(text);
+  return name !== undefined && changes.every(keeps) && changes.some(declares);
 }
 
 function isPartOf(access: string, value: string): boolean {

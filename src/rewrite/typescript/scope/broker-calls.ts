@@ -79,8 +79,11 @@ export function listFailingCalls(code: Code, step: Level, publish: ts.CallExpres
       isAmqp
         ? channelCallsOf(code, call).filter((each) => !isInPublisher || throwsAtOnce(code, each))
         : redisCommandsOf(code, call);
+    // The error of a send that is left to recovery reaches no `catch`.
+    const catches = catchesAt(levelAt(site));
     const fails = (call: ts.CallExpression): boolean =>
       follows(site, call) &&
+      !catches.some(({ body }) => isInside(call, body)) &&
       passesErrorOn(code, site, call) &&
       passesErrorOn(code, call, site) &&
       listCommands(call).some((command) => command === call || passesErrorOn(code, command));

@@ -41,7 +41,7 @@ export function findUnsafeCode(fn: FunctionNode, { scope, state, sends }: Traced
     ...limiters.map(({ call }) => toFault('shared-limiter', toCulprit(call.expression))),
     ...waits.map((wait) => toFault('awaited-job', toCulprit(wait))),
     ...moved.flatMap(({ step }) => {
-      const inWay = describeCallInWay(code, step, step.call);
+      const inWay = waits.length > 0 ? null : describeCallInWay(code, step, step.call);
       const problem = `${describe(step.call)} follows the commit, but ${inWay ?? ''}.`;
       return inWay === null ? [] : { ...toFault('moved-send', toCulprit(step.call)), problem, fix: MOVE_BOTH };
     }),
