@@ -65,9 +65,9 @@ function seesOthers({ code }: Pick<PlanState, 'code'>, change: RowChange, read: 
   return some.length === 0 || !some.every((pair) => all.includes(pair));
 }
 
-/** Whether a read of another table joins or includes this one. */
+/** Whether a read of another table joins or includes this one. A value such as `task.id` does neither. */
 function namesTable(text: string, table: string): boolean {
-  return (text.match(/[A-Za-z]\w*/g) ?? []).some((word) => normalizeTableName(word) === table);
+  return (text.match(/[A-Za-z]\w*\b(?![?!]?\.)/g) ?? []).some((word) => normalizeTableName(word) === table);
 }
 
 /** Whether the code asks something of all the rows of a result, as in `batch.tasks.every(…)`. */

@@ -15,6 +15,7 @@ import type { Code } from '../reading/code/code.js';
 import {
   isQuery,
   isUnder,
+  levelsOf,
   sharesLoop,
   type ExternalStep,
   type Level,
@@ -197,7 +198,8 @@ export function isAwaited(steps: readonly TraceStep[], write: QueryStep, sends: 
       .some((each) => each.enlistment === 'pool' && !flowOf(each, true).isUnawaited);
   // Work that runs by itself still waits for its own write before it publishes.
   const isAround = (work: Level): boolean => work.node !== write.node && sends.some(({ step }) => isUnder(step, work));
-  return lost === null && detached.length > 0 && detached.every(isAround);
+  const apart = [...detached, ...levelsOf(write).filter(({ node }) => useOf(node).kind === 'tracked')];
+  return lost === null && apart.length > 0 && apart.every(isAround);
 }
 
 /** True if the send gets a commit directly after its statement, and `step` is outside that statement. */

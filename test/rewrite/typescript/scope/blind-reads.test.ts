@@ -30,6 +30,7 @@ const handlers = {
     UPDATE,
     decide("db('notes').join('tasks', 'task', 'tasks.id').where({ name }).first()"),
   ],
+  namesItsRowInFilter: ['all-writes', UPDATE, decide("db('notes').where({ name: batch.task.name })", EVERY)],
   onlyLogsCount: ['all-writes', UPDATE, "console.log(await db('tasks').count());\nawait queue.add('seen', { id });"],
   countsCommittedRows: ['last-write', `${UPDATE}\nawait db('notes').insert({ id });`, decide("db('tasks').count()")],
 };
@@ -46,4 +47,28 @@ it('states a gap for just those reads', async () => {
   expect(Object.fromEntries(findings.map(({ handler, rewrite }) => [handler.name, rewrite.protection]))).toEqual(
     Object.fromEntries(Object.entries(handlers).map(([name, [protection]]) => [name, protection])),
   );
+});
+
+it('passes check if work in waitFor writes again behind such a read', async () => {
+  const head = "const { Queue } = require('bullmq');\nconst queue = new Queue('loans');";
+  const files = script(head, { lend: "await queue.add('late', { id });" });
+  const { rewrite, run, read, write } = await plannedProject(files, ['bullmq']);
+  await rewrite('lend');
+  const send = "await capture(bullmqBus, queue).add('late', { id });";
+  const edited = read('src/loans.js')
+    .replace('{ capture,', '{ waitFor, capture,')
+    .replace('loansRoute, async', "loansRoute, { protection: 'conditional' }, async")
+    .replace(send, `waitFor(remind());\n${send}`);
+  const judge = async (work) => {
+    const remind = `async function remind() {
+  const late = await db('loans').where({ isLate: true });
+  if (late.length < 3) return;
+  await Promise.all(late.map(async ({ id }) => {\n${work}\n}));
+}`;
+    write('src/loans.js', `${edited}\n${remind}\n`);
+    return (await run('check')).problems.map(({ rule }) => rule);
+  };
+
+  expect(await judge(send)).toContain('protection-untrue');
+  expect(await judge(`await db('notices').insert({ id });\n${send}`)).not.toContain('protection-untrue');
 });
