@@ -2,7 +2,6 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { defineConfig, type Plugin } from 'vitest/config';
-import { compilerFlags, v8Flags } from './scripts/v8-flags.mjs';
 import { servicesPool } from './test/services-pool.js';
 import { SlowestFirst } from './test/slowest-first.js';
 import { endToEnd, everyChange, symfonySuite } from './test/suites.js';
@@ -61,7 +60,6 @@ export default defineConfig({
           name: 'core',
           env,
           server,
-          execArgv: v8Flags,
           isolate: false,
           setupFiles: ['test/fresh-modules.ts', 'test/no-fsync.ts', 'test/parse-once.ts'],
           // Vitest's default leaves one core free, which on two cores is half of the machine.
@@ -83,8 +81,6 @@ export default defineConfig({
           pool: servicesPool,
           isolate: false,
           setupFiles: ['test/services/prepare-worker.ts'],
-          // Many of these processes live about as long as a run of the compiler.
-          execArgv: compilerFlags,
           // These tests often wait for a server, so four at once suit two cores.
           maxWorkers: 4,
           sequence: { groupOrder: 1 },

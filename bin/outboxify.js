@@ -1,7 +1,8 @@
 #!/usr/bin/env node
 const [major, minor] = process.versions.node.split('.').map(Number);
+// CI jobs that earlier releases wrote may name Node 20 or 22, and have to keep working.
 if (major < 20 || (major === 20 && minor < 19)) {
-  console.error(`outboxify needs Node 20.19 or newer; this is ${process.version}. Install a newer Node and run it again.`);
+  console.error(`outboxify needs Node 26 or newer; this is ${process.version}. Install a newer Node and run it again.`);
   process.exit(2);
 }
 const { existsSync } = await import('node:fs');
@@ -16,7 +17,7 @@ if (entry === undefined) {
   );
   process.exit(2);
 }
-// Node 22 and later keep what they have compiled: the next command starts in half the time.
+// Node keeps what it has compiled: the next command starts in half the time.
 const { enableCompileCache } = await import('node:module');
 enableCompileCache?.();
 // Where memory is plenty, V8 lets the heap grow to four times of what is in use before it collects.
@@ -24,9 +25,5 @@ const { setFlagsFromString } = await import('node:v8');
 const checksTypes = ['rewrite', 'inbox'].includes(process.argv[2]);
 // The syntax trees of a type check all stay alive, so frequent collections would free nothing.
 setFlagsFromString(`--heap-growing-percent=${checksTypes ? 300 : 40}`);
-// A command runs for too short a time to repay eager optimization. V8 renames these flags, and prints an error for
-// one that it does not know, so each is set only on the versions that have it.
-if (major <= 22) setFlagsFromString('--no-turbo-inlining --semi-space-growth-factor=16');
-if (major === 20) setFlagsFromString('--interrupt-budget=400000');
 const { main } = await import(entry);
 await main(process.argv);

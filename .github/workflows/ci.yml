@@ -19,16 +19,12 @@ jobs:
     runs-on: ubuntu-latest
     # The tests install their servers and PHP stacks as root on Debian 12. The init process reaps those that they kill.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       options: --init
     # On two cores, the run takes under 30 minutes, and about an hour with --all.
     timeout-minutes: 120
     permissions:
       contents: read
-    strategy:
-      fail-fast: false
-      matrix:
-        node: ['20.19', '22', '24']
     steps:
       - uses: actions/checkout@v4
         with:
@@ -40,7 +36,7 @@ jobs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --init
     timeout-minutes: 150
     permissions:
@@ -75,7 +71,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: '22'
+          node-version: '26'
           cache: npm
       - run: npm ci && npm run demo
 
@@ -94,7 +90,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: '22'
+          node-version: '26'
           cache: npm
       - run: npm ci
       - run: npm test -- test/plan test/core test/report test/workspace test/scan test/pack

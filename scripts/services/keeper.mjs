@@ -19,7 +19,7 @@ import { sharedNats, startNats } from './nats.mjs';
 import { findNewestLibraries } from './newest-libraries.mjs';
 import { startBinlogMariadb, startMariadb, startSnapshotMariadb } from './mariadb.mjs';
 import { startPgbouncer } from './pgbouncer.mjs';
-import { findNode, findOldestNode, findStrippingNode } from './node.mjs';
+import { findNode, findOldestNode } from './node.mjs';
 import { findChromium } from './chromium.mjs';
 import { findPhp } from './php.mjs';
 import { startEmbeddedPostgres, startLogicalPostgres, startPostgres } from './postgres.mjs';
@@ -66,11 +66,10 @@ export async function keep({ attached, onAddress }) {
     'POST /data-layers': async () => ({ url: (await once('data-layers', findDataLayers)).url }),
     'POST /newest-libraries': async () => ({ url: (await once('newest-libraries', findNewestLibraries)).url }),
     'POST /prisma': async () => ({ url: (await once('prisma', findPrisma)).url }),
-    'POST /stripping-node': async () => ({ url: (await once('stripping-node', findStrippingNode)).url }),
     'POST /node-12': async () => ({ url: (await once('node-12', () => findNode('12.22'))).url }),
     'POST /node-12.18': async () => ({ url: (await once('node-12.18', () => findNode('12.18'))).url }),
     'POST /node-12.17': async () => ({ url: (await once('node-12.17', findOldestNode)).url }),
-    'POST /newest-node': async () => ({ url: (await once('newest-node', () => findNode('26'))).url }),
+    'POST /node-20': async () => ({ url: (await once('node-20', () => findNode('20'))).url }),
     'POST /mongoose-5': async () => ({ url: (await once('mongoose-5', findMongoose5)).url }),
     'POST /jest': async () => ({ url: (await once('jest', findJest)).url }),
     'POST /chromium': async () => ({ url: (await once('chromium', findChromium)).url }),

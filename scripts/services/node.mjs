@@ -1,12 +1,11 @@
 // Finds versions of Node other than the one that runs the tests.
-import module from 'node:module';
 import path from 'node:path';
 import { fromCondaForge } from './conda-forge.mjs';
 import { installKept } from './npm-packages.mjs';
 
 const stop = async () => undefined;
 
-/** Returns a Node such as `12.22` or `26`. Its `url` is the path of the program. */
+/** Returns a Node such as `12.22` or `20`. Its `url` is the path of the program. */
 export async function findNode(version) {
   const folder = await fromCondaForge(`node-${version}`, `nodejs=${version}`);
   if (folder === null) throw new Error(`Node ${version} is not here: install micromamba`);
@@ -17,12 +16,4 @@ export async function findNode(version) {
 export async function findOldestNode() {
   const name = `node-${process.platform}-${process.arch}`;
   return { url: path.join(await installKept([`${name}@12.17.0`]), 'node_modules', name, 'bin', 'node'), stop };
-}
-
-/** One that can run TypeScript files, which Node 20 cannot. */
-export async function findStrippingNode() {
-  if ('stripTypeScriptTypes' in module) return { url: process.execPath, stop };
-  const folder = await fromCondaForge('node-22', 'nodejs=22');
-  if (folder === null) throw new Error('Node 22.13 or later is not here: run the tests with it, or install micromamba');
-  return { url: path.join(folder, 'bin', 'node'), stop };
 }

@@ -42,7 +42,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4 # kept current by a bot
         with:
-          node-version: "20.x"
+          node-version: "28.x"
 `;
 
 describe('the workflow for GitHub', () => {
@@ -70,7 +70,7 @@ describe('the workflow for GitHub', () => {
     expect(text).toContain('runs-on: self-hosted');
     expect(text).toContain('uses: actions/checkout@v4\n');
     expect(text).toContain('uses: actions/setup-node@v4 # kept current by a bot');
-    expect(text).toContain('node-version: "20"');
+    expect(text).toContain('node-version: "28"');
   });
 
   it('keeps a branch as the version of an action, and runs in bash on Windows', async () => {
@@ -89,8 +89,8 @@ describe('the workflow for GitHub', () => {
   });
 
   it('keeps no version of Node that outboxify does not run on', async () => {
-    const { read } = await ci({ '.github/workflows/ci.yml': theirs.replace('20.x', '18.x') });
-    expect(read(workflow)).toContain('node-version: "22"');
+    const { read } = await ci({ '.github/workflows/ci.yml': theirs.replace('28.x', '18.x') });
+    expect(read(workflow)).toContain('node-version: "26"');
   });
 
   it('checks a database by the name of a secret, and takes no connection string', async () => {
@@ -124,10 +124,10 @@ describe('the job for GitLab', () => {
   it('has image and stage of the others, and is told how to include', async () => {
     const { read } = await ci({
       '.gitlab-ci.yml':
-        'stages:\n  - build\n  - test\n\nunit:\n  image: registry.acme.test/node:20.19\n  script: npm test\n',
+        'stages:\n  - build\n  - test\n\nunit:\n  image: registry.acme.test/node:26.3\n  script: npm test\n',
     });
     expect(parse(read(template) ?? '')).toMatchObject({
-      outboxify: { stage: 'test', image: 'registry.acme.test/node:20.19' },
+      outboxify: { stage: 'test', image: 'registry.acme.test/node:26.3' },
     });
     expect(read('.gitlab-ci.yml')).not.toContain('outboxify');
   });
@@ -199,10 +199,10 @@ describe('the install step', () => {
 });
 
 test.each([
-  ['node:16-alpine', 'node:22'],
-  ['node:20.11-bookworm', 'node:20-bookworm'],
+  ['node:16-alpine', 'node:26'],
+  ['node:20.11-bookworm', 'node:26-bookworm'],
   ['node:lts-slim', 'node:lts'],
-  ['node:22.4', 'node:22.4'],
+  ['node:26.4', 'node:26.4'],
 ])('the job for GitLab has a Node that runs outboxify, and git: %s', (theirImage, image) => {
   expect(templateStyle(`unit:\n  image: ${theirImage}\n`).image).toBe(image);
 });

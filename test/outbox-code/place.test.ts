@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { loadAll } from 'js-yaml';
+import { parseAllDocuments } from 'yaml';
 import ts from 'typescript';
 import { afterAll, describe, expect, it } from 'vitest';
 import { defaultTables } from '../../src/sql/tables.js';
@@ -15,6 +15,8 @@ import { RelayMetrics } from '../../packages/runtime/src/telemetry/relay-metrics
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { renderAll, service } from './render.js';
 import { hasTool } from '../tool.js';
+
+const loadAll = (text) => parseAllDocuments(text).map((document) => document.toJS());
 
 function textOf(files: readonly { readonly file: string; readonly content: string }[], file: string): string {
   const found = files.find((entry) => entry.file === file);

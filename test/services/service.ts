@@ -55,11 +55,10 @@ export async function service(
     | 'promtool'
     | 'connect'
     | 'etcd'
-    | 'stripping-node'
     | 'node-12'
     | 'node-12.17'
     | 'node-12.18'
-    | 'newest-node'
+    | 'node-20'
     | 'mongoose-5'
     | 'jest',
 ): Promise<Service> {

@@ -2,21 +2,8 @@
  * Runs commands of MikroORM in a compiled project, in its folder: `node mikro-orm-runner.mjs up,diff`. Prints a list with what each answers.
  * It is the interface that its command line calls, which is named differently in version 7.
  */
-import { register } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-
-// MikroORM 7 asks for Node 22, for one function of node:fs; a development machine may have 20.
-if (Number(process.versions.node.split('.')[0]) < 22) {
-  const shim = asModule(
-    `export * from 'node:fs'; export { globSync } from ${JSON.stringify(import.meta.resolve('tinyglobby'))};`,
-  );
-  register(
-    asModule(
-      `export const resolve = (name, context, next) => (name === 'node:fs' && /fs-utils/.test(context.parentURL ?? '') ? { url: ${JSON.stringify(shim)}, shortCircuit: true } : next(name, context));`,
-    ),
-  );
-}
 
 const load = (file) => import(pathToFileURL(path.resolve(file)).href);
 const { default: config, MikroORM } = await load('dist/mikro-orm.config.js').then((module) =>
@@ -39,7 +26,3 @@ const answers = [];
 for (const name of process.argv[2].split(',')) answers.push(await commands[name]());
 await orm.close(true);
 process.stdout.write(`\n${JSON.stringify(answers)}`);
-
-function asModule(text) {
-  return `data:text/javascript,${encodeURIComponent(text)}`;
-}

@@ -128,9 +128,10 @@ function isPerhapsWritten({ write }: Pair, depth: number): boolean {
 /** How many calls the way to the write and the way to the publish have in common, as far as these are the handler's own. */
 export function meetingDepth(pair: Pair): number {
   let depth = commonStackDepth(pair);
-  for (let outer = depth; ; depth = outer) {
-    outer = ownDepth(pair.publish.stack, depth);
+  for (;;) {
+    const outer = ownDepth(pair.publish.stack, depth);
     if (outer === depth) return depth;
+    depth = outer;
   }
 }
 

@@ -125,7 +125,7 @@ async function open(
   }
   throw new ToolError('No driver for SQLite is here.', {
     code: 'driver-missing',
-    hint: 'Use Node 22.13 or later, which has one, or install better-sqlite3 beside outboxify.',
+    hint: 'Use Node 26, which has one, or install better-sqlite3 beside outboxify.',
   });
 }
 

@@ -51,11 +51,9 @@ export function workflowStyle(texts: readonly string[]): WorkflowStyle {
   };
 }
 
-/** Their version of Node if it runs outboxify, else the nearest that does. */
+/** Their version of Node if outboxify supports it, else the oldest that it supports. */
 export function nodeLike(version: string): string {
-  const [major = 0, minor = Infinity] = version.split('.').map(Number);
-  if (major === 20 && minor < 19) return '20';
-  return major >= 20 ? version : '22';
+  return Number.parseInt(version, 10) >= 26 ? version : '26';
 }
 
 /** The flag where the variable is set: a pull request from a fork gets no secrets, nor an unprotected branch a protected variable. */

@@ -108,7 +108,7 @@ export function templateStyle(text: string): TemplateStyle {
     (name): name is string => typeof name === 'string' && name !== '.pre' && name !== '.post',
   );
   return {
-    image: imageLike(/^\s*image:\s*['"]?((?:[\w.-]+\/)*node:[\w.-]+)['"]?\s*$/m.exec(text)?.[1] ?? 'node:22'),
+    image: imageLike(/^\s*image:\s*['"]?((?:[\w.-]+\/)*node:[\w.-]+)['"]?\s*$/m.exec(text)?.[1] ?? 'node:26'),
     stage: ['test', 'check', 'lint', 'quality', 'verify'].find((name) => stages.includes(name)) ?? stages[0] ?? null,
     hasMergeRequestPipelines: Object.values(pipeline).filter(isObject).some(runsForEveryMergeRequest),
   };

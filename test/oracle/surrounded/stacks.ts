@@ -227,7 +227,6 @@ const on = (engine, stacks) =>
     forms: ['explicit', 'captured'],
     ...stack,
   }));
-const needsNewerNode = true;
 
 /** A stack has the newest major version of its packages, unless `from` names a folder with older ones. */
 export const stacks = [
@@ -235,14 +234,14 @@ export const stacks = [
     pg: pg(),
     knex: knex('pg'),
     objection: objection(),
-    kysely: { ...kysely(), needsNewerNode },
+    kysely: kysely(),
     drizzle: drizzle('pg'),
     'drizzle on Postgres.js': drizzle('postgres'),
     typeorm: typeorm('pg'),
     sequelize: sequelize('pg', true),
     'mikro-orm 6': { ...mikroOrm('MikroORM.initSync'), from: 'test/tools/mikro-orm-6' },
     // It cannot be joined. Its only scope is that of one transaction, which changes what a handler does, and is no default.
-    'mikro-orm': { ...mikroOrm('new MikroORM'), needsNewerNode, forms: ['explicit'] },
+    'mikro-orm': { ...mikroOrm('new MikroORM'), forms: ['explicit'] },
     prisma: prisma(),
   }),
   ...on('mariadb', {
@@ -252,14 +251,14 @@ export const stacks = [
     'sequelize on MariaDB': sequelize('mariadb'),
   }),
   ...on('mongodb', {
-    mongodb: { ...mongodb(), needsNewerNode },
+    mongodb: mongodb(),
     mongoose: mongoose(),
   }),
 ];
 
 /** No other test runs this version. Its command is large, so no seed draws it. */
 export const [prisma6] = on('postgresql', { 'prisma 6': { ...prisma(), prismaVersion: '6.19.3' } });
-export const [lazyKysely] = on('postgresql', { 'kysely with a lazy pool': { ...kysely(true), needsNewerNode } });
+export const [lazyKysely] = on('postgresql', { 'kysely with a lazy pool': kysely(true) });
 const mikroOrm6 = stacks.find(({ name }) => name === 'mikro-orm 6');
 export const connectedMikroOrm = {
   ...mikroOrm6,

@@ -10,9 +10,8 @@ import { play } from './world.js';
 export async function describeScenarios(title, scenarios, checkKinds) {
   const stacks = [...new Set(scenarios.map(({ stack }) => stack))];
   const names = ['postgres', 'mariadb-snapshot', 'mongodb', 'redis', 'newest-libraries', 'prisma'];
-  if (stacks.some(({ needsNewerNode }) => needsNewerNode)) names.push('newest-node');
   const services = await Promise.all(names.map(service));
-  const [postgresql, mariadb, mongodb, redis, newest, prisma, newestNode] = services.map(({ url }) => url);
+  const [postgresql, mariadb, mongodb, redis, newest, prisma] = services.map(({ url }) => url);
 
   describe.skipIf(services.some(({ available }) => !available))(title, () => {
     const versions = new Map(stacks.map((stack) => [stack, {}]));
@@ -35,8 +34,7 @@ export async function describeScenarios(title, scenarios, checkKinds) {
     for (const scenario of scenarios) {
       const { seed, name, stack, shape } = scenario;
       it.concurrent(`is never worse off with seed ${seed} (${name}; ${stack.name}, ${shape})`, async ({ expect }) => {
-        const run = (form) =>
-          play(scenario, versions.get(stack)[form], { postgresql, mariadb, mongodb, redis, newestNode });
+        const run = (form) => play(scenario, versions.get(stack)[form], { postgresql, mariadb, mongodb, redis });
         const forms = stack.forms.filter((form) => !versions.get(stack)[form].isRejected(scenario));
         const [original, ...rewritten] = await Promise.all(['original', ...forms].map(run));
         expect(JSON.stringify(original.observed), original.log).not.toMatch(

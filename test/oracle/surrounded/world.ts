@@ -18,9 +18,9 @@ async function comesTrue(condition) {
   return false;
 }
 
-function startHost(cwd, file, { execPath, env }, log) {
+function startHost(cwd, file, env, log) {
   const stdio = ['ignore', 'pipe', 'pipe', 'ipc'];
-  const child = fork(path.join(import.meta.dirname, 'host.cjs'), [file], { cwd, env, execPath, execArgv: [], stdio });
+  const child = fork(path.join(import.meta.dirname, 'host.cjs'), [file], { cwd, env, execArgv: [], stdio });
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => log.push(String(text)));
   const ended = once(child, 'exit').then(([code, signal]) => `ends with ${code ?? signal}`);
   // A process that still sends messages is only slow.
@@ -72,8 +72,7 @@ export async function play(scenario, { cwd, readPatch }, servers) {
         OUTBOX_RECOVERY_GRACE_MS: 3_600_000,
         ...env,
       };
-      const execPath = stack.needsNewerNode ? servers.newestNode : process.execPath;
-      const host = startHost(cwd, nameCaller(scenario), { execPath, env: settings }, log);
+      const host = startHost(cwd, nameCaller(scenario), settings, log);
       hosts.push(host);
       const failure = await host.started;
       if (failure !== undefined) throw new Error(`The service ${failure} at its start: ${log.join('')}`);

@@ -18,7 +18,7 @@ import * as natsIo from '@nats-io/transport-node';
 import * as nest from '@nestjs/microservices';
 import { context } from '@opentelemetry/api';
 import { SqsService } from '@ssut/nestjs-sqs';
-import aedes from 'aedes';
+import { Aedes } from 'aedes';
 import { connect as connectManager } from 'amqp-connection-manager';
 import amqp from 'amqplib';
 import Bull from 'bull';
@@ -558,7 +558,7 @@ describe.skipIf(!natsServer.available)('on NATS', () => {
 
 describe('on MQTT', () => {
   async function subscribe() {
-    const [broker, { seen, receive }] = [closing(aedes.createBroker()), createInbox()];
+    const [broker, { seen, receive }] = [closing(await Aedes.createBroker()), createInbox()];
     broker.on(
       'publish',
       ({ topic, payload, qos, retain }, sender) => sender && seen.push({ topic, body: payload, qos, retain }),

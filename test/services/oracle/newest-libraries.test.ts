@@ -2,9 +2,9 @@ import { expect } from 'vitest';
 import { listNewestScenarios } from '../../oracle/surrounded/scenarios.js';
 import { connectedMikroOrm, lazyKysely, prisma6, stacks } from '../../oracle/surrounded/stacks.js';
 import { describeScenarios } from '../../oracle/surrounded/suite.js';
-import { isLong, repetitions } from '../../repetitions.js';
+import { repetitions, withoutRerun } from '../../repetitions.js';
 
-const chosen = stacks.filter(({ from, needsNewerNode = false }) => from === undefined && needsNewerNode === isLong());
+const chosen = withoutRerun(...stacks.filter(({ from }) => from === undefined));
 const scenarios = [...chosen, ...repetitions(prisma6, lazyKysely, connectedMikroOrm)].flatMap(listNewestScenarios);
 
 await describeScenarios('a service on a major version of its library', scenarios, ({ explicit, captured }) => {

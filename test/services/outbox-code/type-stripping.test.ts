@@ -13,7 +13,7 @@ import { query, readText } from '../../release/fixture.js';
 import { freshDatabase, service } from '../service.js';
 import { shippedNames } from '../../outbox-code/shipped.js';
 
-const [node, redis, database] = await Promise.all([service('stripping-node'), service('redis'), freshDatabase()]);
+const [redis, database] = await Promise.all([service('redis'), freshDatabase()]);
 const queueName = `orders-${randomUUID()}`;
 
 const files = {
@@ -76,10 +76,10 @@ function runNode(cwd: string, args: readonly string[]): Promise<{ stdout: string
     OUTBOX_TIME_LIMIT_MS: '2000',
     OUTBOX_MONITORING_PORT: '0',
   };
-  return promisify(execFile)(node.url, ['--experimental-strip-types', ...args], { cwd, env });
+  return promisify(execFile)(process.execPath, args, { cwd, env });
 }
 
-it.skipIf(!node.available || !redis.available || !database.available)(
+it.skipIf(!redis.available || !database.available)(
   "a service that imports '.ts' files gets a rewrite and a relay that Node runs without a compiler",
   { timeout: 360_000 },
   async () => {
@@ -107,7 +107,7 @@ it.skipIf(!node.available || !redis.available || !database.available)(
   },
 );
 
-it.skipIf(!node.available)('Node can strip the types of every template that has no decorator', async () => {
+it('Node can strip the types of every template that has no decorator', async () => {
   const templates = shippedNames
     .map((file) => [file, adapt(readTemplate(`outbox/${file}`), { importExtension: '.ts', quotes: 'single' })] as const)
     .filter(([, text]) => !/^\s*@\w+\(/m.test(text));

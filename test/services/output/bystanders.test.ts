@@ -13,14 +13,14 @@ const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
 
 /** Each stack gets five seeds in turn, so a seed always has the same one. */
 const engines: readonly Engine[] = ['postgresql', 'mariadb', 'mongodb'];
-const stacks = ['this', 'the newest'].flatMap((version) => engines.map((engine) => ({ engine, version })));
+const stacks = ['this', 'an older'].flatMap((version) => engines.map((engine) => ({ engine, version })));
 const [redis, rabbitmq] = await Promise.all([service('redis'), service('rabbitmq')]);
 
 for (const [at, { engine, version }] of stacks.entries()) {
   const own = seeds.filter((seed) => Math.floor(seed / 5) % stacks.length === at);
   if (own.length === 0) continue;
   const database = await service(engine === 'postgresql' ? 'postgres' : engine);
-  const node = version === 'this' ? { available: true, url: process.execPath } : await service('newest-node');
+  const node = version === 'this' ? { available: true, url: process.execPath } : await service('node-20');
   const stack = { engine, node: node.url, databaseUrl: database.url, redisUrl: redis.url, amqpUrl: rabbitmq.url };
   const isAvailable = [database, node, redis, rabbitmq].every(({ available }) => available);
 

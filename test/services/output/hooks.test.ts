@@ -17,8 +17,9 @@ const tracers = [
 const jest = await service('jest');
 const nodes = [
   ...withoutRerun({ name: 'this Node, beside OpenTelemetry', available: true, url: process.execPath, isTraced: true }),
+  ...repetitions({ name: 'this Node', available: true, url: process.execPath }),
   ...(await Promise.all(
-    [...withoutRerun('node-12.17', 'newest-node'), ...repetitions('stripping-node')].map(async (name) => ({
+    withoutRerun('node-12.17', 'node-20').map(async (name) => ({
       name,
       ...(await service(name)),
     })),

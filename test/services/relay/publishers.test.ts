@@ -2,7 +2,7 @@ import { once, type EventEmitter } from 'node:events';
 import { createServer, type Server } from 'node:net';
 import { ClientRMQ, ClientsModule, Transport, type ClientProxy, type ReadPacket } from '@nestjs/microservices';
 import { Test } from '@nestjs/testing';
-import aedes from 'aedes';
+import { Aedes } from 'aedes';
 import amqp, { type GetMessage } from 'amqplib';
 import { Kafka, logLevel } from 'kafkajs';
 import { lastValueFrom } from 'rxjs';
@@ -293,12 +293,12 @@ describe.skipIf(!rabbitmq.available)('on RabbitMQ', () => {
 
 describe('NestPublisher on MQTT', () => {
   const route: Route = { transport: 'nest', client: 'EVENTS', pattern: 'order.placed' };
-  let broker: ReturnType<typeof aedes.createBroker>;
+  let broker: Aedes;
   let server: Server;
   let port = 0;
 
   const listen = async (at: number): Promise<void> => {
-    broker = aedes.createBroker();
+    broker = await Aedes.createBroker();
     server = createServer(broker.handle);
     server.listen(at);
     await once(server, 'listening');

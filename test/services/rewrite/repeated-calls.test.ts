@@ -5,7 +5,7 @@ import { symlinkSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import aedes from 'aedes';
+import { Aedes } from 'aedes';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { callBus } from '../../../packages/runtime/src/brokers/call/bus.js';
@@ -53,7 +53,7 @@ const main = `(async () => {
 it.skipIf(!database.available || !redis.available)(
   'the relay repeats the entry of a buffer, and calls of two MQTT clients',
   async () => {
-    const broker = aedes.createBroker();
+    const broker = await Aedes.createBroker();
     const server = createServer(broker.handle).listen(0, '127.0.0.1');
     const reader = new Redis(redis.url);
     await once(server, 'listening');

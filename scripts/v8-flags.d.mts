@@ -1,2 +1,0 @@
-export const v8Flags: string[];
-export const compilerFlags: string[];
