@@ -30,6 +30,21 @@ const fromBuild: Plugin = {
 };
 const server = { deps: { external: [/[\\/]dist[\\/](?:src|codemods)[\\/]/] } };
 
+/**
+ * On a busy machine, V8's helper threads and eager optimization only take time from other tests, and a larger young
+ * generation collects less often. Node refuses a flag that its V8 has renamed, so later versions get none.
+ */
+const execArgv = process.versions.node.startsWith('26.')
+  ? [
+      '--min-semi-space-size=64',
+      '--max-semi-space-size=64',
+      '--single-threaded-gc',
+      '--no-turbo-inlining',
+      '--invocation-count-for-maglev=2000',
+      '--invocation-count-for-turbofan=30000',
+    ]
+  : [];
+
 /** Node reads these certificates at each start, which triples its time. Only the tests' installs get them back. */
 const env = { NODE_EXTRA_CA_CERTS: '', OUTBOXIFY_TEST_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '' };
 
@@ -60,6 +75,7 @@ export default defineConfig({
           name: 'core',
           env,
           server,
+          execArgv,
           isolate: false,
           setupFiles: ['test/fresh-modules.ts', 'test/no-fsync.ts', 'test/parse-once.ts'],
           // Vitest's default leaves one core free, which on two cores is half of the machine.
@@ -78,6 +94,7 @@ export default defineConfig({
           name,
           env,
           server,
+          execArgv,
           pool: servicesPool,
           isolate: false,
           setupFiles: ['test/services/prepare-worker.ts'],

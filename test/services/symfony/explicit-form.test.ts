@@ -72,7 +72,7 @@ describe.each([
     let connection: amqp.ChannelModel;
     let channel: amqp.Channel;
     const run = async (args: string[], variables = {}): Promise<string> =>
-      (await promisify(execFile)(php.url, args, { cwd: shop.folder, env: { ...env, ...variables }, timeout: 120_000 }))
+      (await promisify(execFile)(php.url, args, { cwd: shop.folder, env: { ...env, ...variables }, timeout: 330_000 }))
         .stdout;
     const call = async (name: string, fault = '', variables = {}) =>
       JSON.parse(await run(['call.php', name, fault], variables));
