@@ -115,9 +115,9 @@ export function toJson(value: unknown): string | undefined {
   try {
     return JSON.stringify(value);
   } catch (error) {
-    throw new TypeError(
-      `Cannot store a message in the outbox: its body is not JSON (${error instanceof Error ? error.message : String(error)}).`,
-    );
+    const reason = error instanceof Error ? error.message : String(error);
+    const text = `Cannot store a message in the outbox: its body is not JSON (${reason}).`;
+    throw Object.assign(new TypeError(text), { cause: error });
   }
 }
 
