@@ -1,12 +1,14 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import js from '@eslint/js';
-import { ESLint, loadESLint } from 'eslint';
+import { ESLint } from 'eslint';
 import { format } from 'prettier';
 import tseslint from 'typescript-eslint';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { installKept } from '../../scripts/services/npm-packages.mjs';
 import { outboxify } from '../cli/in-process.js';
 import { orderProject } from '../cli/project.js';
 import { parcelsService, runAll, toRelay } from './project.js';
@@ -146,9 +148,17 @@ describe("the project's ESLint and knip", () => {
   };
 
   it.each(Object.entries(configs))('%s fixes only the new lines, and undo takes them back', async (name, config) => {
-    const cwd = parcelsService({ [name]: config }, ['eslint']);
+    const isFlat = name === 'eslint.config.js';
+    const cwd = parcelsService({ [name]: config }, isFlat ? ['eslint'] : []);
+    // ESLint 9 is the last that reads the other format.
+    if (!isFlat)
+      symlinkSync(
+        path.join(await installKept(['eslint@9.39.5']), 'node_modules'),
+        path.join(cwd, 'node_modules'),
+        'junction',
+      );
     const file = path.join(cwd, 'app/index.js');
-    const Linter = await loadESLint({ useFlatConfig: name === 'eslint.config.js' });
+    const Linter = await createRequire(file)('eslint').loadESLint({ useFlatConfig: isFlat });
     const problems = async (): Promise<readonly string[]> =>
       (await new Linter({ cwd }).lintFiles('app')).flatMap(({ messages, source }) =>
         messages.map(({ line }) => source?.split('\n')[line - 1]?.trim() ?? ''),

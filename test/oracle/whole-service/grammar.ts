@@ -23,6 +23,8 @@ const SENDS = {
     `try {\n      await ${queue}.add('job', ${job});\n    } catch (error) {\n      return ['not sent'];\n    }`,
 };
 const READ = "seen.push((await db('items').where({ run })).length);";
+/** Unlike a list of the written table, this does not have to follow the commit. */
+const READ_OWN_ROW = "seen.push((await db('items').where({ run }).first()) !== undefined);";
 
 /** Each handler adds a send to that of its helper, so the one write has to wait for all of them. */
 const CHAIN = ['write send', 'call send', 'call read send', 'call send'];
@@ -40,7 +42,7 @@ function drawBody(pick, name, helpers, isChain) {
     write,
     send,
     call: () => pick([call, plainCall, plainCall])(),
-    read: () => READ,
+    read: () => (isChain ? READ_OWN_ROW : READ),
     transaction: () => `await db.transaction(async (trx) => {\n      await trx('items').insert(${label()});\n    });`,
     fetch: () => "await fetch('http://partner.invalid/' + run);",
     guarded: () => `try {\n      ${plainCall()}\n    } catch (error) {\n      return ['helper failed'];\n    }`,
