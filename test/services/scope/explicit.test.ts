@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -483,6 +484,25 @@ describe.skipIf(!postgres.available).for(setUps)(
           ['a', 'b', 'c'],
           ['a', 'b', 'c'],
         ]);
+      });
+
+      it("does not wait for another request's mark while the caller holds its write", async () => {
+        const other = runtime.outboxEvent(route);
+        await runtime.transaction(pool, async (tx) => {
+          await insert(tx, 'a');
+          await other.store(tx, () => publish('a', { send: async () => undefined }));
+        });
+        const sendOther = AsyncResource.bind(() => void other.send());
+        await runtime.dualPublish(route, { idleMs: 100, defer: true }, async () => {
+          await insert(pool, 'b');
+          sendOther();
+          await pool.query('SELECT 1');
+          const event = runtime.outboxEvent(route);
+          await event.store(pool, () => publish('b'));
+          await event.send();
+          await publish('b+');
+        });
+        expect(await stored()).toEqual(['a', 'b', 'b+']);
       });
 
       it("obeys the caller's 'defer', so that a later message shares its write", async () => {

@@ -186,6 +186,9 @@ class Event<Result> implements OutboxEvent<Result> {
     if (outer !== null) await outer.commitSoFar();
     // The handler has joined a transaction that its caller has yet to commit.
     if (this.attempt?.state === 'open') await insertRemembered(this.attempt)?.catch(ignore);
+    // The caller's scope marks these rows. A wait for other marks would make it commit its write early.
+    if (this.isLeftToScope && this.pool === null && openFrame() !== null)
+      return (await sendStores(stores, null)) as Result;
     beginSend();
     try {
       return (await sendStores(stores, this.pool)) as Result;
