@@ -23,6 +23,11 @@ export function renderCheck(
   );
 }
 
+/** Adds the explicit form's suite to templates that bring that form to a copy with a self-test. */
+export function withExplicitCheck(templates: readonly string[]): readonly string[] {
+  return templates.includes('outbox-event.ts') ? [...templates, 'check/explicit.ts'] : templates;
+}
+
 /** Whether the check of the outbox is among the names of recorded files. */
 export function hasOutboxCheck(names: Iterable<string> = []): boolean {
   return [...names].some((name) => endsLikeModule(name, 'check/outbox'));

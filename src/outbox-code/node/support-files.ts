@@ -5,6 +5,7 @@ import { joinPath } from '../../workspace/paths.js';
 import { toFormerSource, toModuleName, toSpecifier } from '../../workspace/runtime-modules.js';
 import { sharedPoolOf } from '../../workspace/shared-pools.js';
 import type { Workspace } from '../../workspace/workspace.js';
+import { withExplicitCheck } from './checks.js';
 import { codeStyleOf } from './code-style.js';
 import { hasTemplate } from '../common/files.js';
 import { withPoolName } from './join.js';
@@ -43,8 +44,9 @@ export function renderSupportFiles(
     }),
   });
   const hasUnsplit = (module: string, source: string): boolean => has(module) && !has(source);
+  const names = has('check/main.ts') ? withExplicitCheck(templates) : templates;
   // In a shared copy that was updated for another service, an older file may still have a forwarder's place.
-  return renderWithImports({ service, tables, style, has, hasUnsplit }, templates)
+  return renderWithImports({ service, tables, style, has, hasUnsplit }, names)
     .filter(({ file }) => workspace.read(file) === null)
     .map(relink);
 }

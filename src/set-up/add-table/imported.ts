@@ -1,6 +1,7 @@
 // Code may be written against the outbox before its set-up. The entry then exports what that code imports.
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
+import { withExplicitCheck } from '../../outbox-code/node/checks.js';
 import { codeStyleOf } from '../../outbox-code/node/code-style.js';
 import { canJoin } from '../../outbox-code/node/join.js';
 import { renderWithImports } from '../../outbox-code/node/place.js';
@@ -45,10 +46,11 @@ export function withImported(
   if (!plan.code.some(({ file }) => endsLikeModule(file, 'capture')) || !layoutOf(service).hasEntry) return plan;
   const stems = findImported(workspace, service).filter(({ stem }) => stem !== 'join' || canJoin(workspace, service));
   const surroundings = { service, tables: config.tables, style: codeStyleOf(workspace, service) };
-  const code = renderWithImports(
-    surroundings,
-    stems.map(({ stem }) => `${stem}.ts`),
-  ).filter(({ file }) => plan.code.every((each) => each.file !== file));
+  const hasCheck = plan.code.some(({ file }) => endsLikeModule(file, 'check/main'));
+  const names = stems.map(({ stem }) => `${stem}.ts`);
+  const code = renderWithImports(surroundings, hasCheck ? withExplicitCheck(names) : names).filter(({ file }) =>
+    plan.code.every((each) => each.file !== file),
+  );
   const added = code
     .filter(({ file }) => workspace.read(file) === null)
     .map(({ file, content }) => ({ file, before: null, after: content }));
