@@ -16,11 +16,11 @@ export const READING_WORDS = (
   'select from where join on using and or not in as by exists any all some values distinct union case when then else ' +
   'having over filter group lateral between i?like limit offset array row cast count sum avg min max coalesce nullif ' +
   'ifnull if greatest least lower upper length concat trim round abs now extract date(?:_trunc)? unnest ' +
-  '(?:array|string|jsonb?|bool)_\\w+ (?:row_)?to_jsonb? row_number version current_setting set_config (?:var)?char ' +
-  'numeric decimal to_(?:char|date|timestamp|number|tsvector|tsquery) date_(?:format|add|sub|part) datediff ' +
-  'timestampdiff (?:from_)?unix_?time(?:stamp)? utc_timestamp curdate year month day age (?:group_)?concat(?:_ws)? ' +
-  'substr(?:ing)? replace left right floor ceil(?:ing)? convert (?:un)?hex bin_to_uuid uuid_to_bin last_insert_id ' +
-  'found_rows row_count currval lastval (?:dense_)?rank lag lead st_\\w+'
+  '(?:array|string|jsonb?|bool)_\\w+ (?:row_)?to_jsonb? row_number version current_(?:setting|database|schemas?) database ' +
+  'set_config (?:var)?char numeric decimal to_(?:char|date|timestamp|number|tsvector|tsquery) ' +
+  'date_(?:format|add|sub|part) datediff timestampdiff (?:from_)?unix_?time(?:stamp)? utc_timestamp curdate year month ' +
+  'day age (?:group_)?concat(?:_ws)? substr(?:ing)? replace left right floor ceil(?:ing)? convert (?:un)?hex ' +
+  'bin_to_uuid uuid_to_bin last_insert_id found_rows row_count currval lastval (?:dense_)?rank lag lead st_\\w+'
 ).split(' ');
 
 const ONLY_READS = new RegExp(`^(?:${READING_WORDS.join('|')})$`);
