@@ -37,6 +37,7 @@ export async function startMysqlServer({ name, server, prepare, user, directory,
   };
   await start(() => setPassword(socket, grants[name]));
   const url = addressAt(port);
+  await connects(url);
   return { url, start: () => start(() => connects(url)), stop: () => end(child, 'SIGTERM', 20_000), kill: () => end(child, 'SIGKILL', 10_000) };
 }
 
@@ -52,8 +53,9 @@ export async function startMysqlContainer(name) {
 
 const addressAt = (port) => `mysql://root:${password}@127.0.0.1:${port}/mysql`;
 
-async function connects(url) {
-  await (await mysql.createConnection(url)).end();
+/** MySQL then has the password in its cache, so that later clients need neither TLS nor its public key. */
+async function connects(uri) {
+  await (await mysql.createConnection({ uri, allowPublicKeyRetrieval: true })).end();
 }
 
 /** A new server lets root in without a password, by its socket only. */

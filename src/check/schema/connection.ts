@@ -314,6 +314,11 @@ const explanations: Readonly<
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: untrusted,
   CERT_HAS_EXPIRED: untrusted,
   ERR_TLS_CERT_ALTNAME_INVALID: untrusted,
+  PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED: {
+    code: 'database-tls',
+    message: 'needs an encrypted login',
+    hint: "Add 'ssl-mode=REQUIRED' to the URL, or 'allowPublicKeyRetrieval=true' on a network that you trust.",
+  },
   HANDSHAKE_NO_SSL_SUPPORT: {
     code: 'database-tls',
     message: 'does not offer TLS',

@@ -151,6 +151,23 @@ describe.skipIf(!mariadb.available)('a connection to MariaDB', () => {
   });
 });
 
+it.skipIf(!isHere('mysql'))('says how to log in to a MySQL that has not cached the password', async () => {
+  const { url } = await fresh('mysql');
+  const name = new URL(url).pathname.slice(1);
+  const user = `'${name}'@'127.0.0.1'`;
+  await onServer(url, `CREATE USER ${user} IDENTIFIED BY 'watcher'`, `GRANT SELECT ON ${name}.* TO ${user}`);
+  const watching = url.replace(/\/\/[^@]*@/, `//${name}:watcher@`);
+
+  const { code, hint } = await checkUrl(watching).catch((error) => error);
+
+  const options = hint.match(/(?<=')[\w-]+=\w+(?=')/g);
+  expect([code, options.length]).toEqual(['database-tls', 2]);
+  for (const option of options) {
+    await onServer(url, `ALTER USER ${user} IDENTIFIED BY 'watcher'`);
+    expect((await checkUrl(`${watching}?${option}`)).problems).toEqual([]);
+  }
+});
+
 describe('a file of SQLite', () => {
   it('that is not there, or is none, is told so', async () => {
     await expect(checkUrl(`sqlite:${path.join(folder, 'nowhere.db')}`)).rejects.toMatchObject({

@@ -130,9 +130,9 @@ const everything = { isAll: true, cutOverAt: new Date(0), dueAfterMs: 0 };
 
 describe.skipIf(!mariadb.available)('a pool of mysql2', () => {
   const kit = useJoinedPool({ orm: 'mysql2', engine: 'mariadb', url: mariadb.url }, () => ({ close: ignore }));
-  function open(settings = {}) {
+  function open(settings = {}, driver = 'mysql2') {
     const pool = kit.runtime.join(
-      kit.runtime.load('mysql2/promise').createPool({ uri: kit.database.url, ...settings }),
+      kit.runtime.load(`${driver}/promise`).createPool({ uri: kit.database.url, ...settings }),
     );
     onTestFinished(() => pool.end());
     return { pool, logged: vi.spyOn(console, 'error').mockImplementation(ignore) };
@@ -158,7 +158,8 @@ describe.skipIf(!mariadb.available)('a pool of mysql2', () => {
     ['autocommit = 0', 'autocommit'],
     ["sql_mode = 'NO_BACKSLASH_ESCAPES'", 'NO_BACKSLASH_ESCAPES'],
   ])('with %s is reported once', async (setting, word) => {
-    const { pool, logged } = open({ connectionLimit: 1 });
+    // Newer versions follow that mode when they escape a value.
+    const { pool, logged } = open({ connectionLimit: 1 }, 'mysql2-3.15');
     await pool.query(`SET ${setting}`);
     for (const store of [openStore(kit), openStore(kit)]) await store.survey(everything);
     await pool.query('ROLLBACK');
@@ -170,9 +171,12 @@ describe.skipIf(!mariadb.available)('a pool of mysql2', () => {
     const blocker = await pool.getConnection();
     await blocker.query('LOCK TABLES outbox WRITE');
     kit.runtime.limits.patienceMs = 1_000;
-    await handle(pool);
+    const { statementMs } = kit.runtime.limits;
     kit.runtime.limits.statementMs = 50;
     await expect(openStore(kit).survey(everything)).rejects.toThrow('The database gave no answer');
+    kit.runtime.limits.statementMs = statementMs;
+    await handle(pool);
+    await expect(openStore(kit).survey(everything)).rejects.toThrow('The outbox is locked.');
     blocker.destroy();
     expect(await kit.state()).toEqual({ items: ['a'], stored: [], sent: ['a'] });
   });
