@@ -21,7 +21,7 @@ export class PendingCall implements LateCall {
     return new Promise((resolve, reject) => {
       const wait = (result: unknown): Promise<unknown> =>
         settle === undefined ? Promise.resolve(result) : new Promise((done) => done(settle(result)));
-      const fail = (error: unknown): Promise<void> =>
+      const fail = (error: Error): Promise<void> =>
         this.withdraw(error).then((isRecovered) => (isRecovered ? resolve(this.standIn) : reject(error)));
       this.listen((result): void => void wait(result).then(resolve, fail), reject);
     });
