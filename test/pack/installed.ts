@@ -23,12 +23,6 @@ export function installedBin(): string {
   return bin;
 }
 
-/** Adds an optional package, as a user would. */
-export function installBeside(name: string): void {
-  const link = path.join(installedBin(), '../../..', name);
-  if (!existsSync(link)) symlinkSync(path.join(checkout, 'node_modules', name), link, 'junction');
-}
-
 function isFirst(folder: string): boolean {
   try {
     mkdirSync(path.join(folder, 'node_modules'));

@@ -151,7 +151,7 @@ describe.skipIf(!mariadb.available)('a connection to MariaDB', () => {
   });
 });
 
-it.skipIf(!isHere('mysql'))('says how to log in to a MySQL that has not cached the password', async () => {
+it.skipIf(!isHere.mysql)('says how to log in to a MySQL that has not cached the password', async () => {
   const { url } = await fresh('mysql');
   const name = new URL(url).pathname.slice(1);
   const user = `'${name}'@'127.0.0.1'`;

@@ -9,7 +9,7 @@ import { defaultTables, type TableRole } from '../../../src/sql/tables.js';
 import { temporaryProject } from '../../project.js';
 import { isLong } from '../../repetitions.js';
 import { createTables, operatedDatabases, receive, statuses, store, type Operated } from './operated.js';
-import { installBeside, installedBin } from '../../pack/installed.js';
+import { installedBin } from '../../pack/installed.js';
 
 const databases = (await operatedDatabases()).filter(({ dialect }) => isLong() || dialect !== 'mariadb');
 const day = 86_400;
@@ -97,7 +97,6 @@ describe.each(databases)('a purge on $dialect', (database) => {
       for (let stored = 0; stored < count; stored += 1000)
         await store(database, { status: 'sent', age: 20 * day, count: 1000 });
       const args = ['ops', 'purge', '--batch', '1', '--write', '--format', 'json', '--db', database.url];
-      if (database.dialect === 'sqlite') installBeside('libsql');
       const child = spawn(process.execPath, [installedBin(), ...args], {
         cwd: temporaryProject({ 'package.json': '{}' }),
         stdio: ['ignore', 'pipe', 'inherit'],

@@ -2,7 +2,7 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import Database from 'libsql';
+import { DatabaseSync } from 'node:sqlite';
 import mysql from 'mysql2/promise';
 import pg from 'pg';
 import { afterAll } from 'vitest';
@@ -89,13 +89,14 @@ async function mysqlOr(dialect: 'mysql' | 'mariadb'): Promise<Operated> {
   };
 }
 
+/** It uses the tool's driver, since two copies of SQLite in one process release each other's locks. */
 function sqlite(): Operated {
   const folder = mkdtempSync(path.join(tmpdir(), 'outboxify-ops-'));
   const file = path.join(folder, 'shop.db');
-  new Database(file).exec('PRAGMA journal_mode = WAL');
+  new DatabaseSync(file).exec('PRAGMA journal_mode = WAL');
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
   const rows = async <Row>(sql: string): Promise<readonly Row[]> => {
-    const database = new Database(file, { timeout: 10_000 });
+    const database = new DatabaseSync(file, { timeout: 10_000 });
     try {
       if (/^(?:select|explain)/i.test(sql)) return database.prepare(sql).all() as Row[];
       database.exec(sql);
@@ -105,7 +106,7 @@ function sqlite(): Operated {
     }
   };
   const hold: Operated['hold'] = async (sql) => {
-    const database = new Database(file);
+    const database = new DatabaseSync(file);
     database.exec(`BEGIN IMMEDIATE; ${sql}`);
     return {
       end: async () => {
