@@ -13,6 +13,7 @@ import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { amongReachedCalls } from '../reading/calls/reached-calls.js';
 import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
+import { isScopeCall } from '../reading/code/scope-syntax.js';
 import { describe, type Level } from '../reading/code/steps.js';
 import { locksExistingRows, sharesTable } from '../reading/queries/row-changes.js';
 import { listOpenStretches } from './open-stretches.js';
@@ -23,7 +24,11 @@ const HANDLE =
 
 /** Says why the message has to be sent before the commit, as a clause. Null if it has no value from a locked row. */
 export function describeLockedValue(code: Code, publish: Level): string | null {
-  const [lock] = listOpenStretches(code, publish).flatMap(({ fn, site }) => {
+  const stretches = listOpenStretches(code, publish);
+  const sends = stretches.map(({ site }) => site).filter((site) => !isScopeCall(site));
+  const [lock] = stretches.flatMap(({ fn, site: outer }) => {
+    // The callback of a scope has the whole work, of which only the send counts.
+    const site = sends.includes(outer) ? outer : (sends.findLast((each) => isInside(each, outer)) ?? outer);
     const sources = listSources(site)
       .filter((source) => isInside(source, fn))
       .flatMap(callsIn);
