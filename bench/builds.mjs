@@ -1,7 +1,7 @@
 // Lets a benchmark measure another version in the same run: `--against <build>`, a checkout on which `npm ci` and
 // `npm run test-tools` have run. Each build needs a process of its own, because runtimes share their state.
 import { existsSync, readFileSync } from 'node:fs';
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { refuse } from './oracle-kit.mjs';
@@ -21,6 +21,6 @@ export function importFrom({ folder }, file) {
 
 /** Returns the helpers with which that build's tests load its runtime and make its tables. */
 export async function loadDrivers(build) {
-  register(pathToFileURL(path.join(build.folder, 'bench/test-hooks.mjs')));
+  registerHooks(await importFrom(build, 'bench/test-hooks.mjs'));
   return { ...(await importFrom(build, 'test/drivers/runtime.ts')), ...(await importFrom(build, 'test/drivers/server.ts')) };
 }

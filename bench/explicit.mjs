@@ -4,14 +4,14 @@
 import { execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { startNetwork } from './held-output/network.mjs';
 import { refuse, startKeeper } from './oracle-kit.mjs';
 
-register('./test-hooks.mjs', import.meta.url);
+registerHooks(await import('./test-hooks.mjs'));
 const { createDatabase } = await import('../test/drivers/server.ts');
 
 /** For pg, in a transaction that the runtime opens, against the outbox by hand. */

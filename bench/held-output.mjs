@@ -5,7 +5,7 @@ import { execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { Agent, get } from 'node:http';
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
@@ -13,7 +13,7 @@ import { atRate } from './held-output/at-rate.cjs';
 import { startNetwork } from './held-output/network.mjs';
 import { refuse, startKeeper } from './oracle-kit.mjs';
 
-register('./test-hooks.mjs', import.meta.url);
+registerHooks(await import('./test-hooks.mjs'));
 const { createDatabase } = await import('../test/drivers/server.ts');
 
 const limits = { unrelatedPage: 1.25, cpu: 2 };

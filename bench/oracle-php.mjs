@@ -2,13 +2,13 @@
 //   npm run build && node bench/oracle-php.mjs [--count 700] [--seed 1] [--by tool|hand] [--form default|closed|explicit] [--shape any|mail|early|released] [--symfony 5.4|6.4|7.4] [--shrink 1] [--out <folder>]
 // `--shrink` is per batch of 100. Each difference is written to a file in `--out`. Exits with 1 if there is one.
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { refuse, startKeeper, tally } from './oracle-kit.mjs';
 
-register('./test-hooks.mjs', import.meta.url);
+registerHooks(await import('./test-hooks.mjs'));
 const { programsFrom, runBatch } = await import('../test/oracle/php/campaign.ts');
 const { checkPhpRenaming } = await import('../test/oracle/renaming/php.ts');
 const { withHazards } = await import('../test/oracle/php/hazards.ts');

@@ -12,7 +12,7 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -21,7 +21,7 @@ import { installTestTools } from '../scripts/test-tools.mjs';
 import { refuse, startKeeper, tally } from './oracle-kit.mjs';
 
 const here = (file) => fileURLToPath(new URL(file, import.meta.url));
-register('./test-hooks.mjs', import.meta.url);
+registerHooks(await import('./test-hooks.mjs'));
 const load = (file) => import(`../test/oracle/${file}`);
 const batchSize = 70;
 

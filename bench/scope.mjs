@@ -5,12 +5,12 @@ import { fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { refuse, startKeeper } from './oracle-kit.mjs';
 
-register('./test-hooks.mjs', import.meta.url);
+registerHooks(await import('./test-hooks.mjs'));
 const limits = { scope: 1.25, quiet: 1.4, earlyShare: 0.001, pool: 1.03, growthMb: 2, purgedPerSecond: 2000 };
 const callsPerTurn = 100;
 const insert = { postgresql: 'INSERT INTO items (id) VALUES ($1)', mariadb: 'INSERT INTO items (id) VALUES (?)' };
