@@ -48,7 +48,7 @@ export function findReach(code: Code, query: Query, model: Model): Reach {
   if (!hasImplicit && !usesRelations) return 'none';
   // A join can name a table to which no relation is declared.
   if (usesRelations && node.getText().toLowerCase().includes(nameOfModel(model).toLowerCase())) return 'possible';
-  return listRelated(code, [own, ...named]).some(isReached) ? 'possible' : 'none';
+  return [own, ...named].some((each) => listRelated(code, each).some(isReached)) ? 'possible' : 'none';
 }
 
 /** Sequelize only joins an included model, and runs none of its hooks, unless `separate` or a `limit` gives it a query of its own. */
@@ -123,8 +123,8 @@ interface Relation {
 }
 
 /** Returns the models that any number of relations lead to. */
-function listRelated(code: Code, starts: readonly Model[]): readonly (Model | null)[] {
-  const reached = new Set(starts);
+const listRelated = oncePerView((code, start: Model): readonly (Model | null)[] => {
+  const reached = new Set([start]);
   for (const model of reached)
     for (const { from, to } of listRelations(code, null)) {
       if (from !== null && !sharesRows(code, from, model)) continue;
@@ -132,7 +132,7 @@ function listRelated(code: Code, starts: readonly Model[]): readonly (Model | nu
       reached.add(to);
     }
   return [...reached];
-}
+});
 
 const listRelations = oncePerView((code, _: null): readonly Relation[] =>
   findInSources(code, RELATION, declaresRelation).flatMap((node): readonly Relation[] => {
