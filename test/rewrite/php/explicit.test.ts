@@ -160,12 +160,19 @@ describe('the explicit form', () => {
 
   const UPDATE = "$this->db->update('orders', ['state' => $state], ['id' => $id]);";
   const LOCK = "$left = $this->db->fetchOne('SELECT left FROM orders FOR UPDATE');";
+  const CREATE = '$order = new Order();';
+  const PERSIST = '$this->em->persist($order);';
+  const RELOAD = '$order = $this->em->find(Order::class, $id);';
   it.each([
     [true, lines('$order->pay();', FLUSH), '$order->getStatus()'],
     [true, UPDATE, '$state'],
     [true, lines(LOCK, UPDATE, '$next = $left - 1;'), '$next'],
     [false, lines('$order->pay();', FLUSH), '$order->getId()'],
     [false, UPDATE, '$id, $note'],
+    [false, lines(CREATE, '$order->pay();', '$order = clone $order;', PERSIST, FLUSH), '$order->getStatus()'],
+    [true, lines(`if ($note) { ${CREATE} }`, RELOAD, '$order->pay();', FLUSH), '$order->getStatus()'],
+    [true, lines(RELOAD, `if ($note) { ${CREATE} }`, '$order->pay();', FLUSH), '$order->getStatus()'],
+    [true, lines(CREATE, `foreach ($note as $id) { $order->pay(); ${RELOAD} }`, FLUSH), '$order->getStatus()'],
     [false, "$this->db->insert('orders', ['state' => $state]);", '$state'],
   ])("leaves a dispatch under its row's lock (%s) after %s, if it has %s", async (stays, write, values) => {
     const work = lines(write, `$this->bus->dispatch(new OrderPaid(${values}));`);
@@ -175,6 +182,18 @@ describe('the explicit form', () => {
       'dual-publish',
       anyForm,
     );
+
+    expect(reasons.map(({ message }) => /keeps its messages in order/.test(message))).toEqual(stays ? [true] : []);
+  });
+
+  it.each([
+    [true, '$order->getStatus()'],
+    [false, '$order->getId()'],
+  ])("leaves a helper's dispatch under its row's lock (%s) if it has %s", async (stays, values) => {
+    const members = `private function tell(Order $order): void { $this->bus->dispatch(new OrderPaid(${values})); }`;
+    const body = `$this->em->wrapInTransaction(function () use ($order) {\n$order->pay();\n${FLUSH}\n$this->tell($order);\n});`;
+    const shop = open({ name: '', outcome: '', body, members }, 'dual-publish');
+    const { reasons } = await shop.rewrite('Subject.run', 'dual-publish', anyForm);
 
     expect(reasons.map(({ message }) => /keeps its messages in order/.test(message))).toEqual(stays ? [true] : []);
   });

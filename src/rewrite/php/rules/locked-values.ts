@@ -21,7 +21,7 @@ const ID = /(?:\$|>)(?:id|uuid|ulid)\b|(?:Id|ID|Uuid|Ulid)s?\b/;
 export function checkLockedValue(plan: ScopePlan, publish: TraceStep): void {
   const [opening] = publish.transactions;
   if (!plan.isAlwaysInTransaction && opening === undefined) return;
-  if (levelsOf(publish).some(hasStamp) || isToOwnDatabase(plan, publish)) return;
+  if (levelsOf(publish).some(hasStamp) || isToOwnDatabase(plan, publish) || hasOnlyIds(publish)) return;
   const isHeld = ({ kind, step }: RowChange): boolean =>
     kind === 'update' &&
     step.index < publish.index &&
@@ -34,8 +34,14 @@ export function checkLockedValue(plan: ScopePlan, publish: TraceStep): void {
   if (lock !== undefined)
     plan.verdict.refuse(
       'publish-result-used',
-      `${describe(publish)} has a value of a row that ${describe(lock.step)} has locked, which keeps its messages in order. Behind the commit, an older one could arrive last. Give it only ids, or add a 'DispatchAfterCurrentBusStamp' if the order does not matter.`,
+      `${describe(publish)} may have a value of a row that ${describe(lock.source)} locks, which keeps its messages in order. Behind the commit, an older one could arrive last. Give it only ids, or add a 'DispatchAfterCurrentBusStamp' if the order does not matter.`,
     );
+}
+
+/** A service's property may have been given any value. */
+function hasOnlyIds(dispatch: Located): boolean {
+  const readsProperty = argumentValues(dispatch.node).some((each) => /\$this\b/.test(sourceOf(dispatch.file, each)));
+  return !readsProperty && listSentValues(dispatch).length === 0;
 }
 
 /** True for a property of a changed entity, or its getter, that none of the changes sets. */

@@ -14,7 +14,7 @@ import type { PhpCode } from './code.js';
 import { isEntity } from './entities.js';
 import { assignedProperty } from './entity-changes.js';
 import { mayPrecede, type Level, type TraceStep } from './steps.js';
-import { assignedValues, classOf } from './types.js';
+import { assignedValues, classOf, lastAssignedValue } from './types.js';
 
 export interface RowChange {
   /** The statement, or the change to an entity. */
@@ -80,7 +80,7 @@ function readEntityChange(code: PhpCode, change: TraceStep, step: TraceStep | un
   // `persist` of a loaded entity writes nothing.
   if (isPersist && isLoaded()) return null;
   // Nobody else sees a new row.
-  if (!isPersist && isNew) return null;
+  if (!isPersist && (isNew || lastAssignedValue(origin)?.type === 'object_creation_expression')) return null;
   let entity: PhpClass | null = null;
   for (const each of origins) entity ??= findEntity(code, typeOf(code, each));
   entity ??= findEntity(code, /(?<![\w\\])([\w\\]+)::(?:class|\w+\()/.exec(key())?.[1] ?? null);

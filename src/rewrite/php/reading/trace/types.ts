@@ -6,8 +6,10 @@ import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/synta
 import {
   ancestorsOf,
   argumentValues,
+  contains,
   findAll,
   isFunction,
+  isLoop,
   isMethodCall,
   isName,
   nameOf,
@@ -80,6 +82,18 @@ export const assignedValues = oncePerNode(({ file, node }): readonly PhpNode[] =
   const assignments = method && assignmentsIn({ file, node: method }).get(sourceOf(file, node));
   return assignments?.flatMap((each) => fieldOf(each, 'right') ?? []) ?? [];
 });
+
+/** Returns the expression that a variable or a property was last assigned, if that is the same on every path to `node`. */
+export function lastAssignedValue({ file, node }: Located): PhpNode | undefined {
+  const ancestors = ancestorsOf(node);
+  const method = ancestors.find(isFunction);
+  const assignments = (method && assignmentsIn({ file, node: method }).get(sourceOf(file, node))) ?? [];
+  const last = assignments.findLast((each) => each.end <= node.start);
+  const block = last?.parent?.type === 'expression_statement' ? last.parent.parent : null;
+  if (last === undefined || block === null || !ancestors.includes(block)) return undefined;
+  const loops = ancestorsOf(node, block).filter(isLoop);
+  return loops.some((loop) => assignments.some((each) => contains(loop, each))) ? undefined : fieldOf(last, 'right');
+}
 
 /**
  * Returns where a variable, or its items, may come from: what is assigned to it or to `$variable[…]`, and the lists
