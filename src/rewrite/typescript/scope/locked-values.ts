@@ -9,11 +9,11 @@
  */
 import { ts } from '../../../core/typescript.js';
 import { callsIn, enclosingFunction, isInside } from '../../../editing/ast.js';
+import { assignmentsOf } from '../../../editing/outline.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { amongReachedCalls } from '../reading/calls/reached-calls.js';
 import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
-import { isScopeCall } from '../reading/code/scope-syntax.js';
 import { describe, type Level } from '../reading/code/steps.js';
 import { locksExistingRows, sharesTable } from '../reading/queries/row-changes.js';
 import { listOpenStretches } from './open-stretches.js';
@@ -25,20 +25,27 @@ const HANDLE =
 /** Says why the message has to be sent before the commit, as a clause. Null if it has no value from a locked row. */
 export function describeLockedValue(code: Code, publish: Level): string | null {
   const stretches = listOpenStretches(code, publish);
-  const sends = stretches.map(({ site }) => site).filter((site) => !isScopeCall(site));
   const [lock] = stretches.flatMap(({ fn, site: outer }) => {
-    // The callback of a scope has the whole work, of which only the send counts.
-    const site = sends.includes(outer) ? outer : (sends.findLast((each) => isInside(each, outer)) ?? outer);
-    const sources = listSources(site)
-      .filter((source) => isInside(source, fn))
-      .flatMap(callsIn);
+    // A callback may have the whole work, of which only the send counts.
+    const sites = stretches.map(({ site }) => site).filter((site) => isInside(site, outer));
+    const [site = outer] = sites;
+    const given = sites.flatMap((each) => (each === site ? identifiersIn(each) : namesBesideCallbacks(each)));
+    const origins = listSources(given);
+    const sources = origins.filter((source) => isInside(source, fn)).flatMap(callsIn);
     const isReadBack = (earlier: ts.CallExpression, update: ts.CallExpression): boolean =>
       sources.some(
         (each) => each.pos >= earlier.end && readsOf(code, each).some((read) => sharesTable(code, update, read)),
       );
-    const sent = [...(ts.isCallExpression(site) ? site.arguments : []), ...listSources(site)].flatMap(listValues);
+    const isReceiver = (name: ts.Node): boolean => ts.isCallExpression(site) && isInside(name, site.expression);
+    const sent = [
+      ...listValues(
+        given.filter((name) => !isReceiver(name)),
+        outer,
+      ),
+      ...origins.flatMap((each) => listValues(identifiersIn(each), each)),
+    ];
     const isWritten = (call: ts.CallExpression): boolean =>
-      call.end <= site.pos && listValues(call).some((variable) => sent.includes(variable));
+      call.end <= site.pos && listValues(namesBesideCallbacks(call), call).some((variable) => sent.includes(variable));
     return callsIn(fn)
       .filter((call) => call.end <= site.end)
       .flatMap((call) =>
@@ -53,30 +60,42 @@ export function describeLockedValue(code: Code, publish: Level): string | null {
 const locksOf = amongReachedCalls(locksExistingRows);
 const readsOf = amongReachedCalls((code, call) => code.resolved(call)?.effects.read === true);
 
-/** Returns the local variables that a node reads, but for ids, the criteria of a query, and the transaction. */
-function listValues(node: ts.Node): readonly ts.Node[] {
+/** The calls in a callback are judged by themselves. */
+function namesBesideCallbacks(call: ts.Node): readonly ts.Identifier[] {
+  return identifiersIn(call).filter((name) => enclosingFunction(name) === enclosingFunction(call));
+}
+
+/** Returns the local variables that some names in a node read, but for ids, the criteria of a query, and the transaction. */
+function listValues(names: readonly ts.Identifier[], node: ts.Node): readonly ts.Node[] {
   const isCriterion = (each: ts.Node): boolean =>
     (ts.isPropertyAssignment(each) && each.name.getText() === 'where') ||
     (ts.isCallExpression(each.parent) && each.parent.expression !== each && /where/i.test(methodOf(each.parent)));
-  return identifiersIn(node)
+  return names
     .filter((name) => !isId(name) && !HANDLE.test(name.text))
     .filter((name) => !ts.findAncestor(name, (each) => (each === node ? 'quit' : isCriterion(each))))
     .flatMap((name) => findVariable(name, name.text) ?? [])
     .filter((variable) => enclosingFunction(variable) !== null);
 }
 
-/** Returns the initial values of the variables from which a node reads more than ids, also through other variables. */
-function listSources(node: ts.Node): readonly ts.Node[] {
-  const readers = new Set([node]);
+/** Returns the values of the local variables from which some names read more than ids, also through other variables. */
+function listSources(names: readonly ts.Identifier[]): readonly ts.Node[] {
+  const readers = new Set<ts.Node>(names);
   for (const reader of readers)
-    for (const name of identifiersIn(reader).filter((each) => !isId(each))) {
-      const variable = findVariable(name, name.text);
-      const declaration =
-        variable && (ts.isBindingElement(variable) ? ts.walkUpBindingElementsAndPatterns(variable) : variable);
-      if (declaration?.initializer !== undefined && enclosingFunction(declaration) !== null)
-        readers.add(declaration.initializer);
-    }
-  return [...readers].slice(1);
+    for (const name of identifiersIn(reader).filter((each) => !isId(each)))
+      for (const value of listAssigned(name)) readers.add(value);
+  return [...readers].slice(names.length);
+}
+
+/** Returns a local variable's initial value, and what is assigned to it or to its properties. */
+function listAssigned(name: ts.Identifier): readonly ts.Node[] {
+  const variable = findVariable(name, name.text);
+  const owner = variable && enclosingFunction(variable);
+  if (variable === null || owner === null) return [];
+  const { initializer } = ts.isBindingElement(variable) ? ts.walkUpBindingElementsAndPatterns(variable) : variable;
+  const isTarget = (each: ts.Identifier): boolean =>
+    each.text === name.text && findVariable(each, each.text) === variable;
+  const assigned = assignmentsOf(owner).filter(({ left }) => identifiersIn(left).some(isTarget));
+  return [...(initializer === undefined ? [] : [initializer]), ...assigned.map(({ right }) => right)];
 }
 
 /** True for `userId`, and for `row` in `row.id` or `row.rows[0].id`. */

@@ -81,6 +81,28 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
       'only what has chosen the row',
       inCallback("await trx('loans').where({ isOff }).update({ due: 1 });", "await queue.add('due', { isOff });"),
     ],
+    [
+      true,
+      'a row that is assigned later',
+      inCallback(
+        'let last;',
+        'await timed(async () => {\nlast = await bump(trx, id);\n});',
+        "await queue.add('due', last);",
+      ),
+    ],
+    [
+      true,
+      'a property that is assigned',
+      inCallback('const data = {};', 'data.row = await bump(trx, id);', "await queue.add('due', data);"),
+    ],
+    [
+      false,
+      'what a callback with the lock has only inserted',
+      inCallback(
+        `await timed(async () => {\nawait trx('books').insert({ isOff });\n${BUMP}\n});`,
+        "await queue.add('due', { isOff });",
+      ),
+    ],
     [false, 'only ids', inCallback(BUMP, "await queue.add('due', { id: row.id, userId: row.user_id });")],
     [
       false,
@@ -90,7 +112,8 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
     [false, 'the row after the commit', `const row = ${inCallback(BUMP, 'return row;')}\nawait queue.add('due', row);`],
   ])("leaves a send under its row's lock (%s) if it has %s", async (stays, _, body) => {
     const helpers = `async function bump(trx, id) {\n${BUMP}\nreturn row;\n}
-async function tell(version) {\nawait queue.add('due', { version });\n}\n`;
+async function tell(version) {\nawait queue.add('due', { version });\n}
+async function timed(work) {\nawait work();\n}\n`;
     const { refusal, outcome } = await rewrite(body, helpers);
     expect([refusal.includes('keeps its messages in order'), outcome === 'written']).toEqual([stays, !stays]);
   });
@@ -228,4 +251,21 @@ it('warns of a channel that is opened in the gap', async () => {
     "let connection;\nexports.connect = async () => {\nconnection = await require('amqplib').connect('');\n};\n";
   const result = await (await open(body, connect)).rewrite('lend');
   expect(JSON.stringify(result)).toContain('the write stays and the event is lost');
+});
+
+it.each([
+  [true, "await Promise.all([row].map((each) => queue.add('due', { version: each.version })));"],
+  [true, "await timed(async () => {\nawait queue.add('due', { row });\n});"],
+  [false, "await timed(async () => {\nconsole.log(row);\nawait queue.add('due', { id });\n});"],
+])("leaves a callback's send under its row's lock (%s) in %s", async (stays, send) => {
+  const body = inCallback(
+    "const [row] = await trx('loans').where({ id }).increment('version', 1).returning('*');",
+    send,
+  );
+  const project = await open(body, 'async function timed(work) {\nawait work();\n}\n');
+
+  const { outcome, reasons = [] } = await project.rewrite('lend', '--form', 'captured');
+
+  const isForOrder = reasons.some(({ message }) => message.includes('keeps its messages in order'));
+  expect([isForOrder, outcome === 'written']).toEqual([stays, !stays]);
 });
