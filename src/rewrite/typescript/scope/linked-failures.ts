@@ -6,6 +6,7 @@
  */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isAssignment, isInside, nodesBelow, unwrap } from '../../../editing/ast.js';
+import { identifiersIn } from '../../../editing/scope.js';
 import type { Code } from '../reading/code/code.js';
 import type { Level } from '../reading/code/steps.js';
 import { isRejection } from '../reading/code/uses.js';
@@ -15,22 +16,25 @@ import { listCertainAfter } from './certain-statements.js';
 import { levelAt } from './compensation.js';
 import { endsTransaction, listOpenStretches, type Stretch } from './open-stretches.js';
 
-/** The text of an expression, and whether it is truthy once the message is published. Null if it may be either. */
-type Fact = readonly [text: string, isTruthy: boolean | null];
+/**
+ * The text of an expression, and its value once the message is published: the text of a constant, or else whether it is
+ * truthy. Null if it may be either.
+ */
+type Fact = readonly [text: string, value: string | boolean | null];
+
+/** A string that is not empty, or a member of an enum. */
+const CONSTANT = /^(?:'[^']+'|"[^"]+"|[A-Z]\w*\.\w+)$/;
 
 export function findLinkedFailure(code: Code, publish: Level): ts.Node | undefined {
   // What the previous function returns after the publish, if only one of its branches publishes.
-  let result: boolean | null = null;
+  let result: readonly Fact[] = [];
   for (const stretch of listOpenStretches(code, publish)) {
     const { site } = stretch;
-    const facts = [
-      ...listFacts(site),
-      ...(result === null ? [] : listNamesOf(site).map((name): Fact => [name, result])),
-    ];
+    const facts = [...listFacts(site), ...result.flatMap((fact) => nameResult(site, fact))];
     const failure = facts.length === 0 ? undefined : listFailures(stretch).find((each) => dependsOn(each, site, facts));
     if (failure !== undefined) return failure;
     const returned = findBranch(site) && listCertainAfter(site).find(ts.isReturnStatement);
-    result = returned ? readTruth(returned.expression) : null;
+    result = returned ? readResult(returned.expression, facts) : [];
   }
   return undefined;
 }
@@ -55,8 +59,19 @@ function dependsOn(failure: ts.Node, site: ts.Node, facts: readonly Fact[]): boo
   const outcomes = listGuards(failure)
     .filter(({ test }) => test.end >= site.end && !isEarlyFailure(test, failure))
     .map(toFact)
-    .flatMap(([text, needed]) => facts.filter(([each]) => each === text).map(([, is]) => is === null || is === needed));
+    .flatMap(([text, needed]) => evaluate(text, facts).map((is) => is === null || is === needed));
   return outcomes.length > 0 && outcomes.every(Boolean);
+}
+
+/** Returns what each fact that concerns a condition says of it. */
+function evaluate(condition: string, facts: readonly Fact[]): readonly (boolean | null)[] {
+  const [, left, sign, right = ''] = /^(.+) ([=!])==? (.+)$/s.exec(condition) ?? [];
+  const unquote = (constant: string): string => constant.replace(/^['"]|['"]$/g, '');
+  return facts.flatMap(([text, value]) => {
+    if (text === condition) return [value === null ? null : value !== false];
+    if (text !== left || typeof value !== 'string' || !CONSTANT.test(right)) return [];
+    return [(unquote(value) === unquote(right)) === (sign === '=')];
+  });
 }
 
 /** After `if (!isSent) throw …`, a later failure only seems to depend on that test. */
@@ -90,23 +105,52 @@ function findBranch(site: ts.Node): ts.Node | undefined {
 
 /** Reads `isOk = false`, `errors.push(error)` and `failures++`. */
 function readChange(node: ts.Node): readonly Fact[] {
-  if (isAssignment(node) && ts.isBinaryExpression(node)) return [[node.left.getText(), readTruth(node.right) ?? true]];
+  if (isAssignment(node) && ts.isBinaryExpression(node)) return [[node.left.getText(), readValue(node.right) ?? true]];
   if (ts.isPostfixUnaryExpression(node)) return [[node.operand.getText(), true]];
   const list = ts.isCallExpression(node) ? /^(.+)\.(?:push|add|set)$/.exec(node.expression.getText())?.[1] : undefined;
   return list === undefined ? [] : [[list, true]];
 }
 
-function readTruth(value: ts.Expression | undefined): boolean | null {
+function readValue(value: ts.Expression | undefined): Fact[1] {
   const text = value?.getText() ?? 'undefined';
+  if (CONSTANT.test(text)) return text;
   if (/^(?:false|null|undefined|0)$/.test(text)) return false;
   return /^(?:true$|['"`].{2}|new )/.test(text) ? true : null;
 }
 
-/** Returns the texts by which later code may test the result of a call. */
-function listNamesOf(call: ts.Node): readonly string[] {
-  const value = ts.isAwaitExpression(call.parent) ? call.parent : call;
-  const names = ts.isVariableDeclaration(value.parent) ? [value.parent.name] : [call, value];
-  return names.map((name) => name.getText());
+/** Returns the facts of a returned value. Their text is empty for the value itself, and `.isOk` for a property. */
+function readResult(value: ts.Expression | undefined, facts: readonly Fact[], path = ''): readonly Fact[] {
+  const literal = readValue(value);
+  if (literal !== null || value === undefined) return [[path, literal]];
+  const test = unwrap(value);
+  if (ts.isObjectLiteralExpression(test))
+    return test.properties.flatMap((each) => {
+      const given = ts.isPropertyAssignment(each) ? each.initializer : each.name;
+      const key = `${path}.${each.name?.getText() ?? ''}`;
+      return given !== undefined && ts.isExpression(given) ? readResult(given, facts, key) : [];
+    });
+  if (ts.isPrefixUnaryExpression(test) && test.operator === ts.SyntaxKind.ExclamationToken)
+    return readResult(test.operand, facts, path).map(([text, is]) => [text, is === null ? null : is === false]);
+  const same = facts.filter(([text]) => text === test.getText());
+  if (same.length > 0) return same.map(([, is]) => [path, is]);
+  const [condition, needed] = toFact({ test, holds: true });
+  const known = evaluate(condition, facts).map((is): Fact => [path, is === null ? null : is === needed]);
+  if (known.length > 0 || !ts.isBinaryExpression(test)) return known;
+  // It may test the same fact in other words, as `id <= 1` does for `id > 1`.
+  const words = facts.flatMap(([text]) => text.split(/[^\w$]+/));
+  return identifiersIn(test).some(({ text }) => words.includes(text)) ? [[path, null]] : [];
+}
+
+/** Returns a fact of a call's result under each text by which later code may test it. */
+function nameResult(call: ts.Node, [path, value]: Fact): readonly Fact[] {
+  const result = ts.isAwaitExpression(call.parent) ? call.parent : call;
+  if (!ts.isVariableDeclaration(result.parent))
+    return [call.getText(), result.getText(), `(${result.getText()})`].map((text) => [text + path, value]);
+  const { name } = result.parent;
+  if (!ts.isObjectBindingPattern(name)) return [[name.getText() + path, value]];
+  return name.elements
+    .filter((each) => `.${(each.propertyName ?? each.name).getText()}` === path)
+    .map((each) => [each.name.getText(), value]);
 }
 
 /** Reads `errors.length > 0` and `error !== null` as tests of `errors` and `error`. */

@@ -21,6 +21,10 @@ const { queue } = require('./queue');
 async function tell(id) {\n${NOTICE}\n}
 async function decline(id) {\n${NOTICE}\n${THROW}\n}
 async function admit(id) {\nif (id > 1) {\n${NOTICE}\nreturn false;\n}\nreturn true;\n}
+async function compare(id) {\nif (id > 1) ${NOTICE}\nreturn id <= 1;\n}
+async function collect(id) {\nconst errors = [];\nif (id > 1) {\nerrors.push(id);\n${NOTICE}\n}\nreturn errors.length === 0;\n}
+async function review(id) {\nif (id > 1) {\n${NOTICE}\nreturn { isOk: false, state: 'declined' };\n}\nreturn { isOk: true, state: 'lent' };\n}
+async function lookUp(id, row) {\nif (id > 1) ${LENT}\nreturn row;\n}
 function fail() {\n${THROW}\n}
 async function giveUp(id) {\nconsole.log(id);\nfail();\n}
 function failIf(isLate) {\nif (isLate) ${THROW}\n}
@@ -71,6 +75,23 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
     ],
     ['of a helper whose result leads to a throw', inCallback(`if (!(await admit(id))) ${THROW}`)],
     ['of a helper whose kept result does', inCallback(`const isOk = await admit(id);\nif (!isOk) ${THROW}`)],
+    ['of a helper that compares again', inCallback(`if (!(await compare(id))) ${THROW}`)],
+    ['of a helper that counts its errors', inCallback(`if (!(await collect(id))) ${THROW}`)],
+    [
+      'of a helper with a flag in its result',
+      inCallback(`const result = await review(id);\nif (!result.isOk) ${THROW}`),
+    ],
+    ['of a helper whose result is destructured', inCallback(`const { isOk } = await review(id);\nif (!isOk) ${THROW}`)],
+    [
+      'of a helper that names a state',
+      inCallback(`const { state } = await review(id);\nif (state !== 'lent') ${THROW}`),
+    ],
+    [
+      'that sets a state',
+      inCallback(
+        `let state = 'lent';\nif (isLate) {\nstate = 'declined';\n${NOTICE}\n}\nif (state === 'declined') ${THROW}`,
+      ),
+    ],
     [
       'that a condition names',
       inCallback(`await queue.add(isLate ? 'declined' : 'lent', { id });\nif (isLate) ${THROW}`),
@@ -106,6 +127,10 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
       inCallback(`let isLent = false;\nif (!isLate) {\nisLent = true;\n${LENT}\n}\nif (!isLent) ${THROW}`),
     ],
     ['of a helper whose result rules the throw out', inCallback(`if (await admit(id)) ${THROW}`)],
+    ['of a helper whose count rules the throw out', inCallback(`if (await collect(id)) ${THROW}`)],
+    ['of a helper whose flag does', inCallback(`const result = await review(id);\nif (result.isOk) ${THROW}`)],
+    ['of a helper whose state does', inCallback(`const { state } = await review(id);\nif (state === 'lent') ${THROW}`)],
+    ['of a helper with an unrelated result', inCallback(`if (!(await lookUp(id, isLate))) ${THROW}`)],
     ['between two checks', inCallback(`if (!id) ${THROW}\n${LENT}\nif (isLate) ${THROW}`)],
     [
       'whose flag throws after the commit',
