@@ -151,6 +151,35 @@ exports.pool = globalThis.pool ?? connect();
   expect(patch).not.toContain('fromMessage');
 });
 
+test.each([
+  ['in a catch around it', 'try { await run(job); } catch (error) { $; throw error; }', []],
+  ['before it', '$; await run(job);', ['write-outside-inbox']],
+  ['in a finally', 'try { await run(job); } finally { $; }', ['write-outside-inbox']],
+  [
+    'in a catch around other code',
+    'try { JSON.parse(job.data); } catch { $; } await run(job);',
+    ['write-outside-inbox'],
+  ],
+])("check judges a write beside a helper's claim %s", async (_, body, rules) => {
+  const worker = (processor) => `const { Worker } = require('bullmq');
+const { pool } = require('./db');
+async function run(job) {
+  await fetch(job.data.url);
+  await pool.query('INSERT INTO mails VALUES (1)');
+}
+new Worker('mails', ${processor});
+`;
+  const { run, read, write } = await inboxProject({ 'src/mail.js': worker('run') });
+  await run('inbox', 'mails', '--write');
+  const logged = body.replace('$', "await pool.query('INSERT INTO errors VALUES (1)')");
+  const processor = `async (job) => { await pool.query('SELECT 1'); ${logged} }`;
+  write('src/mail.js', read('src/mail.js').replace("'mails', run)", `'mails', ${processor})`));
+
+  const { problems } = await run('check');
+
+  expect(problems.filter(({ severity }) => severity === 'error').map(({ rule }) => rule)).toEqual(rules);
+});
+
 test('a pool whose class is taken from a default import is joined, so its worker gets a claim', async () => {
   const { run } = await inboxProject({
     'tsconfig.json': '{}',
