@@ -1,4 +1,4 @@
-import { getOrMake, oncePerObject } from '../../core/memo.js';
+import { getOrMake } from '../../core/memo.js';
 import { isWithin, type Span } from '../../core/place.js';
 import { childrenOf, type Node, type Transaction, type WriteEffect } from '../domain/effects.js';
 import type { ScopeCalls } from '../models/libraries/scope-calls.js';
@@ -49,13 +49,6 @@ export function findScopedWrites(
       node.kind === 'write' || node.kind === 'call' ? isInside(node.span) : childrenOf(node).some(holdsInbox),
     );
 
-  const reachesClaim: (body: readonly Node[]) => boolean = oncePerObject((body) =>
-    body.some((node) => isClaimed(node) || childrenOf(node).some(reachesClaim)),
-  );
-  const noteWrites = (body: readonly Node[]): void => {
-    writes ||= findScopedWrites(own, body, { ...calls, claims: new Map() }, { deliver, joinsAtPool }).writes;
-  };
-
   const visitAll = (body: readonly Node[], isScoped: boolean): void => {
     const seen = getOrMake(visited, body, () => new Set<boolean>());
     if (seen.has(isScoped)) return;
@@ -67,7 +60,7 @@ export function findScopedWrites(
     if ((node.kind === 'write' || node.kind === 'call' || node.kind === 'publish') && isSkipped(node.span)) return;
     if (isClaimed(node)) {
       // A claim covers every write below it, in whichever database or transaction.
-      noteWrites([node]);
+      writes ||= findScopedWrites(own, [node], { ...calls, claims: new Map() }, { deliver, joinsAtPool }).writes;
     } else if (node.kind === 'write') {
       const { span, transaction } = node;
       const joins =
@@ -85,8 +78,7 @@ export function findScopedWrites(
     } else if (node.kind === 'try') {
       visitAll(node.block, isScoped);
       // A duplicate does not fail, so it never gets to the `catch` around an inbox.
-      if (claims.length > 0 && reachesClaim(node.block)) noteWrites(node.handler ?? []);
-      else visitAll(node.handler ?? [], isScoped || holdsInbox(node.block));
+      visitAll(node.handler ?? [], isScoped || holdsInbox(node.block));
       visitAll(node.finalizer, isScoped);
     } else for (const body of childrenOf(node)) visitAll(body, isScoped);
   };

@@ -20,7 +20,7 @@ import { forwardedBy } from '../models/bus/forwarded.js';
 import { findDecoratedJobs } from '../models/bus/job-names.js';
 import { busState } from '../models/bus/state.js';
 import { listUnreadSites, NO_FUNCTION, noteSite, type SubscriptionSite } from '../models/bus/subscription-sites.js';
-import { scopeCallsOf } from '../models/libraries/scope-calls.js';
+import { scopeCallsOf, type ScopeCalls } from '../models/libraries/scope-calls.js';
 import { noteDecoratedCompletions } from '../models/middleware/completed-jobs.js';
 import type { Deliver } from '../paths/around.js';
 import { spanOf } from '../symbols/keys.js';
@@ -111,6 +111,16 @@ export function subscribersOf(state: InterpreterState, surroundings: Surrounding
     )
     .map((site) => toUnreadSubscriber(state, site, surroundings));
   return [...read, ...unread].sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line));
+}
+
+function withoutOtherInboxes(state: InterpreterState, own: Span): ScopeCalls {
+  const others = listenersOf(state)
+    .map(({ value, fact }) => spanOf(value.file, fact))
+    .filter((other) => !isWithin(own, other));
+  const keep = (inboxes: ReadonlyMap<string, Span>): Map<string, Span> =>
+    new Map([...inboxes].filter(([, inbox]) => !others.some((other) => isWithin(inbox, other))));
+  const calls = scopeCallsOf(state);
+  return { ...calls, claims: keep(calls.claims), inboxes: keep(calls.inboxes) };
 }
 
 function toUnreadSubscriber(
@@ -253,7 +263,10 @@ function toSubscriber(
   const hasGuard = summary !== null && hasKind(kinds, 'guard');
   const isFlushed = state.model.entry(state, value, [])?.isFlushed === true;
   const isInline = state.isJavaScript && (fact.name === null || listener.isLoop === true);
-  const asksInbox = hasGuard || scoped.hasInbox;
+  const asksWithoutOthers = (): boolean =>
+    findScopedWrites(span, summary?.nodes ?? [], withoutOtherInboxes(state, span), { deliver, joinsAtPool }).hasInbox;
+  // The inbox of another subscriber that it calls was never meant to guard its own writes.
+  const asksInbox = hasGuard || (scoped.hasInbox && (scoped.unguarded.length === 0 || asksWithoutOthers()));
   const text = workspace.read(span.file)?.slice(span.start, span.end) ?? '';
   const idempotent = readIdempotentReason(text);
   const isReported = ({ file, line }: Place): boolean =>

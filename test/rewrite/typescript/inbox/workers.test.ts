@@ -152,32 +152,31 @@ exports.pool = globalThis.pool ?? connect();
 });
 
 test.each([
-  ['in a catch around it', 'try { await run(job); } catch (error) { $; throw error; }', []],
-  ['before it', '$; await run(job);', ['write-outside-inbox']],
-  ['in a finally', 'try { await run(job); } finally { $; }', ['write-outside-inbox']],
-  [
-    'in a catch around other code',
-    'try { JSON.parse(job.data); } catch { $; } await run(job);',
-    ['write-outside-inbox'],
-  ],
-])("check judges a write beside a helper's claim %s", async (_, body, rules) => {
-  const worker = (processor) => `const { Worker } = require('bullmq');
+  ['another subscriber', "new Worker('mails', run);", [], [false, true]],
+  ['its own helper', '', ['write-outside-inbox'], [false]],
+])('a worker that writes, and calls %s with an inbox', async (_, direct, rules, inboxes) => {
+  const subscription = "new Worker('mails', run);";
+  const { run, read, write } = await inboxProject({
+    'src/mail.js': `const { Worker } = require('bullmq');
 const { pool } = require('./db');
 async function run(job) {
-  await fetch(job.data.url);
   await pool.query('INSERT INTO mails VALUES (1)');
+  await fetch(job.data.url);
 }
-new Worker('mails', ${processor});
-`;
-  const { run, read, write } = await inboxProject({ 'src/mail.js': worker('run') });
+${subscription}
+`,
+  });
   await run('inbox', 'mails', '--write');
-  const logged = body.replace('$', "await pool.query('INSERT INTO errors VALUES (1)')");
-  const processor = `async (job) => { await pool.query('SELECT 1'); ${logged} }`;
-  write('src/mail.js', read('src/mail.js').replace("'mails', run)", `'mails', ${processor})`));
+  const audited = `new Worker('audited', async (job) => {
+  await pool.query('INSERT INTO audits VALUES (1)');
+  await run(job);
+});`;
+  write('src/mail.js', read('src/mail.js').replace(subscription, `${direct}\n${audited}`));
 
   const { problems } = await run('check');
 
   expect(problems.filter(({ severity }) => severity === 'error').map(({ rule }) => rule)).toEqual(rules);
+  expect((await run('scan')).subscribers.map(({ inbox }) => inbox).toSorted()).toEqual(inboxes);
 });
 
 test('a pool whose class is taken from a default import is joined, so its worker gets a claim', async () => {
