@@ -30,6 +30,7 @@ const { queue } = load('src/queue.js');
 const add = queue.add.bind(queue);
 queue.add = (name, job, options) => {
   if (job.id === process.env.DIES_AT) process.kill(process.pid, 'SIGKILL');
+  if (job.id === 'rejected') return Promise.reject(Object.assign(new Error('Too large.'), { code: 'REJECTED' }));
   appendFileSync(SENT_FILE, `${job.id} ${job.amount}\n`);
   return add(name, job, options);
 };

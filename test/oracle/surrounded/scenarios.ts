@@ -503,6 +503,27 @@ const surroundings = {
       play: whileOperator(isPostgres(stack) ? 'BEGIN; LOCK outbox' : 'LOCK TABLES outbox WRITE'),
     }),
   },
+  'operator: a lock that ends after the handler has given its insert up': {
+    first: 'pg',
+    fits: isPostgres,
+    draw: () => ({
+      shape: 'callInGap',
+      poolSize: 9,
+      async play({ database, start, connectRival, until, countUnsent }) {
+        const [host, operator] = [await start(), await connectRival()];
+        const running = `SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND state = 'active'
+          AND query ~ '^INSERT INTO .*outbox'`;
+        const hasInserts = (most) => until(async () => (await database.query(running)).length <= most);
+        const results = [await host.request(['before', 0])];
+        await until(async () => (await countUnsent()) === 0);
+        await operator('BEGIN; LOCK outbox');
+        results.push(await host.request(['sent', 0], ['rejected', 0]), await host.requestInLists([inserts(3)]));
+        const waitsOnce = await hasInserts(2);
+        await operator('COMMIT');
+        return { results, waitsOnce, hasEnded: await hasInserts(0) };
+      },
+    }),
+  },
   'operator: an open statement on all rows of the outbox': {
     first: 'mysql2',
     fits: isSql,

@@ -20,6 +20,7 @@ const shapes = {
   lastOneAnnounces: ({ write, findOpen, publish }) => [
     `await ${write(null)};\nconst open = ${findOpen};\nif (open.length === 0) {\n${publish}\n}`,
   ],
+  callInGap: ({ write, publish }) => [`await ${write(null)};\nawait queue.getJobCounts();\n${publish}`],
   helperWrites: ({ write, publish, save }) => [`${save}\n${publish}`, `await ${write(null)};`],
   helperOwnsTransaction: ({ write, transact, publish, save }) => [
     `${save}\n${publish}`,
@@ -27,10 +28,11 @@ const shapes = {
   ],
 };
 
-/** Returns those that publish in every call. */
+/** Returns those that publish in every call, and have no gap. */
 export const listShapes = (stack) =>
   Object.keys(shapes).filter(
-    (shape) => shape !== 'lastOneAnnounces' && (shape !== 'publishBeforeRelease' || stack.isByHand),
+    (shape) =>
+      !['lastOneAnnounces', 'callInGap'].includes(shape) && (shape !== 'publishBeforeRelease' || stack.isByHand),
   );
 
 const importDatabase = (stack) => `const { ${stack.names.join(', ')} } = require('./db');`;

@@ -8,6 +8,7 @@ import { resolved } from '../core/connection/pool.js';
 import type { Pool } from '../core/connection/pool.js';
 import { notesIn, runAlone, runAloneInTime } from '../core/connection/separate-connection.js';
 import { storeApart } from '../core/connection/lock-timeout.js';
+import { findLateRows } from '../core/capture/late-rows.js';
 import { QuietSends } from '../core/capture/ordered-sends.js';
 import type { Stored } from '../core/capture/ordered-sends.js';
 import { mayBeFrozen, waitForMarks } from '../core/sends/serverless.js';
@@ -136,7 +137,7 @@ export class UnjoinedScope implements Quiet {
       this.send(messages, storedIn(pool));
     } catch (error) {
       reportStoreFailure(nameOf(this.scope), rows.length, error);
-      this.send(messages, null);
+      this.send(messages, findLateRows(pool, rows, error));
     }
   }
 }

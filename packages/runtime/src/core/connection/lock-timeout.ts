@@ -81,6 +81,7 @@ export class LockLimit {
   readonly ms: number;
   private readonly beganAt = now();
   private readonly pool: Pool;
+  private isGivenUp = false;
 
   constructor(pool: Pool, maxMs = Infinity) {
     const others = running.get(pool) ?? new Set<LockLimit>();
@@ -112,9 +113,16 @@ export class LockLimit {
     }
   }
 
+  /** Takes an insert that is still unanswered for one that waits for a lock. */
+  giveUp(): void {
+    this.isGivenUp = true;
+    if (running.get(this.pool)?.has(this) === true) locked.set(this.pool, now());
+  }
+
   /** `error` is that of a failed insert. */
   end(error?: unknown): void {
     running.get(this.pool)?.delete(this);
+    if (this.isGivenUp && error !== undefined) return;
     if (!hasCode(error, /^(?:55P03|1205|ER_LOCK_WAIT_TIMEOUT)$/)) locked.delete(this.pool);
     else if (!this.isShortened || locked.has(this.pool)) locked.set(this.pool, now());
   }
@@ -122,8 +130,9 @@ export class LockLimit {
 
 /** Stores rows on a connection of their own. On PostgreSQL a limit costs a transaction, so only a shortened one is set. */
 export function storeApart(pool: Pool, work: Work): Promise<void> {
-  return runAloneInTime(pool, async (handle, connection) => {
-    const limit = new LockLimit(pool);
+  let ownLimit: LockLimit | undefined;
+  const storing = runAloneInTime(pool, async (handle, connection) => {
+    const limit = (ownLimit = new LockLimit(pool));
     const needsTransaction =
       pool.dialect === 'postgresql' && limit.isShortened && connection.resumeTransaction?.() !== true;
     let failure: unknown;
@@ -141,4 +150,6 @@ export function storeApart(pool: Pool, work: Work): Promise<void> {
       limit.end(failure);
     }
   });
+  storing.catch(() => ownLimit?.giveUp());
+  return storing;
 }

@@ -40,6 +40,7 @@ import { QuietOuter } from './outer-messages.js';
 import type { OwnTransaction } from './own-transaction.js';
 import { ProtectionCheck } from './protection-check.js';
 import type { Measured } from './protection-check.js';
+import { findLateRows } from '../../core/capture/late-rows.js';
 import { QuietSends } from '../../core/capture/ordered-sends.js';
 import type { Stored } from '../../core/capture/ordered-sends.js';
 import { isWrite, QuietTransaction } from './transaction.js';
@@ -379,7 +380,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       this.noteCommit(reason, site ?? this.protection.findCommitSite(reason, messages), this.output.lines.stacks);
     try {
       const stored = await this.store(due, rows, outer);
-      if (stored !== null) report();
+      if (stored !== null && stored.isLate !== true) report();
       if (this.lastWrite.loss === null) this.sends.add(messages, stored);
     } finally {
       if (this.lastWrite.loss !== null) this.rejectPublishes(messages, this.lastWrite.loss.error);
@@ -427,7 +428,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     // MongoDB shows the rows while their commit still waits for other members, so recovery has to be kept from them.
     const failure = await (pool?.dialect === 'mongodb' ? holdDuring(rows, storing) : storing);
     if (failure !== null) reportStoreFailure(nameOf(this.scope), rows.length, failure.error);
-    return failure === null && pool !== null ? this.storedIn(pool, outer) : null;
+    if (pool === null) return null;
+    return failure === null ? this.storedIn(pool, outer) : findLateRows(pool, rows, failure.error);
   }
 
   /** Runs statements of the outbox where the last write is. Resolves to their error. */
