@@ -10,7 +10,7 @@ import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { argumentValues, describe, findAll, ofType, type Located } from '../reading/source/nodes.js';
 import { findRowChanges, type RowChange } from '../reading/trace/row-changes.js';
 import { levelsOf, mayPrecede, rootOf, type TraceStep } from '../reading/trace/steps.js';
-import { assignedValues } from '../reading/trace/types.js';
+import { listContents } from '../reading/trace/types.js';
 import { hasStamp } from './deferred-handlers.js';
 import { isToOwnDatabase } from './own-database.js';
 import type { ScopePlan } from './plan-state.js';
@@ -61,14 +61,15 @@ function listValues(text: string): readonly string[] {
   return (text.match(ACCESS) ?? []).filter((access) => !ID.test(access));
 }
 
-/** Also those from which its variables were computed. */
+/** Also those from which its variables were computed, or with which they were filled. */
 function listSentValues({ file, node }: Located): readonly string[] {
-  const given = argumentValues(node);
-  const isValue = (each: Located['node']): boolean => fieldOf(each.parent ?? each, 'object') !== each;
-  const sources = findAll(given, ofType('variable_name'))
-    .filter((each) => isValue(each) && !ID.test(sourceOf(file, each)))
-    .flatMap((each) => assignedValues({ file, node: each }));
-  return [...given, ...sources].flatMap((each) => listValues(sourceOf(file, each)));
+  const isValue = (each: Located['node']): boolean =>
+    fieldOf(each.parent ?? each, 'object') !== each && !ID.test(sourceOf(file, each));
+  const sources = new Set(argumentValues(node));
+  for (const source of sources)
+    for (const variable of findAll([source], ofType('variable_name')).filter(isValue))
+      for (const value of listContents({ file, node: variable })) sources.add(value);
+  return [...sources].flatMap((each) => listValues(sourceOf(file, each)));
 }
 
 /** Returns the changed entity, what it was given, and the variable that a query's result is assigned to. */

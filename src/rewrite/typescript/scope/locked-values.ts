@@ -7,14 +7,17 @@
  *
  * A value that the update writes counts too.
  */
+import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { callsIn, enclosingFunction, isInside } from '../../../editing/ast.js';
+import { callsIn, enclosingFunction, isInside, unwrap } from '../../../editing/ast.js';
 import { assignmentsOf } from '../../../editing/outline.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
+import { FILLS } from '../reading/calls/buffers.js';
 import { amongReachedCalls } from '../reading/calls/reached-calls.js';
 import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { describe, type Level } from '../reading/code/steps.js';
+import { findIterated } from '../reading/queries/models.js';
 import { locksExistingRows, sharesTable } from '../reading/queries/row-changes.js';
 import { listOpenStretches } from './open-stretches.js';
 
@@ -45,7 +48,7 @@ export function describeLockedValue(code: Code, publish: Level): string | null {
       ...origins.flatMap((each) => listValues(identifiersIn(each), each)),
     ];
     const isWritten = (call: ts.CallExpression): boolean =>
-      call.end <= site.pos && listValues(namesBesideCallbacks(call), call).some((variable) => sent.includes(variable));
+      call.end <= site.pos && listWritten(call).some((variable) => sent.includes(variable));
     return callsIn(fn)
       .filter((call) => call.end <= site.end)
       .flatMap((call) =>
@@ -65,16 +68,38 @@ function namesBesideCallbacks(call: ts.Node): readonly ts.Identifier[] {
   return identifiersIn(call).filter((name) => enclosingFunction(name) === enclosingFunction(call));
 }
 
-/** Returns the local variables that some names in a node read, but for ids, the criteria of a query, and the transaction. */
+/** Returns the variables that a call is given, with the lists of which they are items, and the parts of a literal. */
+function listWritten(call: ts.CallExpression): readonly ts.Node[] {
+  const names = new Set(selectValues(namesBesideCallbacks(call), call));
+  for (const name of names) {
+    const declaration = findDeclaration(name);
+    const value = declaration?.initializer && unwrap(declaration.initializer);
+    const isLiteral =
+      value !== undefined && (ts.isObjectLiteralExpression(value) || ts.isArrayLiteralExpression(value));
+    const whole = isLiteral ? value : declaration && findIterated(declaration);
+    if (whole) for (const part of selectValues(identifiersIn(whole), whole)) names.add(part);
+  }
+  return listVariables([...names]);
+}
+
 function listValues(names: readonly ts.Identifier[], node: ts.Node): readonly ts.Node[] {
+  return listVariables(selectValues(names, node));
+}
+
+function listVariables(names: readonly ts.Identifier[]): readonly ts.Node[] {
+  return names
+    .flatMap((name) => findVariable(name, name.text) ?? [])
+    .filter((each) => enclosingFunction(each) !== null);
+}
+
+/** Of some names in a node, leaves out ids, the criteria of a query, and the transaction. */
+function selectValues(names: readonly ts.Identifier[], node: ts.Node): readonly ts.Identifier[] {
   const isCriterion = (each: ts.Node): boolean =>
     (ts.isPropertyAssignment(each) && each.name.getText() === 'where') ||
     (ts.isCallExpression(each.parent) && each.parent.expression !== each && /where/i.test(methodOf(each.parent)));
   return names
     .filter((name) => !isId(name) && !HANDLE.test(name.text))
-    .filter((name) => !ts.findAncestor(name, (each) => (each === node ? 'quit' : isCriterion(each))))
-    .flatMap((name) => findVariable(name, name.text) ?? [])
-    .filter((variable) => enclosingFunction(variable) !== null);
+    .filter((name) => !ts.findAncestor(name, (each) => (each === node ? 'quit' : isCriterion(each))));
 }
 
 /** Returns the values of the local variables from which some names read more than ids, also through other variables. */
@@ -86,16 +111,35 @@ function listSources(names: readonly ts.Identifier[]): readonly ts.Node[] {
   return [...readers].slice(names.length);
 }
 
-/** Returns a local variable's initial value, and what is assigned to it or to its properties. */
+/** Returns a local variable's initial value or its list, what is assigned to it or to its properties, and what is put into it. */
 function listAssigned(name: ts.Identifier): readonly ts.Node[] {
   const variable = findVariable(name, name.text);
   const owner = variable && enclosingFunction(variable);
   if (variable === null || owner === null) return [];
-  const { initializer } = ts.isBindingElement(variable) ? ts.walkUpBindingElementsAndPatterns(variable) : variable;
+  const declaration = findDeclaration(name);
+  const first = declaration && (declaration.initializer ?? findIterated(declaration));
   const isTarget = (each: ts.Identifier): boolean =>
     each.text === name.text && findVariable(each, each.text) === variable;
   const assigned = assignmentsOf(owner).filter(({ left }) => identifiersIn(left).some(isTarget));
-  return [...(initializer === undefined ? [] : [initializer]), ...assigned.map(({ right }) => right)];
+  const added = listFillings(owner)
+    .filter(({ target }) => identifiersIn(target).some(isTarget))
+    .flatMap(({ values }) => values);
+  return [...(first ? [first] : []), ...assigned.map(({ right }) => right), ...added];
+}
+
+/** Reads each `list.push(value)` and `Object.assign(object, value)` of a function. */
+const listFillings = oncePerObject((fn: ts.Node): readonly { target: ts.Node; values: readonly ts.Node[] }[] =>
+  callsIn(fn).flatMap(({ expression: callee, arguments: given }) => {
+    if (!ts.isPropertyAccessExpression(callee) || ts.isCallExpression(callee.expression)) return [];
+    if (FILLS.test(callee.name.text)) return { target: callee.expression, values: given };
+    const [target, ...values] = given;
+    return target !== undefined && callee.getText() === 'Object.assign' ? { target, values } : [];
+  }),
+);
+
+function findDeclaration(name: ts.Identifier): ts.VariableDeclaration | ts.ParameterDeclaration | null {
+  const variable = findVariable(name, name.text);
+  return variable !== null && ts.isBindingElement(variable) ? ts.walkUpBindingElementsAndPatterns(variable) : variable;
 }
 
 /** True for `userId`, and for `row` in `row.id` or `row.rows[0].id`. */

@@ -118,6 +118,39 @@ async function timed(work) {\nawait work();\n}\n`;
     expect([refusal.includes('keeps its messages in order'), outcome === 'written']).toEqual([stays, !stays]);
   });
 
+  // Each way from the lock to a variable, with each way from there to the message.
+  const SET = "await trx('loans').where({ id }).update";
+  const sources = {
+    'a list that a callback fills': `const all = [];\nawait Promise.all([1].map(async () => {\n${BUMP}\nall.push(row);\n}));`,
+    'a list that a loop fills': `const all = [];\nfor (const step of isOff) {\n${BUMP}\nall.push(row);\n}`,
+    'a set': `const all = new Set();\n${BUMP}\nall.add(row.version);`,
+    'a map in an object': `const state = { rows: new Map() };\n${BUMP}\nstate.rows.set(id, row);\nconst all = state.rows;`,
+    'a merged object': `const all = [];\n${BUMP}\nObject.assign(all, row);`,
+    'returned rows': `const all = ${SET}({ due: 1 }, '*');`,
+    'items that a callback writes': `const all = isOff.items;\nawait Promise.all(all.map(async (item) => ${SET}({ due: item.due })));`,
+    'items that a loop writes': `const all = isOff.items;\nfor (const { due } of all) ${SET}({ due });`,
+    'a part of what is written': `const all = isOff.items;\nconst changes = { items: all };\n${SET}(changes);`,
+  };
+  const sends = {
+    whole: "await queue.add('due', { all });",
+    'in a loop': "for (const each of all) await queue.add('due', { each });",
+  };
+  const flows = Object.keys(sources).flatMap((source) => Object.keys(sends).map((send) => [source, send]));
+  it.each(flows)("leaves a send under its row's lock if it has %s, sent %s", async (source, send) => {
+    const { refusal } = await rewrite(inCallback(sources[source], sends[send]));
+    expect(refusal).toContain('keeps its messages in order');
+  });
+
+  it.each([
+    ['ids of the locked rows', `const all = [];\n${BUMP}\nall.push(row.id);`],
+    [
+      'items that only choose the rows',
+      "const all = isOff;\nfor (const item of all) await trx('loans').where({ item }).del();",
+    ],
+  ])('moves a send that has only %s', async (_, before) => {
+    expect((await rewrite(inCallback(before, sends.whole))).outcome).toBe('written');
+  });
+
   it.each([
     [true, `await exports.lend(id);\n${DROP}`],
     [false, `await exports.lend(id).catch(console.error);\n${DROP}`],

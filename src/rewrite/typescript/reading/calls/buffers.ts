@@ -13,7 +13,7 @@ import { findVariable, isReference } from '../../../../editing/scope.js';
 import type { TraceFrame, PublishStep } from '../code/steps.js';
 import { NEST_CLASSES } from '../values/client-source.js';
 
-const FILLS = /^(?:push|unshift|add|set)$/;
+export const FILLS = /^(?:push|unshift|add|set)$/;
 const DRAINS = /^(?:splice|shift|pop|clear|delete)$/;
 
 /**

@@ -86,7 +86,11 @@ const findModelClasses = oncePerService(
 export function iteratedBy(name: ts.Node): ts.Expression | null {
   if (!ts.isIdentifier(name)) return null;
   const variable = findVariable(name, name.text);
-  if (variable === null || !(ts.isVariableDeclaration(variable) || ts.isParameter(variable))) return null;
+  return variable === null || ts.isBindingElement(variable) ? null : findIterated(variable);
+}
+
+/** The same for a declaration, which may destructure the element. */
+export function findIterated(variable: ts.VariableDeclaration | ts.ParameterDeclaration): ts.Expression | null {
   const host = variable.parent.parent;
   if (ts.isForOfStatement(host)) return host.expression;
   if (!ts.isParameter(variable)) return null;
