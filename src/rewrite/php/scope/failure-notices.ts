@@ -20,6 +20,7 @@ import {
   type Level,
   type TraceStep,
 } from '../reading/trace/steps.js';
+import { isLinkedFailure } from './linked-failures.js';
 import { leadsTo, mustFollow } from './order.js';
 
 /** The steps that can end a transaction. */
@@ -110,7 +111,9 @@ export function explainLoss(steps: readonly TraceStep[], publish: TraceStep, has
   const end = later.find((step) => {
     const undoes = step.kind === 'rollback' || (step.kind === 'throw' && isInTransaction);
     if (!undoes) return step.kind === 'commit' && !hasOuter && mustFollow(publish, step);
-    return mustFollow(publish, step) || (clause !== undefined && isInside(step, clause));
+    return (
+      mustFollow(publish, step) || (clause !== undefined && isInside(step, clause)) || isLinkedFailure(publish, step)
+    );
   });
   if (end !== undefined && end.kind !== 'commit') return `${describe(end)} then undoes its transaction`;
   if (!isInTransaction) return null;

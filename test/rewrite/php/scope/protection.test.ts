@@ -29,6 +29,8 @@ const members = String.raw`
     function each($hooks) { foreach ($hooks as $hook) { $hook(); } }
     function check() {}
     function fail() { throw new \DomainException(); }
+    private function admit($rows) { if ($rows) { ${SEND} return false; } return true; }
+    private function lend($rows) { if (!$rows) { return false; } ${SEND} return true; }
     function both() { ${FLUSH} ${HTTP} }`;
 const subject = (body: string, files: Rule['files'] = {}): Shop =>
   open({ name: '', outcome: '', members, body, files }, 'dual-publish');
@@ -324,6 +326,12 @@ skipRerun();
     ['in a finally', `try { ${FLUSH} } finally { ${SEND} }`, 'publish-in-finally'],
     ['before a helper that throws', `${FLUSH} if ($rows) { ${SEND} $this->fail(); }`, 'publish-in-catch'],
     ['before a throw that precedes every write', `${SEND} if ($rows) { ${THROW} } ${PERSIST} ${FLUSH}`, 'publish-in-catch'],
+    ['whose flag leads to a throw', `${FLUSH} $isOk = true; if ($rows) { ${SEND} $isOk = false; } if (!$isOk) { ${THROW} }`, 'publish-in-catch'],
+    ['whose error is thrown later', `${FLUSH} $errors = []; if ($rows) { $errors[] = $rows; ${SEND} } if (count($errors) > 0) { $this->fail(); }`, 'publish-in-catch'],
+    ['whose condition is tested again', `${FLUSH} if ($rows) { ${SEND} } if ($rows) { ${THROW} }`, 'publish-in-catch'],
+    ['of a helper whose result leads to a throw', `${FLUSH} $isOk = $this->admit($rows); if (!$isOk) { ${THROW} }`, 'publish-in-catch'],
+    ['of a helper that succeeds with it', `${FLUSH} $isOk = $this->lend($rows); if (!$isOk) { ${THROW} }`, ''],
+    ['on a branch before an unrelated throw', `${FLUSH} if ($rows) { ${SEND} } if ($order->getId() > 1) { ${THROW} }`, ''],
     ['before a throw that may not come', `${FLUSH} ${SEND} if ($rows) { ${THROW} }`, ''],
     ['in a catch that goes on', `${FLUSH} try { $rows[0](); } catch (\\Exception) { ${SEND} }`, ''],
   ])("judges a message %s, in a caller's transaction", async (_, body, outcome) => {
