@@ -18,7 +18,7 @@ export async function withDatabase(dialect, work) {
   }
 }
 
-/** Prints the medians. `measure` returns a count of messages, and the seconds of wall time and CPU time that they took. */
+/** Prints the medians. `measure` returns a count of messages, the seconds of wall time and CPU time that they took, and the memory. */
 export async function compare(names, rounds, measure) {
   const runs = new Map(names.map((name) => [name, []]));
   // In turn, so that a busy machine is busy for all.
@@ -28,6 +28,6 @@ export async function compare(names, rounds, measure) {
   const cpu = (name, part) => median(name, (run) => (1e6 * (run[part] ?? NaN)) / run.count);
   const format = (number) => (Number.isNaN(number) ? '' : Math.round(number).toLocaleString('en'));
   const print = (name, ...cells) => console.log(name.padEnd(44) + cells.map((cell) => cell.padStart(17)).join(''));
-  print('', 'messages/s', 'first / this', 'relay CPU µs', 'database CPU µs');
-  for (const name of names) print(name, format(rate(name)), (rate(names[0]) / rate(name)).toFixed(2), format(cpu(name, 'relayCpu')), format(cpu(name, 'databaseCpu')));
+  print('', 'messages/s', 'first / this', 'relay CPU µs', 'database CPU µs', 'peak MB');
+  for (const name of names) print(name, format(rate(name)), (rate(names[0]) / rate(name)).toFixed(2), format(cpu(name, 'relayCpu')), format(cpu(name, 'databaseCpu')), format(median(name, ({ peakMB = NaN }) => peakMB)));
 }

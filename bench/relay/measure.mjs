@@ -27,7 +27,8 @@ await candidate.start(url, (message) => publisher.publish(route, { id: message.e
 await finished;
 if (confirmed === 0) throw new Error(`'${name}' published nothing.`);
 const { user, system } = process.cpuUsage(start.cpu);
-const result = { count: confirmed, seconds: (performance.now() - start.at) / 1_000, relayCpu: (user + system) / 1e6, databaseCpu: readDatabaseCpu(url) - start.databaseCpu };
+const peakMB = process.resourceUsage().maxRSS / 1024;
+const result = { count: confirmed, seconds: (performance.now() - start.at) / 1_000, relayCpu: (user + system) / 1e6, databaseCpu: readDatabaseCpu(url) - start.databaseCpu, peakMB };
 await channel?.deleteQueue(queue);
 process.stdout.write(JSON.stringify(result));
 process.exit(0);
