@@ -148,7 +148,7 @@ export function toRows(messages: readonly QuietMessage[], separation: Separation
 }
 
 /** Returns the operations on committed rows. */
-export function storedIn(pool: Pool): Required<Stored> {
+export function storedIn(pool: Pool): Required<Omit<Stored, 'isLate'>> {
   const remove = (ids: readonly string[]): Promise<void> =>
     runAloneInTime(pool, (handle) => deleteRows(handle, ids), true).catch((error: unknown) =>
       log.error(`the rows ${ids.join(', ')} could not be deleted, so they may be sent.`, error),
