@@ -3,6 +3,7 @@ import type { Knex } from 'knex';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { findQueryTimeout, toDialect } from '../../explicit/library-types.js';
 import type { Library } from '../../explicit/library-types.js';
+import { unlessClosing } from '../shared/closing-knex.js';
 import { throughOrm } from '../shared/orm-handle.js';
 import { outlastTimeout } from '../shared/outlast-timeout.js';
 
@@ -11,6 +12,8 @@ interface Pool {
   numUsed(): number;
   min: number;
   idleTimeoutMillis: number;
+  /** Already set while `destroy` waits for statements. */
+  readonly destroyed: boolean;
   /** Closes the connections beyond `min` that have been idle for that long. */
   check(): void;
 }
@@ -23,7 +26,7 @@ const knex: Library<Knex> = {
   stateOf(database) {
     if (database.isTransaction === true) return 'connected';
     const pool = propertyOf(database.client, 'pool') as Pool | undefined;
-    if (pool === undefined) return 'closed';
+    if (pool === undefined || pool.destroyed) return 'closed';
     if (pool.numFree() + pool.numUsed() > 0) used.add(pool);
     return used.has(pool) ? 'connected' : 'idle';
   },
@@ -49,7 +52,7 @@ const knex: Library<Knex> = {
     Object.assign(pool, { min: 0, idleTimeoutMillis: -1 }).check();
     Object.assign(pool, { min, idleTimeoutMillis });
   },
-  borrow: (database) => ({ handle: throughOrm(database) }),
+  borrow: (database) => ({ handle: unlessClosing(database, throughOrm(database)) }),
 };
 
 const failed = new WeakMap<object, boolean>();

@@ -6,6 +6,7 @@ import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { ignore, resolved } from '../../core/connection/pool.js';
 import { findQueryTimeout, toDialect } from '../../explicit/library-types.js';
 import type { Body, Library } from '../../explicit/library-types.js';
+import { unlessClosing } from '../shared/closing-knex.js';
 import { throughOrm } from '../shared/orm-handle.js';
 import { provideRequestContext } from './request-context.js';
 
@@ -58,7 +59,9 @@ const mikroOrm: Library<object> = {
   },
   borrow(database) {
     const connection = managerOf(database).getConnection('write');
-    return { handle: throughOrm({ getConnection: () => connection, getTransactionContext: ignore }) };
+    const handle = throughOrm({ getConnection: () => connection, getTransactionContext: ignore });
+    // Before version 7, that is Knex.
+    return { handle: unlessClosing(propertyOf(connection, 'client'), handle) };
   },
 };
 
