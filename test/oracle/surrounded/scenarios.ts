@@ -513,14 +513,27 @@ const surroundings = {
         const [host, operator] = [await start(), await connectRival()];
         const running = `SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND state = 'active'
           AND query ~ '^INSERT INTO .*outbox'`;
-        const hasInserts = (most) => until(async () => (await database.query(running)).length <= most);
+        const waitForInserts = () => until(async () => (await database.query(running)).length === 0);
         const results = [await host.request(['before', 0])];
         await until(async () => (await countUnsent()) === 0);
         await operator('BEGIN; LOCK outbox');
         results.push(await host.request(['sent', 0], ['rejected', 0]), await host.requestInLists([inserts(3)]));
-        const waitsOnce = await hasInserts(2);
+        const hasGivenUp = await waitForInserts();
         await operator('COMMIT');
-        return { results, waitsOnce, hasEnded: await hasInserts(0) };
+        return { results, hasGivenUp, hasEnded: await waitForInserts() };
+      },
+    }),
+  },
+  'operator: a slow insert, behind which a script closes its pool': {
+    first: 'knex',
+    fits: isPostgres,
+    draw: (pick) => ({
+      shape: 'callInGap',
+      id: pick('sent', 'rejected'),
+      async play({ database, start }, { id }) {
+        await addTrigger(database, 'TRIGGER react AFTER INSERT ON outbox', 'PERFORM pg_sleep(5);');
+        const script = await start({ HAS_PORT: '' });
+        return [await script.request([id, 0]), await script.closeDatabase(), await script.leave()];
       },
     }),
   },

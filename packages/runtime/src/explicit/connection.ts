@@ -80,5 +80,6 @@ export function connect({ library, dialect }: Recognized, database: unknown, clo
   };
   const select = async <Row>(statement: string, values: readonly unknown[]): Promise<readonly Row[]> =>
     (await runStatement<Row>(statement, values)).rows;
-  return { ...common, handle: { runStatement } as unknown as Handle, sql: { control, select } };
+  const isShared = (): boolean => typeof library.findObstacle?.(library.isolate?.(database) ?? database) === 'string';
+  return { ...common, isShared, handle: { runStatement } as unknown as Handle, sql: { control, select } };
 }

@@ -8,7 +8,6 @@ import { resolved } from '../core/connection/pool.js';
 import type { Pool } from '../core/connection/pool.js';
 import { notesIn, runAlone, runAloneInTime } from '../core/connection/separate-connection.js';
 import { storeApart } from '../core/connection/lock-timeout.js';
-import { findLateRows } from '../core/capture/late-rows.js';
 import { QuietSends } from '../core/capture/ordered-sends.js';
 import type { Stored } from '../core/capture/ordered-sends.js';
 import { mayBeFrozen, waitForMarks } from '../core/sends/serverless.js';
@@ -133,11 +132,11 @@ export class UnjoinedScope implements Quiet {
         `'${nameOf(this.scope)}' was stored apart from its write, so a crash in between would lose it. Pass 'store' the transaction of that write, or for a scope pass the pool to 'joinPool'.`,
       );
     try {
-      await storeApart(pool, (handle) => insertCompleted(handle, rows));
+      await storeApart(pool, (handle) => insertCompleted(handle, rows), rows);
       this.send(messages, storedIn(pool));
     } catch (error) {
       reportStoreFailure(nameOf(this.scope), rows.length, error);
-      this.send(messages, findLateRows(pool, rows, error));
+      this.send(messages, null);
     }
   }
 }
@@ -148,7 +147,7 @@ export function toRows(messages: readonly QuietMessage[], separation: Separation
 }
 
 /** Returns the operations on committed rows. */
-export function storedIn(pool: Pool): Required<Omit<Stored, 'isLate'>> {
+export function storedIn(pool: Pool): Required<Stored> {
   const remove = (ids: readonly string[]): Promise<void> =>
     runAloneInTime(pool, (handle) => deleteRows(handle, ids), true).catch((error: unknown) =>
       log.error(`the rows ${ids.join(', ')} could not be deleted, so they may be sent.`, error),

@@ -25,8 +25,6 @@ export interface Stored {
   remove(ids: readonly string[]): Promise<void>;
   /** Missing while the rows are not committed, so that recovery cannot take their sends over. */
   readonly run?: RunApart;
-  /** True if their insert is still under way, and may fail. */
-  readonly isLate?: boolean;
 }
 
 interface Failure {
@@ -114,11 +112,10 @@ export class QuietSends {
     asked: Promise<ReadonlySet<string>> | null,
   ): Promise<void> {
     const waiting = asked && (await asked);
-    const isStored = stored !== null && stored.isLate !== true;
     const dropped: readonly Deferred[] =
-      stored === null || !isStored || !isTracing() ? [] : await traceCommit(messages, stored.note);
+      stored === null || !isTracing() ? [] : await traceCommit(messages, stored.note);
     for (const { rows } of dropped) releaseRows(rows);
-    if (isStored) announceStore();
+    if (stored !== null) announceStore();
     let failure: Failure | null = null;
     const skipped: QuietMessage[] = [];
     const parallel: Promise<void>[] = [];
@@ -133,7 +130,7 @@ export class QuietSends {
         skipped.push(message);
         continue;
       }
-      const isRelayed = isStored && rows.length > 0 && frame.options.stage === 'outbox-only' && !isAlwaysSent;
+      const isRelayed = stored !== null && rows.length > 0 && frame.options.stage === 'outbox-only' && !isAlwaysSent;
       const send = this.recovered.get(message);
       if (send !== undefined && frame.publisherCall !== undefined)
         Object.assign(frame.publisherCall, { send, isBuffered: false });

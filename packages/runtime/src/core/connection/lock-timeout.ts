@@ -1,12 +1,17 @@
 // A locked outbox must neither hold a handler up nor fill the pool, so the insert of its rows waits only briefly.
 
+import { isTestRun } from '../../common/mocks.js';
 import { now } from '../../common/real-timers.js';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import type { Handle, Runner } from '../../store/run.js';
 import { hasCode } from '../../store/shared/database-errors.js';
+import type { OutboxRow } from '../../store/shared/types.js';
+import { deleteRows } from '../../store/update-rows.js';
+import { findPools } from '../state/join-link.js';
+import { allowsReadCommitted } from './mysql-traits.js';
 import { ignore, limits } from './pool.js';
-import type { Pool } from './pool.js';
-import { runAloneInTime } from './separate-connection.js';
+import type { Connection, Pool } from './pool.js';
+import { endsInTime, runAlone } from './separate-connection.js';
 import type { Work } from './separate-connection.js';
 
 /** For PostgreSQL. No statement of the code follows in this transaction. */
@@ -81,7 +86,6 @@ export class LockLimit {
   readonly ms: number;
   private readonly beganAt = now();
   private readonly pool: Pool;
-  private isGivenUp = false;
 
   constructor(pool: Pool, maxMs = Infinity) {
     const others = running.get(pool) ?? new Set<LockLimit>();
@@ -113,43 +117,61 @@ export class LockLimit {
     }
   }
 
-  /** Takes an insert that is still unanswered for one that waits for a lock. */
-  giveUp(): void {
-    this.isGivenUp = true;
-    if (running.get(this.pool)?.has(this) === true) locked.set(this.pool, now());
+  /** Ends the limit without an insert, which tells nothing about the lock. */
+  leave(): void {
+    running.get(this.pool)?.delete(this);
   }
 
   /** `error` is that of a failed insert. */
   end(error?: unknown): void {
-    running.get(this.pool)?.delete(this);
-    if (this.isGivenUp && error !== undefined) return;
+    this.leave();
     if (!hasCode(error, /^(?:55P03|1205|ER_LOCK_WAIT_TIMEOUT)$/)) locked.delete(this.pool);
     else if (!this.isShortened || locked.has(this.pool)) locked.set(this.pool, now());
   }
 }
 
-/** Stores rows on a connection of their own. On PostgreSQL a limit costs a transaction, so only a shortened one is set. */
-export function storeApart(pool: Pool, work: Work): Promise<void> {
-  let ownLimit: LockLimit | undefined;
-  const storing = runAloneInTime(pool, async (handle, connection) => {
-    const limit = (ownLimit = new LockLimit(pool));
-    const needsTransaction =
-      pool.dialect === 'postgresql' && limit.isShortened && connection.resumeTransaction?.() !== true;
-    let failure: unknown;
+/**
+ * Stores rows on a connection of their own, and rejects if that takes too long. The message is then sent without a row, so
+ * a late insert is rolled back: recovery would repeat the send, or follow its error. Without a transaction, `rows` are deleted.
+ */
+export async function storeApart(pool: Pool, work: Work, rows: readonly OutboxRow[] = []): Promise<void> {
+  const state = { isGivenUp: false, isCommitting: false };
+  const store = async (handle: Handle, connection: Connection): Promise<void> => {
+    if (state.isGivenUp) return;
+    const limit = new LockLimit(pool);
+    const needsTransaction = mayBegin(pool, connection, limit);
     try {
-      if (!needsTransaction) return await work(limit.addTo(handle));
-      await connection.begin(false);
-      await connection.sql?.control([lockTimeout(limit.ms)]);
-      await work(handle);
-      await connection.commit();
+      // With a pool that is only registered, this waits for the connection.
+      if (needsTransaction)
+        await connection.begin(pool.dialect === 'mysql' && (await allowsReadCommitted(pool, connection)));
+      if (state.isGivenUp) return void (await connection.rollBack());
+      if (needsTransaction && pool.dialect === 'postgresql') await connection.sql?.control([lockTimeout(limit.ms)]);
+      await work(limit.addTo(handle));
+      limit.end();
+      state.isCommitting = !state.isGivenUp;
+      if (needsTransaction) await (state.isGivenUp ? connection.rollBack() : connection.commit());
+      // A query would connect some clients again that the service has closed.
+      else if (state.isGivenUp && findPools().includes(pool))
+        await deleteRows(
+          handle,
+          rows.map(({ id }) => id),
+        );
     } catch (error) {
-      failure = error;
+      limit.end(error);
       if (needsTransaction) await connection.rollBack();
       throw error;
     } finally {
-      limit.end(failure);
+      limit.leave();
     }
-  });
-  storing.catch(() => ownLimit?.giveUp());
-  return storing;
+  };
+  const storing = runAlone(pool, store, true);
+  if ((await endsInTime(storing)) || state.isCommitting) return storing;
+  state.isGivenUp = true;
+  throw new Error(`The database had no connection or no answer within ${limits.patienceMs} ms.`);
+}
+
+/** A test may have begun a transaction behind its library's back, which a commit on PostgreSQL would end. */
+function mayBegin({ dialect }: Pool, connection: Connection, { isShortened }: LockLimit): boolean {
+  if (dialect === 'mongodb' || (dialect === 'postgresql' && isTestRun && !isShortened)) return false;
+  return connection.isShared?.() !== true && connection.resumeTransaction?.() !== true;
 }

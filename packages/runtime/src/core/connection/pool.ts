@@ -45,6 +45,8 @@ export interface Connection {
   release(isBroken: boolean): void;
   /** Returns true, and follows it from now on, if an earlier borrower has left a transaction open, as tests do that roll back. */
   resumeTransaction?(): boolean;
+  /** Returns true if other requests use it too, so that a transaction would take in their statements. */
+  isShared?(): boolean;
   /** Missing for MongoDB. */
   readonly sql?: Sql;
 }

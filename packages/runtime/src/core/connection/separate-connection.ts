@@ -96,26 +96,12 @@ async function runOn(connection: Connection, pool: Pool, work: WorkOn, isOneStat
   if (isBroken) throw new Error(`The database gave no answer within ${limits.statementMs} ms.`);
 }
 
-const lateWork = new WeakMap<object, Promise<void>>();
-
 /** Rejects if it takes too long: the caller may itself hold the last connection of the pool. */
 export async function runAloneInTime(pool: Pool, work: WorkOn, isOneStatement = false): Promise<void> {
-  let [hasBegun, isLate] = [false, false];
-  const workInTime: WorkOn = (...given) => {
-    hasBegun = !isLate;
-    return hasBegun ? work(...given) : Promise.resolve();
-  };
-  const running = runAlone(pool, workInTime, isOneStatement);
-  isLate = !(await endsInTime(running));
-  if (!isLate) return;
-  const error = new Error(`The database had no connection or no answer within ${limits.patienceMs} ms.`);
-  if (hasBegun) lateWork.set(error, running);
-  throw error;
-}
-
-/** For an error of `runAloneInTime`, returns the work that is still under way, and so may yet commit. */
-export function findLateWork(error: unknown): Promise<void> | undefined {
-  return lateWork.get(Object(error) as object);
+  let isLate = false;
+  const workInTime: WorkOn = (...given) => (isLate ? Promise.resolve() : work(...given));
+  isLate = !(await endsInTime(runAlone(pool, workInTime, isOneStatement)));
+  if (isLate) throw new Error(`The database had no connection or no answer within ${limits.patienceMs} ms.`);
 }
 
 /** Resolves to false if a promise is still pending after that time. Only with `isRef` does the wait keep the process alive. */

@@ -17,7 +17,13 @@ import type { OuterTransaction } from '../connection/outer-transaction.js';
 import type { Borrowed, PoolScope } from '../connection/pool-scope.js';
 import { ignore, limits, resolved } from '../../core/connection/pool.js';
 import type { Connection, Pool, Statement } from '../../core/connection/pool.js';
-import { endsInTime, findProcessPool, notesIn, runAlone } from '../../core/connection/separate-connection.js';
+import {
+  endsInTime,
+  findProcessPool,
+  notesIn,
+  runAlone,
+  runAloneInTime,
+} from '../../core/connection/separate-connection.js';
 import type { Work } from '../../core/connection/separate-connection.js';
 import { SharedConnection } from '../connection/shared-connection.js';
 import { Turns } from '../connection/turns.js';
@@ -40,7 +46,6 @@ import { QuietOuter } from './outer-messages.js';
 import type { OwnTransaction } from './own-transaction.js';
 import { ProtectionCheck } from './protection-check.js';
 import type { Measured } from './protection-check.js';
-import { findLateRows } from '../../core/capture/late-rows.js';
 import { QuietSends } from '../../core/capture/ordered-sends.js';
 import type { Stored } from '../../core/capture/ordered-sends.js';
 import { isWrite, QuietTransaction } from './transaction.js';
@@ -380,7 +385,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       this.noteCommit(reason, site ?? this.protection.findCommitSite(reason, messages), this.output.lines.stacks);
     try {
       const stored = await this.store(due, rows, outer);
-      if (stored !== null && stored.isLate !== true) report();
+      if (stored !== null) report();
       if (this.lastWrite.loss === null) this.sends.add(messages, stored);
     } finally {
       if (this.lastWrite.loss !== null) this.rejectPublishes(messages, this.lastWrite.loss.error);
@@ -424,23 +429,29 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       (this.hasBegun ? this.quietTransaction?.shared.pool : outer?.pool) ?? this.lastWrite.pool ?? findProcessPool();
     this.lastWrite.pool ??= pool;
     const insert: Work = (handle) => insertCompleted(handle, rows).then(() => outer?.traceRows(messages));
-    const storing = this.runAndCommit(outer === null ? (handle) => insertCompleted(handle, rows) : insert, outer);
+    const storing = this.runAndCommit(outer === null ? (handle) => insertCompleted(handle, rows) : insert, outer, rows);
     // MongoDB shows the rows while their commit still waits for other members, so recovery has to be kept from them.
     const failure = await (pool?.dialect === 'mongodb' ? holdDuring(rows, storing) : storing);
     if (failure !== null) reportStoreFailure(nameOf(this.scope), rows.length, failure.error);
-    if (pool === null) return null;
-    return failure === null ? this.storedIn(pool, outer) : findLateRows(pool, rows, failure.error);
+    return failure === null && pool !== null ? this.storedIn(pool, outer) : null;
   }
 
-  /** Runs statements of the outbox where the last write is. Resolves to their error. */
-  private runAndCommit(work: Work | null, outer: OuterTransaction | null): Promise<{ readonly error: unknown } | null> {
+  /** Runs statements of the outbox where the last write is. Resolves to their error. `rows` are those that they insert. */
+  private runAndCommit(
+    work: Work | null,
+    outer: OuterTransaction | null,
+    rows?: Measured['rows'],
+  ): Promise<{ readonly error: unknown } | null> {
     const transaction = this.quietTransaction;
-    return transaction?.isOpen === true && outer === null ? transaction.commit(work) : this.runUnheld(work, outer);
+    return transaction?.isOpen === true && outer === null
+      ? transaction.commit(work)
+      : this.runUnheld(work, outer, rows);
   }
 
   private async runUnheld(
     work: Work | null,
     outer: OuterTransaction | null,
+    rows: Measured['rows'] | undefined,
   ): Promise<{ readonly error: unknown } | null> {
     const transaction = this.quietTransaction;
     const { pool } = this.lastWrite;
@@ -449,7 +460,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     try {
       if (outer !== null) await this.outer.run(outer, work);
       else if (shared?.hasConnection === true && !shared.isConnecting) await transaction?.runAlone(work);
-      else await storeApart(pool, work);
+      else await (rows === undefined ? runAloneInTime(pool, work) : storeApart(pool, work, rows));
       return null;
     } catch (error) {
       return { error };
