@@ -8,6 +8,7 @@ const ADD = "await queue.add('due', { id }, { jobId: `due-${id}` });";
 const REMOVE = 'await queue.remove(`due-${id}`);';
 const DROP = 'await redis.del(`loan:${id}`);';
 const PUBLISH = "channel.publish('loans', 'due', Buffer.from(id));";
+const BUMP = "const [row] = await trx('loans').where({ id }).increment('version', 1).returning('*');";
 const inCallback = (...body) => `await db.transaction(async (trx) => {\n${body.join('\n')}\n});`;
 
 async function open(body, more = '') {
@@ -50,7 +51,6 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
     expect((await rewrite(body)).refusal).toContain('works on its queue in that transaction');
   });
 
-  const BUMP = "const [row] = await trx('loans').where({ id }).increment('version', 1).returning('*');";
   const LOCK = "const row = await trx('loans').where({ id }).forUpdate().first();";
   it.each([
     [true, 'a counter', inCallback(BUMP, "await queue.add('due', { id, version: row.version });")],
@@ -116,39 +116,6 @@ async function tell(version) {\nawait queue.add('due', { version });\n}
 async function timed(work) {\nawait work();\n}\n`;
     const { refusal, outcome } = await rewrite(body, helpers);
     expect([refusal.includes('keeps its messages in order'), outcome === 'written']).toEqual([stays, !stays]);
-  });
-
-  // Each way from the lock to a variable, with each way from there to the message.
-  const SET = "await trx('loans').where({ id }).update";
-  const sources = {
-    'a list that a callback fills': `const all = [];\nawait Promise.all([1].map(async () => {\n${BUMP}\nall.push(row);\n}));`,
-    'a list that a loop fills': `const all = [];\nfor (const step of isOff) {\n${BUMP}\nall.push(row);\n}`,
-    'a set': `const all = new Set();\n${BUMP}\nall.add(row.version);`,
-    'a map in an object': `const state = { rows: new Map() };\n${BUMP}\nstate.rows.set(id, row);\nconst all = state.rows;`,
-    'a merged object': `const all = [];\n${BUMP}\nObject.assign(all, row);`,
-    'returned rows': `const all = ${SET}({ due: 1 }, '*');`,
-    'items that a callback writes': `const all = isOff.items;\nawait Promise.all(all.map(async (item) => ${SET}({ due: item.due })));`,
-    'items that a loop writes': `const all = isOff.items;\nfor (const { due } of all) ${SET}({ due });`,
-    'a part of what is written': `const all = isOff.items;\nconst changes = { items: all };\n${SET}(changes);`,
-  };
-  const sends = {
-    whole: "await queue.add('due', { all });",
-    'in a loop': "for (const each of all) await queue.add('due', { each });",
-  };
-  const flows = Object.keys(sources).flatMap((source) => Object.keys(sends).map((send) => [source, send]));
-  it.each(flows)("leaves a send under its row's lock if it has %s, sent %s", async (source, send) => {
-    const { refusal } = await rewrite(inCallback(sources[source], sends[send]));
-    expect(refusal).toContain('keeps its messages in order');
-  });
-
-  it.each([
-    ['ids of the locked rows', `const all = [];\n${BUMP}\nall.push(row.id);`],
-    [
-      'items that only choose the rows',
-      "const all = isOff;\nfor (const item of all) await trx('loans').where({ item }).del();",
-    ],
-  ])('moves a send that has only %s', async (_, before) => {
-    expect((await rewrite(inCallback(before, sends.whole))).outcome).toBe('written');
   });
 
   it.each([
@@ -301,4 +268,41 @@ it.each([
 
   const isForOrder = reasons.some(({ message }) => message.includes('keeps its messages in order'));
   expect([isForOrder, outcome === 'written']).toEqual([stays, !stays]);
+});
+
+describe('the default form', () => {
+  const rewrite = async (body) => (await open(body)).rewrite('lend');
+
+  // Each way from the lock to a variable, with each way from there to the message.
+  const SET = "await trx('loans').where({ id }).update";
+  const sources = {
+    'a list that a callback fills': `const all = [];\nawait Promise.all([1].map(async () => {\n${BUMP}\nall.push(row);\n}));`,
+    'a list that a loop fills': `const all = [];\nfor (const step of isOff) {\n${BUMP}\nall.push(row);\n}`,
+    'a set': `const all = new Set();\n${BUMP}\nall.add(row.version);`,
+    'a map in an object': `const state = { rows: new Map() };\n${BUMP}\nstate.rows.set(id, row);\nconst all = state.rows;`,
+    'a merged object': `const all = [];\n${BUMP}\nObject.assign(all, row);`,
+    'returned rows': `const all = ${SET}({ due: 1 }, '*');`,
+    'items that a callback writes': `const all = isOff.items;\nawait Promise.all(all.map(async (item) => ${SET}({ due: item.due })));`,
+    'items that a loop writes': `const all = isOff.items;\nfor (const { due } of all) ${SET}({ due });`,
+    'a part of what is written': `const all = isOff.items;\nconst changes = { items: all };\n${SET}(changes);`,
+  };
+  const sends = {
+    whole: "await queue.add('due', { all });",
+    'in a loop': "for (const each of all) await queue.add('due', { each });",
+  };
+  const flows = Object.keys(sources).flatMap((source) => Object.keys(sends).map((send) => [source, send]));
+  it.each(flows)("leaves a send under its row's lock if it has %s, sent %s", async (source, send) => {
+    const { reasons } = await rewrite(inCallback(sources[source], sends[send]));
+    expect(reasons[0].message).toContain('keeps its messages in order');
+  });
+
+  it.each([
+    ['ids of the locked rows', `const all = [];\n${BUMP}\nall.push(row.id);`],
+    [
+      'items that only choose the rows',
+      "const all = isOff;\nfor (const item of all) await trx('loans').where({ item }).del();",
+    ],
+  ])('moves a send that has only %s', async (_, before) => {
+    expect((await rewrite(inCallback(before, sends.whole))).outcome).toBe('written');
+  });
 });
