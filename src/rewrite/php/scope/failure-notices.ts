@@ -111,9 +111,8 @@ export function explainLoss(steps: readonly TraceStep[], publish: TraceStep, has
   const end = later.find((step) => {
     const undoes = step.kind === 'rollback' || (step.kind === 'throw' && isInTransaction);
     if (!undoes) return step.kind === 'commit' && !hasOuter && mustFollow(publish, step);
-    return (
-      mustFollow(publish, step) || (clause !== undefined && isInside(step, clause)) || isLinkedFailure(publish, step)
-    );
+    if (isInTransaction && isLinkedFailure(publish, step)) return true;
+    return mustFollow(publish, step) || (clause !== undefined && isInside(step, clause));
   });
   if (end !== undefined && end.kind !== 'commit') return `${describe(end)} then undoes its transaction`;
   if (!isInTransaction) return null;

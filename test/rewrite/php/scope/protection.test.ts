@@ -353,6 +353,15 @@ skipRerun();
     expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', { answers }))).toBe(outcome);
   });
 
+  it('links no message to the rollback of a later transaction', async () => {
+    const later = `$this->db->beginTransaction(); try { ${FLUSH} $this->db->commit(); } catch (\\Exception $e) { $this->db->rollBack(); throw $e; }`;
+    const shop = subject(
+      `${FLUSH} $isKnown = false; if ($rows) { ${SEND} $isKnown = true; } if (!$isKnown) { ${later} }`,
+    );
+
+    expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish'))).toBe('');
+  });
+
   it("writes quiet() for a runtime without scope(), unless the bus's transaction would then commit the write", async () => {
     const rewrite = async (files: Rule['files']) => {
       const shop = open({ name: '', outcome: '', body: `${FLUSH} ${SEND}`, files }, 'dual-publish', 'split');
