@@ -57,9 +57,10 @@ export function describeCallInWay(code: Code, step: Level, publish: ts.CallExpre
   const failsInHook = (call: ts.CallExpression): boolean =>
     passesErrorOn(code, call) && (module === 'amqplib' ? channelCallsOf : redisCommandsOf)(code, call).length > 0;
   const hooks = module === 'amqplib' || ON_REDIS.test(module) ? listCommitHooks(code, stretches) : [];
+  const runsWithSend = (hook: ts.Node): boolean => stretches.every(({ site }) => !isAlternative(site, hook));
   const failing =
     listFailingCalls(code, step, publish).find((call) => !isUncommitted(call)) ??
-    hooks.flatMap(callsIn).find(failsInHook);
+    hooks.filter(runsWithSend).flatMap(callsIn).find(failsInHook);
   return failing === undefined ? null : `in an outage, ${describe(failing)} would fail the handler after its commit`;
 }
 
@@ -102,6 +103,12 @@ export function describeDoubledEvent(code: Code, step: Level, publish: ts.CallEx
 function follows(site: ts.Node, call: ts.Node): boolean {
   const { frame } = levelAt(site);
   return call.pos >= site.end && !cannotFollow({ frame, node: site }, { frame, node: call });
+}
+
+/** True if a callback is registered on another branch of the function that has `site`. */
+function isAlternative(site: ts.Node, { parent: registration }: ts.Node): boolean {
+  if (enclosingFunction(registration) !== enclosingFunction(site) || isInside(site, registration)) return false;
+  return !follows(site, registration) && !follows(registration, site);
 }
 
 /** True if the error of a call leaves its function, or reaches a `catch` that is around `other` too. */

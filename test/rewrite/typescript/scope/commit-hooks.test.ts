@@ -11,7 +11,7 @@ const sequelize = new Sequelize('postgres://localhost/library');
 const Loan = sequelize.define('loan', {});
 const queue = new (require('bullmq').Queue)('loans');
 const redis = new (require('ioredis'))();\n`;
-  const dependencies = { sequelize: '6', pg: '8', bullmq: '5', ioredis: '5' };
+  const dependencies = { sequelize: '6', pg: '8', bullmq: '5', ioredis: '5', amqplib: '0.10' };
   const files = { 'package.json': JSON.stringify({ name: 'library', dependencies }), 'src/loans.js': head + source };
   const project = await plannedProject(files, [], null);
   const { outcome, reasons = [] } = await project.rewrite('lend');
@@ -49,6 +49,24 @@ it('does not commit in an outage that then fails a hook', async () => {
   const { refusal } = await beside("transaction.afterCommit(() => redis.del('loans'));");
 
   expect(refusal).toContain('has to get the error of a failed send: it rolls your transaction back');
+});
+
+it('takes no hook into account that the branch of the send rules out', async () => {
+  const { refusal, outcome } = await rewrite(`let channel;
+exports.start = async () => {\nchannel = await (await require('amqplib').connect('')).createConfirmChannel();\n};
+async function tell(id) {\nchannel.sendToQueue('loans', Buffer.from(id));\nawait channel.waitForConfirms();\n}
+async function save(id, transaction) {
+${CREATE}
+if (transaction) transaction.afterCommit(() => tell(loan.id));
+else await tell(loan.id);
+}
+exports.remind = async (id) => {\nawait save(id);\n};
+const Book = sequelize.define('book', {});
+exports.lend = async (id) => {
+${inTransaction('const book = await Book.create({ id }, { transaction });\nawait save(book.id, transaction);\nawait Book.create({}, { transaction });')}
+};`);
+
+  expect([refusal, outcome]).toEqual(['', 'written']);
 });
 
 it.each([
