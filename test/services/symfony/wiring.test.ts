@@ -37,6 +37,9 @@ return static function (Symfony\Component\DependencyInjection\Loader\Configurato
   );
 }
 
+const makeServicesPublic = (root) =>
+  edit(root, 'config/services.yaml', (text) => text.replace('autowire: true', 'autowire: true\n        public: true'));
+
 const projects: readonly (readonly [string, Dialect, ShopOptions])[] = [
   ['PHP configuration, on MySQL', 'mysql', { prepare: toPhpConfig }],
   [
@@ -51,16 +54,15 @@ const projects: readonly (readonly [string, Dialect, ShopOptions])[] = [
     "public services, its own schema and table names, and Debezium's columns",
     'postgresql',
     {
-      prepare: (root) =>
-        edit(root, 'config/services.yaml', (text) =>
-          text.replace('autowire: true', 'autowire: true\n        public: true'),
-        ),
+      prepare: makeServicesPublic,
       flags: {
         outbox: ['--schema', 'events', '--table', 'Outgoing', '--columns', 'debezium'],
         inbox: ['--table', 'received'],
       },
     },
   ],
+  // Symfony 5.4 has no `#[Exclude]`, so it wires each class of a copy that can be instantiated.
+  ['public services and a copy of the runtime', 'sqlite', { hasCopy: true, prepare: makeServicesPublic }],
   ['SQLite', 'sqlite', {}],
 ];
 

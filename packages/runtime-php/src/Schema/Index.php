@@ -15,11 +15,12 @@ final class Index
      * @param 'valid'|'invalid'|'being dropped'|'invisible'|'ignored'                          $state
      */
     public function __construct(
-        public string $name,
-        public array $keys,
-        public string $method,
-        public string $state,
-        public bool $isUnique,
+        // Symfony 5.4 ignores #[Exclude], and wires a copy's classes as services, so each argument needs a default.
+        public string $name = '',
+        public array $keys = [],
+        public string $method = 'btree',
+        public string $state = 'valid',
+        public bool $isUnique = false,
         public bool $isConstraint = false,
         public ?string $predicate = null,
     ) {}

@@ -14,7 +14,7 @@ final class IndexFixes
 
     private const MAX_NAME_LENGTH = 63;
 
-    public function __construct(private Table $table, private bool $isMysql) {}
+    public function __construct(private Table $table, private bool $isMysql = false) {}
 
     /** @return list<string> statements that create the usual index, and replace one that has its name */
     public function create(): array

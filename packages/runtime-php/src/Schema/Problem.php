@@ -12,8 +12,8 @@ final class Problem
 {
     /** @param list<string> $fix SQL statements */
     public function __construct(
-        public string $rule,
-        public string $message,
+        public string $rule = '',
+        public string $message = '',
         public array $fix = [],
         public string $severity = 'error',
     ) {}

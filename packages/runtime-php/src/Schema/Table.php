@@ -17,11 +17,11 @@ final class Table
      * @param list<string> $takenNames    only read on PostgreSQL, where an index name is unique in its schema
      */
     public function __construct(
-        public string $schema,
-        public string $name,
-        public bool $isOrdinary,
-        public array $columns,
-        public array $indexes,
+        public string $schema = '',
+        public string $name = '',
+        public bool $isOrdinary = true,
+        public array $columns = [],
+        public array $indexes = [],
         public bool $isPartitioned = false,
         public array $takenNames = [],
     ) {}
