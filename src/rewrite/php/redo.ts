@@ -12,10 +12,10 @@ import { contextFor, type RewriteInput } from '../engine/context.js';
 import { questionId } from '../engine/verdict.js';
 import { explainLoss } from './scope/failure-notices.js';
 import { readScopeOptions } from './scope/scope-options.js';
-import { expectsDispatch, findStores } from './reading/trace/store-calls.js';
+import { dropsEnvelope, expectsDispatch, findStores } from './reading/trace/store-calls.js';
 import { hasStoredInstances } from './rules/runtime.js';
 import { methodAround } from './rules/callers.js';
-import { findReaction, findThrownSendReaction } from './rules/reactions.js';
+import { findReaction, findSendReaction, findThrownSendReaction } from './rules/reactions.js';
 import { contains, describe, nameOf, type Located } from './reading/source/nodes.js';
 import { classAround, isTestFile } from './reading/source/project.js';
 import { isDefaultScope } from './reading/trace/actions.js';
@@ -34,7 +34,7 @@ export interface RewriteToRedo extends Place {
  * Returns the calls of the outbox that need a new rewrite:
  * - a scope that rolls back, where a `catch` around it may undo the same work;
  * - a default scope whose rollback drops a notice;
- * - a `store` whose row stays although a `catch` reacts to the failed dispatch;
+ * - a `store` whose row stays although a `catch` reacts to the failed dispatch, or that keeps the error from it;
  * - an `afterCommit` that the user never agreed to.
  */
 export function findPhpRewritesToRedo(input: RewriteInput): readonly RewriteToRedo[] {
@@ -66,11 +66,12 @@ function findReason(code: PhpCode, call: Located): string | null {
   // The explicit form's transaction ends with its stores, and their runtime gives a failed send one outcome.
   const hasOneOutcome = (node: PhpNode): boolean =>
     expectsDispatch({ file: call.file, node }) && hasStoredInstances({ code });
-  if (!isDefaultScope(call) && findStores(call).some(hasOneOutcome)) return null;
+  const isStore = nameOf(call.file, call.node) === 'store';
+  if (!isStore && !isDefaultScope(call) && findStores(call).some(hasOneOutcome)) return null;
   if (!isDefaultScope(call) && nameOf(call.file, call.node) === 'transactional' && findStores(call).length > 0)
     return null;
   try {
-    if (nameOf(call.file, call.node) === 'store') return findUndoneSend(code, call);
+    if (isStore) return hasOneOutcome(call.node) ? findBypassedCatch(code, call) : findUndoneSend(code, call);
     if (isDefaultScope(call)) return findLostNotice(code, call);
     const reaction = findReaction(code, call);
     if (reaction === undefined) return null;
@@ -79,20 +80,34 @@ function findReason(code: PhpCode, call: Located): string | null {
     // A refusal means that there was too much code to trace. Only a scope that rolls back is reported unchecked.
     if (!(error instanceof Refusal)) throw error;
     if (isDefaultScope(call)) return null;
-    if (nameOf(call.file, call.node) === 'store') return null;
+    if (isStore) return null;
     return 'The scope rolls its writes back after an error, and too much code reacts to that error to check it';
   }
 }
 
 /** Returns a reason if a `catch` reacts to the failed dispatch after a `store`, whose row stays and is sent later. */
 function findUndoneSend(code: PhpCode, store: Located): string | null {
-  const method = methodAround(store);
-  const dispatches = method === undefined ? [] : findOutboxCalls(method, /^dispatch$/);
-  const dispatch = dispatches.find(({ start }) => start >= store.node.end);
-  if (dispatch === undefined) return null;
-  const reaction = findThrownSendReaction(code, { file: store.file, node: dispatch });
+  const dispatch = findNextDispatch(store);
+  const reaction = dispatch && findThrownSendReaction(code, dispatch);
   if (reaction === undefined) return null;
   return `The stored message is sent later although ${describe(reaction)} may undo or repeat the work when its dispatch fails`;
+}
+
+/**
+ * Returns a reason if a `catch` needs the error of an outage, which the runtime now leaves to recovery. Only a patch
+ * that keeps the envelope was written before that.
+ */
+function findBypassedCatch(code: PhpCode, store: Located): string | null {
+  const dispatch = dropsEnvelope(store.node) ? undefined : findNextDispatch(store);
+  const reaction = dispatch && findSendReaction(code, [dispatch]);
+  if (reaction === undefined) return null;
+  return `While the broker is down, the dispatch no longer throws, so ${describe(reaction)} does not run`;
+}
+
+function findNextDispatch(store: Located): Located | undefined {
+  const method = methodAround(store);
+  const node = method && findOutboxCalls(method, /^dispatch$/).find(({ start }) => start >= store.node.end);
+  return node && { file: store.file, node };
 }
 
 /**

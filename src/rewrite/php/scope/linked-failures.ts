@@ -8,7 +8,7 @@ import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.j
 import { ancestorsOf, contains, findAll, findOwn, ofType } from '../reading/source/nodes.js';
 import { levelsOf, type Level, type TraceStep } from '../reading/trace/steps.js';
 
-const ACCESS = /\$\w+(?:\??->\w+(?:\(\))?)*/g;
+const ACCESS = /\$\w+(?:\??->\w+(?:\(\))?)*(?:\['[a-z_]\w*'\])*/gi;
 const CONSTANT = /^(?:true|false|null|\d+|'[^']*'|"[^"]*"|[\w\\]+::\w+)$/i;
 const isChoice = ofType('if_statement', 'else_if_clause', 'conditional_expression');
 
@@ -22,7 +22,7 @@ export function isLinkedFailure(publish: TraceStep, failure: TraceStep): boolean
     const facts = [...listFacts(site), ...(isTold ? listResultNames(site) : [])];
     return listTests(level)
       .filter(({ end }) => end >= site.node.end)
-      .some((test) => listAccesses(site, test).some((each) => facts.includes(each)));
+      .some((test) => overlaps(listAccesses(site, test), facts));
   });
 }
 
@@ -36,6 +36,11 @@ function listTests({ node, frame }: Level): readonly PhpNode[] {
 
 function listAccesses({ file }: Level, node: PhpNode): readonly string[] {
   return sourceOf(file, node).match(ACCESS) ?? [];
+}
+
+/** An array overlaps each of its entries, and two named entries are apart. */
+function overlaps(some: readonly string[], others: readonly string[]): boolean {
+  return some.some((a) => others.some((b) => a === b || a.startsWith(`${b}[`) || b.startsWith(`${a}[`)));
 }
 
 /** Returns what decides whether the dispatch runs or what it sends, and the flags that its branch sets. */
@@ -63,7 +68,7 @@ function returnsFailure(site: Level): boolean {
   if (value === undefined) return false;
   const text = sourceOf(site.file, value);
   const facts = listFlags(site).flatMap((each) => listAccesses(site, each));
-  return CONSTANT.test(text) ? !/^true$/i.test(text) : listAccesses(site, value).some((each) => facts.includes(each));
+  return CONSTANT.test(text) ? !/^true$/i.test(text) : overlaps(listAccesses(site, value), facts);
 }
 
 function listResultNames({ file, node }: Level): readonly string[] {

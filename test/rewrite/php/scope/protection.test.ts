@@ -329,6 +329,9 @@ skipRerun();
     ['whose flag leads to a throw', `${FLUSH} $isOk = true; if ($rows) { ${SEND} $isOk = false; } if (!$isOk) { ${THROW} }`, 'publish-in-catch'],
     ['whose error is thrown later', `${FLUSH} $errors = []; if ($rows) { $errors[] = $rows; ${SEND} } if (count($errors) > 0) { $this->fail(); }`, 'publish-in-catch'],
     ['whose condition is tested again', `${FLUSH} if ($rows) { ${SEND} } if ($rows) { ${THROW} }`, 'publish-in-catch'],
+    ['whose entry is tested again', `${FLUSH} if ($rows['late']) { ${SEND} } if ($rows['late']) { ${THROW} }`, 'publish-in-catch'],
+    ['whose entry leads to a throw', `${FLUSH} $errors = []; if ($rows) { $errors['late'] = true; ${SEND} } if ($errors) { ${THROW} }`, 'publish-in-catch'],
+    ['before a throw for another entry', `${FLUSH} if ($rows['notify']) { ${SEND} } if ($rows['late']) { ${THROW} }`, ''],
     ['of a helper whose result leads to a throw', `${FLUSH} $isOk = $this->admit($rows); if (!$isOk) { ${THROW} }`, 'publish-in-catch'],
     ['of a helper that succeeds with it', `${FLUSH} $isOk = $this->lend($rows); if (!$isOk) { ${THROW} }`, ''],
     ['on a branch before an unrelated throw', `${FLUSH} if ($rows) { ${SEND} } if ($order->getId() > 1) { ${THROW} }`, ''],
@@ -475,6 +478,27 @@ describe('the rewrites to redo', () => {
     expect(await findRewritesToRedo(inputOf(shop))).toMatchObject([
       { reason: expect.stringContaining('is sent later') },
     ]);
+  });
+
+  it.each([
+    ['writes', INSERT, [{ reason: expect.stringMatching(/no longer throws.*catch/) }]],
+    ['logs', "$this->logger->error('a');", []],
+  ])('with the explicit form of 0.4.0 on this runtime, under a catch that %s', async (_, reaction, expected) => {
+    skipRerun();
+    const body = String.raw`try {
+      $envelope = $this->em->wrapInTransaction(function () {
+        ${FLUSH}
+        return $this->outbox->store(new OrderPaid(1), alsoSends: true);
+      });
+      $this->bus->dispatch($envelope);
+    } catch (\RuntimeException) { ${reaction} }`;
+    const shop = subject(`${FLUSH} ${SEND}`);
+    await shop.rewrite('Subject.run', 'dual-publish');
+    const before = shop.read('Subject');
+    const after = before.replace(/(?<=function run\(.*\n\s*\{)[^]*?(?=\n {4}\}\n)/, () => body);
+    shop.write([{ file: 'src/Service/Subject.php', before, after }]);
+
+    expect(await findRewritesToRedo(inputOf(shop))).toMatchObject(expected);
   });
 
   const guarded = (reaction: string): string =>
