@@ -38,7 +38,8 @@ function install(folder: string): void {
   const manifest = JSON.parse(readFileSync(path.join(checkout, 'package.json'), 'utf8'));
   // npm 10 runs `prepare` in spite of --ignore-scripts, which could rebuild under running tests. A copy has no scripts.
   const copy = path.join(folder, 'copy');
-  for (const pattern of manifest.files as readonly string[]) {
+  // npm packs these two although `files` does not name them.
+  for (const pattern of [...(manifest.files as readonly string[]), 'LICENSE', 'README.md']) {
     const name = pattern.replace(/\/\*.*/, '');
     if (!name.startsWith('!')) cpSync(path.join(checkout, name), path.join(copy, name), { recursive: true });
   }
