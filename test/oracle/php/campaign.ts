@@ -95,6 +95,10 @@ async function prepare(host: Host, { programs, by, form = 'default', hasOutages 
   return { files, rewrites, baseline, oldBreaks };
 }
 
+/** ORM 2 hides a failed commit behind its own failed rollback. The explicit form has to throw the first, in the same class. */
+const FAILED_ROLLBACK = 'There is no active transaction';
+const FAILED_COMMIT = 'SQLSTATE[P0001]: Raise exception: 7 ERROR:  the commit fails';
+
 /** Several sabotages start from the same batch. */
 const sabotaged = new Map<string, ReturnType<typeof prepare>>();
 
@@ -133,7 +137,12 @@ async function check(host: Host, batch: Batch): Promise<Report> {
       // The explicit form's COMMIT is no longer that of the flush, so Doctrine wraps the database's error differently.
       const isOwnCommit =
         rewrite.codemods.includes('symfony-explicit') && expected.fault?.startsWith('commit') === true;
-      const toCause = (outcome: Outcome): Outcome => (isOwnCommit ? { ...outcome, error: outcome.cause } : outcome);
+      const isHidden = expected.old.cause?.endsWith(FAILED_ROLLBACK) === true;
+      const toCause = (outcome: Outcome): Outcome => {
+        if (!isOwnCommit) return outcome;
+        const error = isHidden ? (outcome.error?.replace(FAILED_ROLLBACK, FAILED_COMMIT) ?? null) : outcome.cause;
+        return { ...outcome, error };
+      };
       const runs: Runs = {
         ...expected,
         old: toCause(expected.old),

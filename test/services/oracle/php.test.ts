@@ -283,7 +283,7 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     ...repetitions<Sabotage>(
       ['a scope that rolls back', 'other-result', '->scope(together: true)', ''],
       ['a bus that commits the held write', 'protection-broken', ' || $this->isDispatching', '', onFlushingBus],
-      ['a postponed message that is stored first', 'protection-broken', '&& $mayPrecedeWrite', '&& false', postponed],
+      ['a postponed message that is stored first', 'stored-ahead', '&& $mayPrecedeWrite', '&& false', postponed],
       ['a row ahead of its write', 'stored-ahead', 'beforeFlush: [Changed::class]', 'beforeFlush: []', leftAhead],
       ['an error whose event follows', 'other-result', 'box->scope(', 'box->quiet('],
     ),

@@ -45,6 +45,7 @@ const add = async (id) => void (await db('items').insert({ id }));
 const inTransaction = (outer, work) => (outer ? work(outer) : db.transaction(work));
 const find = async (narrow) => await narrow(db('items')).first();
 const running = [];
+const leave = (...promises) => void Promise.allSettled(promises);
 const listeners = [];
 const listen = (listener) => listeners.push(listener);
 function start() {
@@ -95,14 +96,14 @@ async function loose(id) {
   await add(id);
   const copies = [id + '-copy'].map(async (copy) => addSlowly(copy));
   await tell(id);
-  running.push(...copies);
+  leave(...copies);
 }
 async function kept(id) {
   await add(id);
   const copy = addSlowly(id + '-copy');
   await tell(id);
   if (id.length > 5) await copy;
-  else running.push(copy);
+  else leave(copy);
 }
 async function background(id) {
   await add(id);
@@ -121,7 +122,12 @@ async function caught(id) {
   await to(db('items').insert({ id: 'seed' }));
   await tell(id);
 }
-const close = () => Promise.allSettled(running).then(() => db.destroy());
+async function close() {
+  await Promise.allSettled(running);
+  const { pool } = db.client;
+  while (pool.numUsed() + pool.numPendingAcquires() > 0) await new Promise((resolve) => setTimeout(resolve, 10));
+  await db.destroy();
+}
 `;
 
 const onPg = `const { Pool } = require('pg');

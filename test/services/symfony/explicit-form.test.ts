@@ -96,8 +96,8 @@ describe.each([
       shop = new Shop({ ...tillFiles, ...(hasListener && flushListener), ...(dialect === 'mariadb' && onMariadb) }, []);
       await runOk(shop.folder, ['migration', 'outbox', '--write'], url);
       for (const { name } of shapes) {
-        // On MySQL, no transaction may be put around the handler's own.
-        const needsScope = dialect === 'mariadb' && name === 'closure';
+        // A listener takes a transaction around the handler's own, which MySQL does not allow.
+        const needsScope = dialect === 'mariadb' && hasListener && name === 'closure';
         const wishes = dialect === 'mariadb' && !needsScope ? ({ form: 'explicit' } as const) : anyForm;
         const { reasons, record } = await shop.rewrite(`Till.${name}`, 'dual-publish', wishes);
         expect([reasons, record?.form === 'explicit'], name).toEqual([[], !needsScope]);
