@@ -29,6 +29,8 @@ await describeScenarios('a service in its surroundings', scenarios, ({ explicit,
   process.stderr.write(`By default: ${tally(explicit)}. With --form captured: ${tally(captured)}.\n`);
   // A few chosen seeds may all be of a shape that the explicit form does not fit.
   const share = scenarios.length < ROUND ? 0 : 0.6;
-  expect(count(explicit, 'explicit')).toBeGreaterThanOrEqual(share * explicit.length);
+  // A gap always takes a scope.
+  const gaps = scenarios.filter(({ shape }) => shape === 'callInGap').length;
+  expect(count(explicit, 'explicit')).toBeGreaterThanOrEqual(share * (explicit.length - gaps));
   for (const kinds of [explicit, captured]) expect(count(kinds, 'none')).toBeLessThanOrEqual(0.1 * kinds.length);
 });
