@@ -191,6 +191,10 @@ export class ScopeEdits implements RegionEdits {
    */
   commitBefore(statement: ts.Node, isShared = false): void {
     if (!this.isNew(statement, 'commitSoFar') || (isShared && this.hasSharedCommit(statement))) return;
+    // A line in the middle of the helper's own rewrite would keep that from being undone.
+    const next =
+      isShared && /^await commitSoFar\(\);?$/.test(statement.getText()) ? neighbourOf(statement, 1) : undefined;
+    if (next !== undefined) return this.commitBefore(next, isShared);
     this.allowAwait(enclosingFunction(statement));
     this.insertBefore(statement, [`await commitSoFar(${isShared ? '{ ifQuiet: true }' : ''})`]);
     this.needFunction(statement, 'commitSoFar');
@@ -243,9 +247,9 @@ export class ScopeEdits implements RegionEdits {
 
   /** True if another caller's rewrite has put a commit here. A helper's own commit does not count, since its undo removes that. */
   private hasSharedCommit(statement: ts.Node): boolean {
-    const statements: readonly ts.Node[] = statementOf(statement)?.list.statements ?? [];
-    const previous = statements[statements.indexOf(statement) - 1];
-    return [statement, previous].some((each) => each?.getText().startsWith('await commitSoFar({ ifQuiet'));
+    return [statement, neighbourOf(statement, -1)].some((each) =>
+      each?.getText().startsWith('await commitSoFar({ ifQuiet'),
+    );
   }
 
   allowAwait(fn: FunctionNode | null): void {
@@ -537,4 +541,10 @@ export interface ScopeEvent {
   readonly file: NewFile | null;
   /** The publishes whose messages take the route. */
   readonly steps: readonly PublishStep[];
+}
+
+function neighbourOf(statement: ts.Node, offset: 1 | -1): ts.Node | undefined {
+  const statements: readonly ts.Node[] = statementOf(statement)?.list.statements ?? [];
+  const at = statements.indexOf(statement);
+  return at < 0 ? undefined : statements[at + offset];
 }
