@@ -22,6 +22,7 @@ export interface Proxy {
 const sqlKeywords = /(?:begin|start|commit|rollback|savepoint|insert|select|update|delete|set)\b/gi;
 const mongodbCommand = /^(?:insert|update|delete|find|aggregate|commitTransaction|abortTransaction)(?=\0)/;
 const mysqlCommands = { query: 0x03, execute: 0x17 };
+const MYSQL_PREPARE = 0x16;
 
 /** Returns the keywords of a request, or null if it is no statement, as in a handshake. */
 function readKeywords(engine: TestDatabase['engine'], request: Buffer): string | null {
@@ -31,6 +32,9 @@ function readKeywords(engine: TestDatabase['engine'], request: Buffer): string |
   const keywords = text.match(sqlKeywords)?.join(' ').toUpperCase() ?? 'EXECUTE';
   if (engine === 'postgresql') return /^[QPB]/.test(text) ? keywords : null;
   const isFirstPacket = request[3] === 0;
+  // MariaDB's client executes a new statement without waiting for the answer to its preparation.
+  if (isFirstPacket && request[4] === MYSQL_PREPARE)
+    return readKeywords(engine, request.subarray(4 + request.readUIntLE(0, 3)));
   return isFirstPacket && Object.values(mysqlCommands).includes(request[4]) ? keywords : null;
 }
 

@@ -26,10 +26,12 @@ const cases = Array.from({ length: last - first }, (_, at) => first + at).flatMa
   ),
 );
 
-/** A stored call has the id of its request as its first argument. */
+/** A stored call has the id of its request, or of one of its rows, as its first argument. */
 function aboutOf({ payload }) {
   const stored = typeof payload === 'string' ? JSON.parse(payload) : payload;
-  return stored.about ?? `${/"(\w+(?:-\d+)?)"[,\]]/.exec(JSON.stringify(stored))[1]}.a`;
+  if (stored.about !== undefined) return stored.about;
+  const [, id, row = '.a'] = /"(\w+(?:-\d+)?)(\.\w)?"[,\]]/.exec(JSON.stringify(stored));
+  return `${id}${row}`;
 }
 
 async function runTool(cwd, ...args) {

@@ -25,7 +25,8 @@ const oldest = require('typescript-4.1') as typeof current;
 const joinedStacks = [
   ['typeorm', 'postgresql'],
   ['mikro-orm', 'postgresql'],
-  ...repetitions(['sequelize', 'mariadb'], ['knex', 'postgresql'], ['prisma', 'postgresql'], ['mongoose', 'mongodb']),
+  ['mongoose', 'mongodb'],
+  ...repetitions(['sequelize', 'mariadb'], ['knex', 'postgresql'], ['prisma', 'postgresql']),
 ] as const;
 
 /** Returns the errors in the generated files. Packages are untyped here, because TypeScript 4.1 cannot read today's typings. */

@@ -56,7 +56,7 @@ async function transact(connection: Connection, body: Body): Promise<void> {
 
 /** A document keeps its session, whose client is circular. A copy such as `{ ...document }` must still give JSON. */
 function end(session: Session): unknown {
-  Object.defineProperty(session, 'toJSON', { value: () => undefined, configurable: true });
+  Object.defineProperty(session, 'toJSON', { value: (): undefined => undefined, configurable: true });
   return session.endSession();
 }
 

@@ -18,7 +18,7 @@ export async function readBack(handle: Transaction, id: string): Promise<readonl
 export async function findVisible(handle: Transaction, ids: readonly string[]): Promise<readonly string[]> {
   const filter = { _id: { $in: ids.map((id) => id.toLowerCase()) } };
   const found = await collectionOf<OutboxDocument>(handle, settings.outbox).find(filter, fromPrimary).toArray();
-  return found.map(({ _id }) => _id);
+  return found.map(({ _id }: OutboxDocument) => _id);
 }
 
 /** Only its session can tell that a transaction is open, so ask that first. */
