@@ -17,6 +17,10 @@ final class OutboxifyBundle extends Bundle
 
     public function build(ContainerBuilder $container): void
     {
+        // On Symfony 5.4, `debug:config` and `config:dump-reference` build each bundle again, on a compiled container.
+        if ($container->isCompiled()) {
+            return;
+        }
         $container->setParameter(self::MARKER, true);
         // After Messenger's pass, which defines the services of each bus.
         $container->addCompilerPass(new ApplicationServicesPass(), PassConfig::TYPE_BEFORE_OPTIMIZATION, -64);
