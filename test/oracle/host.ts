@@ -309,7 +309,7 @@ export async function createHost(
     const route = routes.find((each) => each.type === type);
     if (route === undefined) throw new Error(`The row of '${type}' has no route.`);
     const { sent } = recorder.start(null);
-    const message = { payload: JSON.stringify(parse(row['payload'])), delivery: parse(row['delivery']) };
+    const message = { id: idOf(row), payload: JSON.stringify(parse(row['payload'])), delivery: parse(row['delivery']) };
     await new CallPublisher(() => undefined).publishCaptured(route, message as never);
     await recorder.settle();
     return sent.length === 1 ? sent[0] : { id: null, address: `${sent.length} messages`, body: parse(row['payload']) };
@@ -404,7 +404,8 @@ export async function createHost(
 type Routes = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
 const parse = (value: unknown): Row => (typeof value === 'string' ? JSON.parse(value) : value) as Row;
-const isCall = (row: Row): boolean => 'bodyAt' in parse(parse(row['delivery'] ?? {})['options'] ?? {});
+const isCall = (row: Row): boolean =>
+  ['bodyAt', 'storedCall'].some((key) => key in parse(parse(row['delivery'] ?? {})['options'] ?? {}));
 
 function isCalledProtected(row: Row): boolean {
   const note = parse(row['delivery'] ?? {})['commitNote'];

@@ -42,7 +42,10 @@ export async function runConcurrently(
       await pair.database.query(SCHEMA);
       const outcomes: Outcome[] = [];
       for (const program of programs)
-        for (const lead of leads) outcomes.push(await race(pair, program, { lead, form }));
+        for (const lead of leads) {
+          const unstored = form === 'closed' ? [] : listUnstored(files[`${folderOf(program)}/Controller.php`] ?? '');
+          outcomes.push(await race(pair, program, { lead, unstored }));
+        }
       return outcomes;
     } finally {
       await pair.close();
@@ -62,10 +65,19 @@ export async function runConcurrently(
   }));
 }
 
+/**
+ * Returns the first words of the messages that get no row in a default scope. A `next` precedes its write, so it gets one
+ * only if it waits for that flush. Another message lacks it only where its scope states that gap.
+ */
+function listUnstored(patch: string): readonly string[] {
+  const withGap = patch.match(/(?<=beforeFlush: \[Placed::class\], protection: 'gap'\)[^"]*")\w+/g) ?? [];
+  return /afterFlush: true[^"]*"next/.test(patch) ? withGap : ['next', ...withGap];
+}
+
 async function race(
   pair: Pair,
   program: ConcurrentProgram,
-  { lead, form }: { lead: number; form: Form },
+  { lead, unstored }: { lead: number; unstored: readonly string[] },
 ): Promise<Outcome> {
   const column = async (sql: string): Promise<string[]> =>
     (await pair.database.query({ text: sql, rowMode: 'array' })).rows.map(String).sort();
@@ -75,8 +87,7 @@ async function race(
   const responses = await pair.race(controllerOf(program), lead);
   const sent = responses.flatMap((each) => each.sent);
   const steps = sent.map(({ step }) => step).sort();
-  // A `next` precedes its write, so only one transaction around both may store it.
-  const stored = steps.filter((step) => form === 'closed' || !step.startsWith('next'));
+  const stored = steps.filter((step) => !unstored.some((word) => step.startsWith(word)));
   const queued = await column("SELECT substring(body FROM '(?:both|done) [a-z0-9 ]+') FROM messenger_messages");
   return {
     errors: responses.flatMap(({ error }) => error ?? []),

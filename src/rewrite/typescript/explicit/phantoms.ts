@@ -9,12 +9,12 @@ import { describeCallInWay } from '../scope/broker-calls.js';
 import { describeHookBeforeSend } from '../scope/commit-hooks.js';
 import { describeLockedValue } from '../scope/locked-values.js';
 import { catchesAt, passesOn } from '../scope/catches.js';
-import { loopsAround } from '../scope/order.js';
-import { describe, fileOf, rangeOf } from '../reading/code/steps.js';
+import { loopsAround, mayPrecede } from '../scope/order.js';
+import { describe, fileOf, isWrite, rangeOf } from '../reading/code/steps.js';
 import { seesOtherValues } from '../rules/changed-values.js';
 import { makeAsync } from '../writing/edits/wrap.js';
 import { checkNarrowing } from './inert-code.js';
-import { checkOwner, type OwnTransaction } from './own-transactions.js';
+import { checkOwner, listQueriesIn, type OwnTransaction } from './own-transactions.js';
 import type { Placement } from './placement.js';
 import { readPublication, type Publication } from './publishers.js';
 import type { FormState, Site } from './sites.js';
@@ -73,10 +73,11 @@ export function placePhantoms(
 /** `commit` is the statement that commits, if the code does that by hand. */
 function checkPhantom(
   state: FormState,
-  { body }: OwnTransaction,
+  own: OwnTransaction,
   publication: Publication,
   commit: ts.Statement | null,
 ): void {
+  const { body } = own;
   const { send, expression, statement, timing, isRead, goesOn } = publication;
   const level = { frame: body, node: expression };
   const isInTransaction = (node: ts.Node): boolean => commit === null || !isInside(commit, node);
@@ -99,6 +100,13 @@ function checkPhantom(
     refuse('publisher-does-more', `What ${describe(expression)} does after its send would leave the transaction.`);
   if (commit !== null && !isInside(statement, commit.parent))
     refuse('transaction-shape', `${describe(commit)} is not in the block of the publish.`);
+  const writes = listQueriesIn(state, own).filter(isWrite);
+  // The row would say that its transaction has no write, and `status` and `prove` would report that.
+  if (writes.length > 0 && !writes.some((write) => mayPrecede(state.steps, write, send.step)))
+    refuse(
+      'transaction-shape',
+      `${describe(expression)} precedes every write of its transaction. Move it behind them.`,
+    );
   checkNarrowing(state.code, [expression], []);
   if (seesOtherValues(state, level))
     refuse('message-changed-behind', `${describe(expression)} would see other values after the commit.`);

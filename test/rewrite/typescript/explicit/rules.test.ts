@@ -18,6 +18,10 @@ const onKnex = {
   earlierWrite: ['dual-publish-direct last-write', `await db('logs').insert({ id });\n${save}\n${send}`],
   twoSites: [NEW, `${save}\n${send}\nawait db('fees').insert({ id });\nawait queue.add('charged', { id });`],
   alternatives: [NEW, `if (flag) {\n${save}\n} else {\nawait db('loans').where({ id }).update({ flag });\n}\n${send}`],
+  publishesFirst: [
+    'transaction-shape',
+    `await db.transaction(async (trx) => {\n${send}\nawait trx('loans').insert({ id });\n});`,
+  ],
   optionalWrite: ['conditional-publish', `if (flag) ${save}\n${send}`],
   handleGoesDown: [NEW, `await keep(id);\n${send}`, `${saver(save)}\nconst keep = (id) => store(id);`],
   helperHasHandle: [NEW, `await store(id);\n${send}`, "const store = (id, on = db) => on('loans').insert({ id });"],
