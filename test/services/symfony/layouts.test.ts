@@ -1,11 +1,13 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, inject, it } from 'vitest';
 import { php, Shop } from './runtime/shop.js';
 import { isHere } from '../target.js';
 
 const FRAMEWORK = 'Symfony\\Bundle\\FrameworkBundle\\FrameworkBundle';
 const DOCTRINE = 'Doctrine\\Bundle\\DoctrineBundle\\DoctrineBundle';
+/** Symfony 8 has no lazy objects of its own. */
+const lazyObjects = inject('symfony') === '8.1' ? '[enableNativeLazyObjects, [true]]' : '';
 
 function kernel(name: string, bundles: readonly string[], body: string): Record<string, string> {
   return {
@@ -55,7 +57,7 @@ function addKernels(root: string): void {
         autowire: false
         arguments:
             - !service { class: Doctrine\DBAL\Connection, factory: [Doctrine\DBAL\DriverManager, getConnection], arguments: ['%env(json:CONNECTION)%'] }
-            - !service { class: Doctrine\ORM\Configuration, factory: [Doctrine\ORM\ORMSetup, createAttributeMetadataConfiguration], arguments: [[], true] }
+            - !service { class: Doctrine\ORM\Configuration, factory: [Doctrine\ORM\ORMSetup, createAttributeMetadataConfiguration], arguments: [[], true], calls: [${lazyObjects}] }
 `,
     ...kernel('NoDoctrine', [FRAMEWORK], importing('config/*.yaml')),
     'apps/NoDoctrine/config/services.yaml': `framework: { secret: none }\n${fewServices}`,

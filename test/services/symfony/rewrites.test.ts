@@ -190,7 +190,12 @@ describe.each(['postgresql', 'mariadb'] as const)('writes that share a transacti
       const url = isMysql ? db.url.replace(/^\w+:/, 'mysql:') : db.url;
       env = { ...process.env, APP_ENV: 'prod', DATABASE_URL: url, MESSENGER_TRANSPORT_DSN: 'in-memory://' };
       const tagged = `class Tagged implements OrderEvent { public function __construct(public int $id = 0, public string $eventId = '018f2b6a-0000-4000-8000-000000000001') {} }`;
-      const services = { 'src/Service/Bank.php': bank('Bank'), 'src/Service/Tagged.php': inService(tagged) };
+      const services = {
+        'src/Service/Bank.php': bank('Bank'),
+        'src/Service/Tagged.php': inService(tagged),
+        // Symfony 8 refuses the entry of a class that is missing.
+        'config/services.yaml': shopFiles([])['config/services.yaml'].replace(/^ {4}App\\Service[^]*/m, ''),
+      };
       shop = new Shop({ ...shopFiles([]), ...accountFiles, ...(isMysql ? onMariadb : {}), ...services }, []);
       for (const role of ['outbox', 'inbox']) await runOk(shop.folder, ['migration', role, '--write'], url);
       for (const method of isMysql ? ['transfer', 'deposit', 'tag', 'consume'] : ['transfer', 'log']) {
