@@ -98,6 +98,8 @@ describe.each(databases.filter(({ server }) => server.available && kafka.availab
         promisify(execFile)(
           process.execPath,
           [
+            // KafkaJS sets such a timer itself.
+            '--disable-warning=TimeoutNegativeWarning',
             '-e',
             `const m = require('./src/orders'); m.producer.connect().then(() => m.${handler}).then(() => process.exit())`,
           ],
