@@ -72,7 +72,12 @@ export async function buildOldService(service: OldService, { node, database, env
     symlinkSync(path.join(kept, 'node_modules', name), path.join(root, 'node_modules', name), 'junction');
   for (const command of setUp) await runOk(root, command.replace('migration outbox', `$& --form ${form}`).split(' '));
   await installRuntime(root);
-  await runOk(root, ['rewrite', 'addHive', '--to', 'dual-publish', '--write']);
+  const rewrite = ['rewrite', 'addHive', '--to', 'dual-publish', '--write'];
+  await runOk(root, rewrite).catch((error: Error) =>
+    error.message.includes("pass '--form captured'")
+      ? runOk(root, [...rewrite, '--form', 'captured'])
+      : Promise.reject(error),
+  );
 
   const variables = { ...env, DATABASE_URL: database.url, QUEUE: `visits_${randomBytes(5).toString('hex')}` };
   const runNode = async (...args: readonly string[]): Promise<string> => {
@@ -157,7 +162,7 @@ export async function expectProtection(built: Built, { database }: Surroundings)
   expect(received?.sort()).toEqual([...numbered('hive', 20), 'unsent'].sort());
 }
 
-/** A handler that does not fit the explicit form gets a scope, which then joins the registered pool. */
+/** A handler that does not fit the explicit form is given a scope, which then joins the registered pool. */
 export async function expectExplicitProtection(service: OldService, surroundings: Surroundings): Promise<void> {
   await expectProtection(await buildOldService({ ...service, form: 'explicit' }, surroundings), surroundings);
 }
