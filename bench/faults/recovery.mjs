@@ -8,7 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { withConnection } from '../../dist/src/check/schema/connection.js';
 
 const { Queue } = createRequire(new URL('../../test/tools/package.json', import.meta.url))('bullmq');
-const shutdowns = ['pool', 'exit', 'none'];
+/** The shutdown of each replica. The runtime listens for no signal, so only a clean one waits for the marks of its sends. */
+const [clean, abrupt] = [['pool', 'flush', 'flush'], ['exit', 'none', 'none']];
 
 /** `mayRepeat`: a kill can fall between a send and its note, also that of another request. */
 export function recoveryFaults(isQuick) {
@@ -25,6 +26,7 @@ export function recoveryFaults(isQuick) {
     killed('in recovery, after its send', 'recovery after send', { FAILS: '3' }),
     { point: 'recovery: broker down for 20 s, sends fail', mayRepeat: true, act: (fleet) => outage(fleet, 20_000) },
     restarts,
+    { ...restarts, point: 'recovery: restarts that wait for no mark', shutdowns: abrupt, mayRepeat: true },
     { point: 'recovery: broker down for five minutes, sends are held', env: { HOLDS: 'on', OUTBOX_RECOVERY_GRACE_MS: '' }, act: (fleet) => outage(fleet, 300_000) },
   ];
 }
@@ -64,7 +66,7 @@ export async function runRecovery({ servers, code, dialect, fault }) {
   const name = `recovery_${randomBytes(4).toString('hex')}`;
   const [database, { url: redisUrl }] = [await servers.createDatabase(dialect, name), await servers.redis()];
   const base = { PATH: process.env.PATH, OUTBOX: code.folder(dialect, 'rabbitmq'), DATABASE_URL: database.url, REDIS_URL: redisUrl, QUEUE: name };
-  const fleet = createFleet(servers, { ...base, OUTBOX_RECOVERY_GRACE_MS: '3000', ...fault.env });
+  const fleet = createFleet(servers, { ...base, OUTBOX_RECOVERY_GRACE_MS: '3000', ...fault.env }, fault.shutdowns);
   const select = (statement) => withConnection(database.url, (connection) => connection.query(statement));
   const count = async (condition) => Number((await select(`SELECT COUNT(*) AS n FROM outbox WHERE ${condition}`))[0].n);
   let queue;
@@ -93,7 +95,7 @@ export async function runRecovery({ servers, code, dialect, fault }) {
   }
 }
 
-function createFleet(servers, env) {
+function createFleet(servers, env, shutdowns = clean) {
   const open = new Set();
   let isPaused = false;
   const fleet = {

@@ -1,6 +1,7 @@
 // One replica of a service at dual-publish with recovery. `POST /<id>` saves an order and adds its job to a queue of BullMQ.
 //   KILL=<place>    dies at that place, once it has passed it KILL_AFTER times
-//   SHUTDOWN=pool   closes server, pool and queue on SIGTERM; `exit` exits when the server has closed; `none` has no handler
+//   SHUTDOWN=pool   closes server, pool and queue on SIGTERM; `exit` exits when the server has closed, `flush` after
+//                   `flushSendNotes`; `none` has no handler
 //   HOLDS=on        the client keeps a send during an outage, and otherwise fails it
 //   FAILS=<n>       the handler's send fails for each nth order
 //   IDLE_MS=<n>     the scope's `idleMs`. Without it, the scope is the one that a rewrite writes
@@ -52,6 +53,7 @@ const server = createServer(({ url }, response) => {
 }).listen(0, '127.0.0.1', () => process.send(server.address().port));
 
 if (SHUTDOWN === 'exit') process.on('SIGTERM', () => server.close(() => process.exit(0)));
+if (SHUTDOWN === 'flush') process.on('SIGTERM', () => server.close(() => generated('send-notes').flushSendNotes().then(() => process.exit(0))));
 if (SHUTDOWN === 'pool') process.on('SIGTERM', () => server.close(() => pool.end().then(() => queue.close())));
 // No replica outlives the bench.
 process.on('disconnect', () => process.exit());

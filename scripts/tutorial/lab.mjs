@@ -113,6 +113,9 @@ async function printTickets() {
 async function restart() {
   const isEmpty = async () => (await query(env.DATABASE_URL, "SELECT 1 FROM outbox WHERE status <> 'sent'")).length === 0;
   const server = await runUntil('dist/server.js', async (output) => output.includes('listening') && (await isEmpty()));
+  // Recovery logs a row after it has marked it. A relay logs none.
+  const deadline = Date.now() + 3_000;
+  await until('The log of recovery', () => server.output.includes('recovered') || Date.now() > deadline);
   await stop(server);
   console.log(server.output.trimEnd());
 }
