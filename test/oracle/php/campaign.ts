@@ -95,7 +95,7 @@ async function prepare(host: Host, { programs, by, form = 'default', hasOutages 
   return { files, rewrites, baseline, oldBreaks };
 }
 
-/** ORM 2 hides a failed commit behind its own failed rollback. The explicit form has to throw the first, in the same class. */
+/** ORM 2 hides a failed commit behind its own failed rollback. The explicit form may throw either, in the same class. */
 const FAILED_ROLLBACK = 'There is no active transaction';
 const FAILED_COMMIT = 'SQLSTATE[P0001]: Raise exception: 7 ERROR:  the commit fails';
 
