@@ -5,6 +5,7 @@
  *     if (!$isOk) { throw new Refused(); }
  */
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import { shareSource } from '../../engine/common-sources.js';
 import { ancestorsOf, contains, findAll, findOwn, ofType } from '../reading/source/nodes.js';
 import { levelsOf, type Level, type TraceStep } from '../reading/trace/steps.js';
 
@@ -22,8 +23,30 @@ export function isLinkedFailure(publish: TraceStep, failure: TraceStep): boolean
     const facts = [...listFacts(site), ...(isTold ? listResultNames(site) : [])];
     return listTests(level)
       .filter(({ end }) => end >= site.node.end)
-      .some((test) => overlaps(listAccesses(site, test), facts));
+      .some((test) => overlaps(listAccesses(site, test), facts) || hasCommonSource(site, level.node, test));
   });
+}
+
+/** Two conditions can say the same in other words, as `$report['errors']` and `!$report['valid']` do. */
+function hasCommonSource(site: Level, failure: PhpNode, test: PhpNode): boolean {
+  const own = listTests(site).filter(({ parent }) => parent !== null && !contains(parent, failure));
+  return own.length > 0 && shareSource(listSources(site, own), listSources(site, [test]));
+}
+
+/** Returns what conditions read, and what the local variables among that are computed from. */
+function listSources(site: Level, tests: readonly PhpNode[]): readonly string[] {
+  const assignments = findAll([site.frame.fn], ofType('assignment_expression'));
+  const sources = new Set(tests.flatMap((test) => listAccesses(site, test)));
+  for (const access of sources) {
+    const [variable = access] = access.split(/\W(?<!\$)/);
+    if (variable === '$this') continue;
+    for (const assignment of assignments) {
+      const target = fieldOf(assignment, 'left');
+      if (target !== undefined && listAccesses(site, target).includes(variable))
+        for (const each of listAccesses(site, assignment)) sources.add(each);
+    }
+  }
+  return [...sources].filter((each) => each !== '$this');
 }
 
 /** Returns the conditions of the branches around a node. */
@@ -49,7 +72,7 @@ function listFacts(site: Level): readonly string[] {
   return [...listTests(site), ...chosen, ...listFlags(site)].flatMap((each) => listAccesses(site, each));
 }
 
-/** Returns the targets of `$isOk = false`, `$errors[] = …` and `$failures++` in the branch of a node. */
+/** Returns the targets of `$isOk = false`, `$errors[] = …`, `$report['error'] = …` and `$failures++` in the branch of a node. */
 function listFlags({ file, node, frame }: Level): readonly PhpNode[] {
   const isBranch = (each: PhpNode): boolean =>
     each.type === 'catch_clause' || (each.field !== 'condition' && each.parent !== null && isChoice(each.parent));
@@ -57,7 +80,7 @@ function listFlags({ file, node, frame }: Level): readonly PhpNode[] {
   return findOwn(branch, ofType('assignment_expression', 'update_expression')).flatMap((change) => {
     const [target, value] = [fieldOf(change, 'left'), fieldOf(change, 'right')];
     if (target === undefined) return [change];
-    return sourceOf(file, target).endsWith('[]') || CONSTANT.test(sourceOf(file, value)) ? [target] : [];
+    return sourceOf(file, target).endsWith(']') || CONSTANT.test(sourceOf(file, value)) ? [target] : [];
   });
 }
 

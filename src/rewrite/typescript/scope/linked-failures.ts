@@ -6,7 +6,8 @@
  */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isAssignment, isInside, nodesBelow, unwrap } from '../../../editing/ast.js';
-import { identifiersIn } from '../../../editing/scope.js';
+import { findVariable, identifiersIn, isLocalName } from '../../../editing/scope.js';
+import { shareSource } from '../../engine/common-sources.js';
 import type { Code } from '../reading/code/code.js';
 import type { Level } from '../reading/code/steps.js';
 import { isRejection } from '../reading/code/uses.js';
@@ -56,11 +57,43 @@ function listFailures({ fn, site, end }: Stretch): readonly ts.Node[] {
 
 /** True if a condition of the failure follows from the facts, and none contradicts them. */
 function dependsOn(failure: ts.Node, site: ts.Node, facts: readonly Fact[]): boolean {
-  const outcomes = listGuards(failure)
-    .filter(({ test }) => test.end >= site.end && !isEarlyFailure(test, failure))
+  const guards = listGuards(failure).filter(({ test }) => test.end >= site.end && !isEarlyFailure(test, failure));
+  const outcomes = guards
     .map(toFact)
     .flatMap(([text, needed]) => evaluate(text, facts).map((is) => is === null || is === needed));
-  return outcomes.length > 0 && outcomes.every(Boolean);
+  return outcomes.length > 0 ? outcomes.every(Boolean) : hasCommonSource(site, failure, guards);
+}
+
+/** Two conditions can say the same in other words, as `report.errors.length > 0` and `!report.isValid` do. */
+function hasCommonSource(site: ts.Node, failure: ts.Node, guards: readonly Guard[]): boolean {
+  const own = listGuards(site).filter(({ test }) => {
+    const choice = ts.findAncestor(test, ts.isStatement);
+    return choice !== undefined && isInside(site, choice) && !isInside(failure, choice);
+  });
+  return own.length > 0 && shareSource(listSources(own), listSources(guards));
+}
+
+/** Returns what conditions read, and what the local variables among that are computed from. */
+function listSources(guards: readonly Guard[]): readonly string[] {
+  const names = new Set(guards.flatMap(({ test }) => identifiersIn(test)));
+  const sources: string[] = [];
+  for (const name of names) {
+    if (!isLocalName(name)) continue;
+    const variable = findVariable(name, name.text);
+    const owner = ts.findAncestor(
+      variable ?? undefined,
+      (node) => ts.isVariableDeclaration(node) || ts.isParameter(node),
+    );
+    if (owner !== undefined && ts.isVariableDeclaration(owner)) {
+      // One result counts as a whole, also if it is destructured.
+      sources.push(String(owner.pos));
+      for (const each of owner.initializer === undefined ? [] : identifiersIn(owner.initializer)) names.add(each);
+    } else {
+      const access = ts.findAncestor(name, ({ parent }) => !ts.isPropertyAccessExpression(parent));
+      sources.push((access ?? name).getText());
+    }
+  }
+  return sources;
 }
 
 /** Returns what each fact that concerns a condition says of it. */

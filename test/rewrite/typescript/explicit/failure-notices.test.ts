@@ -97,6 +97,24 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
       inCallback(`await queue.add(isLate ? 'declined' : 'lent', { id });\nif (isLate) ${THROW}`),
     ],
     ['before a throw under the same condition', inCallback(`if (isLate) ${NOTICE}\nif (isLate) ${THROW}\n${LENT}`)],
+    [
+      'whose condition shares a source with that of a throw',
+      inCallback(
+        `const late = isLate.filter(Boolean);\nconst fits = !late[0];\nif (late[0]) ${NOTICE}\nif (!fits) ${THROW}`,
+      ),
+    ],
+    [
+      'whose result leads to a throw by another property',
+      inCallback(`const report = JSON.parse(isLate);\nif (report.late) ${NOTICE}\nif (!report.fits) ${THROW}`),
+    ],
+    [
+      'whose result is destructured',
+      inCallback(`const { late, fits } = JSON.parse(isLate);\nif (late) ${NOTICE}\nif (!fits) ${THROW}`),
+    ],
+    [
+      'whose argument tells of errors in two properties',
+      inCallback(`if (isLate.errors) ${NOTICE}\nif (!isLate.fits) ${THROW}`),
+    ],
   ])('refuses a notice %s', async (_, body) => {
     expect(await listRefusals(body)).toEqual(['publish-in-catch']);
   });
@@ -131,6 +149,7 @@ describe.each(['explicit', 'captured'])('the %s form', (form) => {
     ['of a helper whose flag does', inCallback(`const result = await review(id);\nif (result.isOk) ${THROW}`)],
     ['of a helper whose state does', inCallback(`const { state } = await review(id);\nif (state === 'lent') ${THROW}`)],
     ['of a helper with an unrelated result', inCallback(`if (!(await lookUp(id, isLate))) ${THROW}`)],
+    ['before a throw for another option', inCallback(`if (isLate.notify) ${LENT}\nif (isLate.strict) ${THROW}`)],
     ['between two checks', inCallback(`if (!id) ${THROW}\n${LENT}\nif (isLate) ${THROW}`)],
     [
       'whose flag throws after the commit',
