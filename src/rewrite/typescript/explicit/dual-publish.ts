@@ -24,15 +24,16 @@ import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
 import { planSends } from '../scope/deferral.js';
 import { checkFailureNotices } from '../scope/failure-notices.js';
+import { precedes } from '../scope/order.js';
 import { followsOneWrite } from '../scope/protection.js';
 import type { Send } from '../scope/sends.js';
 import { passesThrough } from '../reading/calls/repeated-calls.js';
 import type { Code } from '../reading/code/code.js';
 import { Budget } from '../reading/code/limits.js';
-import { cite, isQuery, isStoredCall, levelsOf, rangeOf } from '../reading/code/steps.js';
+import { cite, isQuery, isStoredCall, levelsOf, rangeOf, type Level, type TraceStep } from '../reading/code/steps.js';
 import { anchorsOf, openersOf } from '../reading/region/region.js';
 import { rootFrame } from '../reading/region/sync-region.js';
-import { framesOf } from '../reading/trace/step-index.js';
+import { framesOf, indexOf } from '../reading/trace/step-index.js';
 import { Tracer } from '../reading/trace/tracer.js';
 import { hasIdInBody, needsIdInBody } from '../rules/id-place.js';
 import { checkCollections, checkReplicaSet } from '../rules/mongodb-rules.js';
@@ -65,8 +66,9 @@ export function planOutboxEvents(
   const sends = planSends(state, false, false);
   const isReported = (send: Send): boolean => findings.some((finding) => isSendOf(finding, send));
   checkFailureNotices(state, sends.filter(isReported));
+  const announcing = sends.filter((send) => isReported(send) || !followsCallersWrite(state, sends, send));
   const sites = listSites(state, sends.filter(isReported)).map((site): PlacedSite => {
-    const isWhole = site.sends.every((send) => followsOneWrite(state, sends, send)) && coversWrites(state, site);
+    const isWhole = site.sends.every((send) => followsOneWrite(state, announcing, send)) && coversWrites(state, site);
     return { ...site, ...placeSite(state, site), protection: isWhole ? 'all-writes' : 'last-write' };
   });
   const siteOf = (finding: Finding): PlacedSite => {
@@ -146,6 +148,18 @@ export function isSendOf({ publish }: Finding, { step }: Send): boolean {
     isSameCall &&
     [step.call, ...levelsOf(step).map(({ node }) => node)].some((node) => isWithin(entry.span, rangeOf(node)))
   );
+}
+
+/** True if a helper publishes after a write of the handler that has no message yet. The helper's event does not commit with that. */
+function followsCallersWrite({ steps }: FormState, sends: readonly Send[], { step }: Send): boolean {
+  const callOf = (level: Level): ts.Node | undefined => levelsOf(level).at(-1)?.node;
+  const writes = indexOf(steps).writes.all.filter((write) => precedes(steps, write, step));
+  const hasMessage = (write: TraceStep): boolean =>
+    sends.some(
+      (send) =>
+        precedes(steps, write, send.step) && (callOf(send.step) === callOf(write) || precedes(steps, send.step, step)),
+    );
+  return writes.some((write) => callOf(write) === callOf(step)) && !writes.every(hasMessage);
 }
 
 /** False if a write of the site's findings has committed before its transaction, or is not a query of the trace. */

@@ -9,7 +9,7 @@ import { describeCallInWay } from '../scope/broker-calls.js';
 import { describeHookBeforeSend } from '../scope/commit-hooks.js';
 import { describeLockedValue } from '../scope/locked-values.js';
 import { catchesAt, passesOn } from '../scope/catches.js';
-import { loopsAround, mayPrecede } from '../scope/order.js';
+import { loopsAround, precedes, runsWith } from '../scope/order.js';
 import { describe, fileOf, isWrite, rangeOf } from '../reading/code/steps.js';
 import { seesOtherValues } from '../rules/changed-values.js';
 import { makeAsync } from '../writing/edits/wrap.js';
@@ -101,11 +101,12 @@ function checkPhantom(
   if (commit !== null && !isInside(statement, commit.parent))
     refuse('transaction-shape', `${describe(commit)} is not in the block of the publish.`);
   const writes = listQueriesIn(state, own).filter(isWrite);
+  const earlier = writes.filter((write) => precedes(state.steps, write, send.step));
   // The row would say that its transaction has no write, and `status` and `prove` would report that.
-  if (writes.length > 0 && !writes.some((write) => mayPrecede(state.steps, write, send.step)))
+  if (earlier.length < writes.length && !earlier.some((write) => runsWith(write, send.step, earlier)))
     refuse(
       'transaction-shape',
-      `${describe(expression)} precedes every write of its transaction. Move it behind them.`,
+      `${describe(expression)} can precede every write of its transaction. Move it behind them.`,
     );
   checkNarrowing(state.code, [expression], []);
   if (seesOtherValues(state, level))

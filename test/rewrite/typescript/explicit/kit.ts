@@ -19,7 +19,8 @@ export function setUp(files: Readonly<Record<string, string>>, packages: readonl
 export function openPlanner(cwd: string) {
   const input = openProject(cwd);
   const findingsOf = (name: string) => {
-    const finding = input.analysis.result.findings.find(({ handler }) => handler.file.startsWith(`src/${name}.`));
+    const inFile = input.analysis.result.findings.filter(({ handler }) => handler.file.startsWith(`src/${name}.`));
+    const finding = inFile.find(({ handler }) => handler.name === name) ?? inFile[0];
     if (finding === undefined) throw new Error(`'${name}' has no finding`);
     return findingsOfHandler(input.analysis, finding);
   };

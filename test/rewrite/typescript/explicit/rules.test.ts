@@ -11,6 +11,8 @@ const [NEW, CALLBACK, BY_HAND] = ['dual-publish-direct', 'join-callback', 'join-
 );
 const saver = (body: string) => `async function store(id) {\n${body}\n}`;
 const teller = (body: string) => `async function tell(id) {\n${body}\n}`;
+const biller =
+  "async function bill(id) {\nawait db('fees').insert({ id });\nawait queue.add('charged', { id });\n}\nexports.bill = bill;";
 
 /** Each handler's outcome, its body, and the functions beside it. */
 const onKnex = {
@@ -22,6 +24,20 @@ const onKnex = {
     'transaction-shape',
     `await db.transaction(async (trx) => {\n${send}\nawait trx('loans').insert({ id });\n});`,
   ],
+  mayPublishFirst: [
+    'transaction-shape',
+    `await db.transaction(async (trx) => {\nif (flag) await trx('logs').insert({ id });\n${send}\nawait trx('loans').insert({ id });\n});`,
+  ],
+  publishesFirstInEachAttempt: [
+    'transaction-shape',
+    `for (let attempt = 0; ; attempt++) {\ntry {\nreturn await db.transaction(async (trx) => {\n${send}\nawait trx('loans').insert({ id });\n});\n} catch (error) {\nif (attempt === 1) throw error;\n}\n}`,
+  ],
+  writesBeforeOtherHandler: [
+    'dual-publish-direct last-write',
+    `await db('logs').insert({ id });\nawait bill(id);\n${save}\n${send}`,
+    biller,
+  ],
+  followsOtherHandler: [NEW, `await bill(id);\n${save}\n${send}`, biller],
   optionalWrite: ['conditional-publish', `if (flag) ${save}\n${send}`],
   handleGoesDown: [NEW, `await keep(id);\n${send}`, `${saver(save)}\nconst keep = (id) => store(id);`],
   helperHasHandle: [NEW, `await store(id);\n${send}`, "const store = (id, on = db) => on('loans').insert({ id });"],
