@@ -64,11 +64,10 @@ const listPostgresJsOptions = oncePerService((code, _: null) => {
   return options.filter((each) => /^(?:fetch_types\s*:\s*false|max_pipeline\s*:\s*\d\d?)$/.test(each.getText()));
 });
 
-/** A message that opens a transaction may announce the write before it, which a rollback does not undo. */
+/** A message that opens a transaction may announce a write next to it that commits by itself, which a rollback does not undo. */
 function checkEarlierWrite({ publish, writes }: Finding): void {
   const earlier = writes.filter(({ order }) => order !== 'after');
-  const last = earlier.at(-1);
-  if (last === undefined || earlier.some(({ order }) => order !== 'committed')) return;
+  if (earlier.some(({ order }) => order !== 'committed')) return;
   const isAround = writes.some(
     ({ order, transaction }) =>
       order === 'after' &&
@@ -79,10 +78,17 @@ function checkEarlierWrite({ publish, writes }: Finding): void {
           : isWithin(span, transaction.span),
       ),
   );
-  if (isAround)
+  if (!isAround) return;
+  const [last, next] = [earlier.at(-1), writes.find(({ order }) => order === 'after')];
+  if (last !== undefined)
     refuse(
       'mixed-transactions',
       `The publish (${publish.file}:${publish.line}) follows a write that has committed (${last.file}:${last.line}), but its row would be rolled back with a later transaction. Publish directly after the write that it announces.`,
+    );
+  if (next?.transaction === null)
+    refuse(
+      'mixed-transactions',
+      `The write after the publish (${next.file}:${next.line}) is not seen to use the transaction, so a rollback would leave it without its event. Pass it the transaction, or publish directly after it.`,
     );
 }
 

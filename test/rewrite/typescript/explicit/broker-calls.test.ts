@@ -231,6 +231,10 @@ async function timed(work) {\nawait work();\n}\n`;
     expect((await rewrite(`${SAVE}\n${transaction}`)).reasons).toMatchObject([{ code: 'mixed-transactions' }]);
   });
 
+  it('does not tie a message to a transaction if its next write commits without that', async () => {
+    expect((await rewrite(inCallback(ADD, SAVE, WRITE))).reasons).toMatchObject([{ code: 'mixed-transactions' }]);
+  });
+
   it.each([
     [true, "redis.lrem('due', 0, JSON.stringify({ id }))"],
     [false, "redis.lrem('done', 0, JSON.stringify({ id }))"],
