@@ -123,6 +123,23 @@ describe.skipIf(!postgres.available)('a default scope on PostgreSQL', () => {
     expect(await kit.state()).toEqual({ items: [], stored: sent, sent });
   });
 
+  it.each([
+    ['COMMIT', 1],
+    ['ROLLBACK', 0],
+  ])('drops a message inside a failed transaction at its %s, and logs %i errors', async (end, count) => {
+    const logged = vi.spyOn(console, 'error').mockImplementation(ignore);
+    const work = async () => {
+      const client = await kit.db.connect();
+      await client.query('BEGIN');
+      kit.publish('a');
+      await client.query("INSERT INTO items (id) VALUES ('a'), ('a')").catch(ignore);
+      await client.query(end).finally(() => client.release());
+    };
+    await kit.scope(work, quiet);
+    expect(await kit.state()).toEqual({ items: [], stored: [], sent: [] });
+    expect(logged.mock.calls).toEqual(Array(count).fill([expect.stringContaining('its write is lost')]));
+  });
+
   describe('after an earlier commit', () => {
     /** PostgreSQL rolls back the transaction of 'lost'. */
     const save = async (id) => {

@@ -38,10 +38,15 @@ function describeCaughtQuery({ draft: { state, coverage }, protections }: Part):
   const { workspace, service } = state.code.context;
   if (service.database !== 'postgresql') return [];
   return coverage.messages.flatMap(({ send, lastWrites }) => {
-    const [query] = send.isInTransaction ? [] : lastWrites.flatMap((write) => findCaughtQuery(state, write) ?? []);
+    const isBeside = (write: QueryStep): boolean =>
+      isUndoneWith(state, write, send.step) || isUndoneWith(state, send.step, write);
+    const writes = send.isInTransaction ? indexOf(state.steps).writes.all.filter(isBeside) : lastWrites;
+    const [query] = writes.flatMap((write) => findCaughtQuery(state, write) ?? []);
     if (query === undefined) return [];
     // After other writes, the event may announce one of those.
-    const isDropped = protections.get(send.step) === 'all-writes' && supports(workspace, service, 'rolledBackCommits');
+    const isDropped =
+      send.isInTransaction ||
+      (protections.get(send.step) === 'all-writes' && supports(workspace, service, 'rolledBackCommits'));
     const outcome = isDropped
       ? 'The event of a write that is lost like that is no longer sent, which is logged. It is still sent if an earlier write has committed without an event of that name, since it may announce that write.'
       : 'The event is still sent, as today, and also after a crash.';

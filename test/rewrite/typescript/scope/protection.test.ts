@@ -613,10 +613,12 @@ it('says that an event follows a transaction which a caught error has aborted', 
   });
   await tell('counted', { ids });
 };`;
-  const head = [kafka, toHandler('goesOn', 'failed.push(id);'), toHandler('throws', 'throw new Error(id);')];
+  const inside = toHandler('inside', 'failed.push(id);').replace("await tell('counted', { ids });", '');
+  const head = [kafka, toHandler('goesOn', 'failed.push(id);'), toHandler('throws', 'throw new Error(id);'), inside];
   const app = await plannedProject(script(head.join('\n'), {}), ['kafkajs']);
   const preview = async (name) =>
     JSON.stringify(await app.run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is'));
   expect(await preview('goesOn')).toMatch(/"dry-run".*rolls back the whole transaction/);
+  expect(await preview('inside')).toMatch(/"dry-run".*rolls back the whole transaction.*no longer sent/);
   expect(await preview('throws')).toMatch(/^(?!.*rolls back the whole transaction).*"dry-run"/);
 });

@@ -499,7 +499,9 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       const isAborted = kind === 'commit' && (await own.isAborted());
       // After an error, PostgreSQL answers COMMIT with a rollback.
       if (kind === 'rollBack' || (isAborted && shared.pool.dialect === 'postgresql')) {
+        const count = own.messages.length;
         await rollBack();
+        if (kind === 'commit' && own.messages.length < count) reportRolledBack(nameOf(this.scope));
         this.lastWrite.isRolledBack = kind === 'commit' && own.hasWritten;
         return false;
       }
