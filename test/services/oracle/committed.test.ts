@@ -141,6 +141,15 @@ function listFaults(database, library, name) {
 const listTrue = ({ rows }, messages) => messages.filter((about) => rows.includes(about));
 const toBehaviour = (run) => ({ results: run.results, rows: run.rows, sent: listTrue(run, run.sent) });
 
+/**
+ * These handlers never update, so an update before the request has saved is the retried mark of an earlier one. If that takes
+ * the break, MongoDB's driver fails a transaction that waits for a connection, as it does after a break of any other operation.
+ */
+function brokeEarlierMark({ statements, rows }, { statement }) {
+  const before = statements.slice(0, statements.indexOf(statement));
+  return statement.startsWith('update') && rows.length === 0 && !before.some((each) => each.startsWith('commit'));
+}
+
 /** Returns what the rewritten handler does wrong. */
 async function judge(name, protection, { old, rewritten, faults }) {
   const wrong = [];
@@ -177,8 +186,12 @@ async function judge(name, protection, { old, rewritten, faults }) {
     const precedents = [before];
     for (const at of listBreaks(before.statements)) precedents.push(await old(name, { at }));
     for (const at of listBreaks(after.statements)) {
-      const run = await rewritten(name, { at });
       const situation = `${at.statement} loses its ${at.loses}`;
+      let run = await rewritten(name, { at });
+      if (brokeEarlierMark(run, at)) {
+        checkPhantoms(situation, run, precedents);
+        run = await rewritten(name, { at });
+      }
       const isAlike = (each) =>
         String(each.rows) === String(run.rows) &&
         (run.results[0] === 'rejected'
