@@ -472,6 +472,9 @@ const surroundings = {
       mayLeaveUnsent: true,
       closesPortFirst: pick(false, true),
       async play({ database, start, until }, { stack, closesPortFirst }) {
+        // The mark of the last rows then begins after the close.
+        if (isPostgres(stack))
+          await addTrigger(database, 'TRIGGER react AFTER UPDATE ON outbox', 'PERFORM pg_sleep(0.1);');
         const host = await start();
         // A duplicate key connects the client. Recovery would poll less often if its first poll had to do that.
         const results = [await host.request(['seed', 0]), await host.request(...inserts(3))];

@@ -1,6 +1,8 @@
 // Plain transactions with Prisma. `explicit/library-types` describes each method.
 import { isTestRun } from '../../common/mocks.js';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { endsInTime } from '../../core/connection/separate-connection.js';
+import { flushSendNotes, hasNotes } from '../../core/sends/mark-sent.js';
 import { findQueryTimeout, toDialect } from '../../explicit/library-types.js';
 import type { Library } from '../../explicit/library-types.js';
 import { throughOrm } from '../shared/orm-handle.js';
@@ -14,6 +16,7 @@ interface Client {
 interface Engine {
   /** Only the native engine has it. */
   readonly libraryStarted?: boolean;
+  stop?(): Promise<void>;
   /** Each client has its own. */
   readonly tracingHelper?: { runInChildSpan?(name: unknown, ...rest: unknown[]): unknown };
 }
@@ -53,8 +56,15 @@ function stateOf(client: Client): ReturnType<Library['stateOf']> {
           states.set(engine, name === 'connect' ? 'connected' : 'closed');
         return runInChildSpan(name, ...rest);
       };
+    markBeforeStop(engine);
   }
   return states.get(engine) ?? 'connected';
+}
+
+/** The mark of a sent row that followed `$disconnect` would connect again, and could keep the process from ending. */
+function markBeforeStop(engine: Engine): void {
+  const stop = engine.stop?.bind(engine);
+  if (stop !== undefined) engine.stop = () => (hasNotes() ? endsInTime(flushSendNotes()).then(stop) : stop());
 }
 
 function isTransaction(client: Client): boolean {
