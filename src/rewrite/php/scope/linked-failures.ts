@@ -40,11 +40,8 @@ function listSources(site: Level, tests: readonly PhpNode[]): readonly string[] 
   for (const access of sources) {
     const [variable = access] = access.split(/\W(?<!\$)/);
     if (variable === '$this') continue;
-    for (const assignment of assignments) {
-      const target = fieldOf(assignment, 'left');
-      if (target !== undefined && listAccesses(site, target).includes(variable))
-        for (const each of listAccesses(site, assignment)) sources.add(each);
-    }
+    const setters = assignments.filter((each) => listAccesses(site, fieldOf(each, 'left') ?? each).includes(variable));
+    for (const source of setters.flatMap((each) => listAccesses(site, each))) sources.add(source);
   }
   return [...sources].filter((each) => each !== '$this');
 }
