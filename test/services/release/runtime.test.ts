@@ -35,7 +35,7 @@ import { freshDatabase, ownBroker, service } from '../service.js';
 
 const [database, redis] = await Promise.all([freshDatabase(), service('redis')]);
 
-const readPending = (): Promise<{ message_type: string; payload: object }[]> =>
+const readPending = (): Promise<{ message_type: string; payload: object; last_error: string | null }[]> =>
   query(database.url, "SELECT * FROM outbox WHERE status = 'pending' ORDER BY occurred_at");
 
 async function start(release: Release, folder: string): Promise<RunningService> {
@@ -103,6 +103,9 @@ describe.skipIf(!database.available).each(releases)('the project of $version aft
     const running = await start(release, project.folder);
     await running.pack('new', 'Ada');
     await expect.poll(() => running.emitted.length).toBe(1);
+    // This relay has no grace period. A note that came during its lease would make it send the row again.
+    const readNote = async () => (await readPending()).at(-1)?.last_error;
+    await expect.poll(readNote, { timeout: 20_000 }).not.toBe('legacy publish: not confirmed');
     const pending = await readPending();
     expect(pending).toHaveLength(4);
     await running.relayUntil(async () => expect(await readPending()).toEqual([]));
