@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { CancelledError, UsageError } from '../core/errors.js';
+import { stopSignals } from './signals.js';
 
 export interface CommandRun {
   /** A single element is run by the shell. */
@@ -25,7 +26,6 @@ export interface CommandResult {
 }
 
 const isWindows = process.platform === 'win32';
-const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const graceMs = 5_000;
 
 /** Runs the user's command in a process group of its own, so that all of it can be stopped. */
@@ -51,7 +51,7 @@ export async function runCommand(run: CommandRun): Promise<CommandResult> {
     run.onTick(performance.now() - startedAt);
     if (performance.now() - startedAt > run.limitMs) stop('timeout');
   }, 1_000);
-  for (const signal of signals) process.on(signal, cancel);
+  for (const signal of stopSignals) process.on(signal, cancel);
   try {
     await new Promise((resolve, reject) => child.once('exit', resolve).once('error', reject));
     if (run.stopsChildren && !isWindows) await stopGroup(child.pid);
@@ -63,7 +63,7 @@ export async function runCommand(run: CommandRun): Promise<CommandResult> {
     });
   } finally {
     clearInterval(timer);
-    for (const signal of signals) process.off(signal, cancel);
+    for (const signal of stopSignals) process.off(signal, cancel);
   }
   if (stopped.reason === 'cancelled') throw new CancelledError();
   const elapsedMs = performance.now() - startedAt;

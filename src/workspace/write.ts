@@ -16,6 +16,7 @@ import {
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import { ToolError } from '../core/errors.js';
+import { holdSignals } from './signals.js';
 
 /** The bytes of a change, and the file that it really concerns, symbolic links resolved. Null: it does not exist. */
 export interface PlacedChange {
@@ -33,13 +34,15 @@ interface Prepared {
 
 /**
  * Writes all files or none. Every new content is first written next to its place, then all are renamed: a crash
- * leaves each file whole, old or new. When something fails, what was done is taken back.
+ * leaves each file whole, old or new. When something fails, what was done is taken back. Ctrl-C waits for the end.
  */
 export function writeAll(changes: readonly PlacedChange[]): void {
   const folders: string[] = [];
   const prepared: Prepared[] = [];
   const done: PlacedChange[] = [];
   let current = '';
+  // The hold lasts until this task has ended.
+  void holdSignals()();
   try {
     for (const change of changes) {
       current = change.file;

@@ -10,6 +10,7 @@ import {
   remoteTip,
 } from '../../workspace/branches.js';
 import { commit, createBranch, currentBranch, git, head, ignoredFiles } from '../../workspace/git.js';
+import { stopIfSignalled } from '../../workspace/signals.js';
 import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
@@ -50,6 +51,7 @@ export async function saveChanges(
   description: Description,
 ): Promise<ChangeOutcome> {
   const linted = options.isLinted === true ? changes : await lintScripts(workspace, changes);
+  await stopIfSignalled();
   const { outcome, notes } = await applyChanges(cwd, options, linted, description);
   for (const { text } of notes) out.note(text);
   return outcome;
@@ -112,6 +114,7 @@ export async function applyChanges(
   notes.push(note('saved', `Committed ${hash.slice(0, 9)}${branch === null ? '' : ` on '${branch}'`}: ${subject}`));
   const saved = { outcome, notes, ...(branch === null ? {} : { branch }) };
   if (options.pr !== true) return saved;
+  await stopIfSignalled();
   const branches = { head: branch ?? start ?? 'HEAD', base: branch === null ? null : start };
   const published = await publishBranch(cwd, { ...branches, isStacked: options.stackedOn !== undefined }, description);
   return { ...saved, ...published, notes: [...notes, ...published.notes] };

@@ -7,6 +7,7 @@ import { queryGit } from '../../workspace/git.js';
 import { findManifests } from '../../workspace/manifests.js';
 import { packRuntime, removeTarball } from '../../workspace/pack-runtime.js';
 import { joinPath } from '../../workspace/paths.js';
+import { withSignalsHeld } from '../../workspace/signals.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import type { Attachment } from '../embedding.js';
@@ -26,7 +27,15 @@ interface Request {
 }
 
 /** Saves changes together with the runtime's tarballs and the lock files. The outcome's reasons say what is left to do. */
-export async function saveWithPackage(
+export function saveWithPackage(
+  context: CommandContext,
+  options: WriteOptions & SaveOptions,
+  request: Request,
+): Promise<ChangeOutcome> {
+  return withSignalsHeld(() => saveInSteps(context, options, request));
+}
+
+async function saveInSteps(
   context: CommandContext,
   options: WriteOptions & SaveOptions,
   { changes, description, packings, earlier = [] }: Request,
