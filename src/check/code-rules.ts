@@ -215,7 +215,7 @@ export const missingRoute: CodeRule = {
   title: 'A stored event has no route',
   severity: 'error',
   problem:
-    'The code stores an event whose type has no route that the relay knows, so its rows stay pending. No baseline accepts this. It is a warning if the type is computed or its route is `unresolved`.',
+    'The code stores an event whose type has no route that the relay knows, or whose route does not allow its destination, so its rows are never sent. No baseline accepts this. It is a warning if the type is computed or its route is `unresolved`.',
   solution:
     'Add a route for the type: to `routes.ts`, to `routes/` for a captured message, or to `Routes/` in PHP. After adding a file to `routes/`, run `outboxify relay --write`.',
 };
@@ -255,7 +255,7 @@ export const missingClient: CodeRule = {
   title: 'Recovery has no client for a route',
   severity: 'warning',
   problem:
-    "No call of `recoverWith` offers the client that a route names, or nothing names the variable that its own connection needs, so the service cannot send that route's stored events. No baseline accepts this. A missing call is an error if the relay runs in the service.",
+    "No call of `recoverWith` offers the client that a route names, or the one of its queue, or nothing names the variable that its own connection needs, so the service cannot send that route's stored events. No baseline accepts this. A missing call is an error if the relay runs in the service.",
   solution:
     "Where the service makes the client, add `recoverWith('<name>', (send) => send(client))`. Or set the variable, and list it in a file such as `.env.example`.",
 };

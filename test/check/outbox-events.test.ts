@@ -29,6 +29,11 @@ const edits: Record<string, readonly [file: string, from: string | RegExp, to: s
   noRoute: [FILE, '(loansRoute)', '([])', 'error missing-route', 'error new-dual-write'],
   routeNotRecovered: ['src/outbox/routes/loans.js', /^recoverRoute[^]*?;/m, '', 'error missing-route'],
   clientNotOffered: [FILE, /^recoverWith.*/m, '', 'error missing-route', 'warning missing-client'],
+  otherQueueOffered: [FILE, 'send(queue)', "send(new Queue('returns'))", 'error missing-client'],
+  unknownQueueOffered: [FILE, 'send(queue)', 'send(globalThis.queues.loans)'],
+  destinationNotAllowed: ['src/outbox/routes/loans.js', "['loans']", "['returns']", 'error missing-route'],
+  destinationInPattern: ['src/outbox/routes/loans.js', "['loans']", "['loan*']"],
+  queueRenamed: [FILE, "Queue('loans')", "Queue('lendings')", 'error missing-route'],
   noDatabase: ['src/db.js', 'registerDatabase(', '(', 'error pool-not-joined'],
   scopeWithGap: [FILE, PATCH, `${save} await dualPublish(loansRoute, { protection: 'gap' }, () => ${PUBLISH});`],
   scopeWithoutJoin: [

@@ -5,6 +5,7 @@ import type { Problem } from '../../core/problem.js';
 import { nameChange } from '../../check/history/branch.js';
 import { historyProblems, historyRules } from '../../check/history/check.js';
 import { lostIndexProblems } from '../../check/history/hand-made.js';
+import { missingTableProblems } from '../../check/history/missing.js';
 import { modelProblems } from '../../check/history/models.js';
 import { findOutboxQueries, outboxProblems } from '../../check/outboxes/check.js';
 import type { OutboxQuery } from '../../check/outboxes/queries.js';
@@ -37,6 +38,7 @@ import { findJob, findPlace } from '../ci/place.js';
 import { baselineSummary } from '../git/summaries.js';
 import { withoutSubscriberFiles } from '../subscribers.js';
 import type { CheckOptions } from '../options.js';
+import { findDestinationProblems } from './destinations.js';
 import { findInboxProblems } from './inboxes.js';
 import { findMeasuredProblems } from './measured.js';
 import { renderProblems } from './render.js';
@@ -126,13 +128,17 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
     ...(await findInboxProblems(input)),
     ...services.flatMap((each) => findVersionProblems(context.workspace, each)),
   ];
+  // With a database, its tables are checked instead.
+  const isLive = options.db !== undefined && options.updateBaseline !== true;
+  const missing = isLive ? [] : missingTableProblems(context.workspace, context.config, services);
   if (options.updateBaseline !== true) {
     const baseline = await readBaseline(context, options.base);
     return {
       problems: [
         ...compareWithBaseline(handlers, parseBaseline(baseline), filesNotRead(result)),
-        ...newFaults([...faults, ...ofScopes], parseAcceptedFaults(baseline)),
+        ...newFaults([...faults, ...ofScopes, ...missing], parseAcceptedFaults(baseline)),
         ...deliveryProblems(facts),
+        ...(await findDestinationProblems(input)),
         ...eventSetUpProblems(context.workspace, result, facts),
         ...services.flatMap((each) => joinProblems(context.workspace, each)),
         ...findRuntimeProblems(context),
@@ -147,13 +153,14 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
   const broken = notRead.find(({ severity }) => severity === 'error');
   if (broken !== undefined) throw incompleteBaseline(broken);
   const entries = toBaseline(handlers);
-  const written = writeBaseline(context.workspace, entries, toAccepted([...faults, ...ofScopes]));
+  const written = writeBaseline(context.workspace, entries, toAccepted([...faults, ...ofScopes, ...missing]));
   const legacy = entries.filter(({ stage }) => stage === 'legacy').length;
   const others = [
     faults.length === 0 ? '' : ` and ${count(faults.length, 'fault')} of outboxes`,
     ofScopes.length === 0 ? '' : ` and ${count(ofScopes.length, 'problem')} of scopes`,
+    missing.length === 0 ? '' : ` and ${count(missing.length, 'table')} without a migration`,
   ].join('');
-  const accepted = `${count(legacy, 'dual write')}${others} ${legacy + faults.length + ofScopes.length === 1 ? 'is' : 'are'} accepted`;
+  const accepted = `${count(legacy, 'dual write')}${others} ${legacy + faults.length + ofScopes.length + missing.length === 1 ? 'is' : 'are'} accepted`;
   const changes = await withExemptions(context, [written]);
   const { outcome } = await saveChanges(context, { ...options, write: true }, changes, baselineSummary(accepted));
   context.out.note(

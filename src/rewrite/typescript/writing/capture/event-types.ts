@@ -105,10 +105,14 @@ export function destinationsOf(code: Code, step: PublishStep): readonly string[]
   if (bus === callBusRewriter) return [callName(code, step)];
   const path = bus.methods[method];
   if (path === null || path === undefined) return [ANY_STRING];
-  if (path === 'client')
-    return [...new Set(clientArguments(code, { node: client, frame }).flatMap((each) => toPatterns(code, each)))];
+  if (path === 'client') return destinationsOfClient(code, { node: client, frame });
   // The default exchange has no name: there the routing key is the queue.
   return valuesAt(code, step, path).flatMap((name) => (name === '' ? valuesAt(code, step, [path[0] + 1]) : name));
+}
+
+/** Returns the patterns of the destinations that a client such as a queue is made for. */
+export function destinationsOfClient(code: Code, client: Bound): readonly string[] {
+  return [...new Set(clientArguments(code, client).flatMap((each) => toPatterns(code, each)))];
 }
 
 function valuesAt(code: Code, step: PublishStep, path: ArgumentPath): readonly string[] {
