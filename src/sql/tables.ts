@@ -187,6 +187,12 @@ export function specOf(tables: TablesConfig, role: TableRole): TableSpec {
 /** Names that are used when nothing else is configured. */
 export const defaultTables: TablesConfig = { outbox: 'outbox', inbox: 'inbox', schema: null };
 
+/** Names for a project that has tables of its own under the default ones. */
+export const secondNames: Readonly<Record<TableRole, string>> = {
+  outbox: 'outboxify_outbox',
+  inbox: 'outboxify_inbox',
+};
+
 const maximumName = 63;
 
 /** Name of the primary key of a table of this name. */

@@ -70,7 +70,8 @@ export class Examples {
     let root = this.prepared.get(name);
     if (root === undefined) {
       root = temporaryProject(fixture === 'apps/hotel' ? {} : unusedTarball);
-      cpSync(path.join('fixtures', fixture), root, { recursive: true });
+      // Set-up would take the examples' rows for those of an outbox of the project's own.
+      cpSync(path.join('fixtures', fixture), root, { recursive: true, filter: (file) => !file.endsWith('rows.sql') });
       for (const command of commands) await this.run(`outboxify ${command}`, root);
       if (name === 'database') await this.migrate(root);
       this.prepared.set(name, root);

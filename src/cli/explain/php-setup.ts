@@ -5,6 +5,7 @@ import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { findPhpObstacle } from '../../set-up/add-table/code.js';
 import { completions } from '../../set-up/add-table/command.js';
+import { withFreeName } from '../../set-up/add-table/free-name.js';
 import { planMigration } from '../../set-up/add-table/plan.js';
 import { checkSymfonyCode } from '../../set-up/add-table/symfony.js';
 import { findTenantRefusals } from '../../set-up/add-table/tenants.js';
@@ -18,7 +19,8 @@ export interface PhpSetup {
 
 /** Plans the command itself, so that a preview cannot promise more than it does. */
 export function planPhpSetup(workspace: Workspace, config: Config, service: ServiceConfig, role: TableRole): PhpSetup {
-  const plain = { workspace, config, service, role, tool: null, database: null };
+  const given = { workspace, config, service, role, tool: null, database: null };
+  const plain = { ...given, config: withFreeName(given) };
   const request = { ...(completions(plain)[0] ?? plain), name: null, now: Date.now(), live: null, isConcurrent: false };
   const plan = planMigration(request);
   const checked = checkSymfonyCode(request, plan);

@@ -247,15 +247,15 @@ async function expectSetUp(
   const { findPlatformRefusals } = await import('../../set-up/add-table/runtime-form.js');
   const { planMigration } = await import('../../set-up/add-table/plan.js');
   const { findTenantRefusals } = await import('../../set-up/add-table/tenants.js');
+  const { withFreeName } = await import('../../set-up/add-table/free-name.js');
   const { planOrmSchema } = await import('../../set-up/add-table/orm-schema.js');
   return oncePerObject((service: ServiceConfig) => {
     const hasSchema = WITH_SCHEMA.test(service.orm ?? '') && service.database !== 'mongodb';
     const ofOrm =
       hasSchema && config.tables.schema === null && planOrmSchema({ workspace, config }, service, () => false);
     const expected = ofOrm === false ? config : { ...config, tables: { ...config.tables, ...ofOrm.tables } };
-    const [request] = hasSchema
-      ? completions({ workspace, config: expected, service, role, tool: null, database: null })
-      : [];
+    const plain = { workspace, config: expected, service, role, tool: null, database: null };
+    const [request] = hasSchema ? completions({ ...plain, config: withFreeName(plain) }) : [];
     const plan = request && planMigration({ ...request, name: null, now: Date.now(), live: null, isConcurrent: false });
     // A file in the way only needs another 'outbox' folder, and says nothing about the handler.
     const ofSchema = plan?.refusals.filter(({ code }) => code !== 'file-exists') ?? [];

@@ -41,6 +41,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     isUpgrade: options.upgrade === true,
     isManual: options.manual === true,
     hasTests: options.tests !== false,
+    isNamed: options.tableName !== undefined,
     isWritten: options.write === true,
     changedTables(service, known) {
       if (service.database === 'mongodb') assertForCollections(options);

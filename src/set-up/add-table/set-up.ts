@@ -25,6 +25,7 @@ import { withExistingCode } from './existing-code.js';
 import { inImportedLayout } from '../update/older-layouts/flat-imports.js';
 import { noteSharedDatabase } from './shared-database.js';
 import { hasOpenOrm, withWrittenOrms } from './written-orm.js';
+import { configuredName, findFreeName } from './free-name.js';
 import { withImported } from './imported.js';
 import { withJoin } from './join.js';
 import { withListedMigrations } from './migration-lists.js';
@@ -64,6 +65,8 @@ export interface SetUpWishes extends Pick<
   readonly pool: ServiceConfig['pool'];
   readonly database: Dialect | undefined;
   readonly hasTests: boolean;
+  /** True if the user names the table, which may then be one of the service's own. */
+  readonly isNamed: boolean;
   /** True if the changes will be written. Only then is the code recorded. */
   readonly isWritten: boolean;
   /** Returns the settings of the service's tables that are to differ from the known ones. */
@@ -126,13 +129,25 @@ async function planFor(
   const { workspace, config } = project;
   const { form, database, isWritten } = wishes;
   const known = tablesOf(config, readGenerated(workspace, service));
-  const asked = wishes.changedTables(service, known);
+  const given = wishes.changedTables(service, known);
+  const named = { ...wishes, workspace, config: { ...config, tables: { ...known, ...given } }, service };
+  const free = wishes.isNamed
+    ? configuredName
+    : findFreeName({
+        ...named,
+        database: database ?? null,
+        live: (await wishes.readLive?.(named.config.tables))?.table ?? null,
+      });
+  const asked = { ...given, ...free.tables };
+  // What has the default name is then no table of ours.
+  const before =
+    Object.keys(free.tables).length === 0 ? config : { ...config, tables: { ...config.tables, ...free.tables } };
   const onDatabase = { ...service, database: database ?? service.database };
   const isThere = (role: TableRole): boolean =>
     planMigration({
       ...wishes,
       workspace,
-      config,
+      config: before,
       service,
       role,
       database: database ?? null,
@@ -188,7 +203,10 @@ async function planFor(
     ...code.refusals,
     ...symfony.refusals,
     ...wouldRename(project, service, toKeep),
-    ...wouldMove(flagged, (role) => planMigration({ ...request, role, live: null, isUpgrade: false, config }).isThere),
+    ...wouldMove(
+      flagged,
+      (role) => planMigration({ ...request, role, live: null, isUpgrade: false, config: before }).isThere,
+    ),
   ];
   // By default the join says which form a service has, so that several can be set up at once without a change of the configuration.
   const fields = {
@@ -208,7 +226,15 @@ async function planFor(
   });
   const packageNotes = dependency === null ? [] : [describePackage(service, dependency, taken)];
   const result = { service, isOnlyService: among.length === 1, plan, refusals, dependency, packageNotes };
-  if (refusals.length > 0) return { ...result, changes: [], compilerNotes: [], followUps: [], otherNotes: [] };
+  if (refusals.length > 0)
+    return {
+      ...result,
+      refusals: [...refusals, ...free.notes],
+      changes: [],
+      compilerNotes: [],
+      followUps: [],
+      otherNotes: [],
+    };
   const records = isWritten && code.generated !== null ? [writeGenerated(workspace, service, code.generated)] : [];
   const typeErrors = taken === null || dependency === null ? findTypeErrors(project, service, code.changes) : [];
   return {
@@ -232,6 +258,7 @@ async function planFor(
       ...(isForNode ? findOpenNodeRange(workspace, service) : []),
     ],
     otherNotes: [
+      ...free.notes,
       ...code.reasons,
       ...(writesCode && usesBundle(chosen) && !usesBundle(service) ? [WHY_A_COPY] : []),
       ...ownSchema(asked),

@@ -77,7 +77,7 @@ describe.each(dialects)('a table that is there, on %s', (dialect) => {
     const db = dialect === 'sqlite' ? `sqlite:${at.url}` : at.url;
     await at.run(sql);
     const root = temporaryProject({ 'package.json': manifest, 'src/app.js': '' });
-    const outcome = await migration(root, role, { db });
+    const outcome = await migration(root, role, { db, tableName: role });
     if (refused !== undefined) {
       expect([outcome.outcome, outcome.reasons.map(({ code }) => code)]).toEqual(['refused', ['other-table']]);
       expect(outcome.reasons[0]?.message).toContain(`: ${refused}. ${hint}`);
@@ -85,7 +85,7 @@ describe.each(dialects)('a table that is there, on %s', (dialect) => {
     }
     expect(outcome.files.map((file) => file.path)).toEqual([`migrations/20250615150640_upgrade_${role}.js`]);
     // Written, and not run yet: another one would do the same again.
-    expect(await migration(root, role, { db })).toMatchObject({
+    expect(await migration(root, role, { db, tableName: role })).toMatchObject({
       outcome: 'nothing-to-do',
       reasons: expect.arrayContaining([expect.objectContaining({ code: 'migration-waits' })]),
     });
@@ -103,7 +103,7 @@ describe.each(dialects)('a table that is there, on %s', (dialect) => {
       await knex.migrate.latest();
     });
     expect((await checkUrl(db, tables, [role])).problems).toEqual([]);
-    expect((await migration(root, role, { db })).outcome).toBe('nothing-to-do');
+    expect((await migration(root, role, { db, tableName: role })).outcome).toBe('nothing-to-do');
   });
 
   it.skipIf(!isHere[dialect])('gets its index again, whether somebody or a migration has dropped it', async () => {

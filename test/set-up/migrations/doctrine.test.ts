@@ -292,12 +292,13 @@ it('does not take the name of another table that a migration makes, by SQL or by
     "$this->addSql('CREATE TABLE inbox (event_id UUID NOT NULL)');",
     "$table = $schema->createTable('inbox');",
   ]) {
-    expect(
-      await migrate({
-        ...onPostgres,
-        'composer.json': composer([]),
-        'migrations/Version20240101000000.php': migration(line),
-      }),
-    ).toEqual({ code: 1, reasons: ['other-table'], written: {} });
+    const { code, reasons, written } = await migrate({
+      ...onPostgres,
+      'composer.json': composer([]),
+      'migrations/Version20240101000000.php': migration(line),
+    });
+    expect([code, reasons]).toEqual([0, ['table-only', 'other-table']]);
+    expect(written['migrations/Version20250615150640.php']).toContain('CREATE TABLE outboxify_inbox ');
+    expect(Object.keys(written)).toContainEqual(expect.stringMatching(/\/OutboxifyInboxMessage\.php$/));
   }
 });

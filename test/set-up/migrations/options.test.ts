@@ -329,7 +329,7 @@ describe('options that are refused', () => {
     [
       'a partial index under a relay that binds the status',
       { ...knex, ...relay },
-      { partialIndex: true },
+      { partialIndex: true, tableName: 'outbox' },
       "would not serve 'src/relay.ts'",
     ],
     [

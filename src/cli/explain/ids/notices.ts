@@ -69,7 +69,8 @@ export const notices: Readonly<Record<string, string>> = {
     "Subscribers may rely on the order of a destination's messages. The message says what the relay needs to keep it.",
   'other-schema':
     'The table would have to move to another schema, and no migration is written for that. Move it by hand, and name the schema in outboxify.json.',
-  'other-table': 'A table of that name exists, and cannot become the outbox or inbox.',
+  'other-table':
+    "The project has its own table of that name. The outbox or inbox gets another, unless '--table' names that one.",
   'outside-transaction': 'A statement of the migration cannot run in a transaction. Run that migration without one.',
   'partitioned-outbox':
     "Names what a partitioned outbox changes: its key includes the time, and Doctrine's diffs must not see its partitions.",

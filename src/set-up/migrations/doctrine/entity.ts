@@ -1,10 +1,9 @@
 import { indexColumns, type NewTable } from '../../../sql/create.js';
 import { indexName, type TableRole } from '../../../sql/tables.js';
+import { entityName } from '../entity-name.js';
 import { currentTimestampClass, optionsOf, type DoctrineColumn } from './columns.js';
 import { quoted } from './php.js';
 import { mappedName, mappedSchema } from './statements.js';
-
-export const entityClasses: Readonly<Record<TableRole, string>> = { outbox: 'OutboxMessage', inbox: 'InboxMessage' };
 
 const purpose: Readonly<Record<TableRole, string>> = {
   outbox: 'An event that waits to be sent, or was sent.',
@@ -47,7 +46,7 @@ export function entityText(input: EntityInput, { opening, indent, isTyped }: Ent
     ...imports.map((each) => `use ${each};`),
     ...(imports.length > 0 ? [''] : []),
     ...classHead(input),
-    `class ${entityClasses[table.spec.role]}`,
+    `class ${entityName(table)}`,
     '{',
     members
       .map((lines) =>

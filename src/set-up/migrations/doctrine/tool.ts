@@ -5,8 +5,9 @@ import { isInFolder, joinPath } from '../../../workspace/paths.js';
 import type { Change } from '../../../workspace/sink.js';
 import { nextName } from '../names.js';
 import type { FoundTool, MigrationSource, MigrationTool, ModelPlan, NewMigration, ToolProject } from '../tool.js';
+import { entityName } from '../entity-name.js';
 import { doctrineColumns, toTableOptions, type DoctrineColumn } from './columns.js';
-import { entityClasses, entityText } from './entity.js';
+import { entityText } from './entity.js';
 import { findMapping, type Mapping } from './mapping.js';
 import { classStyleOf, classText } from './migration-class.js';
 import { openingOf } from './php.js';
@@ -146,7 +147,7 @@ function entityFiles(
     tableOptions: toTableOptions(columns, types.collationKeys),
     hasDefaultExpressions: types.defaultExpressions.includes(kind),
   };
-  const name = entityClasses[table.spec.role];
+  const name = entityName(table);
   const beside = files.filter(({ file }) => file.endsWith('.php'));
   const isTyped =
     kind === 'attributes' ||

@@ -1,7 +1,8 @@
 import { indexColumns } from '../../../sql/create.js';
 import { indexName } from '../../../sql/tables.js';
+import { entityName } from '../entity-name.js';
 import { currentTimestampClass, optionsOf, type DoctrineColumn } from './columns.js';
-import { entityClasses, type EntityInput } from './entity.js';
+import { type EntityInput } from './entity.js';
 import { mappedName, mappedSchema } from './statements.js';
 
 const usual =
@@ -18,7 +19,7 @@ export function xmlText(
   const mapped = mappedSchema(options.schema);
   const schema = mapped === null ? '' : ` schema="${mapped}"`;
   const lines = [
-    `<entity name="${namespace}\\${entityClasses[spec.role]}" table="${mappedName(options.name)}"${schema}>`,
+    `<entity name="${namespace}\\${entityName({ spec, options })}" table="${mappedName(options.name)}"${schema}>`,
     ...(index === null
       ? []
       : [

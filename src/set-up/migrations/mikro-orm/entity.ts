@@ -1,6 +1,7 @@
 import { indexColumns, type NewTable } from '../../../sql/create.js';
 import { indexName, type TableSpec } from '../../../sql/tables.js';
 import type { ScriptStyle } from '../script.js';
+import { entityName } from '../entity-name.js';
 import { ormColumn, type OrmColumn, type OrmVersion } from './columns.js';
 
 /** How a project declares its entities. */
@@ -9,11 +10,6 @@ export interface EntityForm {
   /** Where the decorators or functions come from. */
   readonly module: string;
 }
-
-export const entityClasses: Readonly<Record<TableSpec['role'], string>> = {
-  outbox: 'OutboxMessage',
-  inbox: 'InboxMessage',
-};
 
 const purpose: Readonly<Record<TableSpec['role'], string>> = {
   outbox: 'An event that waits to be sent, or was sent',
@@ -35,7 +31,7 @@ export function entityText(
     .join(', ');
   const indexText = index === null ? null : `{ name: ${quote(index)}, properties: [${properties}] }`;
   const place = `tableName: ${quote(options.name)}${options.schema === null ? '' : `, schema: ${quote(options.schema)}`}`;
-  const name = entityClasses[spec.role];
+  const name = entityName({ spec, options });
   const comment = [
     '/**',
     ` * ${purpose[spec.role]}.`,

@@ -7,10 +7,11 @@ import { withBytes } from '../bytes.js';
 import { foundIn, scriptStyle } from '../script.js';
 import { pathOf, settingOf } from '../settings.js';
 import type { FoundTool, MigrationSource, MigrationTool, ModelPlan, NewMigration, ToolProject } from '../tool.js';
+import { entityName } from '../entity-name.js';
 import type { OrmVersion } from './columns.js';
 import { databaseOf, readConfig, versionOf } from './config.js';
 import { entityFiles, entityPath, registration } from './entity-place.js';
-import { entityClasses, entityText, type EntityForm } from './entity.js';
+import { entityText, type EntityForm } from './entity.js';
 import { migrationFile } from './script.js';
 import { withColumn, withTable } from './snapshot.js';
 
@@ -45,7 +46,7 @@ export const mikroOrmTool: MigrationTool = {
     const table = tableFor(migration.table, version);
     const entities = entityFiles(project);
     const style = scriptStyle({ directory: found.directory, files: entities }, project);
-    const className = entityClasses[table.spec.role];
+    const className = entityName(table);
     const file = entityPath(entities, className, { folder: project.outbox, extension: style.extension });
     const registered = registration(project.workspace, readConfig(project), { className, file, root: project.root });
     const entity: Change = {

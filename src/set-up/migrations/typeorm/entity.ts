@@ -2,12 +2,7 @@ import { indexColumns, indexPredicate, type NewTable } from '../../../sql/create
 import { indexName, keyName, type ColumnSpec, type Dialect, type TableRole } from '../../../sql/tables.js';
 import { parseType } from '../column-type.js';
 import { purpose } from '../purpose.js';
-
-/** Class and file of the entity, without its extension. */
-export const entityNames: Readonly<Record<TableRole, { readonly className: string; readonly file: string }>> = {
-  outbox: { className: 'OutboxMessage', file: 'outbox-message.entity' },
-  inbox: { className: 'InboxMessage', file: 'inbox-message.entity' },
-};
+import { entityName } from '../entity-name.js';
 
 /** How an entity is written here. */
 export interface EntityStyle {
@@ -50,7 +45,7 @@ function classLines(table: NewTable, style: EntityStyle): string[] {
     ...(index === null
       ? []
       : [`@Index('${index.name}', ${index.columns}${index.where === null ? '' : `, { ${index.where} }`})`]),
-    `export class ${entityNames[spec.role].className} {`,
+    `export class ${entityName(table)} {`,
     columns.join('\n\n'),
     '}',
     '',
@@ -59,7 +54,7 @@ function classLines(table: NewTable, style: EntityStyle): string[] {
 
 function schemaLines(table: NewTable, style: EntityStyle): string[] {
   const { spec, options } = table;
-  const { className } = entityNames[spec.role];
+  const className = entityName(table);
   const index = indexOf(table);
   const columns = spec.columns.map(
     (column) =>

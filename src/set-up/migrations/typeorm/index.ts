@@ -7,8 +7,9 @@ import { detectMigrationDirectory } from '../../../workspace/storage.js';
 import { addToModel, toNewChanges } from '../add-column.js';
 import { foundIn } from '../script.js';
 import type { MigrationSource, MigrationTool } from '../tool.js';
+import { entityName } from '../entity-name.js';
 import { connectionFollowUps, isLoadedForOtherDatabase } from './data-source.js';
-import { entityNames, entityText } from './entity.js';
+import { entityText } from './entity.js';
 import { migrationText } from './script.js';
 import { migrationFileName, migrationStyleOf } from './style.js';
 import { isBefore03 } from './version.js';
@@ -50,7 +51,7 @@ export const typeormTool: MigrationTool = {
   },
   model({ table }, _, project) {
     const { workspace, root, outbox, isTypeScript, isEsm } = project;
-    const { className, file: name } = entityNames[table.spec.role];
+    const [className, name] = [entityName(table), `${table.spec.role}-message.entity`];
     const file = joinPath(outbox, `${name}${isTypeScript ? '.ts' : '.js'}`);
     const followUps = connectionFollowUps(workspace, root, { className, file });
     // TypeORM leaves a table alone that has no entity.
