@@ -45,8 +45,13 @@ const execArgv = process.versions.node.startsWith('26.')
     ]
   : [];
 
-/** Node reads these certificates at each start, which triples its time. Only the tests' installs get them back. */
-const env = { NODE_EXTRA_CA_CERTS: '', OUTBOXIFY_TEST_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '' };
+const env = {
+  // Node reads these certificates at each start, which triples its time. Only the tests' installs get them back.
+  NODE_EXTRA_CA_CERTS: '',
+  OUTBOXIFY_TEST_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '',
+  // Most tests compare what was stored with what was sent. Those of a sent row's message unset this.
+  OUTBOX_CLEAR_SENT: 'off',
+};
 
 /** Files with cases that only the long tests run; see test/repetitions.ts. */
 const repeated = globSync('test/**/*.test.ts', { cwd: root, ignore: ['**/node_modules'] }).filter((file) =>

@@ -41,7 +41,7 @@ export const everyChange = [
   'test/services/inbox/{claims,floods}.test.ts',
   'test/services/migrations/tables.test.ts',
   'test/services/oracle/{committed,explicit,php-workers,surrounded}.test.ts',
-  'test/services/recovery/recovery.test.ts',
+  'test/services/recovery/{other-broker,recovery,row-life}.test.ts',
   'test/services/relay/relay.test.ts',
   'test/services/rewrite/without-hooks.test.ts',
   'test/services/scope/{default-scope,every-orm,explicit,joined,postgres-js}.test.ts',

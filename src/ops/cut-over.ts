@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { ToolError, UsageError } from '../core/errors.js';
 import { changeRows, type BatchOptions, type RowChange } from './batches.js';
+import { emptyRow } from './emptied-rows.js';
 import { cutOverMark, handedOverMark, isUnconfirmed, sendNotes } from './figures.js';
 import { databaseNow, ofTypes, placeholders, queryOne, toIso, type OperatedTable } from './table.js';
 
@@ -38,7 +39,7 @@ export interface CutOverOrder {
   readonly instant: string;
   /** Null: such rows stay as they are. */
   readonly unnoted: UnnotedChoice | null;
-  /** Whether the rows that it closes lose their payload and their delivery. */
+  /** Whether the rows that it closes lose their message. */
   readonly clears?: boolean;
   /** Whether unconfirmed rows keep their note, by which recovery finds them until the relay runs. */
   readonly keepsNotes?: boolean;
@@ -202,8 +203,7 @@ export async function cutOver(
     where: `status = 'pending' AND occurred_at < ${words.moment}${own} AND (${kinds.map((kind) => isOfKind[kind]).join(' OR ')})`,
     bindings: [Date.parse(instant), ...types],
   });
-  const hasDelivery = table.live.columns.some((column) => column.name === 'delivery');
-  const clearing = clears ? `, payload = '{}'${hasDelivery ? ', delivery = NULL' : ''}` : '';
+  const clearing = clears ? `, ${emptyRow(table)}` : '';
   const closing = {
     statement: `UPDATE ${name} SET status = 'sent', sent_at = ${words.now}, last_error = ?${clearing}`,
     values: [markOf(instant)],

@@ -1,5 +1,6 @@
 import type { Binding } from '../check/schema/connection.js';
 import { changeRows, type BatchOptions } from './batches.js';
+import { isEmptied } from './emptied-rows.js';
 import { isUnconfirmed, sendNotePrefix, sendNotes } from './figures.js';
 import { readMessageName, selectDelivery, type MessageName } from './message-name.js';
 import { fromUuid, placeholders, queryOne, toIso, toUuid, type OperatedTable } from './table.js';
@@ -55,26 +56,28 @@ export interface RetrySelection {
   readonly toRecovery?: boolean;
 }
 
-/** How many failed messages the selection has, and which of its ids are none of them. */
-export async function countRetryable(
-  table: OperatedTable,
-  selection: RetrySelection,
-): Promise<{ readonly count: number; readonly unknownIds: readonly string[] }> {
+export interface Retryable {
+  readonly count: number;
+  /** Those of the selection that lost their message when they were first sent. They are not counted, and not retried. */
+  readonly emptied: number;
+  /** The ids of the selection that cannot be retried. */
+  readonly unknownIds: readonly string[];
+}
+
+export async function countRetryable(table: OperatedTable, selection: RetrySelection): Promise<Retryable> {
+  const countRows = async ({ where, bindings }: Condition): Promise<number> => {
+    const select = `SELECT COUNT(*) AS count FROM ${table.name} WHERE ${where}`;
+    return Number((await queryOne<{ readonly count: number | string }>(table, select, bindings)).count);
+  };
   const { where, bindings } = retryable(table, selection);
-  if (selection.ids === null) {
-    const { count } = await queryOne<{ readonly count: number | string }>(
-      table,
-      `SELECT COUNT(*) AS count FROM ${table.name} WHERE ${where}`,
-      bindings,
-    );
-    return { count: Number(count), unknownIds: [] };
-  }
+  const emptied = await countRows(selectRows(table, selection, isEmptied(table)));
+  if (selection.ids === null) return { count: await countRows({ where, bindings }), emptied, unknownIds: [] };
   const rows = await table.connection.query<{ readonly id: unknown }>(
     `SELECT id FROM ${table.name} WHERE ${where}`,
     bindings,
   );
   const found = new Set(rows.map(({ id }) => toUuid(id)));
-  return { count: found.size, unknownIds: selection.ids.filter((id) => !found.has(id.toLowerCase())) };
+  return { count: found.size, emptied, unknownIds: selection.ids.filter((id) => !found.has(id.toLowerCase())) };
 }
 
 /** Makes failed messages pending again, with all their attempts. Answers how many. */
@@ -92,14 +95,24 @@ export async function retryFailed(
   return changeRows(table, { statement, ...retryable(table, selection) }, options);
 }
 
-function retryable(
+interface Condition {
+  readonly where: string;
+  readonly bindings: readonly Binding[];
+}
+
+function retryable(table: OperatedTable, selection: RetrySelection): Condition {
+  return selectRows(table, selection, `NOT (${isEmptied(table)})`);
+}
+
+function selectRows(
   table: OperatedTable,
   { ids, type, toRecovery = false }: RetrySelection,
-): { readonly where: string; readonly bindings: readonly Binding[] } {
+  condition: string,
+): Condition {
   const waitsForRelay = `status = 'pending' AND (last_error IS NULL OR last_error NOT LIKE '${sendNotePrefix}%')`;
   const status = toRecovery ? `(status = 'failed' OR (${waitsForRelay}))` : "status = 'failed'";
   return {
-    where: `${status}${ids === null ? '' : ` AND id IN (${placeholders(ids)})`}${type === null ? '' : ' AND message_type = ?'}`,
+    where: `${status} AND ${condition}${ids === null ? '' : ` AND id IN (${placeholders(ids)})`}${type === null ? '' : ' AND message_type = ?'}`,
     bindings: [...(ids ?? []).map((id) => fromUuid(table, id)), ...(type === null ? [] : [type])],
   };
 }

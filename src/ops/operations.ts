@@ -1,7 +1,7 @@
 import type { TableRole } from '../sql/tables.js';
 import type { BatchOptions } from './batches.js';
 import type { Backlog, CutOverOrder, CutOverPlan, CutOverRequest, CutOverResult } from './cut-over.js';
-import type { FailedMessage, FailedSelection, RetrySelection } from './failed.js';
+import type { FailedMessage, FailedSelection, Retryable, RetrySelection } from './failed.js';
 import type { Figures } from './figures.js';
 import type { NamedType } from './message-name.js';
 import type { ParityWindow, Sighting, StoredEvent, StoredEvents } from './parity.js';
@@ -28,9 +28,7 @@ export interface OutboxOperations extends Retention {
   listFailed(
     selection: FailedSelection,
   ): Promise<{ readonly messages: readonly FailedMessage[]; readonly hasMore: boolean }>;
-  countRetryable(
-    selection: RetrySelection,
-  ): Promise<{ readonly count: number; readonly unknownIds: readonly string[] }>;
+  countRetryable(selection: RetrySelection): Promise<Retryable>;
   retryFailed(selection: RetrySelection, options: BatchOptions): Promise<number>;
   listPendingNames(): Promise<readonly NamedType[]>;
   readMessage(id: string): Promise<StoredMessage | null>;

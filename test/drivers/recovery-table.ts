@@ -165,27 +165,28 @@ export function describeRecovery(stack, engine, server) {
 
     // The pools of Prisma, Postgres.js and MongoDB open no extra connection.
     const hasExtra = stack.orm !== 'prisma' && stack.hasPostgresJs !== true && engine !== 'mongodb';
-    it.runIf(hasExtra)('renews a row while its note waits for the busy pool', async () => {
+    it.runIf(hasExtra)('renews a row, and then marks it, while the pool is busy', async () => {
       let deliver;
       const handling = handle('sent', () => new Promise((resolve) => (deliver = resolve)));
       await vi.waitFor(() => expect(deliver).toBeDefined(), 30_000);
       await wait(3_700);
       const [before] = await database.rows('outbox');
       const release = await occupyConnection(queries);
-      deliver();
-      await handling;
       vi.stubEnv('OUTBOX_RECOVERY_GRACE_MS', '100');
       const heart = loop();
       const beating = heart.beat().then(() => heart.beat());
       try {
         const isRenewed = async () => (await database.rows('outbox'))[0].available_at > before.available_at;
         await vi.waitUntil(isRenewed, 30_000);
+        runtime.load('./core/connection/spare-connection.js').spareLimits.connectMs = 60_000;
+        deliver();
+        await handling;
+        expect(await states()).toEqual({ sent });
       } finally {
         vi.stubEnv('OUTBOX_RECOVERY_GRACE_MS', '3600000');
         await release();
       }
       await beating;
-      expect(await states()).toEqual({ sent });
     });
 
     it('says that a client holds a recovered send, and that it has none for a route', async () => {
@@ -236,6 +237,29 @@ export function describeRecovery(stack, engine, server) {
       expect([await recoverOnce(), resent]).toEqual([1, ['old']]);
     });
 
+    it('removes the message of each row that it marks, and does not send such a row again', async () => {
+      vi.stubEnv('OUTBOX_CLEAR_SENT', undefined);
+      onTestFinished(() => void vi.stubEnv('OUTBOX_CLEAR_SENT', 'off'));
+      start({ relay: 'inside', repeat: ['item.added#listed'] });
+      for (const id of ['up', 'listed']) await handle(id, succeed);
+      await handle('down', fail);
+      expect(Object.keys(await rows()).toSorted()).toEqual(['down', 'listed', 'undefined']);
+      await wait(3_700).then(recoverOnce);
+      expect(JSON.stringify(await database.rows('outbox'))).not.toMatch(/🙂|destination/);
+
+      const retried = { status: 'pending', last_error: sendNotes.retried, sent_at: null };
+      if (engine === 'mongodb') await database.collection('outbox').updateMany({}, { $set: retried });
+      else
+        await database.query(
+          `UPDATE outbox SET status = 'pending', sent_at = NULL, last_error = '${sendNotes.retried}'`,
+        );
+      await wait(3_700);
+
+      expect([await recoverOnce(), resent.toSorted()]).toEqual([0, ['down', 'listed']]);
+      const refused = { status: 'failed', last_error: expect.stringContaining('its message was removed') };
+      expect(await database.rows('outbox')).toMatchObject([refused, refused, refused]);
+    });
+
     describe("with 'recover'", () => {
       const waiting = `${notConfirmed}; waits for 'items' on test via ${stack.name} ${engine}`;
       let direct;
@@ -281,6 +305,12 @@ export function describeRecovery(stack, engine, server) {
         await isReleased();
         await request('e', deliver, quiet);
         expect(direct).toEqual(['e']);
+      });
+
+      it('sends an event whose error it has hidden, whatever its age', async () => {
+        expect(await request('old', fail, { idleMs: Infinity })).toBe('done');
+        await wait(60 * 3_600);
+        expect([await loop().runOnce(), resent]).toEqual([1, ['old']]);
       });
 
       it.each([true, false])('gives the code any other error, and then no event follows (quiet: %s)', async (quiet) => {

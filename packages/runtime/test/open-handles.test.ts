@@ -13,6 +13,7 @@ test("loading the runtime leaves no resource that Jest's --detectOpenHandles wou
     destroy: (id) => void open.delete(id),
   }).enable();
   try {
+    await import('../src/core/sends/mark-sent.js');
     await import('../src/dispatch/recovery/start.js');
     expect(made).toEqual(['OutboxNotes', 'OutboxRecovery']);
     await vi.waitFor(() => expect([...open.values()]).toEqual([]));

@@ -55,7 +55,7 @@ export async function runCutOver(run: OpsRun): Promise<ExitCode> {
   const order = {
     instant,
     unnoted: options.unnoted ?? null,
-    clears: process.env['OUTBOX_CLEAR_SENT'] === 'on',
+    clears: process.env['OUTBOX_CLEAR_SENT'] !== 'off',
     keepsNotes: serviceFacts(facts, run.service)?.recovery != null,
   };
   const result = await outbox.cutOver(order, batchOptions(run, 'rows changed'));

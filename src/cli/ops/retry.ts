@@ -11,20 +11,30 @@ export async function runRetry(run: OpsRun): Promise<ExitCode> {
   } = run;
   const selection = selectionOf(options);
   const outbox = await run.database.outbox();
-  const { count, unknownIds } = await outbox.countRetryable(selection);
+  const { count, emptied, unknownIds } = await outbox.countRetryable(selection);
   const rows =
     options.write === true
       ? await outbox.retryFailed(selection, batchOptions(run, 'messages are pending again'))
       : count;
   out.progress(null);
   if (options.format === 'json') {
-    out.print(JSON.stringify({ action: 'retry', outcome: outcomeOf(run), rows, unknownIds }, null, 2));
+    out.print(
+      JSON.stringify(
+        { action: 'retry', outcome: outcomeOf(run), rows, unknownIds, ...(emptied > 0 && { emptied }) },
+        null,
+        2,
+      ),
+    );
   } else {
     out.print(describeRetry(rows, options));
-    for (const id of unknownIds) out.print(`  '${id}' is no failed message`);
+    for (const id of unknownIds) out.print(`  '${id}' is no failed message${emptied > 0 ? ' that can be sent' : ''}`);
+    if (emptied > 0)
+      out.print(
+        `${emptied} rows are refused: they lost their message when they were first sent. Delete them. To send events again in future, set OUTBOX_CLEAR_SENT=off in the service and the relay.`,
+      );
     noteOutcome(run, 'change');
   }
-  return unknownIds.length > 0 ? exitCode.findings : exitCode.ok;
+  return unknownIds.length + emptied > 0 ? exitCode.findings : exitCode.ok;
 }
 
 function describeRetry(rows: number, { write = false, toRecovery = false }: OpsRun['options']): string {

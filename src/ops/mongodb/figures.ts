@@ -87,7 +87,7 @@ export async function readOutboxFigures(
 
 /** `delivery` is JSON text here, and the note is its last field. */
 async function readNoteGroups(outbox: Collection, types: readonly string[] | undefined): Promise<readonly NoteGroup[]> {
-  const key = ',"commitNote":';
+  const key = '"commitNote":';
   const rest = { $arrayElemAt: [{ $split: ['$delivery', key] }, -1] };
   const groups: NoteGroup[] = [];
   for (const status of rowStatuses) {

@@ -43,6 +43,16 @@ type Clock = () => Promise<number>;
 const day = 24 * 60 * 60 * 1000;
 const isMarked = new RegExp(`^${cutOverMark}`);
 const isUnconfirmed = { $regexMatch: { input: '$last_error', regex: unconfirmedNote } };
+const isEmptied = { payload: '{}', delivery: { $not: /"destination"/ } };
+/** `delivery` is JSON text, and the note is its last field. */
+const deliveryParts = { $split: [{ $ifNull: ['$delivery', ''] }, ',"commitNote":'] };
+const onlyCommitNote = {
+  $cond: [
+    { $gt: [{ $size: deliveryParts }, 1] },
+    { $concat: ['{"commitNote":', { $arrayElemAt: [deliveryParts, -1] }] },
+    '$$REMOVE',
+  ],
+};
 const withoutBody = { $project: { payload: 0, delivery: 0 } };
 
 export function mongodbOperations(connection: MongodbConnection, tables: TablesConfig): Operations {
@@ -137,6 +147,7 @@ function failures(outbox: Collection): Pick<OutboxOperations, 'listFailed' | 'co
     ...(ids === null ? {} : { _id: { $in: ids.map((id) => id.toLowerCase()) } }),
     ...ofTypes(type === null ? undefined : [type]),
   });
+  const retryable = (selection: RetrySelection): object => ({ ...failed(selection), $nor: [isEmptied] });
   return {
     async listFailed({ type, limit }) {
       const found = await read<OutboxDocument>(outbox, [
@@ -148,15 +159,20 @@ function failures(outbox: Collection): Pick<OutboxOperations, 'listFailed' | 'co
       return { messages: found.slice(0, limit).map(toFailed), hasMore: found.length > limit };
     },
     async countRetryable(selection) {
-      const pipeline = [{ $match: failed(selection) }, withoutBody];
-      if (selection.ids === null) return { count: await count(outbox, pipeline), unknownIds: [] };
+      const pipeline = [{ $match: retryable(selection) }, withoutBody];
+      const emptied = await count(outbox, [{ $match: { ...failed(selection), ...isEmptied } }]);
+      if (selection.ids === null) return { count: await count(outbox, pipeline), emptied, unknownIds: [] };
       const found = (await read<OutboxDocument>(outbox, pipeline)).map(({ _id }) => _id);
-      return { count: found.length, unknownIds: selection.ids.filter((id) => !found.includes(id.toLowerCase())) };
+      return {
+        count: found.length,
+        emptied,
+        unknownIds: selection.ids.filter((id) => !found.includes(id.toLowerCase())),
+      };
     },
     retryFailed: (selection, options) =>
       inBatches(
         outbox,
-        failed(selection),
+        retryable(selection),
         setting(outbox, {
           status: 'pending',
           attempts: 0,
@@ -272,7 +288,7 @@ function cutOver(
         request,
       ),
     async cutOver({ instant, unnoted, clears = false, keepsNotes = false }, options) {
-      const clearing = clears ? { payload: '{}', delivery: '$$REMOVE' } : {};
+      const clearing = clears ? { payload: '{}', delivery: onlyCommitNote } : {};
       const { close, deliver } = sortBacklog(unnoted);
       const mark = setting(outbox, { status: 'sent', sent_at: '$$NOW', last_error: markOf(instant), ...clearing });
       const note = keepsNotes ? { $cond: [isUnconfirmed, '$last_error', handedOverMark] } : handedOverMark;

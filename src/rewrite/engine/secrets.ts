@@ -1,7 +1,7 @@
 /**
  * Warns if a message seems to hold a secret, judged by the names of its fields, such as `password` or `resetToken`,
  * or by a value that the service hashes before it stores it.
- * A broker forgets a message soon, but the outbox table and its backups keep it in plain text.
+ * The outbox has a message in plain text until it is sent, and so has a backup from that time.
  */
 import { note, type Note } from '../../core/note.js';
 
@@ -10,7 +10,7 @@ const SECRET =
   /(?:^|_)(?:pass(?:word|wd|phrase)|secret|credentials?|authorization|jwt|otp|(?<!(?:page|next|continuation|lock)_)token|(?:api|access|secret|private|signing|encryption)_?key|(?:reset(?:_password)?|verify|verification|magic|invite|invitation|activation)_(?:code|link|url))(?:_hash|_digest)?$/;
 
 const KEPT_UNENCRYPTED =
-  "The outbox table and its backups keep that unencrypted. Send an id instead, or see 'Sensitive payloads' in outboxify's docs/operations.md.";
+  "The outbox keeps that unencrypted until it is sent, and so does a backup from that time. Send an id instead, or see 'Sensitive payloads' in outboxify's docs/operations.md.";
 
 /** True for a name such as `id`, `userId` or `order_ids`. */
 export function isIdName(name: string): boolean {

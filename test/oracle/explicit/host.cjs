@@ -166,7 +166,7 @@ const commands = {
   claim: ({ message }) => Promise.all([1, 2, 3].map(() => skipDuplicates('billing', message, () => library.insert(message.id).then(() => 'ran')))),
   /** A script: it closes its pool right after its last send. */
   async finish({ program }) {
-    load('./scope/sends/frozen.js').markLimit.scriptMs = 60_000;
+    load('./core/sends/wait-for-marks.js').markLimit.ms = 60_000;
     await runProgram(program, true);
     await library.close();
     process.disconnect();

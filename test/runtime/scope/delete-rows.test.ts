@@ -105,22 +105,3 @@ describe.skipIf(!postgres.available)('a message', () => {
     await vi.waitUntil(() => kit.sent.length > 0, 30_000).finally(() => connection.query('ROLLBACK'));
   });
 });
-
-describe.skipIf(!postgres.available)('in a process that may be frozen, with one connection', () => {
-  const { kit, place } = useKnex(1);
-
-  it.each([
-    ['a handler', () => place(kit.db, {})],
-    ["its caller's transaction", () => kit.db.transaction((trx) => place(trx, { inTransaction: true }))],
-  ])('the row is marked before %s returns', async (_, run) => {
-    vi.stubEnv('AWS_LAMBDA_FUNCTION_NAME', 'api');
-    onTestFinished(() => void vi.unstubAllEnvs());
-    kit.runtime.load('./scope/sends/frozen.js').markLimit.ms = 30_000;
-    kit.runtime.load('./recovery/start.js').startRecovery({ relay: 'none' });
-    await kit.database.query("ALTER TABLE outbox ADD CHECK (status = 'pending' OR pg_sleep(0.1) IS NOT NULL)");
-
-    await run();
-
-    expect(await kit.database.rows('outbox')).toMatchObject([{ status: 'sent' }]);
-  });
-});

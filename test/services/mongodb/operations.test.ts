@@ -173,6 +173,10 @@ module.exports = { place, Order };
       expect(await run(`ops retry ${forRelay._id} ${failed} --to-recovery --write`, 1)).toMatchObject({ rows: 1 });
       const handed = { _id: forRelay._id, last_error: `${note}; retried` };
       expect(await database.collection('outbox').deleteOne(handed)).toMatchObject({ deletedCount: 1 });
+      const emptied = { ...forRelay, status: 'failed', payload: '{}', delivery: '{"commitNote":{}}' };
+      await database.collection('outbox').insertOne(emptied);
+      expect(await run(`ops retry ${emptied._id} --write`, 1)).toMatchObject({ rows: 0, emptied: 1 });
+      await database.collection('outbox').deleteOne({ _id: emptied._id });
       for (const write of ['', ' --write']) {
         expect((await run(`ops purge --days 10${write}`)).rows).toBe(1);
         expect((await run(`ops purge --table inbox --message-days 7 --retry-days 7 --days 200${write}`)).rows).toBe(1);

@@ -282,6 +282,26 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
     ]);
   });
 
+  it('cut-over keeps only the commit note of a row, and retry then refuses it', async () => {
+    vi.stubEnv('OUTBOX_CLEAR_SENT', undefined);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    await database.rows(`ALTER TABLE outbox ADD delivery ${database.dialect === 'postgresql' ? 'jsonb' : 'json'}`);
+    const [emptied = ''] = await store(database, { status: 'pending', note: 'sent', age: hour });
+    const [whole = ''] = await store(database, { status: 'failed', age: hour });
+    await database.rows(`UPDATE outbox SET delivery = '{"destination":"secret","commitNote":{"scope":"a"}}'`);
+    await database.rows("UPDATE outbox SET payload = '{}' WHERE status = 'failed'");
+
+    await ops({ action: 'cut-over', write: true });
+
+    const left = JSON.stringify(await database.rows("SELECT payload, delivery FROM outbox WHERE status = 'sent'"));
+    expect([/secret|total/.test(left), /commitNote.*scope/.test(left)]).toEqual([false, true]);
+    await database.rows("UPDATE outbox SET status = 'failed', sent_at = NULL");
+    const retried = await ops({ action: 'retry', ids: [emptied, whole], toRecovery: true, write: true }, 1);
+    expect(retried).toMatchObject({ rows: 1, emptied: 1, unknownIds: [emptied] });
+    expect(await ops({ action: 'retry', all: true, write: true }, 1)).toMatchObject({ rows: 0, emptied: 1 });
+    expect(await statuses(database)).toEqual({ failed: 1, pending: 1 });
+  });
+
   it('cut-over leaves to the relay what nothing else delivers', async () => {
     const cwd = temporaryProject({ ...storesOrderPaid, ...routesFor('order.placed', 'order.paid') });
     await store(database, { status: 'pending', note: 'sent', age: 3 * hour, count: 2 });

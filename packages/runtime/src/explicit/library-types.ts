@@ -49,7 +49,15 @@ export interface Library<Given = unknown> {
   /** Closes the connections that nobody is using. The pool stays usable. */
   closeIdle?(database: Given): unknown;
   /** Opens a connection beyond the size of a pool. Returns null if that has room. */
-  openExtra?(database: Given): Promise<{ readonly client: unknown; readonly close: () => void }> | null;
+  openExtra?(database: Given): Promise<Extra> | null;
+}
+
+/** A connection beyond the size of a pool. */
+export interface Extra {
+  readonly client: unknown;
+  /** That of the client, which may be the driver below an ORM. */
+  readonly library: Library;
+  readonly close: () => void;
 }
 
 export interface Recognized {

@@ -3,6 +3,7 @@ import { now, setTimeout } from '../common/real-timers.js';
 import { ignore, limits } from '../core/connection/pool.js';
 import type { Pool } from '../core/connection/pool.js';
 import { endsInTime, runAlone } from '../core/connection/separate-connection.js';
+import { runPromptly } from '../core/connection/spare-connection.js';
 import { outside } from '../core/state/frames.js';
 import { findPools } from '../core/state/join-link.js';
 import { findRowState, findVisible } from '../store/read-back.js';
@@ -49,7 +50,7 @@ async function serve(pool: Pool, queue: Question[]): Promise<void> {
     const rows = questions.flatMap((each) => each.rows);
     const states = new Map<StoredRow, RowState>();
     const isAsked = rows.length > 0 && now() >= (pausedUntil.get(pool) ?? 0);
-    const asking = isAsked ? runAlone(pool, (handle) => readStates(handle, rows, states), true) : Promise.resolve();
+    const asking = isAsked ? runPromptly(pool, (handle) => readStates(handle, rows, states), true) : Promise.resolve();
     const isInTime = await endsInTime(asking, lookUpLimits.waitMs * Math.ceil(rows.length / idsPerStatement)).catch(
       () => true,
     );

@@ -5,12 +5,14 @@ import { settings } from '../common/settings.js';
 import { findScopes } from '../core/capture/scope-link.js';
 import { ignore } from '../core/connection/pool.js';
 import type { Pool } from '../core/connection/pool.js';
+import { waitForMarks } from '../core/sends/wait-for-marks.js';
 import { openFrame } from '../core/state/frames.js';
 import { isOff, isSwitchedOff } from '../core/state/off-switch.js';
 import { toScopeOptions } from '../core/state/options.js';
 import type { LevelOptions, Routes } from '../core/state/options.js';
 import { runSwitchedOff, runTraced } from '../core/state/run.js';
 import { findQuiet, isQuiet } from '../core/state/scope.js';
+import type { QuietMessage } from '../core/state/scope.js';
 import { captureStack, readOrigin } from '../prove/trace-text.js';
 import type { Origin } from '../prove/trace-text.js';
 import { isTraceOn } from '../prove/trace.js';
@@ -18,11 +20,11 @@ import { findAttempt, insertRemembered, isInLongLoop, noteInsert } from './attem
 import type { Attempt } from './attempts.js';
 import type { Refusal } from './guard-types.js';
 import { insertInTurn } from './insert.js';
-import { beginSend, endSend } from './last-marks.js';
 import { findDatabase, recognize } from './register.js';
 import { discardStores, sendStores } from './send.js';
 import { runPublisher, StoredPublish } from './stored-publish.js';
 import type { Pending } from './stored-publish.js';
+import type { UnjoinedScope } from './unjoined-scope.js';
 
 export { transaction } from './transaction.js';
 export type { TransactionOf, WorkOptions } from './transaction.js';
@@ -61,6 +63,7 @@ export interface OutboxEvent<Result = unknown> {
   /**
    * Call it right after the commit. It lets each publisher go on, in order, and returns the result of the last or throws the
    * first error. It sends nothing that was rolled back. If no `store` was reached, it calls `publish`, or else does nothing.
+   * It resolves once the rows are marked as sent, and waits about a second for that at most.
    */
   send(publish?: () => PromiseLike<Result> | Result): Promise<Result>;
   /**
@@ -159,17 +162,23 @@ class Event<Result> implements OutboxEvent<Result> {
   /** The publisher runs where the original code had it. Its message is stored by a caller's scope, or by itself. */
   private async keepUnstored(options: LevelOptions, publish: () => unknown, attempt: unknown): Promise<void> {
     const work = async (): Promise<unknown> => await publish();
+    let apart: UnjoinedScope | undefined;
+    const workApart = (messages: UnjoinedScope): Promise<unknown> => {
+      apart = messages;
+      return work();
+    };
     const run = (): Promise<unknown> => {
       const caller = findScopes()?.findCaller(options.events);
       if (caller) return caller.takeOver(options, work);
-      if (!isSwitchedOff(options.events)) return runPublisher(findDatabase(), options, work);
+      if (!isSwitchedOff(options.events)) return runPublisher(findDatabase(), options, workApart);
       const off = { ...options, isOff: true };
       return runTraced(off, (each) => runSwitchedOff(off, each), work);
     };
     const isInPlace = this.rollsBack && (this.isLeftToScope || isOff(options.events) || findDatabase() === null);
     const result = isInPlace ? await run() : undefined;
     const send = isInPlace ? (): Promise<unknown> => Promise.resolve(result) : run;
-    this.pending.push({ identity: [attempt], rows: [], findState: () => 'unknown', send });
+    const takeCommitted = (): readonly QuietMessage[] => apart?.takeCommitted() ?? [];
+    this.pending.push({ identity: [attempt], rows: [], findState: () => 'unknown', send, takeCommitted });
   }
 
   async send(publish?: () => unknown): Promise<Result> {
@@ -186,14 +195,10 @@ class Event<Result> implements OutboxEvent<Result> {
     if (outer !== null) await outer.commitSoFar();
     // The handler has joined a transaction that its caller has yet to commit.
     if (this.attempt?.state === 'open') await insertRemembered(this.attempt)?.catch(ignore);
-    // The caller's scope marks these rows. A wait for other marks would make it commit its write early.
-    if (this.isLeftToScope && this.pool === null && openFrame() !== null)
-      return (await sendStores(stores, null)) as Result;
-    beginSend();
     try {
       return (await sendStores(stores, this.pool)) as Result;
     } finally {
-      await endSend();
+      await waitForMarks(stores.flatMap((store) => store.takeCommitted()));
     }
   }
 

@@ -48,7 +48,7 @@ export function registerDatabase<Database>(given: Database): Database {
   const acquireExtra = (): Promise<Connection> | null =>
     found.library
       .openExtra?.(database)
-      ?.then(({ client, close }) => connect(recognize(client) ?? found, client, close)) ?? null;
+      ?.then(({ client, library, close }) => connect({ ...found, library }, client, close)) ?? null;
   const common = { database: database as object, acquire, acquireExtra, isLazy: true };
   registered.unshift({ ...found, ...common, ...keepUnused(found, database) });
   registered.splice(maxRegistered);

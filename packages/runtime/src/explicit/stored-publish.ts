@@ -41,6 +41,8 @@ export interface Pending {
   findState(): State | StoredRow;
   /** Resolves to the publisher's result. */
   send(state: State): Promise<unknown>;
+  /** Returns the messages that it has sent, unless their transaction may still be open. */
+  takeCommitted(): readonly QuietMessage[];
   /** Deletes rows of its transaction. Never rejects. */
   remove?(rows: readonly OutboxRow[], state: State): Promise<void>;
 }
@@ -104,6 +106,7 @@ export class StoredPublish implements Pending {
   private result: Promise<unknown> = Promise.resolve();
   private messages: readonly QuietMessage[] = [];
   private kind: Insertion['kind'] = 'failed';
+  private mayBeOpen = false;
   private row: StoredRow = { id: '', transactionId: '' };
 
   constructor(destination: Destination, options: LevelOptions, publish: () => unknown, rollsBack: boolean) {
@@ -167,12 +170,17 @@ export class StoredPublish implements Pending {
 
   send(state: State): Promise<unknown> {
     const { kind, messages, quiet, rows } = this;
+    this.mayBeOpen = kind === 'stored' && state !== 'committed';
     releaseRows(rows);
     // The whole message is sent without a row, so recovery must not send a part of it again.
     if (kind !== 'stored') void this.remove(rows, state);
     if (kind === 'no-transaction') quiet?.resume(messages);
     else quiet?.resume(messages, kind === 'stored' ? this.toStored(state, rows) : null);
     return this.result;
+  }
+
+  takeCommitted(): readonly QuietMessage[] {
+    return this.mayBeOpen ? [] : (this.quiet?.takeCommitted() ?? []);
   }
 
   async remove(rows: readonly OutboxRow[], state: State): Promise<void> {

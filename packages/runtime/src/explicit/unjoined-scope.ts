@@ -6,11 +6,12 @@ import { log } from '../telemetry/logger.js';
 import { logOnce, reportStoreFailure } from '../telemetry/scope-reports.js';
 import { resolved } from '../core/connection/pool.js';
 import type { Pool } from '../core/connection/pool.js';
-import { notesIn, runAlone, runAloneInTime } from '../core/connection/separate-connection.js';
+import { runAloneInTime } from '../core/connection/separate-connection.js';
+import { notesIn, runPromptly } from '../core/connection/spare-connection.js';
 import { storeApart } from '../core/connection/lock-timeout.js';
 import { QuietSends } from '../core/capture/ordered-sends.js';
 import type { Stored } from '../core/capture/ordered-sends.js';
-import { mayBeFrozen, waitForMarks } from '../core/sends/serverless.js';
+import { waitForMarks } from '../core/sends/wait-for-marks.js';
 import { addCommitNote } from '../core/state/commit-note.js';
 import type { Separation } from '../core/state/commit-note.js';
 import { rowsOf } from '../core/state/deferred.js';
@@ -18,7 +19,6 @@ import { outside } from '../core/state/frames.js';
 import { insertCompleted } from '../core/state/incomplete-rows.js';
 import { nameOf } from '../core/state/scope.js';
 import type { Frame, Quiet, QuietMessage, Scope } from '../core/state/scope.js';
-import { beginSend, endSend } from './last-marks.js';
 
 const notHeld: Separation = { reason: 'not-held', cause: '' };
 
@@ -30,8 +30,6 @@ export class UnjoinedScope implements Quiet {
   private onMessage: (() => void) | null = null;
   private readonly sends = new QuietSends();
   private readonly waiting: QuietMessage[] = [];
-  /** The rows whose marks the end of the scope may have to wait for. */
-  private readonly sentRows: OutboxRow[] = [];
   /** Resolves when the messages so far are stored. It is pending while the scope is paused. */
   private stored: Promise<void> = resolved;
   private endPause: (() => void) | null = null;
@@ -82,7 +80,7 @@ export class UnjoinedScope implements Quiet {
   /** Sends the messages. `stored` is null if they have no rows, and missing if they are still to be stored. */
   resume(messages: readonly QuietMessage[], stored?: Stored | null): void {
     if (stored === undefined) this.waiting.unshift(...messages);
-    else this.send(messages, stored);
+    else this.sends.add(messages, stored);
     this.endPause?.();
     this.endPause = null;
     if (this.waiting.length > 0) void this.nextCommit();
@@ -106,19 +104,14 @@ export class UnjoinedScope implements Quiet {
   async endLevel(mustCommit: boolean, level?: Frame['level']): Promise<void> {
     if (!mustCommit && this.waiting.length > 0 && this.waiting.every(({ frame }) => frame.level !== level)) return;
     await this.commitSoFar();
-    const rows = this.sentRows.splice(0);
-    if (mayBeFrozen()) await waitForMarks(rows);
     // An event waits once, for all of its publishers.
-    else if (this.sends.hasNoted && this.scope.options.isUnjoined !== true) {
-      beginSend();
-      await endSend();
-    }
+    if (mustCommit && this.scope.options.isUnjoined !== true) await waitForMarks(this.takeCommitted());
     this.sends.throwErrorOfCall();
   }
 
-  private send(messages: readonly QuietMessage[], stored: Stored | null): void {
-    if (stored?.run !== undefined) for (const { rows } of messages) this.sentRows.push(...rows);
-    this.sends.add(messages, stored);
+  /** Returns the messages whose marks the handler has yet to wait for. */
+  takeCommitted(): readonly QuietMessage[] {
+    return this.sends.committed.splice(0);
   }
 
   /** Never rejects. */
@@ -126,17 +119,17 @@ export class UnjoinedScope implements Quiet {
     const { pool } = this;
     const messages = this.takeWaiting();
     const rows = toRows(messages, notHeld);
-    if (rows.length === 0 || pool === null) return this.send(messages, null);
+    if (rows.length === 0 || pool === null) return this.sends.add(messages, null);
     if (!isTracing() && messages.some(({ frame }) => frame.options.protection !== 'gap'))
       logOnce(
         `'${nameOf(this.scope)}' was stored apart from its write, so a crash in between would lose it. Pass 'store' the transaction of that write, or for a scope pass the pool to 'joinPool'.`,
       );
     try {
       await storeApart(pool, (handle) => insertCompleted(handle, rows), rows);
-      this.send(messages, storedIn(pool));
+      this.sends.add(messages, storedIn(pool));
     } catch (error) {
       reportStoreFailure(nameOf(this.scope), rows.length, error);
-      this.send(messages, null);
+      this.sends.add(messages, null);
     }
   }
 }
@@ -152,5 +145,5 @@ export function storedIn(pool: Pool): Required<Stored> {
     runAloneInTime(pool, (handle) => deleteRows(handle, ids), true).catch((error: unknown) =>
       log.error(`the rows ${ids.join(', ')} could not be deleted, so they may be sent.`, error),
     );
-  return { note: notesIn(pool), remove, run: (work) => runAlone(pool, work, true) };
+  return { note: notesIn(pool), remove, run: (work) => runPromptly(pool, work, true) };
 }

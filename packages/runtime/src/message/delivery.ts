@@ -13,11 +13,14 @@ export type Escaped =
   | { readonly '@': 'bytes' | 'utf16' | 'date' | 'number' | 'bigint'; readonly value: string }
   | { readonly '@': 'entries'; readonly value: readonly (readonly [unknown, unknown])[] };
 
-/** The Redis to which a client is connected. It never holds credentials. */
-export interface RedisServer {
-  /** `host:port`, or the path of a socket. Missing where Sentinel chooses the server. */
+/** The broker that a client is configured for. It never holds credentials. */
+export interface BrokerServer {
+  /** `host:port`, several of them with commas between, or the path of a socket. */
   readonly address?: string;
-  readonly database: number;
+  /** Of Redis. */
+  readonly database?: number;
+  /** Of RabbitMQ, if the client tells. */
+  readonly virtualHost?: string;
 }
 
 /** Whether a row committed with a write. `outboxify status` reads it, and no message has it. */
@@ -38,8 +41,8 @@ export interface Delivery {
   readonly destination: string;
   /** What the client puts before the destination in the keys of Redis. */
   readonly prefix?: string;
-  /** Where the service's client sent it, if the client tells. The relay sends it nowhere else. */
-  readonly server?: RedisServer;
+  /** Where the service's client sent it, if the client tells. Recovery and the relay send it nowhere else. */
+  readonly server?: BrokerServer;
   /** The region of the service's AWS client. The relay sends to that one. */
   readonly region?: string;
   /** The project of the service's Pub/Sub client, in which a topic's short name counts. */

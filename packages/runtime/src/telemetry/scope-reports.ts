@@ -1,5 +1,6 @@
 // Logs and counts the cases in which a scope could not protect a message: an early commit, or a send without a row.
 
+import { describeError } from '../common/error-text.js';
 import { isTestRun } from '../common/mocks.js';
 import { log } from './logger.js';
 import { addToCounter } from './scope-metrics.js';
@@ -173,6 +174,9 @@ export function reportUnknownClient(scope: string, transport: string): void {
 
 export function reportStoreFailure(scope: string, count: number, error: unknown): void {
   reportUnstored(scope, 'store-failed', count);
+  const rights = /(?:permission|command) denied/.test(describeError(error))
+    ? ' Grant SELECT, INSERT, UPDATE and DELETE on the outbox.'
+    : '';
   if (isDue(`store-failed ${scope}`, logPauseMs))
-    log.error(`a message of '${scope}' could not be stored, so it is sent without a row.`, error);
+    log.error(`a message of '${scope}' could not be stored, so it is sent without a row.${rights}`, error);
 }

@@ -15,6 +15,7 @@ import {
 import { idForBody, ownId } from '../../message/event-id.js';
 import { snapshot } from '../../message/snapshot.js';
 import type { Fields } from '../../message/snapshot.js';
+import { amqpServerOf } from './client-server.js';
 
 /** Captures `publish` and `sendToQueue` of a channel of amqplib. */
 export const amqpBus: Bus = {
@@ -26,7 +27,7 @@ export const amqpBus: Bus = {
     if (!Buffer.isBuffer(body)) throw cannotStore(`its content is ${describe(body)}, and amqplib takes only a Buffer`);
     const id = newId();
     const content = contentWithId(body, idForBody(id), id);
-    const { message, properties } = readAmqp(id, { address, content, options });
+    const { message, properties } = readAmqp(id, call.client, { address, content, options });
     const hasCallback = answerCallback(call.args) !== call.args;
     return {
       messages: [message],
@@ -54,6 +55,7 @@ export function splitArguments({
 /** Returns the message and the options to send it with. A message for a queue has no `name`. */
 export function readAmqp(
   id: string,
+  client: unknown,
   { address, content, options }: AmqpPublish,
 ): { message: CapturedMessage; properties: Fields } {
   const { headers: given, ...rest } = snapshot(options);
@@ -67,6 +69,7 @@ export function readAmqp(
   return {
     message: toMessage(id, storeContent(content), {
       ...target,
+      server: amqpServerOf(client),
       headers,
       options: others,
       dueAt: dueAfter(headers['x-delay']),

@@ -17,7 +17,7 @@ export const channelWrapperBus: Bus & { readonly clientFields: readonly string[]
     const sent = isJson ? valueWithId(body, idForBody(id), id) : contentWithId(toBytes(body), idForBody(id), id);
     const content = isJson ? toJson(sent) : (sent as Buffer);
     if (content === undefined) throw cannotStore(`its content is ${describe(body)}`);
-    const { message, properties } = readAmqp(id, { address, content, options });
+    const { message, properties } = readAmqp(id, call.client, { address, content, options });
     answerCallback(call.args, true);
     return { messages: [message], args: [...address, sent, properties], result: Promise.resolve(true) };
   },

@@ -20,7 +20,7 @@ export const golevelupBus: Bus & { readonly clientFields: readonly string[] } = 
     const id = newId();
     const given = typeof body === 'string' ? contentWithId(body, idForBody(id), id) : body;
     const content = contentWithId(serialize(given, config), idForBody(id), id);
-    const { message, properties } = readAmqp(id, {
+    const { message, properties } = readAmqp(id, client, {
       address,
       content,
       options: { ...fieldsOf(config['defaultPublishOptions']), ...options },

@@ -3,12 +3,13 @@
 import { URL } from 'url';
 import { connect } from 'amqplib';
 import type { ConfirmChannel, Options } from 'amqplib';
-import type { CapturedRoute } from '../../message/delivery.js';
+import type { BrokerServer, CapturedRoute } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import { BrokerFault, reasonOf, within } from '../shared/publisher.js';
 import type { Publisher } from '../shared/publisher.js';
 import { bytesOf, delayOf, headersOf, optionsOf } from '../shared/stored-message.js';
+import { amqpServerAt } from './address.js';
 import { AmqpChannel } from './confirm-channel.js';
 
 type Connection = ReturnType<typeof connect> extends PromiseLike<infer Value> ? Value : never;
@@ -30,6 +31,10 @@ export class AmqpPublisher implements Publisher {
 
   constructor(url: string) {
     this.url = url;
+  }
+
+  server(): BrokerServer | undefined {
+    return amqpServerAt(this.url);
   }
 
   brokerOf(route: Route): string | null {

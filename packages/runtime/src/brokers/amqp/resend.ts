@@ -4,6 +4,7 @@ import { propertyOf } from '../../common/reflection.js';
 import { BrokerDown } from '../shared/publisher.js';
 import type { Resender } from '../shared/resender.js';
 import { bytesOf, delayOf, headersOf, optionsOf } from '../shared/stored-message.js';
+import { amqpServerOf } from './client-server.js';
 import { ConfirmingChannel } from './recovery-channel.js';
 
 /** By connection. All sends share one channel, because only that keeps their order. */
@@ -15,6 +16,7 @@ const channels = new WeakMap<object, ConfirmingChannel>();
  */
 export const amqpResender: Resender = {
   order: 'connection',
+  serverOf: amqpServerOf,
   async send(client, message, route) {
     const { delivery } = message;
     const delay = delayOf(delivery);

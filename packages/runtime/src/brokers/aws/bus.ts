@@ -6,6 +6,7 @@ import type { Bus, CapturedCall, CapturedMessage, ClientCall } from '../shared/b
 import {
   answerCallback,
   assertMethod,
+  atServer,
   cannotStore,
   describe,
   dueAfter,
@@ -17,6 +18,7 @@ import { hashHeader, idForBody, keepsHeader, ownId } from '../../message/event-i
 import { snapshot } from '../../message/snapshot.js';
 import type { Fields } from '../../message/snapshot.js';
 import { regionOf } from './client-region.js';
+import { awsServerOf } from './client-server.js';
 
 /** Captures `send(new SendMessageCommand(…))`, its batch form, and `sendMessage` and `sendMessageBatch` of the aggregated client. */
 export const sqsBus: Bus = {
@@ -98,7 +100,8 @@ function readRequest({ client, method, args }: ClientCall, newId: () => string, 
 
 export function inRegionOf(client: unknown, message: CapturedMessage): CapturedMessage {
   const region = regionOf(client);
-  return { ...message, delivery: { ...message.delivery, ...(region === undefined ? {} : { region }) } };
+  const delivery = { ...message.delivery, ...(region === undefined ? {} : { region }) };
+  return atServer(awsServerOf(client), { ...message, delivery });
 }
 
 function withInput(command: unknown, input: unknown): unknown {

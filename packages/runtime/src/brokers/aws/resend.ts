@@ -7,6 +7,7 @@ import type { Resender } from '../shared/resender.js';
 import { bytesOf, delayOf, optionsOf, without } from '../shared/stored-message.js';
 import type { Fields } from '../shared/stored-message.js';
 import { toCapturedAwsEntry } from './batch-entry.js';
+import { awsServerOf, learnServer } from './client-server.js';
 
 /** The class of a command in version 3 of the SDK. Version 2 has none. */
 type Command = new (input: never) => unknown;
@@ -30,6 +31,7 @@ export function sqsResender(command?: Command): Resender {
   return {
     isOutage,
     order: 'key',
+    serverOf: (client) => awsServerOf(propertyOf(listProducers(client)?.[0], 'sqs') ?? client),
     fits(client, message) {
       if (listProducers(client) !== null) return isInRegion(propertyOf(findProducer(client, message), 'sqs'), message);
       // Clients of both versions may have one name. Only version 3 has `send`, which needs the command.
@@ -65,6 +67,7 @@ export function snsResender(command?: Command): Resender {
   return {
     isOutage,
     order: 'key',
+    serverOf: awsServerOf,
     fits: isInRegion,
     send(client, message) {
       const { target = 'TopicArn' } = optionsOf(message.delivery) as { readonly target?: string };
@@ -82,6 +85,7 @@ export function eventBridgeResender(command?: Command): Resender {
   return {
     isOutage,
     order: 'key',
+    serverOf: awsServerOf,
     fits: isInRegion,
     async send(client, message) {
       const { destination, name } = message.delivery;
@@ -106,6 +110,7 @@ function isOutage(error: unknown): boolean {
 
 /** Version 3 tells its region through a function. */
 async function isInRegion(client: unknown, { delivery }: CapturedOutboxMessage): Promise<boolean> {
+  await learnServer(client);
   const region = propertyOf(propertyOf(client, 'config'), 'region');
   const own = typeof region === 'function' ? await (region as () => unknown)() : region;
   return client !== undefined && (delivery.region === undefined || own === delivery.region);

@@ -1,7 +1,7 @@
 // The relay's publisher for Bull.
 
 import * as bullPackage from 'bull';
-import type { CapturedRoute, RedisServer } from '../../message/delivery.js';
+import type { CapturedRoute, BrokerServer } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import { serverAt } from '../redis/address.js';
@@ -36,7 +36,7 @@ export class BullPublisher implements Publisher {
     this.url = url;
   }
 
-  server(): RedisServer {
+  server(): BrokerServer {
     return serverAt(this.url);
   }
 

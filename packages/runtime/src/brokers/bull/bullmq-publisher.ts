@@ -1,5 +1,5 @@
 import { Queue } from 'bullmq';
-import type { CapturedRoute, RedisServer } from '../../message/delivery.js';
+import type { CapturedRoute, BrokerServer } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import { parseRedisUrl, serverAt } from '../redis/address.js';
@@ -25,7 +25,7 @@ export class BullmqPublisher implements Publisher {
     this.prefix = prefix;
   }
 
-  server(): RedisServer {
+  server(): BrokerServer {
     return serverAt(this.url);
   }
 

@@ -1,7 +1,7 @@
 // Handles pg-boss's throttled and dropped jobs when `CallPublisher` repeats a call.
 
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
-import { idForWindow, logDrop } from '../shared/deduplication-ids.js';
+import { idForSlot, logDrop } from '../shared/deduplication-ids.js';
 import type { Fields } from '../shared/stored-message.js';
 
 interface PgBoss {
@@ -22,7 +22,7 @@ export function withLateKey(
   const [name, data, given, seconds, key] = args;
   const lateKey = (own: unknown, slotSeconds: unknown): unknown => {
     const text = typeof own === 'string' || typeof own === 'number' ? String(own) : '';
-    const id = idForWindow(text, message, Number(slotSeconds) * 1_000);
+    const id = idForSlot(text, message, Number(slotSeconds) * 1_000);
     return id === text ? own : id;
   };
   if (method === 'sendThrottled' || method === 'sendDebounced')

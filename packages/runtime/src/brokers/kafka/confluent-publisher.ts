@@ -1,13 +1,14 @@
 // The relay's publisher for Kafka, with Confluent's client.
 
 import { KafkaJS } from '@confluentinc/kafka-javascript';
-import type { CapturedRoute } from '../../message/delivery.js';
+import type { BrokerServer, CapturedRoute } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import { Connection } from '../shared/connection.js';
 import { BrokerFault, reasonOf } from '../shared/publisher.js';
 import type { Publisher } from '../shared/publisher.js';
 import { optionsOf } from '../shared/stored-message.js';
+import { kafkaServerAt } from './client-server.js';
 import { toCapturedKafkaMessage, toKafkaMessage } from './stored-message.js';
 import type { KafkaMessage } from './stored-message.js';
 
@@ -45,6 +46,10 @@ export class ConfluentPublisher implements Publisher {
   constructor(config: KafkaJS.CommonConstructorConfig, producerConfig: KafkaJS.ProducerConstructorConfig = {}) {
     this.config = config;
     this.producerConfig = producerConfig;
+  }
+
+  server(): BrokerServer | undefined {
+    return kafkaServerAt(this.config);
   }
 
   brokerOf(route: Route): string | null {

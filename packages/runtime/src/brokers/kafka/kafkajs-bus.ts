@@ -2,6 +2,7 @@ import { contentWithId, isContent, storeContent } from '../../message/body.js';
 import type { Bus, CapturedMessage } from '../shared/bus.js';
 import {
   assertMethod,
+  atServer,
   cannotStore,
   describe,
   fieldsOf,
@@ -13,6 +14,7 @@ import { idForBody } from '../../message/event-id.js';
 import { snapshot } from '../../message/snapshot.js';
 import type { Fields } from '../../message/snapshot.js';
 import { keptFields, notStored } from '../shared/kept-fields.js';
+import { kafkaServerOf } from './client-server.js';
 
 /**
  * Captures `send` and `sendBatch` of a producer of kafkajs, or of Confluent's KafkaJS API.
@@ -52,7 +54,8 @@ export const kafkaBus: Bus = {
               .map(fieldsOf)
               .map(readTopic),
           };
-    return { messages, args: [sent], result: Promise.resolve([]) };
+    const server = kafkaServerOf(call.client);
+    return { messages: messages.map((each) => atServer(server, each)), args: [sent], result: Promise.resolve([]) };
   },
 };
 

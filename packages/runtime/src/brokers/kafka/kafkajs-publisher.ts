@@ -2,7 +2,7 @@
 
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import type { KafkaConfig, PartitionerArgs, Producer, ProducerConfig, ProducerRecord, RecordMetadata } from 'kafkajs';
-import type { CapturedRoute } from '../../message/delivery.js';
+import type { BrokerServer, CapturedRoute } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import { Connection } from '../shared/connection.js';
@@ -11,6 +11,7 @@ import type { Publisher } from '../shared/publisher.js';
 import { Gathering } from '../shared/request-batches.js';
 import type { Answer, Outgoing } from '../shared/request-batches.js';
 import { optionsOf } from '../shared/stored-message.js';
+import { kafkaServerAt } from './client-server.js';
 import { refusalIn } from './errors.js';
 import { kafkaLimits, toCapturedKafkaMessage, toKafkaMessage } from './stored-message.js';
 import type { KafkaMessage } from './stored-message.js';
@@ -62,6 +63,10 @@ export class KafkajsPublisher implements Publisher {
   constructor(config: KafkaConfig, producerConfig: ProducerConfig = {}) {
     this.config = config;
     this.producerConfig = producerConfig;
+  }
+
+  server(): BrokerServer | undefined {
+    return kafkaServerAt(this.config);
   }
 
   brokerOf(route: Route): string | null {

@@ -16,6 +16,7 @@ import { hashHeader, idForBody, keepsHeader } from '../../message/event-id.js';
 import { withInstances } from '../../message/instances.js';
 import { snapshot } from '../../message/snapshot.js';
 import type { Fields } from '../../message/snapshot.js';
+import { kafkaServerOf } from './client-server.js';
 
 /**
  * Captures `produce` of a Producer or HighLevelProducer of node-rdkafka, or of Confluent's client with the same API.
@@ -39,6 +40,7 @@ export const rdkafkaBus: Bus = {
     const headers = withId(snapshot(listOf(givenHeaders ?? [], "'headers'")).map(fieldsOf), id, content);
     const message = toMessage(id, storeContent(content), {
       destination: topic,
+      server: kafkaServerOf(call.client),
       key: serialize('key', { topic, value: key }, keySerializer),
       headers: toRecord(headers),
       options: {

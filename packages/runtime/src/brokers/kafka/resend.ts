@@ -7,6 +7,7 @@ import { Gathering } from '../shared/request-batches.js';
 import type { Answer, Outgoing } from '../shared/request-batches.js';
 import type { Resender } from '../shared/resender.js';
 import { optionsOf } from '../shared/stored-message.js';
+import { kafkaServerOf } from './client-server.js';
 import { refusalIn } from './errors.js';
 import { kafkaLimits, toCapturedKafkaMessage } from './stored-message.js';
 import type { KafkaMessage } from './stored-message.js';
@@ -26,6 +27,7 @@ const gatherings = new WeakMap<Producer, Gathering<Sending>>();
 /** Lets recovery resend through a producer of kafkajs or of Confluent's KafkaJS API. It sends in batches, which keeps the order. */
 export const kafkaResender: Resender = {
   order: 'connection',
+  serverOf: kafkaServerOf,
   async send(given, message) {
     const [producer, { delivery, payload }] = [given as Producer, message];
     const gathering = gatherings.get(producer) ?? createGathering(producer);

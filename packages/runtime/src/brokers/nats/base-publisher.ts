@@ -1,11 +1,12 @@
 // The code that the relay's two NATS publishers share.
 
-import type { CapturedRoute } from '../../message/delivery.js';
+import type { BrokerServer, CapturedRoute } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import { Connection } from '../shared/connection.js';
 import type { Publisher } from '../shared/publisher.js';
 import { explainNoResponders } from '../shared/stream-outage.js';
+import { natsServerAt } from './client-server.js';
 import { assertStored } from './responses.js';
 import type { NatsHeaders } from './stored-headers.js';
 import { PublishDenied, publishToCore, publishToStream, toNatsMessage } from './stored-message.js';
@@ -21,6 +22,8 @@ export interface StreamReply {
 
 /** What differs between the package `nats` and those of `@nats-io`. */
 export interface NatsLibrary<Own> {
+  /** Those of `connect`. */
+  readonly options: object;
   /** The connection must not reconnect: the relay waits, and connects again by itself. */
   connect(): Promise<Own>;
   readonly headers: () => NatsHeaders & { set(name: string, value: string): void };
@@ -37,6 +40,10 @@ export class BaseNatsPublisher<Own extends Client> implements Publisher {
   constructor(library: NatsLibrary<Own>) {
     this.library = library;
     this.connection = new Connection({ make: () => library.connect(), end: (connection) => connection.close() });
+  }
+
+  server(): BrokerServer | undefined {
+    return natsServerAt(this.library.options);
   }
 
   brokerOf(route: Route): string | null {

@@ -4,6 +4,7 @@ import { assertMethod, cannotStore, describe, fieldsOf, toMessage } from '../sha
 import { idForBody, isCopiedId } from '../../message/event-id.js';
 import { snapshot } from '../../message/snapshot.js';
 import { NatsHeaders } from './capture-headers.js';
+import { natsServerOf } from './client-server.js';
 
 /** Captures `publish` of a NATS connection. The server keeps nothing for a subscriber that is absent. */
 export const natsBus: Bus = {
@@ -42,6 +43,7 @@ function readPublish({ client, args }: ClientCall, id: string, isJetStream: bool
   const options = { ...snapshot(rest), ...(needsId || isCopiedId(rest['msgID']) ? { msgID: id } : {}) };
   const envelope = {
     destination: subject,
+    server: natsServerOf(client),
     headers: headers.toRecord(),
     options: { ...options, jetStream: isJetStream },
   };

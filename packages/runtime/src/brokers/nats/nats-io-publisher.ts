@@ -13,6 +13,7 @@ export class NatsIoPublisher extends BaseNatsPublisher<NatsConnection> {
   /** Takes what the service passes to `connect(…)`. */
   constructor(options: ConnectionOptions) {
     super({
+      options,
       connect: () => connect({ timeout: 5_000, ...options, reconnect: false }),
       headers,
       publishToStream: (connection, subject, data, settings) => jetstream(connection).publish(subject, data, settings),

@@ -9,6 +9,7 @@ export class NatsPublisher extends BaseNatsPublisher<NatsConnection> {
   /** Takes what the service passes to `connect(…)`. */
   constructor(options: ConnectionOptions) {
     super({
+      options,
       connect: () => connect({ timeout: 5_000, ...options, reconnect: false }),
       headers,
       publishToStream: (connection, subject, data, settings) => connection.jetstream().publish(subject, data, settings),

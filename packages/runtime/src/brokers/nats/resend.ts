@@ -2,6 +2,7 @@ import { hasMethod, propertyOf } from '../../common/reflection.js';
 import type { Resender } from '../shared/resender.js';
 import { bytesOf, headersOf, optionsOf } from '../shared/stored-message.js';
 import { NatsHeaders } from './capture-headers.js';
+import { natsServerOf } from './client-server.js';
 import { publishToCore, publishToStream } from './stored-message.js';
 import type { CoreConnection } from './stored-message.js';
 
@@ -15,6 +16,7 @@ interface Client {
 /** Lets recovery resend through a connection of NATS, or through a JetStream client, which has no `flush`. */
 export const natsResender: Resender = {
   order: 'connection',
+  serverOf: natsServerOf,
   fits: (client, { delivery }) => hasMethod(client, 'flush') !== (optionsOf(delivery)['jetStream'] === true),
   async send(given, message) {
     const [client, { delivery }] = [given as Client, message];

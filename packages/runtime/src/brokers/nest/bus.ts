@@ -9,6 +9,8 @@ import { idForBody, ownId, sending } from '../../message/event-id.js';
 import { isObject, snapshot } from '../../message/snapshot.js';
 import type { Fields } from '../../message/snapshot.js';
 import { keptFields } from '../shared/kept-fields.js';
+import { nestServerOf } from './client-server.js';
+import { isInstance } from './instances.js';
 import { withSerializer } from './run-serializer.js';
 
 /**
@@ -31,6 +33,7 @@ export const nestBus: Bus = {
     const message = toMessage(id, storeValue(body), {
       ...envelope,
       destination: normalize(pattern),
+      server: nestServerOf(call.client),
       options: { ...options, ...given },
     });
     const messages = [withSerializer(message, { client: fieldsOf(call.client), pattern, data, sent })];
@@ -176,13 +179,6 @@ function normalize(pattern: unknown): string {
   const quote = (text: string): string => `"${text.replace(/[\\"]/g, '\\$&')}"`;
   const names = Object.keys(pattern).sort((a, b) => a.localeCompare(b));
   return `{${names.map((name) => `${quote(name)}:${typeof pattern[name] === 'string' ? quote(String(pattern[name])) : normalize(pattern[name])}`).join(',')}}`;
-}
-
-/** `instanceof` by the name of the class, which also holds for another copy of Nest. */
-function isInstance(value: unknown, className: string, isExact = false): boolean {
-  const prototype: unknown = isObject(value) ? Object.getPrototypeOf(value) : null;
-  if (!isObject(prototype)) return false;
-  return prototype.constructor?.name === className || (!isExact && isInstance(prototype, className));
 }
 
 function isNil(value: unknown): boolean {

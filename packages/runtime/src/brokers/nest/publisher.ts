@@ -2,12 +2,13 @@
 
 import { ClientKafka, ClientMqtt, ClientNats, ClientProxy, MqttRecord, MqttRecordBuilder } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
-import type { CapturedRoute, FindDependency } from '../../message/delivery.js';
+import type { BrokerServer, CapturedRoute, FindDependency } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import { jsonLog } from '../../telemetry/relay-log.js';
 import { BrokerFault, DestinationFull, reasonOf, within } from '../shared/publisher.js';
 import type { Publisher } from '../shared/publisher.js';
+import { nestServerOf } from './client-server.js';
 import { enableConfirms } from './confirms.js';
 import { deliver, MessageRejected } from './pending-emit.js';
 import { toCapturedEmit } from './stored-message.js';
@@ -75,11 +76,15 @@ export class NestPublisher implements Publisher {
     return this.register(route.client);
   }
 
+  server(route: CapturedRoute): BrokerServer | undefined {
+    return nestServerOf(this.clients.get(capturedBrokerName(route)));
+  }
+
   async publishCaptured(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
     await this.send(
       {
         ...(await toCapturedEmit(message)),
-        broker: brokerName(route.findClient === undefined ? (route.client ?? '') : route.type),
+        broker: capturedBrokerName(route),
         isMandatory: route.options?.mandatory ?? true,
       },
       message,
@@ -172,6 +177,10 @@ function isClient(value: unknown): value is ClientProxy {
 
 function brokerName(token: NestRoute['client']): string {
   return `nest:${typeof token === 'function' ? token.name : String(token)}`;
+}
+
+function capturedBrokerName({ type, client, findClient }: CapturedRoute): string {
+  return brokerName(findClient === undefined ? (client ?? '') : type);
 }
 
 /** The body that the direct publish sent. For MQTT it is wrapped in a record that carries the id. */

@@ -5,6 +5,7 @@ import { NatsHeaders } from '../nats/capture-headers.js';
 import type { Resender } from '../shared/resender.js';
 import { headersOf, optionsOf, storedKeyOf, valueOf } from '../shared/stored-message.js';
 import type { Fields } from '../shared/stored-message.js';
+import { nestServerOf } from './client-server.js';
 import { prepareReset } from './first-connect.js';
 import { withStoredOutput } from './serialized.js';
 
@@ -16,6 +17,7 @@ interface Client {
 export const nestResender: Resender = {
   // Only a message for Kafka has a key, and only its producer keeps no order among concurrent calls.
   order: 'key',
+  serverOf: nestServerOf,
   identify: (client) => [propertyOf(client, 'constructor'), propertyOf(client, 'options'), propertyOf(client, 'port')],
   async send(client, message) {
     const reset = prepareReset(client);

@@ -1,7 +1,8 @@
 // Parses the Redis URL of a relay's publisher.
 
 import { URL } from 'url';
-import type { RedisServer } from '../../message/delivery.js';
+import type { BrokerServer } from '../../message/delivery.js';
+import { toServer } from '../shared/same-server.js';
 
 /** Options of ioredis. */
 export interface RedisAddress {
@@ -38,9 +39,11 @@ export function parseRedisUrl(text: string): RedisAddress {
 export function serverAt(
   url: string,
   options: { readonly db?: number | undefined; readonly sentinels?: unknown } = {},
-): RedisServer {
+): BrokerServer {
   const { host = '', port = 0, path, db = options.db ?? 0 } = parseRedisUrl(url);
-  return options.sentinels ? { database: db } : { address: path ?? `${host}:${port}`, database: db };
+  return options.sentinels
+    ? { ...toServer(options.sentinels, 26379), database: db }
+    : { address: path ?? `${host}:${port}`, database: db };
 }
 
 /** Node's own error would carry the password. */

@@ -1,6 +1,6 @@
 // The code that the relay's ioredis and node-redis publishers share.
 
-import type { CapturedRoute, RedisServer } from '../../message/delivery.js';
+import type { CapturedRoute, BrokerServer } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import type { Connection } from '../shared/connection.js';
@@ -12,7 +12,7 @@ import type { RedisArgument } from './stored-message.js';
 /** What differs between ioredis and node-redis. */
 export interface RedisLibrary<Client> {
   readonly connection: Connection<Client>;
-  server(): RedisServer;
+  server(): BrokerServer;
   send(client: Client, command: RedisArgument[]): Promise<unknown>;
 }
 
@@ -24,7 +24,7 @@ export class BaseRedisPublisher<Client> implements Publisher {
     this.library = library;
   }
 
-  server(): RedisServer {
+  server(): BrokerServer {
     return this.library.server();
   }
 

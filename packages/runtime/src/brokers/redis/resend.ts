@@ -1,6 +1,7 @@
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import type { Resender } from '../shared/resender.js';
 import { assertUsable } from './client-state.js';
+import { serverOf } from './client-server.js';
 import { capturedCommand } from './stored-message.js';
 
 interface Redis {
@@ -12,6 +13,7 @@ interface Redis {
 /** Lets recovery resend through a client of ioredis or node-redis, or a RedisPubSub of graphql-redis-subscriptions. */
 export const redisResender: Resender = {
   order: 'connection',
+  serverOf: (client) => serverOf(propertyOf(client, 'redisPublisher') ?? client),
   fits(client, { delivery }) {
     const prefix = propertyOf(propertyOf(client, 'options'), 'keyPrefix') ?? propertyOf(client, '_keyPrefix') ?? '';
     const isStream = delivery.options !== undefined;
@@ -19,7 +21,7 @@ export const redisResender: Resender = {
   },
   async send(client, message, route) {
     const redis = (propertyOf(client, 'redisPublisher') ?? client) as Redis;
-    assertUsable(redis, message.delivery, route);
+    assertUsable(redis);
     const command = capturedCommand(route, message);
     if (route.transport === 'redis-pubsub') return await redis.publish(...command.slice(1));
     // ioredis adds its prefix to the key.

@@ -1,10 +1,19 @@
 import { storeContent, toJson, valueWithId } from '../../message/body.js';
 import type { Bus, CapturedMessage } from '../shared/bus.js';
-import { assertMethod, cannotStore, clientOf, fieldsOf, headersWithId, toMessage } from '../shared/captured-message.js';
+import {
+  assertMethod,
+  atServer,
+  cannotStore,
+  clientOf,
+  fieldsOf,
+  headersWithId,
+  toMessage,
+} from '../shared/captured-message.js';
 import { idForBody, ownId } from '../../message/event-id.js';
 import { snapshot } from '../../message/snapshot.js';
 import type { Fields } from '../../message/snapshot.js';
 import { keptFields, notStored } from '../shared/kept-fields.js';
+import { serviceBusServerOf } from './client-server.js';
 
 /**
  * Captures `sendMessages` of a sender of Azure Service Bus, with one message or an array.
@@ -20,7 +29,7 @@ export const serviceBusBus: Bus & { readonly clientFields: readonly string[] } =
     const read = [given].flat().map((each) => readMessage(entityPath, fieldsOf(each), newId()));
     const sent = read.map((each) => each.sent);
     return {
-      messages: read.map(({ message }) => message),
+      messages: read.map(({ message }) => atServer(serviceBusServerOf(call.client), message)),
       args: [Array.isArray(given) ? sent : sent[0], ...rest],
       result: Promise.resolve(),
     };

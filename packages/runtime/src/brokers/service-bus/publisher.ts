@@ -2,7 +2,7 @@
 
 import { ServiceBusClient } from '@azure/service-bus';
 import type { ServiceBusMessage, ServiceBusSender, TokenCredential } from '@azure/service-bus';
-import type { CapturedRoute } from '../../message/delivery.js';
+import type { BrokerServer, CapturedRoute } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import { Connection } from '../shared/connection.js';
@@ -12,6 +12,7 @@ import type { Publisher } from '../shared/publisher.js';
 import { Gathering } from '../shared/request-batches.js';
 import type { Answer, Outgoing } from '../shared/request-batches.js';
 import { bytesOf, headersOf, optionsOf } from '../shared/stored-message.js';
+import { serviceBusServerAt } from './client-server.js';
 
 interface Sending extends Outgoing {
   readonly entity: string;
@@ -51,6 +52,10 @@ export class ServiceBusPublisher implements Publisher {
   constructor(address: string, credential?: TokenCredential) {
     this.address = address;
     this.credential = credential;
+  }
+
+  server(): BrokerServer | undefined {
+    return serviceBusServerAt(this.address);
   }
 
   /**

@@ -1,6 +1,6 @@
 // Helps the buses validate a client's call and build the message to store, including its `delivery` column.
 
-import type { Delivery } from '../../message/delivery.js';
+import type { BrokerServer, Delivery } from '../../message/delivery.js';
 import { log } from '../../telemetry/logger.js';
 import { textOf } from '../../message/body.js';
 import type { StoredBody } from '../../message/body.js';
@@ -13,8 +13,7 @@ import type { Fields } from '../../message/snapshot.js';
 export interface Envelope {
   readonly destination: unknown;
   readonly prefix?: unknown;
-  /** Spelled out, because an older `delivery` file has no type for it. */
-  readonly server?: { readonly address?: string; readonly database: number } | undefined;
+  readonly server?: BrokerServer | undefined;
   readonly project?: string | undefined;
   readonly name?: unknown;
   readonly key?: unknown;
@@ -42,6 +41,11 @@ export function toMessage(id: string, given: StoredBody, envelope: Envelope): Ca
     ...body,
   };
   return { id, payload, delivery };
+}
+
+/** Returns the message with the broker that it is meant for, if that is known. */
+export function atServer(server: BrokerServer | undefined, message: CapturedMessage): CapturedMessage {
+  return server === undefined ? message : { ...message, delivery: { ...message.delivery, server } };
 }
 
 /** `eventHash` is the outbox's own, and does not depend on the order of keys. */

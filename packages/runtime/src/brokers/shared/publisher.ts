@@ -1,6 +1,6 @@
 // The interface of the relay's publishers, and the error classes that distinguish an outage from a rejected message.
 
-import type { CapturedRoute, RedisServer } from '../../message/delivery.js';
+import type { CapturedRoute, BrokerServer } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 
@@ -10,8 +10,8 @@ export type { CapturedOutboxMessage, OutboxMessage };
 export interface Publisher {
   /** Set by `onConnection`. */
   readonly connectionName?: string;
-  /** The Redis that it sends to. It gets no row that the service meant for another one. */
-  server?(): RedisServer;
+  /** The broker that it sends a route's rows to. It gets no row that the service meant for another one. */
+  server?(route: CapturedRoute): BrokerServer | undefined;
   /**
    * The broker that a route leads to: routes with the same name wait together while it is down. Null when the route is
    * not this publisher's. Throws when the route can't work; the relay then does not start.

@@ -4,10 +4,8 @@
 import type { OnSent } from '../../brokers/shared/send-outcome.js';
 import type { RunAlone } from '../../prove/crash-pass.js';
 import { isTracing } from '../../prove/trace.js';
-import type { OutboxRow } from '../../store/shared/types.js';
 import { log } from '../../telemetry/logger.js';
-import { mayBeFrozen } from '../sends/serverless.js';
-import { findRecoveredSends, findWaiting } from '../sends/recovered-send.js';
+import { findRecoveredSends, findWaiting, noteHiddenError } from '../sends/recovered-send.js';
 import type { RecoveredSend, RunApart } from '../sends/recovered-send.js';
 import { holdRows, releaseRows } from '../sends/recovery-link.js';
 import { DelayedSend, withdraw } from '../sends/delete-rows.js';
@@ -39,10 +37,8 @@ interface Failure {
 export class QuietSends {
   /** Resolves when the sends so far are made, and the deferred ones are answered. Null if there are none. */
   made: Promise<void> | null = null;
-  /** In a process that may be frozen: the rows whose sends have begun. */
-  readonly rows: OutboxRow[] = [];
-  /** Whether a successful send has been recorded. */
-  hasNoted = false;
+  /** The messages with committed rows, until the handler takes them to wait for their marks. */
+  readonly committed: QuietMessage[] = [];
   /** The error of a send whose caller got a placeholder. It is kept until it is thrown to the handler. */
   private failure: Failure | null = null;
   /** What an unawaited call of `afterCommit` has thrown at once. In its place, that would have reached the handler's caller. */
@@ -66,8 +62,7 @@ export class QuietSends {
   add(messages: readonly QuietMessage[], stored: Stored | null): void {
     if (messages.length === 0) return;
     if (stored !== null) for (const message of messages) if (isNoted(message)) holdRows(message.rows);
-    if (stored?.run !== undefined && mayBeFrozen())
-      for (const { rows } of messages) for (const row of rows) this.rows.push(row);
+    if (stored?.run !== undefined) for (const message of messages) this.committed.push(message);
     const recovered = findRecoveredSends(messages, stored?.run);
     recovered.forEach((send, message) => this.follow(message, send));
     const waiting = findWaiting(recovered.values());
@@ -230,7 +225,10 @@ export class QuietSends {
     const { mode, rows, isCall = false } = message;
     onSent?.fail?.(error);
     if (await this.takesOver(message, error)) return;
-    if (mode !== 'awaited') return log.error(`${rows[0]?.type ?? 'a call'} failed after the commit.`, error);
+    if (mode !== 'awaited') {
+      log.error(`${rows[0]?.type ?? 'a call'} failed after the commit.`, error);
+      return noteHiddenError(rows, stored?.run);
+    }
     await withdrawFrom(stored, [message], 'handler');
     // `Promise.all` rejects with the first error.
     if (message.frame.group !== undefined && this.failure !== null) return;
@@ -255,10 +253,7 @@ export class QuietSends {
     onFailure = (): Promise<void> | undefined => withdrawFrom(stored, [message], 'handler'),
   ): OnSent | undefined {
     if (stored === null || message.rows.length === 0) return undefined;
-    const note = watchOutcome(message, () => {
-      this.hasNoted = true;
-      stored.note(message.rows.map(({ id }) => id));
-    });
+    const note = watchOutcome(message, () => stored.note(message.rows.map(({ id }) => id)));
     const send = this.recovered.get(message);
     if (note === undefined) return undefined;
     const beforeError = async (error: unknown): Promise<boolean> => {

@@ -23,7 +23,7 @@ export interface Pool<Real extends Connection = Connection> {
   /** True if `acquire` resolves at once, and each statement then waits for a connection. */
   readonly isLazy?: boolean;
   acquire(): Promise<Real>;
-  /** Opens a connection beyond the pool's size, which its release closes. Returns null if the client cannot. */
+  /** Opens a connection beyond the pool's size, which its release closes. Returns null if the pool has room, or cannot. */
   acquireExtra?(): Promise<Real> | null;
   /** False while a poll of recovery would open a connection that keeps a script from ending. */
   mayPoll?(): boolean;

@@ -5,8 +5,6 @@ import { processWide } from '../../common/process-wide.js';
 import { isTestRun } from '../../common/mocks.js';
 import type { Handle } from '../../store/run.js';
 import { hasCode } from '../../store/shared/database-errors.js';
-import { mayBeFrozen } from '../sends/serverless.js';
-import { noteSent } from '../sends/mark-sent.js';
 import { allowsReadCommitted, noteRefusedLevel } from './mysql-traits.js';
 import { ignore, limits } from './pool.js';
 import type { Connection, Pool } from './pool.js';
@@ -42,20 +40,6 @@ export function findProcessPool(): Pool | null {
   return known.used ?? (isTestRun ? null : known.joined);
 }
 
-const urgentWaitMs = 100;
-
-export function notesIn(pool: Pool, isQuiet = false): (ids: readonly string[]) => void {
-  // A delayed update may run after the pool has closed. Prisma and MongoDB would reconnect, and Jest fails on a late
-  // warning.
-  const mayGather = isQuiet && !isTestRun && pool.dialect !== 'mongodb' && pool.isInterchangeable !== true;
-  const alone = (work: Work, isOneStatement?: boolean): Promise<void> => runAlone(pool, work, isOneStatement);
-  // The handler waits for this update, and its caller may have the pool's only connection.
-  const urgently: typeof alone = (work, isOneStatement) => runUrgently(pool, work, urgentWaitMs, isOneStatement);
-  const note = (ids: readonly string[]): void =>
-    mayBeFrozen() ? noteSent(pool, ids, urgently) : noteSent(pool, ids, alone, mayGather);
-  return Object.assign(note, { runAlone: alone });
-}
-
 /** Only on MySQL does work that locks rows take several statements, and so a transaction. */
 export async function runAlone(pool: Pool, work: WorkOn, isOneStatement = false): Promise<void> {
   return runOn(await pool.acquire(), pool, work, isOneStatement);
@@ -70,7 +54,8 @@ export async function runUrgently(pool: Pool, work: Work, waitMs: number, isOneS
   return runOn(extra ?? (await usual), pool, work, isOneStatement);
 }
 
-async function runOn(connection: Connection, pool: Pool, work: WorkOn, isOneStatement: boolean): Promise<void> {
+/** Releases the connection afterwards. */
+export async function runOn(connection: Connection, pool: Pool, work: WorkOn, isOneStatement: boolean): Promise<void> {
   const needsTransaction = pool.dialect === 'mysql' && !isOneStatement && connection.resumeTransaction?.() !== true;
   const transact = async (): Promise<void> => {
     await connection.begin(await allowsReadCommitted(pool, connection));

@@ -2,7 +2,9 @@
 import { clearTimeout, setTimeout } from 'timers';
 import type { OnSent } from '../../brokers/shared/send-outcome.js';
 import type { Handle } from '../../store/run.js';
+import { notConfirmed, writeNote } from '../../store/shared/row-notes.js';
 import type { OutboxRow } from '../../store/shared/types.js';
+import { replaceNote } from '../../store/update-rows.js';
 import { log } from '../../telemetry/logger.js';
 import { findRecovery, holdRows, releaseRows } from './recovery-link.js';
 import type { Backlog } from './recovery-link.js';
@@ -156,6 +158,14 @@ export async function withdrawRows(rows: readonly OutboxRow[], run: RunApart | u
   await runIfConnected(run, (handle) => hooks.deleteRows(handle, ids)).catch((error: unknown) =>
     log.error(`the rows ${ids.join(', ')} could not be deleted, so they will be sent.`, error),
   );
+}
+
+/** Notes on its rows that the error of a send was only logged, so that recovery sends them whatever their age. Never rejects. */
+export async function noteHiddenError(rows: readonly OutboxRow[], run: RunApart | undefined): Promise<void> {
+  if (rows.length === 0 || findRecovery() === null || run === undefined) return;
+  const note = writeNote({ kind: 'failure', reason: 'its error was only logged', isUnconfirmed: true });
+  const ids = rows.map(({ id }) => id);
+  await runIfConnected(run, (handle) => replaceNote(handle, ids, notConfirmed, note)).catch((): undefined => undefined);
 }
 
 /** Waits for work only if it gets its connection soon. */

@@ -69,6 +69,9 @@ export function findRecovery(): RecoveryHooks | null {
 /** The ids of the rows that this process keeps from being recovered. The value is true once a heartbeat has seen the row. */
 export const heldRows = processWide('heldRows', new Map<string, boolean>());
 
+/** By the id of a row that a handler waits for. It is called when this process has done what it can for that row. */
+export const rowWatchers = processWide('rowWatchers', new Map<string, (id: string) => void>());
+
 /** The ids of the rows that were sent directly, and whose second copy has yet to be requested. */
 export const repeatedRows = processWide('repeatedRows', new Set<string>());
 
@@ -82,7 +85,10 @@ export function holdRows(rows: readonly { readonly id: string }[]): void {
 }
 
 export function releaseRows(rows: readonly { readonly id: string }[]): void {
-  for (const { id } of rows) heldRows.delete(id);
+  for (const { id } of rows) {
+    heldRows.delete(id);
+    rowWatchers.get(id)?.(id);
+  }
 }
 
 export function holdDuring<T>(rows: readonly { readonly id: string }[], work: Promise<T>): Promise<T> {

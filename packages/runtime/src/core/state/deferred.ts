@@ -42,7 +42,8 @@ export async function traceCommit(deferred: readonly Deferred[], { runAlone }: N
 /** Returns the rows to insert. At dual-publish they start as unconfirmed, so that recovery finds them after a crash. */
 export function rowsOf(message: Deferred): readonly OutboxRow[] {
   const note = message.reportsSend === true ? notConfirmed : unconfirmable;
-  return isNoted(message) ? message.rows.map((row) => ({ note, ...row })) : message.rows;
+  const mustBeMarkable = Boolean(findRecovery()?.closeRows);
+  return isNoted(message) ? message.rows.map((row) => ({ note, mustBeMarkable, ...row })) : message.rows;
 }
 
 /**

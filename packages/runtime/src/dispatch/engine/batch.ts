@@ -3,6 +3,7 @@
 
 import { BrokerFault, DestinationFull, reasonOf, Undeliverable, within } from '../../brokers/shared/publisher.js';
 import type { Publisher } from '../../brokers/shared/publisher.js';
+import { isEmptied } from '../../store/shared/claimed-row.js';
 import type { ClaimedRow } from '../../store/shared/claimed-row.js';
 import { decryptColumn } from '../../store/shared/payload-cipher.js';
 import { toTypeKey } from './breaker.js';
@@ -73,11 +74,15 @@ export async function publishBatch(rows: readonly ClaimedRow[], parts: BatchPart
 function sortOut(rows: readonly ClaimedRow[], { destinations, breaker, trustsRetries = false, doubts }: BatchParts) {
   const items: Item[] = [];
   const unknown: ClaimedRow[] = [];
-  const refused: { row: ClaimedRow; reason: string }[] = [];
+  const refused: Rejection[] = [];
   const heldBack: Item[] = [];
   const tried = new Set<string>();
   const probes = findProbes(rows, breaker);
   for (const row of rows) {
+    if (isEmptied(row)) {
+      refused.push({ row, reason: 'its message was removed when it was first sent', isFinal: true });
+      continue;
+    }
     let destination: Destination | undefined;
     let message: ClaimedRow;
     try {

@@ -1,11 +1,11 @@
 // Matches each route to a publisher, and checks that a row's route allows its destination. Both the relay and recovery
 // call it.
 
-import { compareServers } from '../../brokers/redis/same-server.js';
+import { compareServers } from '../../brokers/shared/same-server.js';
 import { compactJson } from '../../brokers/shared/compact-json.js';
 import type { Publisher } from '../../brokers/shared/publisher.js';
 import { allows } from '../../message/delivery.js';
-import type { CapturedRoute, Delivery, RedisServer } from '../../message/delivery.js';
+import type { CapturedRoute, Delivery, BrokerServer } from '../../message/delivery.js';
 import type { OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import type { ClaimedRow } from '../../store/shared/claimed-row.js';
@@ -21,8 +21,8 @@ export interface Destination {
   readonly deliver: (message: OutboxMessage) => Promise<void>;
   /** Set if it serves rows that carry their own delivery, and no others. */
   readonly route?: CapturedRoute;
-  /** The publisher's, if it sends to Redis. */
-  readonly server?: RedisServer | undefined;
+  /** The publisher's, if it tells. */
+  readonly server?: BrokerServer | undefined;
   /** Where such rows go, if the type also has an entry in routes.ts. */
   readonly captured?: Destination;
 }
@@ -95,7 +95,7 @@ function findCapturedDestination(route: CapturedRoute, publishers: readonly Publ
       const send = (): Promise<void> => publishCaptured(route, { ...message, delivery });
       await (delivery.trace === undefined ? sendUntraced(send) : sendInTrace(delivery.trace, send));
     };
-    return { broker, publisher, route, deliver, server: publisher.server?.() };
+    return { broker, publisher, route, deliver, server: publisher.server?.(route) };
   }
   const named = route.connection === undefined ? '' : ` on the connection '${route.connection}'`;
   throw new Error(
@@ -130,7 +130,7 @@ export function destinationOf(
   );
 }
 
-function assertSameServer(route: CapturedRoute, meant: RedisServer, actual: RedisServer): void {
+function assertSameServer(route: CapturedRoute, meant: BrokerServer, actual: BrokerServer): void {
   const other = compareServers(route, meant, actual);
   if (other === null) return;
   throw new Error(

@@ -16,5 +16,9 @@ export async function fitRows(
   const unread = rows.filter(({ payload }) => payload === '').map(({ id }) => id);
   if (unread.length === 0) return rows;
   const payloads = new Map((await readPayloads(unread)).map(({ id, payload }) => [id, payload] as const));
-  return rows.map((row) => ({ ...row, payload: payloads.get(row.id) ?? row.payload }));
+  // Another process may have sent a row since its claim, and so emptied it.
+  return rows.flatMap((row) => {
+    const payload = payloads.get(row.id);
+    return payload === '{}' ? [] : [{ ...row, payload: payload ?? row.payload }];
+  });
 }

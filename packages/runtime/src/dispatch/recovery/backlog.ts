@@ -115,11 +115,11 @@ function toNote(
   { destination = '', server, region, project }: Partial<Delivery>,
 ): string {
   const { transport, connection } = route;
-  const place = server === undefined ? (region ?? project) : `${server.address ?? ''}/${server.database}`;
+  const parts = [server?.address ?? '', server?.database ?? server?.virtualHost ?? []];
+  const place = region ?? project ?? parts.flat().join('/');
   // Two clients with one destination may lead to different brokers, of which only one is down.
   const client = 'client' in way && way.client !== transport ? way.client : connection;
-  const parts = [`'${destination}' on ${transport}`, place, client && `via ${client}`];
-  const name = parts.filter(Boolean).join(' ');
+  const name = [`'${destination}' on ${transport}`, place, client && `via ${client}`].filter(Boolean).join(' ');
   return writeNote({ kind: 'backlog', destination: shorten(name).replace(/[^ -~]/g, '?') });
 }
 

@@ -5,9 +5,10 @@ import { BrokerDown, BrokerFault, DestinationFull } from '../../brokers/shared/p
 import type { Publisher } from '../../brokers/shared/publisher.js';
 import type { Resender } from '../../brokers/shared/resender.js';
 import { safeReasonOf } from '../../brokers/shared/safe-reason.js';
+import { compareServers } from '../../brokers/shared/same-server.js';
 import { settlesWithin } from '../../common/clock.js';
 import type { Clock } from '../../common/clock.js';
-import type { CapturedRoute } from '../../message/delivery.js';
+import type { BrokerServer, CapturedRoute } from '../../message/delivery.js';
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
 import { findNewestClient } from './newest-clients.js';
 import { findClients } from './recover-with.js';
@@ -131,7 +132,7 @@ export class ClientPublisher implements Publisher {
   }
 
   private async findClient(
-    { transport, connection = '' }: CapturedRoute,
+    route: CapturedRoute,
     way: Way,
     message: CapturedOutboxMessage,
     tried: ReadonlySet<unknown>,
@@ -140,7 +141,7 @@ export class ClientPublisher implements Publisher {
     const offers: readonly (readonly [OpenClient | string, OpenClient])[] =
       'client' in way
         ? findClients(way.client).map((open) => [open, open] as const)
-        : [[`${transport} ${connection}`, lendPublisher(way.publisher)]];
+        : [[`${route.transport} ${route.connection ?? ''}`, lendPublisher(way.publisher)]];
     const resender = 'client' in way ? way.resender : throughPublisher;
     const needsAll = resender.identify !== undefined && offers.length > 1;
     const fitting: unknown[] = [];
@@ -151,7 +152,9 @@ export class ClientPublisher implements Publisher {
       if (open === newest && fitting.length > 0) break;
       try {
         const client = await this.borrow(key, open);
-        if (!tried.has(client) && (await resender.fits?.(client, message)) !== false) fitting.push(client);
+        if (tried.has(client) || (await resender.fits?.(client, message)) === false) continue;
+        assertSameServer(route, message, resender.serverOf?.(client, route));
+        fitting.push(client);
       } catch (error) {
         failure = new BrokerDown(safeReasonOf(error).replace('The outbox relay does not start: ', ''));
       }
@@ -173,6 +176,16 @@ export class ClientPublisher implements Publisher {
     if (failure !== undefined) throw failure;
     return loan.client;
   }
+}
+
+function assertSameServer(
+  route: CapturedRoute,
+  { delivery }: CapturedOutboxMessage,
+  own: BrokerServer | undefined,
+): void {
+  const other = compareServers(route, delivery.server, own);
+  if (other !== null)
+    throw new Error(`they are meant for ${other.meant}, and this process uses ${other.actual}.${other.alias}`);
 }
 
 function openLoan(open: OpenClient, openedAt: number): Loan {
@@ -199,6 +212,7 @@ function openLoan(open: OpenClient, openedAt: number): Loan {
 }
 
 const throughPublisher: Resender = {
+  serverOf: (publisher, route) => (publisher as Publisher).server?.(route),
   send: (publisher, message, route) => (publisher as Required<Publisher>).publishCaptured(route, message),
 };
 

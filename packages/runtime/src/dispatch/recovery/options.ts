@@ -47,7 +47,7 @@ export interface Settings extends RetryPolicy {
   readonly freshClaimMs: number;
   /** One that is younger than this still holds back the rows of its key. */
   readonly staleClaimMs: number;
-  /** An older row is sent only after `ops retry`. */
+  /** An older row is sent only after `ops retry`, unless the error of its send was kept from the code. */
   readonly maxAgeMs: number;
   readonly retentionMs: number;
   /** Whether a row's payload is emptied when it is marked as sent. */
@@ -75,7 +75,7 @@ export function readSettings(options: RecoveryOptions): Settings {
     retryDelayMs: readNumber('OUTBOX_RETRY_DELAY_MS', 1_000, 1),
     maxAgeMs: readNumber('OUTBOX_RECOVERY_MAX_AGE_HOURS', 24, 1) * 3_600_000,
     retentionMs: readNumber('OUTBOX_RETENTION_DAYS', 14, 7, 30) * 86_400_000,
-    clears: process.env['OUTBOX_CLEAR_SENT'] === 'on',
+    clears: process.env['OUTBOX_CLEAR_SENT'] !== 'off',
   };
 }
 

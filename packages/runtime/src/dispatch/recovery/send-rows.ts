@@ -232,9 +232,8 @@ function hasOtherQueues({ storedDelivery }: ClaimedRow): boolean {
 function assertSendable(row: ClaimedRow, settings: Settings): void {
   const wornOut = findWornOut(row, settings);
   if (wornOut !== null) throw new Undeliverable(wornOut.reason);
-  // Such a row may have come with a restored dump. A retry, and a rejection, leave another note.
-  const kind = readNote(row.lastError)?.kind;
-  const isUntried = !settings.isRelay && (kind === 'unconfirmed' || kind === 'backlog');
+  // Such a row may have come with a restored dump. A retry, a rejection and an error that the code did not get leave another note.
+  const isUntried = !settings.isRelay && readNote(row.lastError)?.kind === 'unconfirmed';
   if (!isUntried || Date.now() - row.occurredAt <= settings.maxAgeMs) return;
   const hours = settings.maxAgeMs / 3_600_000;
   throw new Undeliverable(`it is older than ${hours} hours. If it is still wanted, run 'outboxify ops retry'`);

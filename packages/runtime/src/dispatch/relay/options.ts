@@ -59,7 +59,7 @@ export interface RelayOptions {
   readonly cutOverAt: Date;
   /** `OUTBOX_BATCH_SIZE`: rows taken at once; fewer, if together they exceed 16 MB. */
   readonly batchSize: number;
-  /** `OUTBOX_CLEAR_SENT`: with `on`, a row loses its payload and its delivery when it is marked as sent. */
+  /** `OUTBOX_CLEAR_SENT`: a row loses its message when it is marked as sent. With `off` it can be sent again. */
   readonly clearsSent?: boolean;
   /** `OUTBOX_PUBLISH_TIMEOUT_MS`: how long a batch waits for the broker; the rows are held that long. */
   readonly publishTimeoutMs: number;

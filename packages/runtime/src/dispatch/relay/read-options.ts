@@ -33,7 +33,7 @@ export function readRelayOptions(
   const options: RelayOptions = {
     cutOverAt: readCutOver(env['OUTBOX_CUT_OVER_AT'] || noCutOver, faults),
     batchSize: number('OUTBOX_BATCH_SIZE', 500),
-    clearsSent: word('OUTBOX_CLEAR_SENT', ['off', 'on']) === 'on',
+    clearsSent: word('OUTBOX_CLEAR_SENT', ['on', 'off']) === 'on',
     publishTimeoutMs: number('OUTBOX_PUBLISH_TIMEOUT_MS', 5_000),
     hold: word('OUTBOX_HOLD', ['lock', 'lease']),
     order: word('OUTBOX_ORDER', ['none', 'aggregate'], parts?.defaultOrder),

@@ -3,18 +3,16 @@
 import {
   canLock,
   claimRows,
-  clearRows,
   holdAtMost,
   isAnyDue,
   leaseRows,
-  markRowsDelivered,
   markRowsSent,
   markRowsUnsent,
 } from '../../store/relay-rows.js';
 import type { ClaimedRow, Lease, RowInOrder, UnsentRow } from '../../store/shared/claimed-row.js';
 import { inTransaction } from '../../store/shared/database.js';
 import type { Database, Transaction } from '../../store/shared/database.js';
-import { sentNote, unconfirmable } from '../../store/shared/row-notes.js';
+import { sentNote, unconfirmable, writeNote } from '../../store/shared/row-notes.js';
 import { publishBatch } from '../engine/batch.js';
 import type { BatchParts, BatchResult } from '../engine/batch.js';
 import { findRetryDelay, findWornOut, toRetry } from '../engine/retry.js';
@@ -163,7 +161,7 @@ export class Turns {
       (lastError === sentNote || lastError === unconfirmable) && !this.explicitTypes.includes(type);
     const ids = rows.filter(isDelivered).map(({ id }) => id);
     if (ids.length === 0) return rows;
-    await markRowsDelivered(transaction, ids, this.options.clearsSent === true);
+    await markRowsSent(transaction, ids, { note: sentNote, clears: this.options.clearsSent !== false });
     return rows.filter((row) => !isDelivered(row));
   }
 
@@ -221,20 +219,11 @@ export class Turns {
     const leased = new Set(lease?.rows.map(({ id }) => id));
     const isOwn = ({ id }: { readonly id: string }): boolean => lease === null || leased.has(id);
     const sent = result.sent.filter(isOwn);
-    const marked = await markRowsSent(
-      transaction,
-      sent.map(({ id }) => id),
-      until,
-    );
+    const mark = { lease: until, clears: this.options.clearsSent !== false };
+    const toIds = (rows: readonly ClaimedRow[]): string[] => rows.map(({ id }) => id);
+    const marked = await markRowsSent(transaction, toIds(sent), { ...mark, note: null });
     const dropped = (result.dropped ?? []).filter(isOwn);
-    await markRowsSent(
-      transaction,
-      dropped.map(({ id }) => id),
-      until,
-      true,
-    );
-    const closed = [...sent, ...dropped].map(({ id }) => id);
-    if (this.options.clearsSent === true && closed.length > 0) await clearRows(transaction, closed);
+    await markRowsSent(transaction, toIds(dropped), { ...mark, note: writeNote({ kind: 'dropped' }) });
     const failures = this.failures(result).filter(isOwn);
     const done = new Set([...sent, ...dropped, ...failures].map(({ id }) => id));
     const untouched = (lease?.rows ?? [])

@@ -2,7 +2,9 @@
 
 import { sql } from 'drizzle-orm';
 import type { SQL } from 'drizzle-orm';
+import { propertyOf } from '../../common/reflection.js';
 import type { Result } from '../../store/shared/types.js';
+import { carriesMessages, throwWithoutValues } from '../shared/below-orm.js';
 
 /** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
 export interface Database extends Pick<Transaction, 'execute'> {
@@ -38,7 +40,10 @@ export async function run<Row>(
     .flatMap((text, index) =>
       index === 0 ? [sql.raw(text)] : [sql`${sql.param(values[numbers[index - 1] ?? index - 1])}`, sql.raw(text)],
     );
-  return toResult<Row>(await transaction.execute(sql.join(chunks)));
+  const running = transaction.execute(sql.join(chunks));
+  // The message of Drizzle's error has the values. The driver's error is its cause.
+  const throwCause = (error: unknown): never => throwWithoutValues(propertyOf(error, 'cause') ?? error);
+  return toResult<Row>(await (carriesMessages(statement, values) ? running.then(null, throwCause) : running));
 }
 
 /** node-postgres returns an object, Postgres.js returns the rows, and mysql2 returns `[rows or header, fields]`. */

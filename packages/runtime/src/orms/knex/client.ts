@@ -46,7 +46,7 @@ export function joinKnex(knex: unknown): Pool | null {
       void release(
         isBroken ? Object.assign(raw, { [disposed]: 'a statement of an outbox scope has failed' }) : raw,
       ).catch(ignore),
-    findExtra: () => fromFactory<Raw>(target.pool, 'creator', 'destroyer'),
+    findExtra: () => (isFull(target.pool) ? fromFactory<Raw>(target.pool, 'creator', 'destroyer') : null),
     size: propertyOf(target.pool, 'max'),
     hasHiddenHooks: checkEarlierWrapper(target, 'acquireConnection'),
     hidesFailedCommits: true,
@@ -93,4 +93,10 @@ function watchTimeouts(target: KnexClient): void {
     // A tracer may replace the method on the prototype later.
     return (own ?? (Object.getPrototypeOf(target) as KnexClient).query).call(this, connection, query);
   };
+}
+
+function isFull(pool: unknown): boolean {
+  const count = (list: string): number => Number(propertyOf(propertyOf(pool, list), 'length'));
+  const isClosing = propertyOf(pool, 'destroyed') === true;
+  return !isClosing && count('used') + count('pendingAcquires') >= Number(propertyOf(pool, 'max'));
 }

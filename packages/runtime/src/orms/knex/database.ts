@@ -2,6 +2,7 @@
 
 import type { Knex } from 'knex';
 import type { Result } from '../../store/shared/types.js';
+import { carriesMessages, runBelowKnex } from '../shared/below-orm.js';
 
 /** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
 export type Database = Knex;
@@ -20,6 +21,8 @@ export async function run<Row>(
   statement: string,
   values: readonly unknown[] = [],
 ): Promise<Result<Row>> {
+  const below = carriesMessages(statement, values) && (await runBelowKnex<Row>(transaction, statement, values));
+  if (below) return below;
   // Knex has '?' where PostgreSQL has numbers.
   const inOrder = [...statement.matchAll(/\$(\d+)/g)].map(([, number]) => values[Number(number) - 1]);
   const query = transaction.raw(

@@ -3,6 +3,7 @@
 import { CompiledQuery } from 'kysely';
 import type { Transaction as KyselyTransaction } from 'kysely';
 import type { Result } from '../../store/shared/types.js';
+import { carriesMessages, runBelowKysely } from '../shared/below-orm.js';
 
 /** The service's Kysely instance, for any schema. */
 export interface Database extends Pick<Transaction, 'executeQuery'> {
@@ -28,7 +29,10 @@ export async function run<Row>(
   statement: string,
   values: readonly unknown[] = [],
 ): Promise<Result<Row>> {
-  const { rows, numAffectedRows } = await transaction.executeQuery<Row>(CompiledQuery.raw(statement, [...values]));
+  const query = CompiledQuery.raw(statement, [...values]);
+  const below = carriesMessages(statement, values) && runBelowKysely<Row>(transaction, query);
+  if (below) return below;
+  const { rows, numAffectedRows } = await transaction.executeQuery<Row>(query);
   return { rows, affected: Number(numAffectedRows ?? 0) };
 }
 

@@ -3,6 +3,7 @@
 import { IsolationLevel } from '@mikro-orm/core';
 import type { EntityManager } from '@mikro-orm/core';
 import type { Result } from '../../store/shared/types.js';
+import { carriesMessages, runBelowKnex, runBelowKysely } from '../shared/below-orm.js';
 
 /** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
 export type Database = EntityManager;
@@ -21,6 +22,13 @@ export async function run<Row>(
   statement: string,
   values: readonly unknown[] = [],
 ): Promise<Result<Row>> {
+  if (carriesMessages(statement, values)) {
+    // That is Knex's before version 7, and Kysely's from then on.
+    const context: unknown = transaction.getTransactionContext();
+    const below = await (runBelowKysely<Row>(context, { sql: statement, parameters: values }) ??
+      runBelowKnex<Row>(context, statement, values));
+    if (below !== null) return below;
+  }
   // MikroORM has '?' where PostgreSQL has numbers.
   const inOrder = [...statement.matchAll(/\$(\d+)/g)].map(([, number]) => values[Number(number) - 1]);
   const answer: unknown = await transaction

@@ -13,6 +13,7 @@ import { checkEarlierWrapper } from '../shared/checkout.js';
 import { beyondLimit } from '../shared/extra-connection.js';
 import { bindCallback, overlay, releaseStandIn, SqlPool } from '../shared/sql-pool.js';
 import type { Client, Route } from '../shared/sql-pool.js';
+import { isFullMysqlPool } from './library.js';
 import { isOfMariadb, queryMariadb } from './mariadb.js';
 
 /** A connection of mysql2 or mysql, with callbacks, or one of mariadb. */
@@ -301,7 +302,10 @@ function joinOne(given: object, database: object): object {
     {
       acquire,
       release,
-      findExtra: () => beyondLimit(propertyOf(target, 'config'), 'connectionLimit', { acquire, release }),
+      findExtra: () =>
+        isFullMysqlPool(target)
+          ? beyondLimit(propertyOf(target, 'config'), 'connectionLimit', { acquire, release })
+          : null,
       size: propertyOf(propertyOf(target, 'config'), 'connectionLimit'),
       hasHiddenHooks: checkEarlierWrapper(target, 'getConnection'),
       emit: (event, standIn) => target.emit?.(event, standIn),

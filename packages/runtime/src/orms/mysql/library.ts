@@ -57,16 +57,25 @@ export const mysql: Library<Client> = {
   },
   openExtra(database) {
     const pool = coreOf(database) as Client;
-    const count = (list: string): unknown => propertyOf(propertyOf(pool, list), 'length');
-    const config = propertyOf(pool, 'config') as Record<string, number>;
-    if (count('_freeConnections') !== 0 || count('_allConnections') !== config['connectionLimit']) return null;
+    if (!isFullMysqlPool(pool)) return null;
+    const config = propertyOf(pool, 'config') as object;
     const opening = beyondSize(config, 'connectionLimit', () => call(pool, 'getConnection'));
-    return opening.then((client) => ({ client, close: (): void => void (client as Client)['destroy']?.() }));
+    return opening.then((client) => ({
+      client,
+      library: mysql as Library,
+      close: (): void => void (client as Client)['destroy']?.(),
+    }));
   },
 };
 
 function isPool(client: Client): boolean {
   return hasMethod(client, 'getConnection');
+}
+
+export function isFullMysqlPool(pool: unknown): boolean {
+  const count = (list: string): number => Number(propertyOf(propertyOf(pool, list), 'length'));
+  const limit = Number(propertyOf(propertyOf(pool, 'config'), 'connectionLimit'));
+  return limit > 0 && count('_freeConnections') === 0 && count('_allConnections') >= limit;
 }
 
 /** Returns the object with callbacks below one with promises. */

@@ -12,6 +12,7 @@ import { bindCallback, overlay, SqlPool } from '../shared/sql-pool.js';
 import type { Client, Route } from '../shared/sql-pool.js';
 import { sendBatch, takesBatches } from './batch-commit.js';
 import { listenToIdleErrors } from './idle-errors.js';
+import { isFullPgPool } from './library.js';
 import { asRuntimeValues, keepResetErrors } from './reset-errors.js';
 
 /** A client of node-postgres. */
@@ -151,7 +152,7 @@ export function joinDriverPool(given: unknown): void {
     acquire,
     release,
     driverPool: target,
-    findExtra: () => beyondLimit(propertyOf(target, 'options'), 'max', { acquire, release }),
+    findExtra: () => (isFullPgPool(target) ? beyondLimit(target.options, 'max', { acquire, release }) : null),
     size: propertyOf(propertyOf(target, 'options'), 'max'),
     hasHiddenHooks: checkEarlierWrapper(target, 'connect'),
     emit: (event, standIn) => target.emit?.(event, ...(event === 'release' ? [undefined, standIn] : [standIn])),

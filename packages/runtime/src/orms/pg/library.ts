@@ -54,14 +54,18 @@ export const pg: Library<Queryable> = {
   },
   borrow: (database) => ({ handle: handleOf(database) }),
   openExtra(pool) {
-    if (!isPgPool(pool) || pool.idleCount > 0 || pool.totalCount < pool.options.max) return null;
+    if (!isFullPgPool(pool)) return null;
     const opening = beyondSize(pool.options, 'max', () => checkOut(pool, ignore));
-    return opening.then((client) => ({ client, close: (): void => client.release(true) }));
+    return opening.then((client) => ({ client, library: pg as Library, close: (): void => client.release(true) }));
   },
 };
 
 export function isPgPool(value: unknown): value is Pool {
   return hasMethod(value, 'connect') && typeof propertyOf(value, 'idleCount') === 'number';
+}
+
+export function isFullPgPool(value: unknown): value is Pool {
+  return isPgPool(value) && value.idleCount === 0 && value.totalCount >= value.options.max;
 }
 
 function handleOf(client: Queryable): Handle {

@@ -9,6 +9,7 @@ import { throughOrm } from '../shared/orm-handle.js';
 
 interface Client {
   $transaction(work: (transaction: unknown) => Promise<void>, options: object): Promise<unknown>;
+  $disconnect(): Promise<void>;
   /** From the extension for read replicas. */
   $primary?(): Client;
 }
@@ -38,9 +39,18 @@ const prisma: Library<Client> = {
     return isTransaction(given) ? { handle: throughOrm(given), attempt: given, timeoutMs } : null;
   },
   borrow: (client) => ({ handle: throughOrm(client.$primary?.() ?? client) }),
+  async closeIdle(client) {
+    const engine = Object(propertyOf(client, '_engine')) as object;
+    // `$disconnect` would roll back a transaction that the service has begun meanwhile.
+    if (states.get(engine) !== 'connected' || (runningCalls.get(engine) ?? 0) > 0) return;
+    await client.$disconnect();
+    if (states.get(engine) === 'closed') states.set(engine, 'idle');
+  },
 };
 
 const states = new WeakMap<object, ReturnType<Library['stateOf']>>();
+/** By engine: how many queries and transactions are under way. */
+const runningCalls = new WeakMap<object, number>();
 
 /** Any query would connect a closed client again. Only the spans that its engine reports tell that it is closed. */
 function stateOf(client: Client): ReturnType<Library['stateOf']> {
@@ -54,11 +64,20 @@ function stateOf(client: Client): ReturnType<Library['stateOf']> {
       tracer.runInChildSpan = (name, ...rest): unknown => {
         if (name === 'connect' || name === 'disconnect')
           states.set(engine, name === 'connect' ? 'connected' : 'closed');
-        return runInChildSpan(name, ...rest);
+        const result = runInChildSpan(name, ...rest);
+        if (/^(?:operation|transaction)$/.test(String(propertyOf(name, 'name')))) countCall(engine, result);
+        return result;
       };
     markBeforeStop(engine);
   }
   return states.get(engine) ?? 'connected';
+}
+
+function countCall(engine: Engine, result: unknown): void {
+  const add = (count: number): void => void runningCalls.set(engine, (runningCalls.get(engine) ?? 0) + count);
+  const end = (): void => add(-1);
+  add(1);
+  Promise.resolve(result).then(end, end);
 }
 
 /** The mark of a sent row that followed `$disconnect` would connect again, and could keep the process from ending. */

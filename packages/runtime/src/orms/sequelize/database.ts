@@ -3,6 +3,7 @@
 import { Transaction as SequelizeTransaction } from 'sequelize';
 import type { Sequelize } from 'sequelize';
 import type { Result } from '../../store/shared/types.js';
+import { carriesMessages, throwWithoutValues } from '../shared/below-orm.js';
 
 /** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
 export type Database = Sequelize;
@@ -35,7 +36,10 @@ export async function run<Row>(
   // Sequelize numbers its parameters for every database.
   const numbered = statement.includes('$1') ? statement : statement.replace(/\?/g, () => `$${(count += 1)}`);
   const options = { ...plainResult, bind: [...values], transaction };
-  const [answer, metadata]: [unknown, unknown] = await sequelize.query(numbered, options);
+  const running: PromiseLike<[unknown, unknown]> = sequelize.query(numbered, options);
+  const [answer, metadata] = await (carriesMessages(statement, values)
+    ? running.then(null, throwWithoutValues)
+    : running);
   // The driver 'mariadb' has the count in its answer.
   const { rowCount, affectedRows } = (metadata ?? answer ?? {}) as {
     readonly rowCount?: number;

@@ -96,7 +96,10 @@ function joinManager(manager: Manager, hooks: Hooks, hasReplicas: boolean, adopt
     acquire: () => get(ownCheckout),
     findExtra() {
       const pools = propertyOf(manager, 'pool');
-      return fromFactory<Raw>(propertyOf(propertyOf(pools, 'write') ?? pools, '_factory'), 'create', 'destroy');
+      const own = propertyOf(pools, 'write') ?? pools;
+      const count = (name: string): number => Number(propertyOf(own, name));
+      const isFull = count('available') === 0 && count('size') >= count('maxSize');
+      return isFull ? fromFactory<Raw>(propertyOf(own, '_factory'), 'create', 'destroy') : null;
     },
     size: propertyOf(propertyOf(propertyOf(manager, 'config'), 'pool'), 'max'),
     hasHiddenHooks: checkEarlierWrapper(manager, 'getConnection'),

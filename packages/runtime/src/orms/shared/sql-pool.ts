@@ -43,7 +43,7 @@ export interface Client<Raw extends object> {
 export interface Source<Raw> {
   acquire(): Promise<Raw>;
   release(raw: Raw, isBroken: boolean): void;
-  /** Returns the source of connections beyond the pool's size, if the pool can make them. */
+  /** Returns the source of connections beyond the pool's size, if the pool is full and can make them. */
   findExtra?(): Source<Raw> | null;
   mayPoll?(): boolean;
   /** The pool of pg that these come from. */

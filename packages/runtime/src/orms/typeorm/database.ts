@@ -1,7 +1,10 @@
 // Runs the runtime's own SQL and transactions through this library. Callers reach it through `store/shared/database`.
 
-import type { DataSource, EntityManager } from 'typeorm';
+import { QueryFailedError } from 'typeorm';
+import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
+import { propertyOf } from '../../common/reflection.js';
 import type { Result } from '../../store/shared/types.js';
+import { carriesMessages, runOnDriver } from '../shared/below-orm.js';
 
 /** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
 export type Database = DataSource;
@@ -25,9 +28,23 @@ export async function run<Row>(
     return { rows, affected: rows.length };
   }
   if (transaction.queryRunner === undefined) throw new Error('this handle has no transaction');
+  const below = carriesMessages(statement, values) && (await runBelow<Row>(transaction.queryRunner, statement, values));
+  if (below) return below;
   const runner: { query(statement: string, values: unknown[], isStructured: true): Promise<unknown> } =
     transaction.queryRunner;
   return toResult<Row>(await runner.query(statement, [...values], true));
+}
+
+/** On CockroachDB, TypeORM has to see each statement, since it repeats them after a conflict. */
+async function runBelow<Row>(
+  runner: QueryRunner,
+  statement: string,
+  values: readonly unknown[],
+): Promise<Result<Row> | null> {
+  const type = propertyOf(propertyOf(propertyOf(runner, 'driver'), 'options'), 'type');
+  if (runner.isReleased || !/^(?:postgres|mysql|mariadb)$/.test(String(type))) return null;
+  const running = runOnDriver<Row>(await runner.connect(), statement, values);
+  return running && running.catch((error: Error) => Promise.reject(new QueryFailedError(statement, [], error)));
 }
 
 /** Before 0.2.36, a query runner returns no structured result: it returns rows, or MySQL's header, or PostgreSQL's rows and count. */

@@ -4,6 +4,8 @@ import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { findQueryTimeout, toDialect, toHandle, usualLevel } from '../../explicit/library-types.js';
 import type { Library, Runs } from '../../explicit/library-types.js';
 import { run } from '../../store/shared/database.js';
+import { mysql } from '../mysql/library.js';
+import { pg } from '../pg/library.js';
 import { throughOrm } from '../shared/orm-handle.js';
 import { outlastTimeout } from '../shared/outlast-timeout.js';
 
@@ -40,6 +42,12 @@ const typeorm: Library<object> = {
       return run(runner.manager, statement, values).finally((): void => void runner.release());
     };
     return { handle: toHandle(runAlone) };
+  },
+  openExtra(database) {
+    const { driver } = sourceOf(database);
+    const pool = propertyOf(driver, 'master') ?? propertyOf(driver, 'pool');
+    const below = [pg as Library, mysql as Library].find((each) => each.dialectOf(pool) !== null);
+    return below?.openExtra?.(pool) ?? null;
   },
 };
 

@@ -7,6 +7,7 @@ import { findTracedRow, isTracing } from '../../prove/trace.js';
 import type { Handle } from '../../store/run.js';
 import { isConflict } from '../../store/shared/database-errors.js';
 import { log } from '../../telemetry/logger.js';
+import { waitForMarks } from '../../core/sends/wait-for-marks.js';
 import { outside } from '../../core/state/frames.js';
 import type { Deferred, Scope } from '../../core/state/scope.js';
 import { limits } from '../../core/connection/pool.js';
@@ -16,8 +17,8 @@ import { SavepointLog } from './savepoint-log.js';
 /** The callbacks that a scope registers on a transaction of the application. */
 export interface Follower {
   beforeCommit?(): Promise<void>;
-  /** Never rejects. */
-  afterCommit?(): Promise<void>;
+  /** May resolve to messages that it has sent, whose marks the commit then waits for. Never rejects. */
+  afterCommit?(): Promise<readonly Deferred[] | void>;
   /** Also called after a commit that has failed. MongoDB's driver may still repeat that one. */
   afterRollBack?(): void;
   /** Called if the application seems to have left the transaction open. It may still commit or roll back. */
@@ -168,7 +169,9 @@ function runAfterCommit(followers: readonly Follower[]): Promise<void> {
   return new Promise((resolve) => {
     const timer = setTimeout(resolve, limits.patienceMs);
     const runAll = async (): Promise<void> => {
-      for (const follower of followers) await follower.afterCommit?.();
+      const sent: (readonly Deferred[])[] = [];
+      for (const follower of followers) sent.push((await follower.afterCommit?.()) || []);
+      await waitForMarks(sent.flat());
       clearTimeout(timer);
     };
     void runAll().then(resolve);

@@ -9,7 +9,7 @@ import type { OuterTransaction } from '../connection/outer-transaction.js';
 import type { PoolScope } from '../connection/pool-scope.js';
 import { ignore, limits } from '../../core/connection/pool.js';
 import type { Connection, Pool, Statement } from '../../core/connection/pool.js';
-import { notesIn } from '../../core/connection/separate-connection.js';
+import { notesIn } from '../../core/connection/spare-connection.js';
 import { SharedConnection } from '../connection/shared-connection.js';
 import { Turns } from '../connection/turns.js';
 import { storeAll } from '../../core/state/deferred.js';
@@ -18,7 +18,7 @@ import { fail, nameOf } from '../../core/state/scope.js';
 import type { Deferred, Joined, RecordedDelivery, Scope } from '../../core/state/scope.js';
 import { Lease } from './lease.js';
 import type { Lender } from './lease.js';
-import { sendAll } from './sends.js';
+import { sendAll, startSends } from './sends.js';
 
 /** Holds all statements of a scope in one transaction on a joined pool. An inbox has this kind of scope too. */
 export class OneTransactionScope implements Joined, Lender, PoolScope {
@@ -270,7 +270,7 @@ export class OneTransactionScope implements Joined, Lender, PoolScope {
     await storeAll(outer.handle, deferred);
     await outer.traceRows(deferred);
     const logged = deferred.map((each): Deferred => (each.mode === 'awaited' ? { ...each, mode: 'caught' } : each));
-    outer.follow({ afterCommit: () => sendAll(this.scope, logged, notesIn(outer.pool)) });
+    outer.follow({ afterCommit: () => startSends(this.scope, logged, notesIn(outer.pool)).then(() => logged) });
   }
 
   abandon(): Promise<void> {

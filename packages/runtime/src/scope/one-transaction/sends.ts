@@ -2,9 +2,8 @@
 import { isTracing } from '../../prove/trace.js';
 import { log } from '../../telemetry/logger.js';
 import { reportUnstored } from '../../telemetry/scope-reports.js';
-import { mayBeFrozen, waitForMarks } from '../../core/sends/serverless.js';
-import { yieldToNotes } from '../../core/sends/mark-sent.js';
-import { findRecoveredSends, findWaiting, withdrawRows } from '../../core/sends/recovered-send.js';
+import { waitForMarks } from '../../core/sends/wait-for-marks.js';
+import { findRecoveredSends, findWaiting, noteHiddenError, withdrawRows } from '../../core/sends/recovered-send.js';
 import { holdRows } from '../../core/sends/recovery-link.js';
 import { DelayedSend, withdraw } from '../../core/sends/delete-rows.js';
 import type { Recipient } from '../../core/sends/delete-rows.js';
@@ -15,7 +14,16 @@ import { nameOf } from '../../core/state/scope.js';
 import type { Deferred, Scope } from '../../core/state/scope.js';
 
 /** Runs what has waited for the commit. `noteSent` is null if the messages were not stored: then they are sent at either stage. */
-export async function sendAll(scope: Scope, deferred: readonly Deferred[], noteSent: NoteSent | null): Promise<void> {
+export function sendAll(scope: Scope, deferred: readonly Deferred[], noteSent: NoteSent | null): Promise<void> {
+  return startSends(scope, deferred, noteSent).finally(() => waitForMarks(deferred));
+}
+
+/** Like `sendAll`, but the caller waits for the marks. */
+export async function startSends(
+  scope: Scope,
+  deferred: readonly Deferred[],
+  noteSent: NoteSent | null,
+): Promise<void> {
   const { inbox } = scope.options;
   const isStored = noteSent !== null;
   const dropped = noteSent === null || !isTracing() ? [] : await traceCommit(deferred, noteSent);
@@ -80,8 +88,10 @@ async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null):
     const running = run().catch(async (error: unknown) => {
       watch?.fail?.(error);
       if (send?.isQueued === true) return;
-      if (each.mode !== 'awaited' || errors.length > 0)
-        return log.error(`${each.rows[0]?.type ?? 'a call'} failed after the commit.`, error);
+      if (each.mode !== 'awaited' || errors.length > 0) {
+        log.error(`${each.rows[0]?.type ?? 'a call'} failed after the commit.`, error);
+        return noteHiddenError(each.rows, runAlone);
+      }
       errors.push(error);
       await onError('handler');
     });
@@ -91,10 +101,6 @@ async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null):
     await send.queued;
   }
   isOver = true;
-  if (sent.length > 0) {
-    noteSent?.(sent.splice(0));
-    await yieldToNotes();
-  }
-  if (mayBeFrozen()) await waitForMarks(held.flatMap(({ rows }) => rows));
+  if (sent.length > 0) noteSent?.(sent.splice(0));
   if (errors.length > 0) throw errors[0];
 }

@@ -9,7 +9,7 @@ import { endsTransaction } from '../connection/outer-transaction.js';
 import type { OuterTransaction } from '../connection/outer-transaction.js';
 import { ignore, resolved } from '../../core/connection/pool.js';
 import type { Statement } from '../../core/connection/pool.js';
-import { notesIn } from '../../core/connection/separate-connection.js';
+import { notesIn } from '../../core/connection/spare-connection.js';
 import type { Work } from '../../core/connection/separate-connection.js';
 import type { Stored } from '../../core/capture/ordered-sends.js';
 
@@ -72,7 +72,7 @@ export class QuietOuter {
 
   /** No other connection sees the rows before the commit. */
   notesIn(outer: OuterTransaction): Stored['note'] {
-    const note = notesIn(outer.pool, true);
+    const note = notesIn(outer.pool);
     const noteLater = (ids: readonly string[]): void =>
       outer.isOpen ? outer.follow({ afterCommit: () => Promise.resolve(note(ids)) }) : note(ids);
     return Object.assign(noteLater, { runAlone: (work: Work) => this.run(outer, work) });

@@ -17,18 +17,12 @@ import type { OuterTransaction } from '../connection/outer-transaction.js';
 import type { Borrowed, PoolScope } from '../connection/pool-scope.js';
 import { ignore, limits, resolved } from '../../core/connection/pool.js';
 import type { Connection, Pool, Statement } from '../../core/connection/pool.js';
-import {
-  endsInTime,
-  findProcessPool,
-  notesIn,
-  runAlone,
-  runAloneInTime,
-} from '../../core/connection/separate-connection.js';
+import { endsInTime, findProcessPool, runAlone, runAloneInTime } from '../../core/connection/separate-connection.js';
 import type { Work } from '../../core/connection/separate-connection.js';
+import { notesIn } from '../../core/connection/spare-connection.js';
 import { SharedConnection } from '../connection/shared-connection.js';
 import { Turns } from '../connection/turns.js';
-import { mayBeFrozen, waitForMarks } from '../../core/sends/serverless.js';
-import { yieldToNotes } from '../../core/sends/mark-sent.js';
+import { waitForMarks } from '../../core/sends/wait-for-marks.js';
 import { holdDuring } from '../../core/sends/recovery-link.js';
 import { frames, openFrame, outside } from '../../core/state/frames.js';
 import { insertCompleted } from '../../core/state/incomplete-rows.js';
@@ -345,10 +339,11 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       if (isDue) this.sends.add([logged(given)], isStored ? where : null);
       isDue = false;
     };
-    const afterCommit = async (): Promise<void> => {
+    const afterCommit = async (): Promise<readonly QuietMessage[]> => {
       send(message, this.storedIn(outer.pool));
       await this.sends.made;
-      if (mayBeFrozen()) await waitForMarks(rows);
+      // A scope that goes on waits at its end.
+      return this.scope.quiet?.hasReturned === true ? this.sends.committed.splice(0) : [];
     };
     const whenLeftOpen = (): void => send({ ...message, isAlwaysSent: true }, this.storedIn(outer.pool, outer));
     outer.follow({
@@ -476,7 +471,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
         log.error(`the rows ${ids.join(', ')} could not be deleted, so they will be sent.`, failure.error);
     };
     if (outer !== null) return { note: this.outer.notesIn(outer), remove };
-    return { note: notesIn(pool, true), remove, run: (work) => this.runApart(pool, work) };
+    return { note: notesIn(pool), remove, run: (work) => this.runApart(pool, work) };
   }
 
   /** Uses the scope's connection if that is in no transaction: the code may hold it, and it may be the pool's last. */
@@ -589,8 +584,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     else if (!this.isOpen && !this.turns.isFree) void this.commitInTurn('scope-end');
     await this.finishSends();
     if (!this.isOpen) this.protection.checkWriteSeen();
-    if (mayBeFrozen()) await waitForMarks(this.sends.rows.splice(0));
-    if (this.sends.hasNoted) await yieldToNotes();
+    const isInTransaction = this.hasBegun || this.own !== null || this.outer.current !== null;
+    if (mustCommit && !isInTransaction) await waitForMarks(this.sends.committed.splice(0));
     this.sends.throwErrorOfCall();
   }
 }

@@ -17,7 +17,7 @@ import type {
   Unrouted,
   UnsentRow,
 } from '../shared/claimed-row.js';
-import { sentNote, writeNote } from '../shared/row-notes.js';
+import type { SentMark } from '../shared/row-store.js';
 import { deleteOldRecords } from './old-records.js';
 import * as store from './row-store.js';
 import type { OutboxDocument } from './rows.js';
@@ -183,23 +183,8 @@ export async function leaseRows(
 }
 
 /** Returns how many rows were marked. A row whose lease has passed to another relay is not. */
-export async function markRowsSent(
-  transaction: Transaction,
-  rowIds: readonly string[],
-  leasedUntil: string | null,
-  isDropped = false,
-): Promise<number> {
-  const note = isDropped ? writeNote({ kind: 'dropped' }) : null;
-  return store.markSent(transaction, rowIds, { note, lease: leasedUntil });
-}
-
-/** Marks rows as sent that the direct publish has delivered. */
-export async function markRowsDelivered(
-  transaction: Transaction,
-  rowIds: readonly string[],
-  clears: boolean,
-): Promise<void> {
-  await store.markSent(transaction, rowIds, { note: sentNote, clears });
+export function markRowsSent(transaction: Transaction, rowIds: readonly string[], mark: SentMark): Promise<number> {
+  return store.markSent(transaction, rowIds, mark);
 }
 
 /** Reads the payloads that a claim has left out. */
@@ -208,15 +193,6 @@ export async function readPayloads(
   rowIds: readonly string[],
 ): Promise<readonly StoredPayload[]> {
   return store.readPayloads(transaction, rowIds);
-}
-
-/** Empties the rows that are marked as sent. One whose lease has passed to another relay may still be pending. */
-export async function clearRows(transaction: Transaction, rowIds: readonly string[]): Promise<void> {
-  await documentsOf(transaction).updateMany(
-    { _id: { $in: rowIds }, status: 'sent' },
-    [{ $set: { payload: '{}' } }, { $unset: 'delivery' }],
-    { session: transaction },
-  );
 }
 
 export async function markRowsUnsent(

@@ -43,6 +43,20 @@ export const isPending = { $in: ['$status', ['pending']] };
 /** A payload that is no string must fail by itself, and not fail the claim. */
 export const payloadSize = { $strLenBytes: { $convert: { input: '$payload', to: 'string', onError: '', onNull: '' } } };
 
+/** `delivery` is JSON text, and the note is its last field. */
+const onlyCommitNote = {
+  $let: {
+    vars: { parts: { $split: [{ $ifNull: ['$delivery', ''] }, ',"commitNote":'] } },
+    in: {
+      $cond: [
+        { $gt: [{ $size: '$$parts' }, 1] },
+        { $concat: ['{"commitNote":', { $arrayElemAt: ['$$parts', -1] }] },
+        '$$REMOVE',
+      ],
+    },
+  },
+};
+
 /** Returns how many were marked. */
 export async function markSent(
   session: Transaction,
@@ -54,11 +68,11 @@ export async function markSent(
     status: 'sent',
     sent_at: '$$NOW',
     last_error: note === sentNote ? { $cond: [{ $eq: ['$last_error', unconfirmable] }, unconfirmable, note] } : note,
-    ...(clears ? { payload: '{}' } : {}),
+    ...(clears ? { payload: '{}', delivery: onlyCommitNote } : {}),
     ...(lease === null ? {} : { attempts: { $max: [0, { $subtract: ['$attempts', 1] }] } }),
   };
   const filter = { ...ofIds(ids), ...(lease === null ? {} : { $expr: isPending, lease }) };
-  const update = [{ $set: sent }, { $unset: clears ? ['lease', 'delivery'] : 'lease' }];
+  const update = [{ $set: sent }, { $unset: 'lease' }];
   return (await documentsOf(session).updateMany(filter, update)).matchedCount;
 }
 

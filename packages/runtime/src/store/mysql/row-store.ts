@@ -31,16 +31,20 @@ export function toUuid(hex: Uint8Array): string {
 /** The lease is compared before it is changed: MySQL sets the columns after it has chosen the rows. */
 const hasLease = " AND status = 'pending' AND available_at = ?";
 
+/** Null if there is none. */
+const onlyCommitNote = `CONCAT('{"commitNote":', JSON_EXTRACT(delivery, '$.commitNote'), '}')`;
+
 /** Returns how many were marked. It locks in the order of the key, so two processes cannot wait for each other. */
 export async function markSent(
   run: RunStatement,
   ids: readonly string[],
-  { note, clears = false, lease = null }: SentMark,
+  { note, clears = false, hasDelivery = true, lease = null }: SentMark,
 ): Promise<number> {
   if (ids.length === 0) return 0;
   const changes = [
     `last_error = ${note === sentNote ? `IF(last_error <=> '${unconfirmable}', last_error, ?)` : '?'}`,
-    ...(clears ? ["payload = '{}', delivery = NULL"] : []),
+    ...(clears ? ["payload = '{}'"] : []),
+    ...(clears && hasDelivery ? [`delivery = ${onlyCommitNote}`] : []),
     ...(lease === null ? [] : ['attempts = GREATEST(attempts - 1, 0)']),
   ];
   const mark = `UPDATE ${byKey()} SET status = 'sent', sent_at = UTC_TIMESTAMP(6), ${changes.join(', ')}

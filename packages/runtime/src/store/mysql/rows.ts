@@ -47,7 +47,11 @@ async function insertBatch(transaction: Handle, given: readonly OutboxRow[]): Pr
     transaction,
     values.reduce((sum: number, value) => sum + String(value).length + 4, insert.length),
   );
-  await run(transaction, insert, values);
+  // This needs the right to update, even if no key is taken.
+  const ifMarkable = rows.some(({ mustBeMarkable }) => mustBeMarkable === true)
+    ? ' ON DUPLICATE KEY UPDATE status = status'
+    : '';
+  await run(transaction, insert + ifMarkable, values);
 }
 
 /** The server answers a statement that is too large by closing the connection, which would undo the application's write. */

@@ -15,8 +15,8 @@ import type {
 } from '../shared/claimed-row.js';
 import { run } from '../shared/database.js';
 import type { Database, Transaction } from '../shared/database.js';
-import { notConfirmed, sentNote, writeNote } from '../shared/row-notes.js';
-import type { RunStatement } from '../shared/row-store.js';
+import { notConfirmed } from '../shared/row-notes.js';
+import type { RunStatement, SentMark } from '../shared/row-store.js';
 import { ifTraced, SqlNames } from '../shared/sql-names.js';
 import { hasDelivery } from '../shared/table-shape.js';
 import { deleteOldRecords } from './old-records.js';
@@ -206,23 +206,8 @@ export async function leaseRows(
 }
 
 /** Returns how many rows were marked. A row whose lease has passed to another relay is not. */
-export async function markRowsSent(
-  transaction: Transaction,
-  rowIds: readonly string[],
-  leasedUntil: string | null,
-  isDropped = false,
-): Promise<number> {
-  const note = isDropped ? writeNote({ kind: 'dropped' }) : null;
-  return store.markSent(on(transaction), rowIds, { note, lease: leasedUntil });
-}
-
-/** Marks rows as sent that the direct publish has delivered. */
-export async function markRowsDelivered(
-  transaction: Transaction,
-  rowIds: readonly string[],
-  clears: boolean,
-): Promise<void> {
-  await store.markSent(on(transaction), rowIds, { note: sentNote, clears });
+export function markRowsSent(transaction: Transaction, rowIds: readonly string[], mark: SentMark): Promise<number> {
+  return store.markSent(on(transaction), rowIds, { ...mark, hasDelivery });
 }
 
 /** Reads the payloads that a claim has left out. */
@@ -231,12 +216,6 @@ export async function readPayloads(
   rowIds: readonly string[],
 ): Promise<readonly StoredPayload[]> {
   return store.readPayloads(on(transaction), rowIds);
-}
-
-/** Empties the rows that are marked as sent. One whose lease has passed to another relay may still be pending. */
-export async function clearRows(transaction: Transaction, rowIds: readonly string[]): Promise<void> {
-  const clear = `UPDATE ${names.outbox} SET payload = '{}'${hasDelivery ? ', delivery = NULL' : ''} WHERE id = ANY (${ids}) AND status = 'sent'`;
-  await run(transaction, clear, [JSON.stringify(rowIds)]);
 }
 
 export async function markRowsUnsent(

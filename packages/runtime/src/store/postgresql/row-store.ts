@@ -10,17 +10,20 @@ const names = new SqlNames('"');
 // Values are text, and lists are JSON: drivers differ in how they write other types.
 const ids = 'ANY (ARRAY(SELECT json_array_elements_text($1::text::json)::uuid))';
 
+const onlyCommitNote = `nullif(jsonb_build_object('commitNote', delivery::jsonb -> 'commitNote'), '{"commitNote": null}')`;
+
 /** Returns how many were marked. Without a lease it names no status: with stale statistics, that would lead the planner away from the key. */
 export async function markSent(
   run: RunStatement,
   rowIds: readonly string[],
-  { note, clears = false, lease = null }: SentMark,
+  { note, clears = false, hasDelivery = true, lease = null }: SentMark,
 ): Promise<number> {
   if (rowIds.length === 0) return 0;
   const kept = `CASE WHEN last_error = '${unconfirmable}' THEN last_error ELSE $2::text END`;
   const changes = [
     `last_error = ${note === sentNote ? kept : '$2::text'}`,
-    ...(clears ? ["payload = '{}', delivery = NULL"] : []),
+    ...(clears ? ["payload = '{}'"] : []),
+    ...(clears && hasDelivery ? [`delivery = ${onlyCommitNote}`] : []),
     ...(lease === null ? [] : ['attempts = greatest(attempts - 1, 0)']),
   ];
   const mark = `UPDATE ${names.outbox} SET status = 'sent', sent_at = clock_timestamp(), ${changes.join(', ')}

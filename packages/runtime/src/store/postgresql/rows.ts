@@ -27,6 +27,9 @@ const insertCaptured =
   SELECT id, "aggregateType", "aggregateId", note, type, delivery::jsonb, payload::jsonb, clock_timestamp(), clock_timestamp(), 'pending'${ifTraced(', traceparent')}
   FROM json_to_recordset($1::text::json) AS event (id uuid, "aggregateType" text, "aggregateId" text, note text, type text, delivery text, payload text, traceparent text)`;
 
+/** Always true. A locking read needs the right to update, even if it reads nothing. */
+const ifMarkable = (): string => ` WHERE NOT EXISTS (SELECT 1 FROM ${names.outbox} WHERE false FOR UPDATE)`;
+
 /** Inserts the rows in their order. */
 export async function insertRows(transaction: Handle, rows: readonly OutboxRow[]): Promise<void> {
   for (const batch of toBatches(rows)) await insertBatch(transaction, batch);
@@ -43,7 +46,8 @@ async function insertBatch(transaction: Handle, given: readonly OutboxRow[]): Pr
   );
   const [row] = rows;
   if (rows.some(({ delivery }) => delivery !== undefined)) {
-    await run(transaction, insertCaptured(), [JSON.stringify(rows)]);
+    const condition = rows.some(({ mustBeMarkable }) => mustBeMarkable === true) ? ifMarkable() : '';
+    await run(transaction, insertCaptured() + condition, [JSON.stringify(rows)]);
   } else if (rows.length > 1 || row === undefined) {
     await run(transaction, insertMany(), [JSON.stringify(rows)]);
   } else {

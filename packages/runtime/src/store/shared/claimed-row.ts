@@ -17,6 +17,11 @@ export interface ClaimedRow extends OutboxMessage {
 /** A claim reads no larger payload, so that a backlog of large messages does not fill the memory. */
 export const maxInlineBytes = 32_000;
 
+/** Whether a row lost its message when it was marked as sent. Any other row with an empty object as its body has a destination. */
+export function isEmptied({ payload, storedDelivery }: Pick<ClaimedRow, 'payload' | 'storedDelivery'>): boolean {
+  return payload === '{}' && !Buffer.from((storedDelivery ?? '') as string).includes('"destination"');
+}
+
 export type StoredPayload = Pick<ClaimedRow, 'id' | 'payload'>;
 
 /** A row's id and aggregate, as `readOrder` lists them. */

@@ -8,8 +8,10 @@ export type RunStatement = <Row>(statement: string, values: readonly unknown[]) 
 export interface SentMark {
   /** The new `last_error`. With the note of the service's own send, a row whose send cannot be confirmed keeps saying so. */
   readonly note: string | null;
-  /** Whether payload and delivery are emptied too. */
+  /** Whether the message is removed: `payload` becomes `{}`, and `delivery` keeps only its commit note. */
   readonly clears?: boolean;
+  /** False for a table without that column. */
+  readonly hasDelivery?: boolean;
   /** The relay's lease. Only rows that still have it are marked, and the attempt that it has counted is taken back. */
   readonly lease?: string | null;
 }

@@ -20,4 +20,6 @@ export interface OutboxRow {
   readonly delivery?: string;
   /** The initial `last_error`, which says that the direct publish is not confirmed. */
   readonly note?: string;
+  /** If true, its insert fails for a user who may not update the table. Recovery would send such a row again later. */
+  readonly mustBeMarkable?: boolean;
 }

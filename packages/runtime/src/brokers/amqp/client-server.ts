@@ -1,0 +1,34 @@
+// Finds the RabbitMQ that a client is configured for.
+import { propertyOf } from '../../common/reflection.js';
+import type { BrokerServer } from '../../message/delivery.js';
+import { toServer } from '../shared/same-server.js';
+import { amqpServerAt } from './address.js';
+
+/** For a channel of amqplib, a ChannelWrapper or golevelup's AmqpConnection. */
+export function amqpServerOf(client: unknown): BrokerServer | undefined {
+  const uri = propertyOf(propertyOf(client, 'configuration') ?? propertyOf(client, 'config'), 'uri');
+  if (uri !== undefined) return amqpServerAt(uri);
+  const manager = propertyOf(client, '_connectionManager');
+  if (manager === undefined) return serverOfSocket(propertyOf(propertyOf(client, 'connection'), 'stream'));
+  // A `findServers` of the service's own resolves its servers, which then come and go.
+  const isConfigured = String(propertyOf(manager, '_findServers')).includes('resolve(urls)');
+  return isConfigured ? amqpServerAt(propertyOf(manager, '_urls')) : undefined;
+}
+
+/** amqplib keeps neither its URL nor its virtual host. A socket has a host's name unless it was given an IP address. */
+function serverOfSocket(socket: unknown): BrokerServer | undefined {
+  const name = propertyOf(socket, '_host') ?? propertyOf(propertyOf(socket, '_parent'), '_host');
+  const port = propertyOf(socket, 'remotePort');
+  return port === undefined ? undefined : toServer({ host: name ?? propertyOf(socket, 'remoteAddress'), port }, 5672);
+}
+
+interface Diagnostics {
+  subscribe(name: string, onMessage: (message: { readonly socket: NodeJS.EventEmitter }) => void): void;
+}
+
+// A closed socket tells its peer only if it was asked before, and a connection may be lost before its first publish.
+const { getBuiltinModule } = process as { getBuiltinModule?(name: string): unknown };
+const diagnostics = getBuiltinModule?.('diagnostics_channel') as Diagnostics | undefined;
+diagnostics?.subscribe('net.client.socket', ({ socket }) =>
+  socket.once('connect', () => propertyOf(socket, 'remotePort')),
+);
