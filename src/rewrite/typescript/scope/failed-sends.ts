@@ -37,6 +37,7 @@ import { listFailingCalls } from './broker-calls.js';
 import { catchesAt, isLogOnly, passesOn } from './catches.js';
 import { findCompensation, isDropped, isEffect, isSameSend } from './compensation.js';
 import { describeEarlyConnect } from './early-connects.js';
+import { findExpiration } from './lifetimes.js';
 import { findUnreadPublisher, readsStoredResult, returnsValue, type Send } from './sends.js';
 import { describeFallbacks } from './stored-call-edits.js';
 import { findPublisher } from './publishers.js';
@@ -95,6 +96,8 @@ function findCause(state: ScopeState, send: Send, stop: ts.Node | null): string 
   if (compensation !== null) return `${describeReaction(compensation)} may undo or replace the work.`;
   const [failing] = failsInPlace(send) ? listFailingCalls(state.code, send.step, send.step.call) : [];
   if (failing !== undefined) return `${describe(failing)} would fail in the same outage.`;
+  const expiration = findExpiration(state.code, send.step);
+  if (expiration !== undefined) return `with ${describe(expiration)}, the message could expire in the outbox.`;
   const buffer = findBuffer(send);
   if (buffer !== undefined) return `${describe(buffer)} may keep the message and send it later.`;
   const unread = findUnreadPublisher(state);

@@ -207,6 +207,26 @@ async function timed(work) {\nawait work();\n}\n`;
   });
 
   it.each([
+    [true, 'its options', `channel.sendToQueue('wait', Buffer.from(id), { expiration: '5000' });`, ''],
+    [
+      true,
+      'a constant',
+      `channel.publish('', 'wait', Buffer.from(id), { ...LATER });`,
+      'const LATER = { expiration: 9 };',
+    ],
+    [
+      true,
+      "a publisher's argument",
+      'tell(id, { expiration: 9 });',
+      "function tell(id, options) {\nchannel.sendToQueue('wait', Buffer.from(id), options);\n}",
+    ],
+    [false, 'only its body', `channel.sendToQueue('due', Buffer.from(JSON.stringify({ expiration: id })), {});`, ''],
+  ])('withdraws (%s) a message that has an expiration in %s', async (withdraws, _, publish, more) => {
+    const { outcome, read } = await rewrite(`${SAVE}\n${publish}`, more);
+    expect([outcome, read('src/loans.js').includes('withdraw: true')]).toEqual(['written', withdraws]);
+  });
+
+  it.each([
     [true, 'a command to Redis', `${SAVE}\n${ADD}\n${DROP}`],
     [true, 'a helper with such a command', `${SAVE}\n${ADD}\nawait drop(id);`],
     [true, 'a read of the queue', `${SAVE}\n${ADD}\nreturn { place: await queue.getWaitingCount() };`],
