@@ -1,13 +1,14 @@
 // What a handler in the explicit form costs with the database 1 ms away, as ratios in one run. See docs/measurements.md.
 //   npm run build && npm run test-tools && node bench/explicit.mjs [--rounds 15]
-// It starts its own PostgreSQL and Redis. Exits with 1 if a figure misses its limit.
+// It starts its own PostgreSQL, Redis and RabbitMQ. Exits with 1 if a figure misses its limit.
 import { execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import { startBroker } from '../scripts/services/rabbitmq.mjs';
 import { startNetwork } from './held-output/network.mjs';
 import { refuse, startKeeper } from './oracle-kit.mjs';
 
@@ -26,6 +27,10 @@ const median = (numbers) => numbers.toSorted((one, other) => one - other)[Math.f
 const ask = await startKeeper();
 const [postgres, redis] = [new URL(await ask('postgres')), await ask('redis')];
 const port = await startNetwork(postgres);
+const brokerFolder = mkdtempSync(path.join(tmpdir(), 'outboxify-bench-'));
+chmodSync(brokerFolder, 0o755);
+/** Only set while the services on RabbitMQ run. */
+let rabbitmq = null;
 
 function rewrite(example) {
   const cwd = mkdtempSync(path.join(tmpdir(), 'outboxify-bench-'));
@@ -33,7 +38,7 @@ function rewrite(example) {
   for (const command of ['init', 'migration outbox --form explicit --tool sql --database postgresql --write', 'rewrite --all --form explicit --write'])
     execFileSync(process.execPath, [path.join(root, 'bin/outboxify.js'), ...command.split(' ')], { cwd, stdio: 'pipe' });
   const [before, after] = [example, cwd].map((folder) => readFileSync(path.join(folder, 'src/orders.js'), 'utf8'));
-  if (after.match(/outboxEvent\(/g)?.length !== before.match(/queue\.add\(/g).length) refuse(`A handler of ${example} did not get the explicit form.`);
+  if (after.match(/outboxEvent\(/g)?.length !== before.match(/queue\.add\(|sendToQueue\(/g).length) refuse(`A handler of ${example} did not get the explicit form.`);
   symlinkSync(path.join(root, 'node_modules'), path.join(cwd, 'node_modules'), 'junction');
   return cwd;
 }
@@ -41,7 +46,7 @@ function rewrite(example) {
 async function startService(name, folder) {
   const database = await createDatabase('postgresql', postgres.href);
   await database.reset();
-  const env = { DATABASE_URL: Object.assign(new URL(database.url), { port }).href, REDIS_URL: redis };
+  const env = { DATABASE_URL: Object.assign(new URL(database.url), { port }).href, REDIS_URL: redis, AMQP_URL: rabbitmq?.url };
   const child = fork(path.join(root, 'bench/explicit/host.cjs'), [path.join(folder, 'src'), name], { env, execArgv: [] });
   await once(child, 'message');
   const run = async (command) => child.send(command) && (await once(child, 'message'))[0];
@@ -83,6 +88,21 @@ async function compareLoops(title, [original, , rewritten], handler) {
   return perEvent[1] / perEvent[0];
 }
 
+/** Prints what the wait for marks costs where it is hardest: on a pool of one, and with a client that confirms later. */
+async function compareWaits([original, , rewritten]) {
+  const show = async (title, command, rounds) => {
+    const times = [];
+    for (let round = 0; round < rounds; round += 1) times.push([await original.run(command), await rewritten.run(command)]);
+    const [before, after] = [0, 1].map((side) => median(times.map((each) => each[side])));
+    console.log(`${title}: original ${before.toFixed(0)} ms, rewritten ${after.toFixed(0)} ms; ${(after / before).toFixed(2)} of original`);
+  };
+  await show('A pool of one, 200 orders', { name: 'callInTurn', handler: 'placeOrder', count: 200 }, 5);
+  await show('The same while the handler keeps its connection', { name: 'callInTurn', handler: 'payOrder', count: 200 }, 5);
+  await show('A loop of 20000 events for RabbitMQ', { name: 'runLoop', handler: 'importOrders', length: 20_000 }, 3);
+  await rabbitmq.raiseAlarm();
+  await show('Ten orders while RabbitMQ blocks its publishers', { name: 'callInTurn', handler: 'placeOrder', count: 10 }, 1);
+}
+
 async function withServices(library, work) {
   const example = path.join(root, 'fixtures/explicit-cost', library);
   const cwd = rewrite(example);
@@ -100,5 +120,8 @@ const growths = await withServices('knex', async (services) => {
   await compare("Knex, in the code's own transaction", services, ['payOrder', 'countPayment']);
   return [await compareLoops('A loop', services, 'importOrders'), await compareLoops("A loop after the code's own transaction", services, 'importPayments')];
 });
+rabbitmq = await startBroker(brokerFolder);
+await withServices('amqp', compareWaits).finally(() => rabbitmq.remove());
+rmSync(brokerFolder, { recursive: true, force: true });
 const isFast = ratios.orderMs <= limits.orderMs && ratios.cpuMs <= limits.cpuMs && ratios.hotPerSecond >= limits.hotPerSecond;
 process.exit(isFast && growths.every((growth) => growth <= maxGrowth) ? 0 : 1);

@@ -106,12 +106,14 @@ async function recover() {
     const dialect = dialects[(at + seed - 1) % dialects.length];
     const result = await runRecovery({ servers, code, dialect, fault });
     show(`${fault.point} (${titles[dialect]})`, result);
+    console.log(`  ${result.answeredTwice} of those that came twice belong to an answered request`);
+    if (fault.stops && result.answeredTwice > 0) wrong.push(`${fault.point}: the event of an answered request came twice`);
     rows.push({ ...result, point: `${fault.point.replace('recovery: ', '')} (${titles[dialect]})` });
     if (result.lost + result.phantom + result.stuck > 0 || result.faults === 0 || (result.twice > 0 && fault.mayRepeat !== true)) wrong.push(fault.point);
   }
   if (!options.write || rows.length === 0) return;
-  const line = (row) => `| ${[row.point, ...['faults', 'orders', 'recovered', 'lost', 'twice'].map((name) => row[name].toLocaleString('en'))].join(' | ')} |`;
-  writeBlock('recovery', ['| Fault | Injected | Events | Recovered | Lost | Duplicates |', '|---|--:|--:|--:|--:|--:|', ...rows.map(line)].join('\n'));
+  const line = (row) => `| ${[row.point, ...['faults', 'orders', 'recovered', 'lost', 'twice', 'answeredTwice'].map((name) => row[name].toLocaleString('en'))].join(' | ')} |`;
+  writeBlock('recovery', ['| Fault | Injected | Events | Recovered | Lost | Duplicates | Of answered requests |', '|---|--:|--:|--:|--:|--:|--:|', ...rows.map(line)].join('\n'));
 }
 
 /** No request may fail, and no event may be lost or overtaken. Only a send that was under way may be repeated. The backlog must end soon. */

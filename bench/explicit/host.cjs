@@ -18,7 +18,7 @@ async function inTransaction(work) {
   client.release();
 }
 
-/** The same outbox by hand: the row commits with the write, and is marked after the send. */
+/** The same outbox by hand: the row commits with the write, and the handler waits for its mark. */
 async function byHand(name, id, write) {
   const event = { id, eventId: randomUUID() };
   await inTransaction(async (tx) => {
@@ -31,7 +31,7 @@ async function byHand(name, id, write) {
     );
   });
   await handlers.queue.add(name, event);
-  void query(db ?? pool, "UPDATE outbox SET status = 'sent', sent_at = now() WHERE id = $1", [event.eventId]).then();
+  await query(db ?? pool, "UPDATE outbox SET status = 'sent', sent_at = now(), payload = '{}' WHERE id = $1", [event.eventId]);
 }
 
 const insert = (id) => (tx) => (db ? tx('items').insert({ id }) : tx.query('INSERT INTO items (id) VALUES ($1)', [id]));
@@ -59,11 +59,17 @@ const commands = {
     const start = performance.now();
     await service[handler](randomUUID(), length);
     const ms = performance.now() - start;
-    await handlers.queue.drain();
+    await handlers.queue?.drain();
     return ms;
+  },
+  /** Resolves to the time of one call after the other. */
+  async callInTurn({ handler, count }) {
+    const start = performance.now();
+    for (let left = count; left > 0; left -= 1) await service[handler](randomUUID());
+    return performance.now() - start;
   },
 };
 
-createServer().listen(0, '127.0.0.1', () => process.send('ready'));
+createServer().listen(0, '127.0.0.1', () => Promise.resolve(handlers.connect?.()).then(() => process.send('ready')));
 process.on('message', async (message) => process.send(await commands[message.name](message)));
 process.on('disconnect', () => process.exit());

@@ -25,7 +25,7 @@ function write(folder, database, { transport, route }) {
   const routes = `export const routes = { 'order.placed': ${route} };`;
   const captured = "export const capturedRoutes = [{ type: 'order.captured', transport: 'amqp', destinations: [process.env.EXCHANGE] }];";
   const texts = { 'outbox/routes.ts': routes, ...(transport === 'amqp' && { 'outbox/relay/captured-routes.ts': captured }) };
-  const bus = placeWithImports({ service, tables: defaultTables, style }, ['buses/amqplib.ts', 'buses/bullmq.ts', 'join.ts', 'recovery.ts', 'recovery/resend/jobs.ts']);
+  const bus = placeWithImports({ service, tables: defaultTables, style }, ['buses/amqplib.ts', 'buses/bullmq.ts', 'join.ts', 'outbox-event.ts', 'register-database.ts', 'recovery.ts', 'recovery/resend/jobs.ts']);
   for (const { file, content } of [...renderOutboxFiles(service, defaultTables, style), ...renderInboxFiles(service, defaultTables, style), ...relay, ...bus]) {
     const target = path.join(folder, path.relative('outbox', file).replace(/\.ts$/, '.js'));
     const compilerOptions = { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, esModuleInterop: true };

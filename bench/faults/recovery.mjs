@@ -8,16 +8,25 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { withConnection } from '../../dist/src/check/schema/connection.js';
 
 const { Queue } = createRequire(new URL('../../test/tools/package.json', import.meta.url))('bullmq');
-/** The shutdown of each replica. The runtime listens for no signal, so only a clean one waits for the marks of its sends. */
-const [clean, abrupt] = [['pool', 'flush', 'flush'], ['exit', 'none', 'none']];
+/** The shutdown of each replica. */
+const [withHandler, withoutHandler] = [['pool', 'exit', 'pool'], ['none', 'none', 'none']];
 
-/** `mayRepeat`: a kill can fall between a send and its note, also that of another request. */
+/** `mayRepeat`: a kill can fall between a send and its note, also that of another request. `stops`: only if that request got no answer. */
 export function recoveryFaults(isQuick) {
   const killed = (where, place, env = {}) => ({ point: `recovery: killed ${where}`, mayRepeat: true, env, act: (fleet) => kill(fleet, place, isQuick ? 1 : 3) });
   const afterCommit = killed('after the commit, before the send', 'handler before send');
-  const restarts = { point: 'recovery: clean restarts under load', act: (fleet) => restart(fleet, isQuick ? 3 : 50) };
+  const stops = ['scope', 'explicit'].flatMap((FORM) =>
+    [withHandler, withoutHandler].map((shutdowns) => ({
+      point: `recovery: stopped ${shutdowns === withHandler ? 'with' : 'without'} a shutdown handler, ${FORM === 'scope' ? 'a scope' : 'the explicit form'}`,
+      stops: true,
+      mayRepeat: shutdowns === withoutHandler,
+      shutdowns,
+      env: { FORM },
+      act: (fleet) => restart(fleet, isQuick ? 3 : 30),
+    })),
+  );
   // A busy machine may stall a replica for longer than a short grace period, or than a scope waits.
-  if (isQuick) return [{ ...afterCommit, env: { IDLE_MS: '5000' } }, { ...restarts, env: { IDLE_MS: '5000', OUTBOX_RECOVERY_GRACE_MS: '12000' } }];
+  if (isQuick) return [{ ...afterCommit, env: { IDLE_MS: '5000' } }, { ...stops[0], env: { IDLE_MS: '5000', OUTBOX_RECOVERY_GRACE_MS: '12000' } }];
   return [
     killed('before the commit', 'before commit'),
     afterCommit,
@@ -25,8 +34,7 @@ export function recoveryFaults(isQuick) {
     killed('in recovery, after taking rows', 'recovery before send', { FAILS: '3' }),
     killed('in recovery, after its send', 'recovery after send', { FAILS: '3' }),
     { point: 'recovery: broker down for 20 s, sends fail', mayRepeat: true, act: (fleet) => outage(fleet, 20_000) },
-    restarts,
-    { ...restarts, point: 'recovery: restarts that wait for no mark', shutdowns: abrupt, mayRepeat: true },
+    ...stops,
     { point: 'recovery: broker down for five minutes, sends are held', env: { HOLDS: 'on', OUTBOX_RECOVERY_GRACE_MS: '' }, act: (fleet) => outage(fleet, 300_000) },
   ];
 }
@@ -83,6 +91,7 @@ export async function runRecovery({ servers, code, dialect, fault }) {
       orders: orders.size,
       lost: [...orders].filter((id) => !distinct.has(id)).length,
       twice: arrived.length - distinct.size,
+      answeredTwice: arrived.toSorted().filter((id, at, all) => id === all[at - 1] && fleet.answered.has(id)).length,
       phantom: [...distinct].filter((id) => !orders.has(id)).length,
       stuck: await count("status <> 'sent'"),
       recovered: await count("last_error = 'recovered'"),
@@ -95,13 +104,15 @@ export async function runRecovery({ servers, code, dialect, fault }) {
   }
 }
 
-function createFleet(servers, env, shutdowns = clean) {
+function createFleet(servers, env, shutdowns = withHandler) {
   const open = new Set();
   let isPaused = false;
   const fleet = {
     servers,
     replicas: [],
-    /** Between two orders. Each replica gets over 50 a second, and so gathers its notes. */
+    /** The ids of the orders whose request has succeeded. */
+    answered: new Set(),
+    /** Between two orders. */
     pauseMs: 4,
     async start(at, more = {}) {
       const child = fork(new URL('replica.mjs', import.meta.url), { env: { ...env, SHUTDOWN: shutdowns[at], ...more }, execArgv: [], stdio: 'ignore' });
@@ -129,7 +140,7 @@ function createFleet(servers, env, shutdowns = clean) {
       const running = (async () => {
         for (let id = 1; !isOver; id += 1) {
           const { port } = fleet.replicas[Math.floor(Math.random() * 3)];
-          if (port !== null && !isPaused && (open.size < 30 || fleet.pauseMs > 10)) post(port, id, open);
+          if (port !== null && !isPaused && (open.size < 30 || fleet.pauseMs > 10)) post(port, id, open, fleet.answered);
           await sleep(fleet.pauseMs);
         }
         await Promise.all(open);
@@ -140,9 +151,10 @@ function createFleet(servers, env, shutdowns = clean) {
   return fleet;
 }
 
-function post(port, id, open) {
-  const answered = new Promise((resolve) => {
-    request({ host: '127.0.0.1', port, path: `/${id}`, method: 'POST', agent: false }, (response) => resolve(response.resume())).on('error', resolve).end();
-  }).then(() => open.delete(answered));
-  open.add(answered);
+function post(port, id, open, answered) {
+  const ended = new Promise((resolve) => {
+    const onResponse = (response) => resolve(response.resume().statusCode === 201 && answered.add(id));
+    request({ host: '127.0.0.1', port, path: `/${id}`, method: 'POST', agent: false }, onResponse).on('error', resolve).end();
+  }).then(() => open.delete(ended));
+  open.add(ended);
 }

@@ -1,7 +1,8 @@
 // One replica of a service at dual-publish with recovery. `POST /<id>` saves an order and adds its job to a queue of BullMQ.
 //   KILL=<place>    dies at that place, once it has passed it KILL_AFTER times
-//   SHUTDOWN=pool   closes server, pool and queue on SIGTERM; `exit` exits when the server has closed, `flush` after
-//                   `flushSendNotes`; `none` has no handler
+//   SHUTDOWN=pool   closes server, pool and queue on SIGTERM; `exit` exits when the server has closed; `none` has no
+//                   handler
+//   FORM=explicit   the handler has the explicit form, and not a scope
 //   HOLDS=on        the client keeps a send during an outage, and otherwise fails it
 //   FAILS=<n>       the handler's send fails for each nth order
 //   IDLE_MS=<n>     the scope's `idleMs`. Without it, the scope is the one that a rewrite writes
@@ -11,11 +12,11 @@ import { createRequire } from 'node:module';
 import { generated, openPool } from './pool.mjs';
 
 const { Queue } = createRequire(new URL('../../test/tools/package.json', import.meta.url))('bullmq');
-const { KILL, KILL_AFTER, SHUTDOWN, HOLDS, FAILS, IDLE_MS, QUEUE, REDIS_URL } = process.env;
+const { KILL, KILL_AFTER, SHUTDOWN, FORM, HOLDS, FAILS, IDLE_MS, QUEUE, REDIS_URL } = process.env;
 const [{ dualPublish }, { capture }, { bullmqBus }] = ['scope', 'capture', 'buses/bullmq'].map(generated);
 generated('recovery.js');
 
-const pool = generated('join').joinPool(openPool(6));
+const pool = (FORM === 'explicit' ? generated('register-database').registerDatabase : generated('join').joinPool)(openPool(6));
 const patience = HOLDS === 'on' ? { maxRetriesPerRequest: null } : { enableOfflineQueue: false };
 const queue = new Queue(QUEUE, { connection: { url: REDIS_URL, retryStrategy: () => 200, ...patience } });
 queue.on('error', () => undefined);
@@ -39,12 +40,24 @@ queue.add = async (name, data, options) => {
   return job;
 };
 
-const place = (id) =>
+async function placeExplicitly(id) {
+  const { outboxEvent, transaction } = generated('outbox-event');
+  const placed = outboxEvent(route);
+  await transaction(pool, async (tx) => {
+    await tx.query(`INSERT INTO orders (id) VALUES (${id})`);
+    await placed.store(tx, () => capture(bullmqBus, queue).add('order.placed', { id }));
+  });
+  await placed.send();
+}
+
+const placeInScope = (id) =>
   dualPublish(route, IDLE_MS === undefined ? {} : { idleMs: Number(IDLE_MS) }, async () => {
     await pool.query(`INSERT INTO orders (id) VALUES (${id})`);
     pass('before commit');
     await capture(bullmqBus, queue).add('order.placed', { id });
   });
+
+const place = FORM === 'explicit' ? placeExplicitly : placeInScope;
 
 await queue.waitUntilReady();
 const server = createServer(({ url }, response) => {
@@ -53,7 +66,6 @@ const server = createServer(({ url }, response) => {
 }).listen(0, '127.0.0.1', () => process.send(server.address().port));
 
 if (SHUTDOWN === 'exit') process.on('SIGTERM', () => server.close(() => process.exit(0)));
-if (SHUTDOWN === 'flush') process.on('SIGTERM', () => server.close(() => generated('send-notes').flushSendNotes().then(() => process.exit(0))));
 if (SHUTDOWN === 'pool') process.on('SIGTERM', () => server.close(() => pool.end().then(() => queue.close())));
 // No replica outlives the bench.
 process.on('disconnect', () => process.exit());

@@ -25,7 +25,7 @@ describe.skipIf(!postgres.available || !mariadb.available || !rabbitmq.available
       expect(stdout).toMatch(/broker down at dual-publish, then cut-over .* 300 events: 0 lost, 0 twice/);
       expect(stdout).toMatch(/then cut-over, without notes .* 300 events: 100 lost/);
       expect(stdout).toMatch(/recovery: killed after the commit.* [1-9]\d* faults, \d+ events: 0 lost/);
-      expect(stdout).toMatch(/recovery: clean restarts.* 3 faults, \d+ events: 0 lost, 0 twice/);
+      expect(stdout).toMatch(/recovery: stopped with a shutdown handler.* 3 faults, \d+ events: 0 lost, 0 twice/);
     });
   },
 );
