@@ -45,6 +45,6 @@ export async function countOldRows(
 
 export function describeOldRows(rows: OldRows | null, service: string): string {
   if (rows === null)
-    return `Once deployed, recovery sends every old row whose send was not confirmed. One that is older than 24 hours waits for 'ops retry'. Without a database, outboxify cannot tell how many there are: run '${recoveryCommand(service)} --db <url>' for each environment.`;
-  return `Of the rows that are pending in this database, recovery would send ${count(rows.send, 'old event')} (not confirmed), mark ${rows.close} as sent (already published) and leave ${rows.leave} pending (outcome unknown, or not recoverable). One that is older than 24 hours waits for 'ops retry'.`;
+    return `Once deployed, recovery sends every old row whose send was not confirmed. Outside a backlog, one that is older than 24 hours waits for 'ops retry'. Without a database, outboxify cannot tell how many there are: run '${recoveryCommand(service)} --db <url>' for each environment.`;
+  return `Of the rows that are pending in this database, recovery would send ${count(rows.send, 'old event')} (not confirmed), mark ${rows.close} as sent (already published) and leave ${rows.leave} pending (outcome unknown, or not recoverable). Outside a backlog, one that is older than 24 hours waits for 'ops retry'.`;
 }
