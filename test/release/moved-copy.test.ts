@@ -77,7 +77,7 @@ test.each([
   expect(await runOk(project, ['update', '--write'])).toMatchObject({ reasons: [] });
   const kept = new Set(listExports());
   expect(released.length).toBeGreaterThan(300);
-  expect(released.filter((each) => !kept.has(each))).toEqual([]);
+  expect(released.filter((each) => !kept.has(each) && !isRemoved(...each.split(' ')))).toEqual([]);
   if (release === eleventhRelease) compileAndLoad(project);
 });
 

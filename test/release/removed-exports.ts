@@ -12,6 +12,7 @@ const removed = {
   'recovery/types': 'DueRows Claim BacklogRow Obstacle Postponed Closing',
   'scope/explicit/attempts': 'noteStore probeLimits probeRow',
   'scope/explicit/insert': 'Insertion Refusal insertIn readTransactionId',
+  'scope/quiet/lock-timeout': 'withLockTimeout',
   'scope-reports': 'reportQuietCommit',
 };
 

@@ -5,7 +5,7 @@ import { find } from '../common/optional-imports.js';
 import type { Join } from '../orms/shared/open-database.js';
 import type { Checks, Context } from './kit.js';
 import { openDatabase } from './open.js';
-import { createTable, dropTable, isMissing } from './tables.js';
+import { createTable, dropTable, isMissing, listLimits } from './tables.js';
 
 /** Recovery comes last, because nothing stops it once it has started. */
 const suites = {
@@ -46,6 +46,7 @@ async function main(url = process.env['OUTBOX_TEST_DATABASE_URL']): Promise<numb
   const join = await find<{ joinPool: Join }>(`../join${extension}`, importFromHere);
   const opened = await openDatabase(url, join?.joinPool ?? ((pool) => pool));
   const { database } = opened;
+  for (const limit of await listLimits({ url, database })) console.log(`LIMIT   ${limit}`);
   const checks = await findChecks(process.argv.slice(2), { url, database });
   let exitCode = 0;
   for (const [title, check] of Object.entries(checks)) {

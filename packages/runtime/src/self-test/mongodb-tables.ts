@@ -12,6 +12,8 @@ function open(database: Database, table: string): Promise<ReturnType<typeof coll
 /** The first write creates a collection, so no check has to be skipped. */
 export const isMissing: (context: object, table: string) => Promise<boolean> = () => Promise.resolve(false);
 
+export const listLimits: (context: object) => Promise<readonly string[]> = () => Promise.resolve([]);
+
 /** An index creates its collection. */
 export async function createTable(database: Database, table: string): Promise<unknown> {
   return (await open(database, table)).createIndex({ amount: 1 });

@@ -5,6 +5,8 @@ import { run } from '../store/shared/database.js';
 import type { Database, Transaction } from '../store/shared/database.js';
 import type { Context } from './kit.js';
 
+export { listLimits } from './mysql-limits.js';
+
 type Filter = Readonly<Record<string, string>>;
 
 export async function isMissing(context: Pick<Context, 'url' | 'database'>, table: string): Promise<boolean> {

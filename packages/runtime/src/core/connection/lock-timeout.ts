@@ -2,14 +2,15 @@
 
 import { isTestRun } from '../../common/mocks.js';
 import { now } from '../../common/real-timers.js';
-import { hasMethod, propertyOf } from '../../common/reflection.js';
-import type { Handle, Runner } from '../../store/run.js';
+import { propertyOf } from '../../common/reflection.js';
+import type { Handle } from '../../store/run.js';
 import { hasCode } from '../../store/shared/database-errors.js';
 import type { OutboxRow } from '../../store/shared/types.js';
 import { deleteRows } from '../../store/update-rows.js';
 import { findPools } from '../state/join-link.js';
+import { withMysqlLimit } from './mysql-lock-limit.js';
 import { allowsReadCommitted } from './mysql-traits.js';
-import { ignore, limits } from './pool.js';
+import { limits } from './pool.js';
 import type { Connection, Pool } from './pool.js';
 import { endsInTime, runAlone } from './separate-connection.js';
 import type { Work } from './separate-connection.js';
@@ -17,53 +18,6 @@ import type { Work } from './separate-connection.js';
 /** For PostgreSQL. No statement of the code follows in this transaction. */
 export function lockTimeout(ms = limits.patienceMs): string {
   return `SET LOCAL lock_timeout = ${ms}`;
-}
-
-/**
- * For MariaDB, which reads the first comment, and MySQL 8, which reads the second. Neither changes the session. MySQL's
- * comment does not cover InnoDB's row locks.
- * @public Earlier releases export it.
- */
-export function withLockTimeout(handle: Handle, ms = limits.patienceMs): Handle {
-  if (!hasMethod(handle, 'runStatement')) return handle;
-  const setting = (least: number): string => `lock_wait_timeout = ${Math.max(least, Math.floor(ms / 1_000))}`;
-  const insert = `/*M! SET STATEMENT ${setting(0)}, ${rowLockTimeout(ms)} FOR */ INSERT /*+ SET_VAR(${setting(1)}) */`;
-  const runner: unknown = {
-    runStatement: (statement: string, values: readonly unknown[]): Promise<unknown> =>
-      (handle as unknown as Runner).runStatement(statement.replace(/^INSERT/, insert), values),
-  };
-  return runner as Handle;
-}
-
-/** Where a timeout rolls the whole transaction back, waiting is the lesser harm. */
-function rowLockTimeout(ms: number): string {
-  const seconds = Math.max(1, Math.floor(ms / 1_000));
-  return `innodb_lock_wait_timeout = IF(@@innodb_rollback_on_timeout, @@innodb_lock_wait_timeout, ${seconds})`;
-}
-
-/** By pool: whether its server is MySQL, which limits row locks only for a whole session. */
-const needsSetting = new WeakMap<Pool, boolean>();
-
-function withRowLockTimeout(pool: Pool, handle: Handle, ms: number): Handle {
-  if (!hasMethod(handle, 'runStatement') || needsSetting.get(pool) === false) return handle;
-  const runner = handle as unknown as Runner;
-  const set = `SET @outbox_lock_wait = @@innodb_lock_wait_timeout, ${rowLockTimeout(ms)}`;
-  const restore = 'SET innodb_lock_wait_timeout = @outbox_lock_wait';
-  const runStatement = async (statement: string, values: readonly unknown[]): Promise<unknown> => {
-    if (!statement.includes('INSERT')) return runner.runStatement(statement, values);
-    if (!needsSetting.has(pool)) {
-      const { rows } = await runner.runStatement(
-        "SELECT 1 AS found FROM DUAL WHERE VERSION() NOT LIKE '%MariaDB%'",
-        [],
-      );
-      needsSetting.set(pool, rows.length > 0);
-    }
-    // A server that only speaks MySQL's protocol may lack these variables.
-    const isSet = needsSetting.get(pool) === true && (await runner.runStatement(set, []).then(Boolean, () => false));
-    const inserting = runner.runStatement(statement, values);
-    return isSet ? inserting.finally(() => runner.runStatement(restore, []).catch(ignore)) : inserting;
-  };
-  return { runStatement } as unknown as Handle;
 }
 
 /** The inserts under way in each pool. */
@@ -102,18 +56,19 @@ export class LockLimit {
 
   addTo(handle: Handle): Handle {
     const { pool, ms } = this;
-    return pool.dialect === 'mysql' ? withLockTimeout(withRowLockTimeout(pool, handle, ms), ms) : handle;
+    return pool.dialect === 'mysql' ? withMysqlLimit(pool, handle, ms) : handle;
   }
 
-  /** Ends the limit with an insert that resolves to its failure. */
+  /** Ends the limit with an insert that resolves to its failure, or to undefined if it was not tried. */
   async endWith<T>(inserting: Promise<T>): Promise<T> {
-    let failure: unknown;
     try {
       const outcome = await inserting;
-      failure = propertyOf(outcome, 'error');
+      if (outcome === undefined || propertyOf(outcome, 'kind') === 'empty') this.leave();
+      else this.end(propertyOf(outcome, 'error'));
       return outcome;
-    } finally {
-      this.end(failure);
+    } catch (error) {
+      this.end(error);
+      throw error;
     }
   }
 

@@ -1,9 +1,11 @@
 // On MySQL and MariaDB, a failed statement leaves the transaction as it was, unless it has lost a deadlock.
 import { isTestRun } from '../../common/mocks.js';
+import { now } from '../../common/real-timers.js';
+import { hasRolledBack } from '../../core/connection/mysql-lock-limit.js';
 import { isTraceOn } from '../../prove/trace.js';
 import { run } from '../../store/run.js';
 import type { Handle } from '../../store/run.js';
-import { hasCode, isConflict } from '../../store/shared/database-errors.js';
+import { isConflict } from '../../store/shared/database-errors.js';
 import type { Guard } from '../guard-types.js';
 
 /** The source text of each callback of `transaction` that was last seen to write, or to store without a write. */
@@ -13,15 +15,12 @@ const maxSeen = 10_000;
 
 export const guard: Guard = {
   async insert({ handle }, insert, { limit }) {
+    const beganAt = now();
     try {
       await insert(limit.addTo(handle));
       return { kind: 'stored' };
     } catch (error) {
-      if (isConflict(error)) throw error;
-      // This also fails if the connection is lost.
-      const ask = 'SELECT @@innodb_rollback_on_timeout AS ends';
-      const { rows } = await run<{ readonly ends: unknown }>(handle, ask).catch(() => Promise.reject(error as Error));
-      if (Number(rows[0]?.ends) === 1 && hasCode(error, /^1205$/)) throw error;
+      if (isConflict(error) || (await hasRolledBack(handle, error, now() - beganAt).catch(() => true))) throw error;
       return { kind: 'failed', error };
     }
   },
@@ -37,8 +36,8 @@ export const guard: Guard = {
     return async () => {
       const after = before === null ? null : await countWrites(handle);
       if (after === null) return 'unknown';
-      const [now, other] = after === before ? [seenEmpty, seenWriting] : [seenWriting, seenEmpty];
-      now.add(key);
+      const [own, other] = after === before ? [seenEmpty, seenWriting] : [seenWriting, seenEmpty];
+      own.add(key);
       other.delete(key);
       return after === before ? 'empty' : 'written';
     };

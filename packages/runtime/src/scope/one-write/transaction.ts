@@ -2,7 +2,7 @@
 
 import { now } from '../../common/real-timers.js';
 import { propertyOf } from '../../common/reflection.js';
-import { isConflict, isFromServer, repeat } from '../../store/shared/database-errors.js';
+import { hasCode, isConflict, isFromServer, repeat } from '../../store/shared/database-errors.js';
 import type { EarlyReason } from '../../telemetry/scope-reports.js';
 import { allowsReadCommitted, noteRefusedLevel } from '../../core/connection/mysql-traits.js';
 import { limits } from '../../core/connection/pool.js';
@@ -230,7 +230,10 @@ export class QuietTransaction<Real extends Connection> {
       if (shared.pool.dialect !== 'mysql') return;
       if (isConflict(error)) throw error;
       // Some errors end MySQL's transaction, and a COMMIT would still succeed. A savepoint lasts only inside one.
-      await sql?.control([savepoint, `RELEASE ${savepoint}`]);
+      await sql?.control([savepoint, `RELEASE ${savepoint}`]).catch((refusal: unknown) => {
+        // Aurora's write forwarding has no savepoints. There, only an error about locks counts as such an end.
+        if (!hasCode(refusal, /^1235$/) || hasCode(error, /^120[56]$/)) throw refusal;
+      });
     } catch {
       throw await this.lose(error);
     }
