@@ -40,6 +40,7 @@ export const everyChange = [
   'test/services/cli/demo.test.ts',
   'test/services/inbox/{claims,floods}.test.ts',
   'test/services/migrations/tables.test.ts',
+  'test/services/mysql/mysql.test.ts',
   'test/services/oracle/{committed,explicit,php-workers,surrounded}.test.ts',
   'test/services/recovery/{other-broker,recovery,row-life}.test.ts',
   'test/services/relay/relay.test.ts',

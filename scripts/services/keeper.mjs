@@ -14,7 +14,7 @@ import { findMongoose5 } from './mongoose-5.mjs';
 import { sharedKafka, startKafka, startKafkaCluster } from './kafka.mjs';
 import { findKafkaJavascript } from './kafka-javascript.mjs';
 import { startMongodb } from './mongodb.mjs';
-import { startMysql, startMysql57 } from './mysql.mjs';
+import { startMysql, startMysql57, startNewestMysql, startRollbackMysql } from './mysql.mjs';
 import { sharedNats, startNats } from './nats.mjs';
 import { findNewestLibraries } from './newest-libraries.mjs';
 import { startBinlogMariadb, startMariadb, startSnapshotMariadb } from './mariadb.mjs';
@@ -53,14 +53,23 @@ export async function keep({ attached, onAddress }) {
 
   const routes = {
     'POST /postgres': async () => ({ url: (await once('postgres', startPostgres)).url }),
-    'POST /pgbouncer': async () => ({ url: (await once('pgbouncer', async () => startPgbouncer(directory, (await once('postgres', startPostgres)).url))).url }),
+    'POST /pgbouncer': async () => ({
+      url: (await once('pgbouncer', async () => startPgbouncer(directory, (await once('postgres', startPostgres)).url)))
+        .url,
+    }),
     'POST /postgres-embedded': async () => ({ url: (await once('postgres-embedded', startEmbeddedPostgres)).url }),
     'POST /postgres-logical': async () => ({ url: (await once('postgres-logical', startLogicalPostgres)).url }),
     'POST /mariadb-binlog': async () => ({ url: (await once('mariadb-binlog', startBinlogMariadb)).url }),
-    'POST /mariadb-snapshot': async () => ({ url: (await once('mariadb-snapshot', () => startSnapshotMariadb(scratch))).url }),
+    'POST /mariadb-snapshot': async () => ({
+      url: (await once('mariadb-snapshot', () => startSnapshotMariadb(scratch))).url,
+    }),
     'POST /mariadb': async () => ({ url: (await once('mariadb', () => startMariadb(scratch))).url }),
     'POST /mysql': async () => ({ url: (await once('mysql', () => startMysql(scratch))).url }),
     'POST /mysql-5.7': async () => ({ url: (await once('mysql-5.7', () => startMysql57(scratch))).url }),
+    'POST /mysql-newest': async () => ({ url: (await once('mysql-newest', () => startNewestMysql(scratch))).url }),
+    'POST /mysql-rollback': async () => ({
+      url: (await once('mysql-rollback', () => startRollbackMysql(scratch))).url,
+    }),
     'POST /mongodb': async () => ({ url: (await once('mongodb', startMongodb)).url }),
     'POST /kafka-javascript': async () => ({ url: (await once('kafka-javascript', findKafkaJavascript)).url }),
     'POST /data-layers': async () => ({ url: (await once('data-layers', findDataLayers)).url }),
@@ -92,7 +101,14 @@ export async function keep({ attached, onAddress }) {
     'POST /brokers/etcd': () => own(startEtcd),
     'POST /etcd': async () => ({ url: (await once('etcd', startEtcd)).url }),
     'POST /connect': async () => ({ url: (await once('connect', findConnect)).url }),
-    'POST /brokers/connect': (environment) => own(async () => startConnect(directory, { classPath: (await once('connect', findConnect)).url, kafka: (await once('kafka', sharedKafka)).url, environment })),
+    'POST /brokers/connect': (environment) =>
+      own(async () =>
+        startConnect(directory, {
+          classPath: (await once('connect', findConnect)).url,
+          kafka: (await once('kafka', sharedKafka)).url,
+          environment,
+        }),
+      ),
     'POST /brokers/prometheus': (jobs) => own(() => startPrometheus(directory, jobs)),
     'POST /end': async () => {
       setImmediate(() => void finish());
@@ -101,14 +117,30 @@ export async function keep({ attached, onAddress }) {
   };
   const server = createServer((request, response) => {
     const [, id, action] = /^\/brokers\/(\d+)\/(start|stop|kill|raiseAlarm|remove)$/.exec(request.url ?? '') ?? [];
-    const route = id === undefined ? routes[`${request.method} ${request.url}`] : async () => { await (await brokers.get(id))[action](); return {}; };
-    const answer = (status, body) => response.writeHead(status, { 'content-type': 'application/json', connection: 'close' }).end(JSON.stringify(body));
+    const route =
+      id === undefined
+        ? routes[`${request.method} ${request.url}`]
+        : async () => {
+            await (await brokers.get(id))[action]();
+            return {};
+          };
+    const answer = (status, body) =>
+      response.writeHead(status, { 'content-type': 'application/json', connection: 'close' }).end(JSON.stringify(body));
     if (route === undefined) return answer(404, { error: 'unknown request' });
-    json(request).then(route).then((body) => answer(200, body), (error) => answer(500, { error: String(error?.message ?? error) }));
+    json(request)
+      .then(route)
+      .then(
+        (body) => answer(200, body),
+        (error) => answer(500, { error: String(error?.message ?? error) }),
+      );
   });
   server.listen(0, '127.0.0.1', () => onAddress(`http://127.0.0.1:${server.address().port}`));
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => void finish());
-  if (attached) process.stdin.resume().once('end', () => void finish()).once('error', () => void finish());
+  if (attached)
+    process.stdin
+      .resume()
+      .once('end', () => void finish())
+      .once('error', () => void finish());
 }
 
 /** Body of a request; most have none. */

@@ -21,7 +21,24 @@ export async function startMysql57(directory) {
   if (given) return { url: given, stop: async () => {} };
   const folder = await fromCondaForge('mysql-5.7', 'mysql=5.7');
   if (folder === null) throw new Error('MySQL 5.7 is not here: install micromamba, or set OUTBOXIFY_TEST_MYSQL_57_URL');
-  return startServer(path.join(folder, 'bin/mysqld'), path.join(directory, '5.7'), ['--skip-name-resolve', `--lc-messages-dir=${path.join(folder, 'share/mysql')}`]);
+  return startServer(path.join(folder, 'bin/mysqld'), path.join(directory, '5.7'), [
+    '--skip-name-resolve',
+    `--lc-messages-dir=${path.join(folder, 'share/mysql')}`,
+  ]);
+}
+
+/** The newest version that conda-forge has. */
+export async function startNewestMysql(directory) {
+  const folder = await fromCondaForge('mysql-9.6', 'mysql-server=9.6');
+  if (folder === null) throw new Error('MySQL 9 is not here: install micromamba');
+  return startServer(path.join(folder, 'bin/mysqld'), path.join(directory, 'newest'));
+}
+
+/** One on which a timeout of a row lock ends the whole transaction. */
+export async function startRollbackMysql(directory) {
+  const server = await find();
+  if (server === null) throw new Error('MySQL is not here: install mysqld or micromamba');
+  return startServer(server, path.join(directory, 'rollback'), ['--innodb-rollback-on-timeout']);
 }
 
 async function find() {
@@ -34,5 +51,12 @@ async function find() {
 /** It refuses root unless that is said, and its program may lie where no other user can read. */
 function startServer(server, directory, flags = []) {
   const asRoot = process.getuid?.() === 0 ? ['--user=root'] : [];
-  return startMysqlServer({ name: 'MySQL', server, prepare: [server, '--no-defaults', '--initialize-insecure', ...asRoot], user: {}, directory, flags: ['--loose-mysqlx=OFF', '--server-id=1', '--sync-binlog=0', '--innodb-doublewrite=OFF', ...flags, ...asRoot] });
+  return startMysqlServer({
+    name: 'MySQL',
+    server,
+    prepare: [server, '--no-defaults', '--initialize-insecure', ...asRoot],
+    user: {},
+    directory,
+    flags: ['--loose-mysqlx=OFF', '--server-id=1', '--sync-binlog=0', '--innodb-doublewrite=OFF', ...flags, ...asRoot],
+  });
 }

@@ -36,6 +36,8 @@ export async function service(
     | 'mariadb'
     | 'mysql'
     | 'mysql-5.7'
+    | 'mysql-newest'
+    | 'mysql-rollback'
     | 'mongodb'
     | 'rabbitmq'
     | 'kafka'
