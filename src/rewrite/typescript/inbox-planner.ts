@@ -11,7 +11,7 @@ import { chooseInbox, inPlaceOfClaim, isAnsweredIdempotent } from '../engine/inb
 import { isJavaScript } from '../engine/languages.js';
 import { earlyAckQuestion } from '../engine/questions/subscribers.js';
 import { findRefusal, guarded, refuse } from '../engine/refusal.js';
-import { Verdict } from '../engine/verdict.js';
+import { questionId, Verdict, type Wording } from '../engine/verdict.js';
 import { inboxAmqpConsume } from './frozen/inbox-amqp-consume.js';
 import { inboxEventPattern } from './frozen/inbox-event-pattern.js';
 import { inboxRabbitSubscribe } from './frozen/inbox-rabbit-subscribe.js';
@@ -22,6 +22,7 @@ import { findEarlyAck } from './inbox/early-ack.js';
 import { inboxScope } from './inbox/inbox-scope.js';
 import { guardSharedQueue, isBroadcast } from './inbox/own-queue.js';
 import { isPlainWork } from './inbox/plain-work.js';
+import { findFieldQuestion } from './inbox/shared-ids.js';
 import { planUnread } from './inbox/unread.js';
 import { Code } from './reading/code/code.js';
 import { withExplicitCode } from './reading/code/generated-imports.js';
@@ -52,11 +53,30 @@ export function planNodeInbox(subscriber: Subscriber, given: CodemodContext): Pl
 
 /** Adds the question to a plan of any kind of inbox. */
 function askAboutEarlyAck(result: CodemodResult, code: Code, subscriber: Subscriber): CodemodResult {
+  return withQuestion(result, code, () => {
+    const earlyAck = findEarlyAck(code, subscriber);
+    return earlyAck && { id: earlyAck.id, ...earlyAckQuestion(earlyAck) };
+  });
+}
+
+/** The other kinds of inbox ask this themselves. */
+function askAboutOwnId(result: CodemodResult, code: Code, subscriber: Subscriber): CodemodResult {
+  return withQuestion(result, code, () => {
+    const wording = findFieldQuestion(code, subscriber);
+    return wording && { id: questionId('event-id', subscriber.file, subscriber.name), ...wording };
+  });
+}
+
+function withQuestion(
+  result: CodemodResult,
+  code: Code,
+  find: () => (Wording & { readonly id: string }) | null,
+): CodemodResult {
   if ((result.kind !== 'edits' && result.kind !== 'blocked') || isAnsweredIdempotent(result)) return result;
-  const earlyAck = findEarlyAck(code, subscriber);
-  if (earlyAck === null) return result;
+  const question = find();
+  if (question === null) return result;
   const verdict = new Verdict(code.context.answers);
-  verdict.decide({ id: earlyAck.id, ...earlyAckQuestion(earlyAck) });
+  verdict.decide(question);
   const { questions, notes, answered } = verdict;
   const answers = { ...result.answers, ...answered };
   if (result.kind === 'blocked') return { ...result, questions: [...questions, ...result.questions], answers };
@@ -109,7 +129,8 @@ function attemptExplicitInbox(subscriber: Subscriber, context: CodemodContext): 
   if (context.form !== 'explicit' && !mayBeDefault) return null;
   const codemod = subscriberCodemods.find(({ id }) => id === inboxCodemods[bus]);
   if (codemod === undefined) return null;
-  const result = withExplicitCode(codemod.plan(subscriber, context), context, 'inbox');
+  const planned = withExplicitCode(codemod.plan(subscriber, context), context, 'inbox');
+  const result = context.idempotent === null ? askAboutOwnId(planned, new Code(context, true), subscriber) : planned;
   return { codemod: codemod.id, result, isFinal: result.kind !== 'skip' || context.form === 'explicit' };
 }
 

@@ -37,7 +37,7 @@ export const PHP_RECORD_AFTER: Choice = {
 
 export function eventIdQuestion(host: string): Wording {
   return {
-    text: `${host} uses a field 'eventId'. Does that identify the message, and not something that the message is about?`,
+    text: `${host} uses a field 'eventId'. Does that identify the message, and not something that the message is about? If not, rename it.`,
     choices: [
       {
         value: 'yes',

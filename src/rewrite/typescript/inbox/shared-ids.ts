@@ -7,7 +7,7 @@
 import { isForOutbox, otherPublishes, type Subscriber } from '../../../core/finding.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { findIn, unwrap } from '../../../editing/ast.js';
+import { findIn, isFunctionNode, unwrap } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { copiedIdQuestion, eventIdQuestion } from '../../engine/questions/subscribers.js';
 import type { Wording } from '../../engine/verdict.js';
@@ -16,6 +16,7 @@ import { describe } from '../reading/code/steps.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { hasIdInBody, mayHaveIdOnlyInHeader } from '../rules/id-place.js';
 import { handlerQuestionId } from '../rules/plan-state.js';
+import { findOwnEventId, readsEventId } from './own-event-id.js';
 
 export function askAboutSharedIds(state: ScopeState, subscriber: Subscriber): void {
   const question = findSharedIdQuestion(state.code, state.host, subscriber);
@@ -24,9 +25,37 @@ export function askAboutSharedIds(state: ScopeState, subscriber: Subscriber): vo
 
 export function findSharedIdQuestion(code: Code, host: ts.Node, subscriber: Subscriber): Wording | null {
   const fanOut = findFanOut(code, subscriber);
-  const readsField = findIn(host, (node) => ts.isIdentifier(node) && node.text === 'eventId') !== undefined;
   if (fanOut !== null) return copiedIdQuestion(describe(fanOut.call), fanOut.worker.name);
-  return readsField && !getsOnlyHeaderIds(code, subscriber) ? eventIdQuestion(describe(host)) : null;
+  if (getsOnlyHeaderIds(code, subscriber)) return null;
+  if (readsEventId(code, host)) return eventIdQuestion(describe(host));
+  const types = isFunctionNode(host) ? host.parameters.flatMap(({ type }) => type ?? []) : [];
+  return findFieldQuestion(code, subscriber, types);
+}
+
+/** Asks if a publisher's message, or one of these types, has an `eventId` of its own. */
+export function findFieldQuestion(code: Code, subscriber: Subscriber, types: readonly ts.Node[] = []): Wording | null {
+  const field = findOwnEventId(code, [...listBodies(code, subscriber), ...types]);
+  return field === undefined ? null : eventIdQuestion(describe(field.parent));
+}
+
+/** Returns the arguments of the publishes that may reach a subscriber without an id beside the body. */
+function listBodies(code: Code, subscriber: Subscriber): readonly ts.Node[] {
+  const { result } = code.context.analysis;
+  const withHeader = publishersOf(code, subscriber).filter(({ isRewritten, keepsBody }) => isRewritten && keepsBody);
+  return [
+    ...result.findings.map(({ publish }) => publish),
+    ...otherPublishes(result).filter(({ finding }) => finding === undefined),
+  ]
+    .filter((each) => reaches(each, subscriber) || (each.destination === null && each.bus === subscriber.bus))
+    .filter(({ span }) => !withHeader.some((each) => isWithin(span, each.span)))
+    .flatMap(({ span }) => [...(code.callAt(span)?.arguments ?? [])]);
+}
+
+function reaches(publish: Pick<Subscriber, 'destination' | 'bus'>, { destination, bus }: Subscriber): boolean {
+  // The bindings of a queue of RabbitMQ are not known.
+  if (/^amqp/.test(bus) && /^amqp/.test(publish.bus)) return true;
+  if (destination === null) return publish.bus === bus;
+  return publish.destination === destination;
 }
 
 interface Publisher {
@@ -38,17 +67,11 @@ interface Publisher {
 }
 
 /** Returns the publishes that may reach a subscriber, with or without a write before them. */
-function publishersOf({ context, project }: Code, { destination, bus }: Subscriber): readonly Publisher[] {
+function publishersOf({ context, project }: Code, subscriber: Subscriber): readonly Publisher[] {
   const { findings } = context.analysis.result;
-  const reaches = (publish: { readonly destination: string | null; readonly bus: string }): boolean => {
-    // The bindings of a queue of RabbitMQ are not known.
-    if (/^amqp/.test(bus) && /^amqp/.test(publish.bus)) return true;
-    if (destination === null) return publish.bus === bus;
-    return publish.destination === destination;
-  };
   return [
     ...findings
-      .filter((finding) => isForOutbox(finding) && reaches(finding.publish))
+      .filter((finding) => isForOutbox(finding) && reaches(finding.publish, subscriber))
       .map((finding) => ({
         ...finding.publish,
         isRewritten: finding.stage !== 'legacy',
@@ -57,7 +80,7 @@ function publishersOf({ context, project }: Code, { destination, bus }: Subscrib
           (finding.stage === 'legacy' || mayHaveIdOnlyInHeader(project, finding)),
       })),
     ...otherPublishes(context.analysis.result)
-      .filter((publish) => publish.reason === 'no-write' && reaches(publish))
+      .filter((publish) => publish.reason === 'no-write' && reaches(publish, subscriber))
       .map((publish) => ({ ...publish, isRewritten: false, keepsBody: !hasIdInBody(project, publish) })),
   ];
 }
