@@ -291,6 +291,45 @@ describe.skipIf(![postgres, redis, rabbitmq].every((each) => each.available))('w
     expect(started).toEqual(order);
   });
 
+  /** Leaves the claim that another process would have, and returns a function that sets its age. */
+  async function claimElsewhere({ eventId }) {
+    const set = (age) => `UPDATE inbox SET processed_at = now() + interval '${age}' WHERE event_id = '${eventId}'`;
+    await database.query(`INSERT INTO inbox (event_id, consumer, message_type, duplicates)
+      VALUES ('${eventId}', 'mail', 'claimed by another/1', -1); ${set('1 hour')}`);
+    return (age) => database.query(set(age));
+  }
+  const isClaimed = async ({ eventId }) =>
+    (await database.query(`SELECT 1 FROM inbox WHERE event_id = '${eventId}'`)).length > 0;
+
+  it('lets nothing overtake a message that waits for the claim of a dead process', async () => {
+    const [first, second, started] = [{ eventId: newId() }, { eventId: newId() }, []];
+    const setAge = await claimElsewhere(first);
+    const deliveries = [first, second, {}, { ...first }].map((each, at) => kinds.claim(each, () => started.push(at)));
+    await until(() => isClaimed(second)).toBe(true);
+    await setAge('-1 hour');
+    await Promise.all(deliveries);
+    expect(started).toEqual([0, 1, 2]);
+  });
+
+  it('lets others pass a copy whose first delivery is still running', async () => {
+    const [copy, started] = [{ eventId: newId() }, []];
+    const setAge = await claimElsewhere(copy);
+    const deliveries = [copy, { eventId: newId() }].map((each, at) => kinds.claim(each, () => started.push(at)));
+    let renewals = 0;
+    await until(() => setAge(`${60 + (renewals += 1)} minutes`).then(() => started)).toEqual([1]);
+    await setAge('-1 hour');
+    await Promise.all(deliveries);
+  });
+
+  it('lets others pass a copy at once if the broker delivers it for the first time', async () => {
+    const headers = { eventId: newId() };
+    const setAge = await claimElsewhere(headers);
+    const copy = kinds.claim({ fields: { redelivered: false }, properties: { headers }, content: '{}' }, () => 'ran');
+    expect(await kinds.claim({ eventId: newId() }, () => 'ran')).toBe('ran');
+    await setAge('-1 hour');
+    await copy;
+  });
+
   it('runs work that calls its own subscriber again', async () => {
     const message = { eventId: newId() };
     const handle = (attempt) => kinds.claim(message, () => (attempt < 3 ? handle(attempt + 1) : attempt));
@@ -313,9 +352,17 @@ describe.skipIf(![postgres, redis, rabbitmq].every((each) => each.available))('w
   it("tells the transaction's own errors from those of its work", async () => {
     const swallow = (message, work) => kinds.transaction(message, work).catch(runtime.rethrowInboxError);
     await swallow({ eventId: newId() }, () => pool.query('SELECT nothing'));
+    await database.query('ALTER TABLE inbox ADD CONSTRAINT refuse CHECK (false) NOT VALID');
+    onTestFinished(() => database.query('ALTER TABLE inbox DROP CONSTRAINT refuse'));
+    await expect(swallow({ eventId: newId() }, async () => undefined)).rejects.toThrow('inbox');
+  });
+
+  it.each(Object.keys(kinds))('%s: runs the work before the migration of the inbox has run', async (kind) => {
     await database.query('ALTER TABLE inbox RENAME TO away');
     onTestFinished(() => database.query('ALTER TABLE away RENAME TO inbox'));
-    await expect(swallow({ eventId: newId() }, async () => undefined)).rejects.toThrow('inbox');
+    const id = newId();
+    await kinds[kind]({ eventId: id }, () => pool.query('INSERT INTO items (id) VALUES ($1)', [id]));
+    expect(await database.query(`SELECT 1 FROM items WHERE id = '${id}'`)).toHaveLength(1);
   });
 
   it.each(['bull', 'bullmq'])(

@@ -88,17 +88,39 @@ function findIdsToClaim(consumer: string, message: unknown): MessageIds | null {
 /** For each consumer, resolves when its latest delivery has started or stepped aside. */
 const lastStarts = new Map<string, Promise<void>>();
 
-/** Claims are written side by side, but the work starts in the order in which the messages arrived. */
+/** By consumer and message: resolves when the delivery that came first has its claim, or is known to be a copy. */
+const firstClaims = new Map<string, Promise<void>>();
+
+/**
+ * Claims are written side by side, but the work starts in the order in which the messages arrived. Only a copy of running work
+ * steps aside: a message that waits for the claim of a dead process keeps its place.
+ */
 async function claimInOrder(consumer: string, ids: MessageIds | null): Promise<HeldClaim | 'duplicate' | 'unrecorded'> {
   const previous = lastStarts.get(consumer);
   let resolveStart: (after?: Promise<void>) => void = ignore;
   const start = new Promise<void>((resolve) => (resolveStart = resolve));
   lastStarts.set(consumer, start);
   void start.then(() => lastStarts.get(consumer) === start && lastStarts.delete(consumer));
-  const claim = ids === null ? 'unrecorded' : await takeClaim(consumer, ids, () => resolveStart(previous));
+  const claim = ids === null ? 'unrecorded' : await claimInTurn(consumer, ids, () => resolveStart(previous));
   await previous;
   resolveStart();
   return claim;
+}
+
+/** A copy must not take the claim ahead of its original, whose place in the order is earlier. */
+async function claimInTurn(consumer: string, ids: MessageIds, onCopy: () => void): ReturnType<typeof takeClaim> {
+  const key = `${ids.id} ${ids.fingerprint} ${consumer}`;
+  const first = firstClaims.get(key);
+  if (first !== undefined) return first.then(() => takeClaim(consumer, ids, onCopy));
+  let pass: () => void = ignore;
+  const own = new Promise<void>((resolve) => (pass = resolve));
+  firstClaims.set(key, own);
+  void own.then(() => firstClaims.delete(key));
+  const stepAside = (): void => {
+    pass();
+    onCopy();
+  };
+  return takeClaim(consumer, ids, stepAside).finally(pass);
 }
 
 async function runWork(work: Work, { ack, done }: Options, end: End): Promise<unknown> {

@@ -7,6 +7,7 @@ import type { Handle } from '../store/run.js';
 import type { InboxEntry, InboxKey, NotedKey } from '../store/shared/claim-store.js';
 import { log } from '../telemetry/logger.js';
 import { choosePool, claimLimits, notePoolFailure, query } from './claim-database.js';
+import { read } from './fields.js';
 import { holdClaim } from './held-claims.js';
 import type { HeldClaim } from './held-claims.js';
 import { explainRepeat, isOfOtherMessage, noteRun, readJobRun } from './job-runs.js';
@@ -21,6 +22,8 @@ interface Request {
   readonly claim: NotedKey;
   /** The other key under which a copy may have been claimed. */
   readonly otherId: string;
+  /** Called each time that another delivery is seen to hold the claim. */
+  noteRival(entry: InboxEntry): void;
 }
 
 /**
@@ -34,11 +37,14 @@ const maxVacantRounds = 50;
 const processId = randomUUID();
 let claimCount = 0;
 
-/** Never rejects. `onWait` is called when the delivery has to wait for another one. */
+/**
+ * Never rejects. `onCopy` is called when the delivery turns out to be a copy of one that is running. Until then, it may be
+ * the redelivery of a process that has died.
+ */
 export async function takeClaim(
   consumer: string,
   ids: MessageIds,
-  onWait: () => void,
+  onCopy: () => void,
 ): Promise<HeldClaim | 'duplicate' | 'unrecorded'> {
   try {
     const pool = choosePool();
@@ -47,10 +53,9 @@ export async function takeClaim(
     let [current, other] = [ids, withOwnKey(ids)];
     for (let round = 0; round < maxVacantRounds; round++) {
       const claim = { id: toClaimId(current.id), consumer, note };
-      const request = { ids: current, run, claim, otherId: other.id };
+      const request = { ids: current, run, claim, otherId: other.id, noteRival: watchRival(ids, run, onCopy) };
       let attempt = await query(pool, (handle) => tryToClaim(handle, request));
       if (attempt === 'busy') {
-        onWait();
         attempt = await waitWhileBusy(request, () => query(pool, (handle) => inspectRival(handle, request)));
         round = 0;
       }
@@ -64,6 +69,21 @@ export async function takeClaim(
     reportUnrecorded(consumer, ids.eventId, error);
     return 'unrecorded';
   }
+}
+
+/** A rival is alive if it is in this process, or if its claim is younger than it was. */
+function watchRival(ids: MessageIds, run: JobRun | null, onCopy: () => void): Request['noteRival'] {
+  let lastAgeMs = -Infinity;
+  return ({ note, ageMs }) => {
+    if (ageMs < lastAgeMs || note.includes(processId) || isFirstDelivery(ids, run)) onCopy();
+    lastAgeMs = ageMs;
+  };
+}
+
+/** Bull, BullMQ, RabbitMQ and JetStream tell whether another process has had this very message. */
+function isFirstDelivery({ envelopes }: MessageIds, run: JobRun | null): boolean {
+  if (run !== null) return run.stalls === 0;
+  return envelopes.some((each) => (read(read(each, 'fields'), 'redelivered') ?? read(each, 'redelivered')) === false);
 }
 
 function toClaimId(id: string): string {
@@ -102,7 +122,8 @@ async function inspectRival(handle: Handle, request: Request): Promise<Attempt> 
 }
 
 /** Removes a row that no longer counts, and counts a duplicate on a record that does. */
-async function judge(handle: Handle, key: InboxKey, entry: InboxEntry, { ids, run }: Request): Promise<Attempt> {
+async function judge(handle: Handle, key: InboxKey, entry: InboxEntry, request: Request): Promise<Attempt> {
+  const { ids, run } = request;
   const { isClaim, note, ageMs } = entry;
   if (isOfOtherMessage(note, ids)) return 'other-key';
   const hasExpired = isClaim && ageMs > claimLimits.leaseMs;
@@ -110,7 +131,10 @@ async function judge(handle: Handle, key: InboxKey, entry: InboxEntry, { ids, ru
     await claimStore.remove(handle, { ...key, note }, isClaim);
     return 'vacant';
   }
-  if (isClaim) return 'busy';
+  if (isClaim) {
+    request.noteRival(entry);
+    return 'busy';
+  }
   await claimStore.countDuplicate(handle, key);
   return 'duplicate';
 }

@@ -12,7 +12,7 @@ import type { LevelOptions } from '../core/state/options.js';
 import type { RecordedDelivery } from '../core/state/scope.js';
 import { findSharedFunction } from '../core/state/shared-functions.js';
 import * as rows from '../store/rows.js';
-import { isCopyAtOnce, repeat } from '../store/shared/database-errors.js';
+import { hasCode, isCopyAtOnce, repeat } from '../store/shared/database-errors.js';
 import type { Transaction } from '../store/shared/database.js';
 import { findChannel } from './client-hooks.js';
 import { delayStart } from './delayed-start.js';
@@ -22,6 +22,7 @@ import type { JobRun } from './job-runs.js';
 import { identify, noteSource, withOwnKey } from './message-id.js';
 import type { MessageIds } from './message-id.js';
 import { reportDelivery } from './reports.js';
+import { reportUnrecorded } from './unrecorded.js';
 
 /** The options of `withInbox`. */
 export interface InboxOptions {
@@ -55,7 +56,8 @@ export interface InboxOptions {
 
 /**
  * Runs `work` once for each message: its writes commit together with the record of the delivery. For a
- * duplicate it skips the work and resolves to undefined. Acknowledge the message after it has resolved.
+ * duplicate it skips the work and resolves to undefined. Acknowledge the message after it has resolved. While the table is
+ * missing, or the database user may not write it, the work runs unrecorded.
  */
 export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>): Promise<T | undefined> {
   if (openFrame()?.scope.quiet !== undefined) return leaveQuiet(() => withInbox(options, work));
@@ -85,6 +87,11 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
       await driver.transaction(owner, async (handle) => inbox.forgetDelivery?.(handle, delivery.id, options.consumer));
     return result;
   } catch (error) {
+    // The subscriber has worked without that table, and a broker may give a failed message up.
+    if (!hasStarted && hasCode(error, unusableTable) && options.record !== 'before' && openFrame() === null) {
+      reportUnrecorded(options.consumer, ids.eventId, error);
+      return await openScope(toScope(options), start);
+    }
     if (!hasStarted && isObject(error)) ownErrors.add(error);
     throw error;
   } finally {
@@ -93,11 +100,14 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
   }
 }
 
+/** A missing table or right, on PostgreSQL and MySQL. No retry of the message would help. */
+const unusableTable = /^(?:42P01|42501|1146|1142)$/;
+
 /** The errors that have kept work from starting. */
 const ownErrors = new WeakSet<object>();
 
 /**
- * Throws the error again if it has kept `withInbox` from starting the work, as when the table is missing. Call it first
+ * Throws the error again if it has kept `withInbox` from starting the work, as when the database is down. Call it first
  * in a `catch` that would swallow it, so that the message is not acknowledged unhandled.
  */
 export function rethrowInboxError(error: unknown): void {
