@@ -159,7 +159,7 @@ async function simulate(engine, random, given) {
       id,
       type: (isMail ? mailRoute : route).type,
       aggregateId: scenario.hasKeys ? key : id,
-      payload: '{}',
+      payload: '{"count":1}',
       delivery,
       bytes,
     };

@@ -285,7 +285,6 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
   it('cut-over keeps only the commit note of a row, and retry then refuses it', async () => {
     vi.stubEnv('OUTBOX_CLEAR_SENT', undefined);
     onTestFinished(() => void vi.unstubAllEnvs());
-    await database.rows(`ALTER TABLE outbox ADD delivery ${database.dialect === 'postgresql' ? 'jsonb' : 'json'}`);
     const [emptied = ''] = await store(database, { status: 'pending', note: 'sent', age: hour });
     const [whole = ''] = await store(database, { status: 'failed', age: hour });
     await database.rows(`UPDATE outbox SET delivery = '{"destination":"secret","commitNote":{"scope":"a"}}'`);

@@ -37,8 +37,8 @@ function toHost(given: unknown, defaultPort: number): string | null {
   const read = (name: string): unknown => propertyOf(url ?? given, name);
   const host = read('hostname') ?? read('host');
   if (typeof host !== 'string' || host === '') return null;
-  const port = read('port') || (defaultPorts[String(read('protocol')).replace(':', '')] ?? defaultPort);
-  return `${host.toLowerCase()}:${String(port)}`;
+  const port = Number(read('port')) || (defaultPorts[String(read('protocol')).replace(':', '')] ?? defaultPort);
+  return `${host.toLowerCase()}:${port}`;
 }
 
 /** Returns null for anything but a URL or `host:port`. */

@@ -62,7 +62,7 @@ export const mysql: Library<Client> = {
     const opening = beyondSize(config, 'connectionLimit', () => call(pool, 'getConnection'));
     return opening.then((client) => ({
       client,
-      library: mysql as Library,
+      library: mysql,
       close: (): void => void (client as Client)['destroy']?.(),
     }));
   },

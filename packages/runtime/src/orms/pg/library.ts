@@ -56,7 +56,7 @@ export const pg: Library<Queryable> = {
   openExtra(pool) {
     if (!isFullPgPool(pool)) return null;
     const opening = beyondSize(pool.options, 'max', () => checkOut(pool, ignore));
-    return opening.then((client) => ({ client, library: pg as Library, close: (): void => client.release(true) }));
+    return opening.then((client) => ({ client, library: pg, close: (): void => client.release(true) }));
   },
 };
 
