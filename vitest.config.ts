@@ -50,7 +50,7 @@ const env = {
   NODE_EXTRA_CA_CERTS: '',
   OUTBOXIFY_TEST_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '',
   // Most tests compare what was stored with what was sent. Those of a sent row's message unset this.
-  OUTBOX_CLEAR_SENT: 'off',
+  OUTBOX_CLEAR_SENT: process.env['OUTBOX_CLEAR_SENT'] ?? 'off',
 };
 
 /** Files with cases that only the long tests run; see test/repetitions.ts. */

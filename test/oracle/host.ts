@@ -160,7 +160,7 @@ export async function createHost(
     },
     console: { error: () => undefined, warn: () => undefined },
     process: {
-      env: { DATABASE_URL: proxy.url, OUTBOX_NODE_HOOKS: nodeHooks },
+      env: { DATABASE_URL: proxy.url, OUTBOX_NODE_HOOKS: nodeHooks, OUTBOX_CLEAR_SENT: 'off' },
       nextTick: process.nextTick,
       uptime: process.uptime,
       versions: process.versions,

@@ -74,7 +74,12 @@ function linkPackages(cwd, library) {
 /** Returns a function that runs requests in one version of the service, and tells what they have left behind. */
 async function startHost(cwd, folder, database, graceMs = 3_600_000) {
   const proxy = await createProxy(database);
-  const env = { DATABASE_URL: proxy.url, REDIS_URL: redis.url, OUTBOX_RECOVERY_GRACE_MS: String(graceMs) };
+  const env = {
+    DATABASE_URL: proxy.url,
+    REDIS_URL: redis.url,
+    OUTBOX_RECOVERY_GRACE_MS: String(graceMs),
+    OUTBOX_CLEAR_SENT: 'off',
+  };
   const child = fork('host.cjs', [folder], { cwd, env, execArgv: [], stdio: ['ignore', 'ignore', 'ignore', 'ipc'] });
   const ended = once(child, 'exit').then(() => Promise.reject(new Error(`'${folder}' has ended`)));
   ended.catch(() => undefined);

@@ -41,6 +41,7 @@ async function runService({ cwd, read }, names) {
     REDIS_URL: redis.url,
     PREFIX: randomUUID(),
     OUTBOX_RECOVERY_GRACE_MS: '600000',
+    OUTBOX_CLEAR_SENT: 'off',
   };
   const { stdout } = await promisify(execFile)(process.execPath, ['host.cjs', ...names], { cwd: built, env }).catch(
     (error) => (error.signal === 'SIGKILL' ? error : Promise.reject(error)),

@@ -56,7 +56,7 @@ it.skipIf(!database.available || !redis.available).each([
      ALTER TABLE outbox ADD tx bigint; ALTER TABLE outbox ALTER tx SET DEFAULT txid_current()`,
     );
     const script = `require('http').createServer().listen(0, '127.0.0.1', async () => { ${[...calls, ...byHand].join(' ')} });`;
-    const env = { DATABASE_URL: database.url, REDIS_URL: broker.url };
+    const env = { DATABASE_URL: database.url, REDIS_URL: broker.url, OUTBOX_CLEAR_SENT: 'off' };
     const child = spawn(process.execPath, ['-e', script], { cwd: root, env, stdio: 'inherit' });
     onTestFinished(() => void child.kill('SIGKILL'));
 

@@ -43,6 +43,7 @@ module.exports = { queue };`,
     QUEUE: randomUUID(),
     PG: `${process.cwd()}/node_modules/pg`,
     OUTBOX_RECOVERY_GRACE_MS: '1000',
+    OUTBOX_CLEAR_SENT: 'off',
   };
   const execute = async (body: string) => {
     const main = `${prelude}\n(async () => {${body}})().then((result) => process.stdout.write(JSON.stringify(result), () => process.exit()));`;

@@ -22,13 +22,21 @@ function serverOfSocket(socket: unknown): BrokerServer | undefined {
   return port === undefined ? undefined : toServer({ host: name ?? propertyOf(socket, 'remoteAddress'), port }, 5672);
 }
 
-interface Diagnostics {
-  subscribe(name: string, onMessage: (message: { readonly socket: NodeJS.EventEmitter }) => void): void;
+interface SocketChannel {
+  subscribe(onMessage: (message: { readonly socket: NodeJS.EventEmitter }) => void): void;
 }
 
-// A closed socket tells its peer only if it was asked before, and a connection may be lost before its first publish.
-const { getBuiltinModule } = process as { getBuiltinModule?(name: string): unknown };
-const diagnostics = getBuiltinModule?.('diagnostics_channel') as Diagnostics | undefined;
-diagnostics?.subscribe('net.client.socket', ({ socket }) =>
-  socket.once('connect', () => propertyOf(socket, 'remotePort')),
-);
+/** A closed socket tells its peer only if it was asked before, and a connection may be lost before its first publish. */
+function rememberPeers(): void {
+  const builtIns = process as { getBuiltinModule?(name: string): unknown };
+  const diagnostics = builtIns.getBuiltinModule?.('diagnostics_channel') as
+    { channel(name: string): SocketChannel } | undefined;
+  const channel = diagnostics?.channel('net.client.socket');
+  // Jest loads this file for each test file, with other globals but the same channel.
+  const mark = Symbol.for('outboxify.peers.v1');
+  if (channel === undefined || mark in channel) return;
+  channel.subscribe(({ socket }) => socket.once('connect', () => propertyOf(socket, 'remotePort')));
+  Reflect.set(channel, mark, true);
+}
+
+rememberPeers();
