@@ -2,7 +2,6 @@
 
 import { now } from '../../common/real-timers.js';
 import { hasMethod } from '../../common/reflection.js';
-import { run } from '../../store/run.js';
 import type { Handle, Runner } from '../../store/run.js';
 import { hasCode } from '../../store/shared/database-errors.js';
 import { ignore, limits } from './pool.js';
@@ -22,17 +21,17 @@ const known = new WeakMap<Pool, { readonly server: Server; readonly readAt: numb
 const question = `SELECT CONCAT(VERSION() LIKE '%MariaDB%', ' ', @@innodb_rollback_on_timeout + 0, ' ',
   @@innodb_lock_wait_timeout) AS traits`;
 
-async function readServer(handle: Handle): Promise<Server> {
-  const { rows } = await run<{ readonly traits: unknown }>(handle, question);
+async function readServer(runner: Runner): Promise<Server> {
+  const { rows } = await runner.runStatement<{ readonly traits: unknown }>(question, []);
   const [isMariadb, rollsBack, rowSeconds] = String(rows[0]?.traits).split(' ');
   return { isMariadb: isMariadb === '1', rollsBack: rollsBack === '1', rowSeconds: Number(rowSeconds) };
 }
 
-async function findServer(pool: Pool, handle: Handle): Promise<Server> {
+async function findServer(pool: Pool, runner: Runner): Promise<Server> {
   const entry = known.get(pool);
   if (entry !== undefined && now() - entry.readAt < limits.traitsMs) return entry.server;
   // A server that only speaks MySQL's protocol may lack these variables. A lost connection fails the next statement.
-  const server = await readServer(handle).catch(() => ({ isMariadb: false, rollsBack: false, rowSeconds: 0 }));
+  const server = await readServer(runner).catch(() => ({ isMariadb: false, rollsBack: false, rowSeconds: 0 }));
   known.set(pool, { server, readAt: now() });
   return server;
 }
@@ -43,7 +42,7 @@ export function withMysqlLimit(pool: Pool, handle: Handle, ms: number): Handle {
   const runner = handle as unknown as Runner;
   const runStatement = async (statement: string, values: readonly unknown[]): Promise<unknown> => {
     if (!statement.startsWith('INSERT')) return runner.runStatement(statement, values);
-    const { isMariadb, rollsBack, rowSeconds } = await findServer(pool, handle);
+    const { isMariadb, rollsBack, rowSeconds } = await findServer(pool, runner);
     // `hasRolledBack` tells the two waits apart by their length.
     const seconds = Math.min(Math.floor(ms / 1_000), rollsBack ? rowSeconds - 1 : Infinity);
     const atLeastOne = Math.max(1, seconds);
@@ -76,8 +75,8 @@ async function withSessionLimit(runner: Runner, seconds: number, insert: () => P
 }
 
 /** Whether a statement's timeout has ended its transaction. Rejects if the connection is lost. */
-export async function hasRolledBack(handle: Handle, error: unknown, waitedMs: number): Promise<boolean> {
-  const { rollsBack, rowSeconds } = await readServer(handle);
+export async function hasRolledBack(runner: Runner, error: unknown, waitedMs: number): Promise<boolean> {
+  const { rollsBack, rowSeconds } = await readServer(runner);
   // Both kinds of lock give the same error, but no wait for a row ends before its limit.
   return rollsBack && hasCode(error, /^1205$/) && waitedMs > rowSeconds * 1_000 - 500;
 }

@@ -4,7 +4,7 @@ import { now } from '../../common/real-timers.js';
 import { hasRolledBack } from '../../core/connection/mysql-lock-limit.js';
 import { isTraceOn } from '../../prove/trace.js';
 import { run } from '../../store/run.js';
-import type { Handle } from '../../store/run.js';
+import type { Handle, Runner } from '../../store/run.js';
 import { isConflict } from '../../store/shared/database-errors.js';
 import type { Guard } from '../guard-types.js';
 
@@ -20,7 +20,8 @@ export const guard: Guard = {
       await insert(limit.addTo(handle));
       return { kind: 'stored' };
     } catch (error) {
-      if (isConflict(error) || (await hasRolledBack(handle, error, now() - beganAt).catch(() => true))) throw error;
+      const runner: Runner = { runStatement: (statement, values) => run(handle, statement, values) };
+      if (isConflict(error) || (await hasRolledBack(runner, error, now() - beganAt).catch(() => true))) throw error;
       return { kind: 'failed', error };
     }
   },
