@@ -1,5 +1,8 @@
 import type { StackAdapter } from '../adapter.js';
 
+/** Each turns a client or a transaction into a value for the option `db`. */
+const PG_BOSS_ADAPTERS = ['fromKnex', 'fromKysely', 'fromDrizzle', 'fromPrisma', 'fromPglite', 'fromBunSql'];
+
 /**
  * Queues in a database: atomic with a write only where both are in one transaction of that database.
  * @see https://timgit.github.io/pg-boss/
@@ -43,6 +46,7 @@ const databaseQueues = {
     'graphile-worker:Runner': 'graphile-worker:WorkerUtils',
   },
   functions: {
+    ...Object.fromEntries(PG_BOSS_ADAPTERS.map((name) => [`pg-boss:${name}`, 'in:executeSql'] as const)),
     'graphile-worker:makeWorkerUtils': 'graphile-worker:WorkerUtils',
     'graphile-worker:run': 'graphile-worker:WorkerUtils',
   },

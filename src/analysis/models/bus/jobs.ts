@@ -13,10 +13,10 @@ export function jobTransaction(
   call: Pick<Call, 'args'>,
   property: string,
 ): TransactionRef | undefined {
-  const optionValues = call.args
-    .flatMap(alternatives)
-    .flatMap((value) => (value.kind === 'object' ? (value.fields.get(property) ?? []) : []));
-  return optionValues
+  const fieldsOf = (values: readonly Value[], name: string): readonly Value[] =>
+    values.flatMap(alternatives).flatMap((value) => (value.kind === 'object' ? (value.fields.get(name) ?? []) : []));
+  // One argument may have all parts: `send({ name, data, options })`.
+  return fieldsOf([...call.args, ...fieldsOf(call.args.slice(0, 1), 'options')], property)
     .flatMap(alternatives)
     .map((value) => transactionUsedBy(state, value))
     .find((ref) => ref !== undefined);
