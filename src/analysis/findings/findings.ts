@@ -18,6 +18,7 @@ import { withSeparateWrites } from '../../core/protection.js';
 import type { CallNode, PublishEffect, WriteEffect } from '../domain/effects.js';
 import type { Occurrence, Pair } from '../domain/occurrences.js';
 import type { ScopeCalls } from '../models/libraries/scope-calls.js';
+import { hasStoredHandle } from '../interpreter/stored-handles.js';
 import { isOnlyDeclared } from '../interpreter/transaction-handles.js';
 import type { Walk } from '../paths/walk-result.js';
 import { spanKey } from '../symbols/keys.js';
@@ -342,6 +343,8 @@ function toFinding(
   const isConfirmedGuess =
     !byName &&
     (hasAddress || decisive.every(({ write: { effect } }) => effect.hasRepository === true || effect.isGuess === true));
+  const mayBeUncommitted = (pair: Pair): boolean =>
+    isPendingInAnotherRun(pair, pairs) || mayUseStoredHandle(pair, handler);
   const event = findStoringEvent(handler.span, pairs, scopeCalls);
   return {
     id: fingerprint(handler, out, ordinals),
@@ -353,7 +356,7 @@ function toFinding(
     ...withSeparateWrites(protection, hasSeparateWrites),
     ...(isStoredAhead && protection === undefined && { protection: hasSeparateWrites ? 'last-write' : 'all-writes' }),
     ...(hasSeparateWrites && { hasSeparateWrites }),
-    ...(isLost && decisive.some((pair) => isPendingInAnotherRun(pair, pairs)) && { mayBeUncommitted: true }),
+    ...(isLost && decisive.some(mayBeUncommitted) && { mayBeUncommitted: true }),
     ...(event !== undefined && { event }),
     ...(logWrites !== undefined && { logWrites }),
     ...(isShortcut && { bypassesOwnOutbox: true }),
@@ -382,6 +385,13 @@ function isOpenAfterAll(pair: Pair, pairs: readonly Pair[]): boolean {
 
 function isPendingInAnotherRun({ write: { effect } }: Pair, pairs: readonly Pair[]): boolean {
   return pairs.some((other) => other.order === 'pending' && spanKey(other.write.effect.span) === spanKey(effect.span));
+}
+
+/** Whether a transaction around the handler is open at a write, and has left its handle where the write may find it. */
+function mayUseStoredHandle({ write: { transaction, during = new Set() } }: Pair, handler: Handler): boolean {
+  return (
+    transaction === null && [...during].some((open) => hasStoredHandle(open) && !isWithin(open.site.span, handler.span))
+  );
 }
 
 /** Whether a write is committed by itself while the transaction is open that the event tells of: `tx.order.create(…)`, `db.auditLog.create(…)`, and then the event, before the one is committed. */

@@ -27,6 +27,7 @@ import { bound } from './prototypes.js';
 import type { Frame, InterpreterState } from './state.js';
 import { staticKey } from './statics.js';
 import { collect } from './steps.js';
+import { noteStoredHandle } from './stored-handles.js';
 import { setTransactionField } from './transaction-fields.js';
 import { asObject } from './whole-modules.js';
 
@@ -111,6 +112,7 @@ function assignTo(
   e: Extract<Expression, { kind: 'assign' }>,
   value: Value,
 ): Value {
+  if (e.target.kind === 'member' || e.target.kind === 'index') noteStoredHandle(state, value);
   if (e.target.kind === 'name')
     assignName(state, frame, e.target.name, value, isAppended(e.target.name, e.value) && mayBeStatement(value));
   else if (e.target.kind === 'member') {

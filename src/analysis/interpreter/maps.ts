@@ -16,6 +16,7 @@ import { classKey } from '../symbols/keys.js';
 import type { Call } from './calls.js';
 import { handOver } from './closures.js';
 import type { InterpreterState } from './state.js';
+import { noteStoredHandle } from './stored-handles.js';
 
 export type MapValue = Extract<Value, { kind: 'map' }>;
 
@@ -45,6 +46,7 @@ export function callMap(
       return name === null ? anyValueIn(map) : valueUnder(map, name);
     case 'set':
       handOver(state, [value]); // a stored closure escapes: it may be called at any time
+      noteStoredHandle(state, value);
       put(map, name, value);
       return map;
     case 'forEach':

@@ -26,6 +26,7 @@ import { emptyWrite, PRESENCE_OPERATORS, withoutWrite } from './row-count-tests.
 import type { Frame, InterpreterState } from './state.js';
 import { decideInstanceOf, decideIsArray } from './type-tests.js';
 import { filledByType, typeValue } from './typing.js';
+import { holdsHandle } from './transaction-handles.js';
 
 /** Interprets statements in order, and appends their effects to `frame.nodes`. */
 export function runSteps(state: InterpreterState, frame: Frame, steps: readonly Step[]): void {
@@ -211,6 +212,7 @@ function testTruth(state: InterpreterState, frame: Frame, test: Expression): boo
       ? truthOf(value)
       : null;
   }
+  if (test.kind === 'call' && test.args.length === 0) return truthOfTransaction(state, given);
   if (test.kind === 'member' || test.kind === 'index') {
     const value = collectValue(state, frame, test);
     return value.kind === 'undefined' || (value.kind === 'external' && value.transaction.kind !== 'none')
@@ -227,9 +229,19 @@ function testTruth(state: InterpreterState, frame: Frame, test: Expression): boo
   if (sense === undefined || operand === undefined) return null;
   const isArray = decideIsArray(state, frame, operand);
   if (isArray !== null) return isArray === sense;
-  if (operand.kind !== 'name' && operand.kind !== 'member' && operand.kind !== 'index') return null;
-  const truth = testTruth(state, frame, operand);
+  const isPlace = operand.kind === 'name' || operand.kind === 'member' || operand.kind === 'index';
+  if (!isPlace && (operand.kind !== 'call' || operand.args.length > 0)) return null;
+  const truth = isPlace
+    ? testTruth(state, frame, operand)
+    : truthOfTransaction(state, collectValue(state, frame, operand));
   return truth === null ? null : truth === sense;
+}
+
+/** Decides a test for the current transaction, such as `storage.getStore()`. Returns null for any other value. */
+function truthOfTransaction(state: InterpreterState, value: Value): boolean | null {
+  if (value.kind === 'undefined') return value.otherwise === undefined ? null : false;
+  const isOpen = value.kind === 'external' && value.transaction.kind === 'handle' && holdsHandle(state, value);
+  return isOpen ? truthOf(value) : null;
 }
 
 /** Whether a library value is plain data or an entity, such as `User` of a generated client. Such a value may be absent. */

@@ -43,6 +43,7 @@ import { runLoaded } from '../../interpreter/folders.js';
 import { markHandleCallbacks, setHandleProperty } from '../../interpreter/handle-properties.js';
 import { timerArguments, isInterval, hasReceiver, isTimer, promiseValue } from '../../interpreter/language-calls.js';
 import { readAt, roundsOver, rowsOf } from '../../interpreter/loops.js';
+import { noteStoredHandle } from '../../interpreter/stored-handles.js';
 import { assignHandles, fieldsAmong } from '../../interpreter/own-handles.js';
 import { resolveLater } from '../../interpreter/promises.js';
 import { pushWithAwaitState, pushRisk } from '../../interpreter/push-calls.js';
@@ -169,6 +170,7 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
 function callObjectAssign(state: InterpreterState, frame: Frame, { args, fact }: Call): Value {
   const object = assignMembers(args.map((arg) => spreadable(state, arg)));
   for (const field of fieldsAmong(args)) setHandleProperty(state, object, field);
+  for (const source of args.slice(1)) noteStoredHandle(state, source);
   return object.kind === 'instance'
     ? assignHandles(state, frame, { object, written: fact.args[0] ?? null }, fieldsAmong(args))
     : object;

@@ -93,6 +93,8 @@ type Plan = Pick<Draft, 'sends' | 'lateCalls' | 'commits' | 'coverage'> & Pick<S
 
 const MISSED_TRANSACTION = 'A run without a query in your transaction sends before its commit, as today.';
 
+const KEPT_PHANTOM = "A run in a caller's transaction sends before that commit, as today.";
+
 export const getBudget = oncePerPair((_code: Code, _fn: FunctionNode) => new Budget());
 const getReadings = oncePerPair((_code: Code, _fn: FunctionNode): TracedRegion[] => []);
 
@@ -106,7 +108,8 @@ export function draftScope(code: Code, fn: FunctionNode, findings: HandlerFindin
   const reading = traceOnce(code, fn, region, findings);
   if (holdsWrites(findings)) checkHeldSteps(reading.state.steps);
   const draft = withUnheldBranches(reading, findings, toDraft(reading, findings));
-  if (!draft.isInOuterTransaction || !needsProbe(draft.state) || findProbe(draft.state) !== undefined) return draft;
+  if (!draft.isInOuterTransaction) return withPossibleTransaction(reading, findings, draft);
+  if (!needsProbe(draft.state) || findProbe(draft.state) !== undefined) return draft;
   const wider = regionAroundTransactions(code, fn, findings);
   const around =
     wider === null || hasOuterTransaction(wider, findings)
@@ -114,6 +117,26 @@ export function draftScope(code: Code, fn: FunctionNode, findings: HandlerFindin
       : toDraft(traceOnce(code, fn, wider, findings), findings);
   if (around?.obstacle === null && around.sends.every(({ isInTransaction }) => isInTransaction)) return around;
   return { ...draft, doubt: draft.doubt ?? MISSED_TRANSACTION };
+}
+
+/**
+ * If only some runs have a caller's transaction, the scope has to serve both kinds. It follows that transaction if the
+ * other runs need nothing but a held write. Otherwise its send stays in place, and the rollback is a doubt.
+ */
+function withPossibleTransaction(reading: TracedRegion, findings: HandlerFindings, alone: Draft): Draft {
+  if (alone.isInOuterTransaction || !findings.some(({ mayBeUncommitted }) => mayBeUncommitted === true)) return alone;
+  const { commits, coverage, lateCalls, sends } = alone;
+  const onlyHolds =
+    (alone.obstacle ?? alone.doubt ?? alone.notice ?? alone.unheldBranches ?? null) === null &&
+    /^(?:all-writes|last-write)$/.test(coverage.protection) &&
+    commits.points.length + commits.barriers.size + lateCalls.length === 0 &&
+    !sends.some(({ isDeferred }) => isDeferred);
+  const inside = onlyHolds ? toDraft({ ...reading, isInOuterTransaction: true, plans: new Map() }, findings) : null;
+  const follows =
+    inside?.obstacle === null &&
+    inside.sends.every(({ isInTransaction }) => isInTransaction) &&
+    (!needsProbe(inside.state) || findProbe(inside.state) !== undefined);
+  return follows ? inside : { ...alone, doubt: alone.doubt ?? KEPT_PHANTOM };
 }
 
 /** Returns a draft without an obstacle, if that lies on branches which some runs skip. */
@@ -145,7 +168,8 @@ function withUnheldBranches(reading: TracedRegion, findings: HandlerFindings, bl
 export function draftMethod(code: Code, fn: FunctionNode, findings: HandlerFindings): Draft | null {
   const region = fn.body !== undefined && ts.isBlock(fn.body) ? findRegion(code, fn, fn.body.statements) : null;
   try {
-    return region && toDraft(traceOnce(code, fn, region, findings), findings);
+    const reading = region && traceOnce(code, fn, region, findings);
+    return reading && withPossibleTransaction(reading, findings, toDraft(reading, findings));
   } catch (error) {
     if (isTooLarge(error)) return null;
     throw error;

@@ -52,6 +52,11 @@ const WITHOUT_RECOVERY = note(
   "Until the service has recovery, the row of a failed send is deleted from the outbox, and your code gets its error, as today. 'outboxify recovery --write' adds it.",
 );
 
+const OUTAGE_FAILS_TRANSACTION = note(
+  'outage',
+  "In a caller's transaction, a send that fails in an outage fails the handler, as today. Otherwise recovery sends it.",
+);
+
 /** Wraps the calls of publishers that have to see the error, and tells the owner the outcome. */
 export function planFailedSends(state: ScopeState, sends: readonly Send[]): FailedSend {
   const { edits, verdict } = state;
@@ -80,7 +85,11 @@ export function planFailedSends(state: ScopeState, sends: readonly Send[]): Fail
       `The row of a failed send of ${calls} is deleted, and your code gets its error, as today: ${cause ?? ''}`,
     );
   }
-  const outage = describeEarlyConnect(state, sends) ?? describeFallbacks(state, sends) ?? OUTAGE_FAILS_NO_REQUEST;
+  const mayStayInTransaction =
+    state.findings.some(({ mayBeUncommitted }) => mayBeUncommitted === true) &&
+    sends.some(({ isInTransaction }) => !isInTransaction);
+  const usual = mayStayInTransaction ? OUTAGE_FAILS_TRANSACTION : OUTAGE_FAILS_NO_REQUEST;
+  const outage = describeEarlyConnect(state, sends) ?? describeFallbacks(state, sends) ?? usual;
   verdict.notes.add(hasRecovery(state) ? outage : WITHOUT_RECOVERY);
   return { option: 'recover: true' };
 }

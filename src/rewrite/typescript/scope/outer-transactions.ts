@@ -86,7 +86,7 @@ function joinsByItself(code: Code, { orm, node, action }: QueryStep): boolean {
 }
 
 function listUncommitted({ steps, findings }: PlanState): readonly QueryStep[] {
-  const all = findings.flatMap(({ writes }) => writes);
+  const all = findings.flatMap(({ writes, mayBeUncommitted }) => (mayBeUncommitted === true ? [] : writes));
   return indexOf(steps).writes.all.filter(({ node }) => {
     const own = all.filter(({ span }) => isWithin(span, rangeOf(node)));
     return own.length === 0 || own.some(({ order }) => order !== 'committed');
