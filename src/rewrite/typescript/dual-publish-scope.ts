@@ -6,14 +6,15 @@
  *   runtime is too old, if the message precedes every write, or if the user has asked for it with an answer such as
  *   `gap=close`.
  */
+import { invocation } from '../../core/invocation.js';
 import type { CodemodResult, Question, Reason } from '../../core/outcome.js';
 import type { FunctionNode } from '../../editing/ast.js';
 import { supports } from '../../outbox-code/api-level.js';
-import { choosePoolCall, isHookless } from '../../outbox-code/node/join.js';
+import { adviseRegistration, choosePoolCall, isHookless } from '../../outbox-code/node/join.js';
 import { hasDatabase } from '../../workspace/joins.js';
 import type { HandlerCodemod, CodemodContext, HandlerFindings } from '../engine/codemod.js';
 import { kindOf } from '../engine/questions/kinds.js';
-import { guarded } from '../engine/refusal.js';
+import { guarded, refuse } from '../engine/refusal.js';
 import { countProtected, isRefused } from '../engine/results.js';
 import { questionId } from '../engine/verdict.js';
 import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
@@ -24,6 +25,7 @@ import { withCallbacksAhead } from './scope/after-commit.js';
 import { findCatchWithEffects } from './scope/compensation.js';
 import { getBudget } from './scope/draft.js';
 import { askForOrder, isEarlyPublish, leaveEarlyPublishes, toEarlyPublish } from './scope/early-publishes.js';
+import { checkBodyReaders } from './scope/neighbours.js';
 import { planDefaultScope } from './scope/scope.js';
 import { toList } from './scope/regions.js';
 import { planWithStoredCalls } from './scope/stored-calls.js';
@@ -53,13 +55,15 @@ function chooseScope(findings: HandlerFindings, context: CodemodContext): Codemo
   checkPublishCount(findings);
   const code = new Code(context, true);
   const fn = code.functionAt(findings[0].handler.span);
-  if (fn === null || !hasDefaultScopes(code))
-    return withServiceObstacle(code, findings, withNote(planOneTransaction(findings, context), adviseUpdate(code)));
+  if (fn === null || !hasDefaultScopes(code)) {
+    const result = withNote(planOneTransaction(findings, context), adviseUpdate(code));
+    return withServiceObstacle(code, findings, result);
+  }
   guardAbsentWrites(code, fn, findings);
   checkMessages(code, findings);
   checkExecutionPromise(code, fn);
   const inOneTransaction = (): CodemodResult =>
-    planOneTransaction(findings, context, isCompensated(code, fn, findings));
+    withIdInBody(code, findings, planOneTransaction(findings, context, isCompensated(code, fn, findings)));
   const early = findings.filter((finding) => isEarlyPublish(code, fn, finding));
   const [later] = toList(findings.filter((finding) => !early.includes(finding)));
   const order = askForOrder(findings, toEarlyPublish(early[0] ?? findings[0]));
@@ -68,7 +72,7 @@ function chooseScope(findings: HandlerFindings, context: CodemodContext): Codemo
   const gapId = findGapId(findings, context);
   if (context.answers[gapId] === 'close') return withAnswer(inOneTransaction(), gapId, 'close');
   const closed = context.answers[gapId] === undefined ? planIfAnswersNeedIt(findings, context) : null;
-  if (closed !== null) return closed;
+  if (closed !== null) return withIdInBody(code, findings, closed);
   const byDefault = planWithStoredCalls(code, later, gapId, (trial) => {
     getBudget(trial, fn).isSpent = getBudget(code, fn).isSpent;
     return planWithCallbacks(trial, fn, later, gapId);
@@ -126,10 +130,26 @@ function adviseUpdate({ isJoined, context: { workspace, service } }: Code): stri
 
 /** Without a pool, only a scope of one transaction can be written. What stands in its way is then not the first obstacle. */
 function withServiceObstacle(code: Code, findings: HandlerFindings, result: CodemodResult): CodemodResult {
+  if (!isRefused(result)) checkRegistration(code, findings);
   if (result.kind !== 'blocked' || result.reasons.length === 0) return result;
   const first = findServiceObstacle(code, findings, result.reasons);
   if (first === undefined) return result;
   return { ...result, reasons: [first, ...result.reasons.filter(({ message }) => message !== first.message)] };
+}
+
+/** One transaction changes what the handler does, and has no recovery here. Only the answer `close` asks for that. */
+function checkRegistration({ context }: Code, findings: HandlerFindings): void {
+  const { workspace, service, answers } = context;
+  if (hasDatabase(workspace, service) || answers[findGapId(findings, context)] === 'close') return;
+  const call = choosePoolCall(workspace, service);
+  if (call === null) return;
+  const step = isHookless(workspace, service)
+    ? adviseRegistration(workspace, service)
+    : `Run '${invocation} update --join --write', which does that or says how`;
+  refuse(
+    'no-data-source',
+    `'${service.name}' has not passed its database to '${call}', so nothing would recover its events. ${step}.`,
+  );
 }
 
 function findServiceObstacle(code: Code, findings: HandlerFindings, reasons: readonly Reason[]): Reason | undefined {
@@ -143,6 +163,12 @@ function findServiceObstacle(code: Code, findings: HandlerFindings, reasons: rea
   if (reasons.some((each) => /^(?:no-outbox|no-delivery-column)$/.test(each.code))) return undefined;
   const lacksPool = choosePoolCall(workspace, service) === 'registerDatabase' && !hasDatabase(workspace, service);
   return lacksPool ? { code: 'no-data-source', message: describeMissingPool(code) } : undefined;
+}
+
+/** A scope of one transaction adds `eventId` to every body. */
+function withIdInBody(code: Code, findings: HandlerFindings, result: CodemodResult): CodemodResult {
+  for (const finding of findings) checkBodyReaders(code, finding);
+  return result;
 }
 
 function withNote(result: CodemodResult, text: string): CodemodResult {

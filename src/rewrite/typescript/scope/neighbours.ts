@@ -15,7 +15,7 @@ import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { describe } from '../reading/code/steps.js';
 import { endsOf, keyOf } from '../reading/values/origins.js';
-import { hasIdInBody } from '../rules/id-place.js';
+import { findStrictCheck } from './strict-schemas.js';
 
 /** As in `status: 'pending'`, `state = 'new'` or `'status', Status.Pending`. */
 const STATE = /\b\w*(?:status|state)['"]?\s*[:=,]\s*(['"]\w+['"]|[A-Z]\w*\.\w+)/gi;
@@ -56,19 +56,26 @@ function isParameterOf(fn: FunctionNode, node: ts.Node): boolean {
 /** These fail on a field that is no column. */
 const STRICT_ORMS = /^(?:knex|objection|kysely|prisma)$/;
 
-/** A subscriber that writes a whole body would also write its added `eventId`. */
-export function checkWholeBody(code: Code, { publish }: Finding): void {
-  if (!STRICT_ORMS.test(code.context.service.orm ?? '') || !hasIdInBody(code.project, publish)) return;
-  const [write] = code.context.analysis.result.subscribers
+/** For a message that gains `eventId` in its body: no subscriber may write that whole body, or reject an unknown field. */
+export function checkBodyReaders(code: Code, { publish }: Finding): void {
+  const subscribers = code.context.analysis.result.subscribers
     .filter(({ bus, destination }) =>
       destination === null ? bus === publish.bus : destination === publish.destination,
     )
-    .flatMap(({ span }) => code.functionAt(span) ?? [])
-    .flatMap((fn) => callsIn(fn).filter((call) => writesBody(code, fn, call)));
+    .flatMap(({ span }) => code.functionAt(span) ?? []);
+  const [write] = STRICT_ORMS.test(code.context.service.orm ?? '')
+    ? subscribers.flatMap((fn) => callsIn(fn).filter((call) => writesBody(code, fn, call)))
+    : [];
   if (write !== undefined)
     refuse(
       'publish-options',
       `${describe(write)} writes the whole message, and would fail on its added 'eventId'. Let it pick its fields first.`,
+    );
+  const [check] = subscribers.flatMap((fn) => findStrictCheck(code, fn, publish.bus === 'nest-clientproxy') ?? []);
+  if (check !== undefined)
+    refuse(
+      'publish-options',
+      `${describe(check)} rejects unknown fields, and so the message with its added 'eventId'. Let it allow that field first.`,
     );
 }
 

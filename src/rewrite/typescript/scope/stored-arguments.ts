@@ -10,6 +10,7 @@ import { onlyObserves } from '../reading/calls/observing-calls.js';
 import { findPackage } from '../reading/calls/outside-effects.js';
 import { oncePerView, type Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
+import { wrapsHandle } from '../reading/values/handles.js';
 import { bare, calleeFunctions, packageExportOf, valuesOf } from '../reading/values/origins.js';
 
 const CONTEXT_PACKAGES = /async_hooks|\bcls\b|continuation-local-storage|(?:http|request)-context|^next\/headers$/;
@@ -46,6 +47,9 @@ export function isUnstorable(code: Code, value: ts.Node): boolean {
   const module = ts.isNewExpression(value) ? packageExportOf(code, value.expression) : null;
   if (module !== null && /^(?:default|Redis|Cluster|Queue|Pool|\w*Client)$/.test(module.name))
     return isKnownStack(module.module) || /redis/.test(module.module);
+  if (wrapsHandle(code, value)) return true;
+  // The option `db` of pg-boss is an object of functions.
+  if (ts.isCallExpression(value) && packageExportOf(code, value.expression)?.module === 'pg-boss') return true;
   if (ts.isCallExpression(value))
     return value.arguments.length === 0 && /^(?:transaction|connect|startSession)$/.test(methodOf(value));
   if (!ts.isParameter(value) || !ts.isIdentifier(value.name)) return false;

@@ -7,19 +7,22 @@ import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { findInSources, oncePerService } from '../reading/code/sources.js';
 import { describe } from '../reading/code/steps.js';
+import { findGivenHandle } from '../reading/values/handles.js';
 import { endsOf, keyOf, propertiesOf } from '../reading/values/origins.js';
+import { hasIdInBody, needsIdInBody } from '../rules/id-place.js';
 import { ID } from './locked-values.js';
-import { checkSweep, checkWholeBody } from './neighbours.js';
+import { checkBodyReaders, checkSweep } from './neighbours.js';
 
 export function checkMessages(code: Code, findings: readonly Finding[]): void {
   checkPoolQueue(code);
   for (const finding of findings) {
+    checkGivenHandle(code, finding);
     checkEarlierWrite(finding);
     checkListEntry(code, finding);
     checkSchedule(code, finding);
     checkReplacement(code, finding);
     checkSweep(code, finding);
-    checkWholeBody(code, finding);
+    if (hasIdInBody(code.project, finding.publish) || needsIdInBody(code, findings)) checkBodyReaders(code, finding);
   }
 }
 
@@ -63,6 +66,18 @@ const listPostgresJsOptions = oncePerService((code, _: null) => {
   const options = isOld ? findInSources(code, /\b(?:fetch_types|max_pipeline)\b/, ts.isPropertyAssignment) : [];
   return options.filter((each) => /^(?:fetch_types\s*:\s*false|max_pipeline\s*:\s*\d\d?)$/.test(each.getText()));
 });
+
+/** A send follows the commit, when the handle can run no query any more. */
+function checkGivenHandle(code: Code, { publish }: Finding): void {
+  const call = publish.transport === 'in-process' ? null : code.callAt(publish.span);
+  const path = publish.path.flatMap(({ span }) => code.callAt(span) ?? []);
+  const handle = call === null ? undefined : findGivenHandle(code, call, path);
+  if (call !== null && handle !== undefined)
+    refuse(
+      'publish-options',
+      `${describe(call)} is given '${handle.getText()}', so it cannot run after that transaction has ended. If it writes its job in the transaction, it needs no outbox.`,
+    );
+}
 
 /** A message that opens a transaction may announce a write next to it that commits by itself, which a rollback does not undo. */
 function checkEarlierWrite({ publish, writes }: Finding): void {

@@ -4,7 +4,7 @@ import { plannedProject } from '../publish-kit.js';
 
 const ADD = "await queue.add('due', { id });";
 
-async function refuse(body, more = '') {
+async function refuse(body, more = '', ...flags) {
   const source = `const { db } = require('./db');
 const Redis = require('ioredis');
 const queue = new (require('bullmq').Queue)('loans');
@@ -13,7 +13,7 @@ const listener = new Redis();
 exports.lend = async function lend(id, outer) {\n${body}\n};\n${more}`;
   const files = { 'src/db.js': "exports.db = require('knex')({ client: 'pg' });\n", 'src/loans.js': source };
   const { rewrite } = await plannedProject(files, ['bullmq', 'ioredis'], null);
-  const { outcome, reasons = [] } = await rewrite('lend');
+  const { outcome, reasons = [] } = await rewrite('lend', ...flags);
   return outcome === 'written' ? null : reasons.map(({ code }) => code).join();
 }
 
@@ -47,6 +47,51 @@ await db('notes').insert(${row});
 
   expect(await refuse(body, subscriber)).toBe(refusal);
 });
+
+const SCHEMAS = `const { z } = require('zod');
+const Joi = require('joi');
+const yup = require('yup');
+const v = require('valibot');
+const { assert, number, object } = require('superstruct');
+const ajv = new (require('ajv'))();`;
+
+it.each([
+  ['publish-options', 'z.object({ id: z.number() }).strict()', 'schema.parse(body)'],
+  ['publish-options', 'z.strictObject({ id: z.number() }).partial()', 'schema.safeParse(body)'],
+  ['publish-options', 'Joi.object({ id: Joi.number() }).required()', 'await schema.validateAsync(body)'],
+  ['publish-options', 'Joi.object({ id: Joi.number() })', 'Joi.attempt(body, schema)'],
+  ['publish-options', 'yup.object({ id: yup.number() }).noUnknown().strict()', 'schema.validateSync(body)'],
+  ['publish-options', 'v.strictObject({ id: v.number() })', 'v.parse(schema, body)'],
+  ['publish-options', 'object({ id: number() })', 'assert(body, schema)'],
+  ['publish-options', "ajv.compile({ type: 'object', additionalProperties: false })", 'if (!schema(body)) return'],
+  ['publish-options', '{ whitelist: true, forbidNonWhitelisted: true }', 'await validateOrReject(body, schema)'],
+  [null, 'z.object({ id: z.number() })', 'schema.parse(body)'],
+  [null, 'z.object({ id: z.number(), book: z.object({}).strict() })', 'schema.parse(body)'],
+  [null, 'z.object({ id: z.number(), eventId: z.string().optional() }).strict()', 'schema.parse(body)'],
+  [null, 'Joi.object({ id: Joi.number() }).unknown()', 'schema.validate(body)'],
+  [null, 'Joi.object({ id: Joi.number() })', 'schema.validate(body, { allowUnknown: true })'],
+  [null, 'yup.object({ id: yup.number() }).strict()', 'schema.validateSync(body)'],
+])('gets %s beside a subscriber with the schema %s', async (refusal, schema, check) => {
+  const subscriber = `${SCHEMAS}\nconst schema = ${schema};
+listener.subscribe('loans');
+listener.on('message', async (channel, text) => {\nconst body = JSON.parse(text);\n${check};\n});`;
+  const body = "await db('loans').insert({ id });\nawait redis.publish('loans', JSON.stringify({ id }));";
+
+  expect(await refuse(body, subscriber)).toBe(refusal);
+});
+
+it.each([
+  [null, []],
+  ['publish-options', ['--form', 'captured', '--answer', 'gap=close']],
+])(
+  "gets %s beside a strict worker with %j, since only one transaction changes a job's data",
+  async (refusal, flags) => {
+    const worker = `${SCHEMAS}
+new (require('bullmq').Worker)('loans', async (job) => z.strictObject({ id: z.number() }).parse(job.data));`;
+
+    expect(await refuse(`await db('loans').insert({ id });\n${ADD}`, worker, ...flags)).toBe(refusal);
+  },
+);
 
 it.each([
   [
