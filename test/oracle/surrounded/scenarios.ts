@@ -272,6 +272,29 @@ const surroundings = {
       },
     }),
   },
+  "contention: two processes that each write and then read the other's row": {
+    first: 'pg',
+    fits: (stack) => isPostgres(stack) && stack.findParts,
+    draw: (pick) => ({
+      shape: pick('stopsUnlessTaken', 'commitsAndLooks'),
+      writes: ['update'],
+      isRace: true,
+      async play({ database, start, readSent, connectRival, until }) {
+        // The handler's read takes its snapshot, and then waits until the worker has written its row and looked.
+        await database.query(`ALTER TABLE parts RENAME TO all_parts;
+          CREATE VIEW parts AS SELECT * FROM all_parts WHERE (SELECT pg_advisory_xact_lock_shared(1)) IS NOT NULL`);
+        const [host, worker] = await Promise.all([start(), connectRival()]);
+        await worker('SELECT pg_advisory_lock(1)');
+        const asking = host.request(['seed', 2]);
+        const waiting = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'advisory'";
+        await until(async () => (await database.query(waiting)).length === 1);
+        await worker("INSERT INTO all_parts (id, item_id) VALUES ('letter', 'seed')");
+        const seenByWorker = await worker("SELECT amount FROM items WHERE id = 'seed'");
+        await worker('SELECT pg_advisory_unlock(1)');
+        return { seenByWorker, results: await asking, sent: readSent() };
+      },
+    }),
+  },
   'contention: inserts and deletes of a few keys': {
     first: 'mysql2',
     fits: isMariadb,

@@ -20,6 +20,12 @@ const shapes = {
   lastOneAnnounces: ({ write, findOpen, publish }) => [
     `await ${write(null)};\nconst open = ${findOpen};\nif (open.length === 0) {\n${publish}\n}`,
   ],
+  stopsUnlessTaken: ({ write, findParts, publish }) => [
+    `await ${write(null)};\nconst parts = ${findParts};\nif (parts.length > 0) return 'taken';\n${publish}`,
+  ],
+  commitsAndLooks: ({ write, transact, findParts, publish }) => [
+    `${transact(`await ${write('tx')};`)}\nconst [part] = ${findParts};\nif (!part) {\n${publish}\n}`,
+  ],
   callInGap: ({ write, publish }) => [`await ${write(null)};\nawait queue.getJobCounts();\n${publish}`],
   helperWrites: ({ write, publish, save }) => [`${save}\n${publish}`, `await ${write(null)};`],
   helperOwnsTransaction: ({ write, transact, publish, save }) => [
@@ -32,7 +38,8 @@ const shapes = {
 export const listShapes = (stack) =>
   Object.keys(shapes).filter(
     (shape) =>
-      !['lastOneAnnounces', 'callInGap'].includes(shape) && (shape !== 'publishBeforeRelease' || stack.isByHand),
+      !['lastOneAnnounces', 'stopsUnlessTaken', 'commitsAndLooks', 'callInGap'].includes(shape) &&
+      (shape !== 'publishBeforeRelease' || stack.isByHand),
   );
 
 const importDatabase = (stack) => `const { ${stack.names.join(', ')} } = require('./db');`;
@@ -50,6 +57,7 @@ function renderHandler({ stack, shape, hasLoop }, write, name) {
     write: stack[write],
     transact: stack.transact,
     findOpen: stack.findOpen,
+    findParts: stack.findParts,
     publish,
     save,
   });

@@ -1,10 +1,16 @@
-// A read that looks at the rows of concurrent requests has to follow the commit of the handler's own write.
+// A read that decides something by the rows of other processes has to follow the commit of the handler's own write.
 import { expect, it } from 'vitest';
 import { plannedProject, script } from '../publish-kit.js';
 
 const UPDATE = "await db('tasks').where({ id }).update({ done: true });";
 const INSERT = "await db('tasks').insert({ batch, name });";
 const decide = (read, test = 'found') => `const found = await ${read};\nif (${test}) await queue.add('seen', { id });`;
+const tell = (read, value = 'found') => `const found = await ${read};\nawait queue.add('seen', { id, a: ${value} });`;
+const SEND = "await queue.add('seen', { id });";
+const OWNER = "db('owners').where({ id: batch }).first()";
+const LETTERS = "db('letters').where({ batch, state: 'sent' })";
+const HELPERS = `function refuseIfAny(rows) {\nif (rows.length > 0) throw new Error('late');\n}
+async function hasLetters(batch) {\nconst rows = await ${LETTERS};\nif (rows.length === 0) return false;\nreturn true;\n}`;
 const EVERY = 'found.every((task) => task.done)';
 
 const handlers = {
@@ -24,15 +30,62 @@ const handlers = {
   readsByIdInSql: ['all-writes', UPDATE, decide("db.raw('SELECT done FROM tasks WHERE id = ?', [id])")],
   readsUpdatedRows: ['all-writes', UPDATE.replace('{ id }', '{ name }'), decide("db('tasks').where({ name })")],
   readsInsertedRow: ['all-writes', INSERT, decide("db('tasks').where({ name }).first()")],
-  readsOtherTable: ['all-writes', UPDATE, decide("db('batches').where({ name }).count()")],
-  joinsItsParent: [
+  readsOtherTable: ['all-writes', UPDATE, tell("db('batches').where({ name }).count()")],
+  decidesByOtherTable: ['gap', UPDATE, decide("db('batches').where({ name }).count()")],
+  joinsItsParent: ['all-writes', UPDATE, tell("db('notes').join('tasks', 'task', 'tasks.id').where({ name }).first()")],
+  namesItsRowInFilter: ['all-writes', UPDATE, tell("db('notes').where({ name: batch.task.name })", EVERY)],
+  readsAnotherById: ['gap', UPDATE, decide("db('tasks').where({ id: batch }).first()", 'found.done')],
+  readsFlagOfAnother: ['gap', UPDATE, decide(OWNER, 'found.isAway')],
+  skipsWithoutRow: ['gap', UPDATE, decide(OWNER)],
+  returnsEarly: ['gap', UPDATE, `const [left] = await ${LETTERS};\nif (left) return 'too late';`, SEND],
+  throwsIfFound: ['gap', UPDATE, `if ((await ${LETTERS}).length > 0) throw new Error('late');`, SEND],
+  answersWithVerdict: ['gap', UPDATE, `const left = await ${LETTERS};`, SEND, 'return { isLate: left.length > 0 };'],
+  decidesLater: [
+    'gap',
+    UPDATE,
+    `const left = await ${LETTERS};`,
+    SEND,
+    "if (left[0]) await db('notes').insert({ id });",
+  ],
+  decidesByFlag: [
+    'gap',
+    UPDATE,
+    `let isLate = false;\nif ((await ${LETTERS}).length) isLate = true;\nif (!isLate) ${SEND}`,
+  ],
+  decidesInHelper: ['gap', UPDATE, `refuseIfAny(await ${LETTERS});`, SEND],
+  decidesByHelper: ['gap', UPDATE, `if (await hasLetters(batch)) return;`, SEND],
+  decidesAfterTransaction: [
+    'gap',
+    `await db.transaction(async (trx) => {\n${UPDATE.replace('db', 'trx')}\n});`,
+    decide(LETTERS, 'found.length === 0'),
+  ],
+  sendsForEachRow: ['gap', UPDATE, `for (const letter of await ${LETTERS}) await queue.add('seen', letter);`],
+  feedsMessage: ['all-writes', UPDATE, `const owner = await ${OWNER};`, "await queue.add('seen', { to: owner.name });"],
+  feedsMessageByChoice: [
     'all-writes',
     UPDATE,
-    decide("db('notes').join('tasks', 'task', 'tasks.id').where({ name }).first()"),
+    `const owner = await ${OWNER};\nconst body = { id, to: owner ? owner.name : null };`,
+    "if (owner?.isAway) body.isLate = true;\nawait queue.add('seen', body);\nreturn body;",
   ],
-  namesItsRowInFilter: ['all-writes', UPDATE, decide("db('notes').where({ name: batch.task.name })", EVERY)],
+  feedsMessageWithList: [
+    'all-writes',
+    UPDATE,
+    `const ids = [];\nfor (const each of await ${LETTERS}) if (each.isOpen) ids.push(each.id);`,
+    "await queue.add('seen', { ids });",
+  ],
+  requiresItsRow: [
+    'all-writes',
+    UPDATE,
+    `const owner = await ${OWNER};\nif (!owner) throw new Error('no owner');`,
+    "await queue.add('seen', { to: owner.name });",
+  ],
+  readsChildrenOfNewRow: [
+    'all-writes',
+    "const [task] = await db('tasks').insert({ name }).returning('*');",
+    decide("db('notes').where({ task: task.id })", 'found.length === 0'),
+  ],
   onlyLogsCount: ['all-writes', UPDATE, "console.log(await db('tasks').count());\nawait queue.add('seen', { id });"],
-  countsCommittedRows: ['last-write', `${UPDATE}\nawait db('notes').insert({ id });`, decide("db('tasks').count()")],
+  countsCommittedRows: ['last-write', `${UPDATE}\nawait db('notes').insert({ id });`, tell("db('tasks').count()")],
 };
 
 it('states a gap for just those reads', async () => {
@@ -40,7 +93,7 @@ it('states a gap for just those reads', async () => {
   const functions = Object.entries(handlers).map(
     ([name, [, ...body]]) => `exports.${name} = async function ${name}(id, batch, name) {\n${body.join('\n')}\n};`,
   );
-  const { run } = await plannedProject(script([head, ...functions].join('\n'), {}), ['bullmq']);
+  const { run } = await plannedProject(script([head, HELPERS, ...functions].join('\n'), {}), ['bullmq']);
 
   const { findings } = await run('scan');
 

@@ -275,7 +275,7 @@ async function saveOrCleanUp(id: number) {
   try { ${save} } catch (error) { await rm('/clean'); throw error; }
 }
 async function check(id: number) {
-  if (!(await db('readers').first())) { await rm('/alarm'); throw new Error('no reader'); }
+  if (!(await db('readers').where({ id }).first())) { await rm('/alarm'); throw new Error('no reader'); }
 }
 async function route(id: number, given: any) {
   if (given) { await rm('/route'); return; }
