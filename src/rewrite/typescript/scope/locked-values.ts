@@ -20,12 +20,13 @@ import { describe, type Level } from '../reading/code/steps.js';
 import { findIterated } from '../reading/queries/models.js';
 import { locksExistingRows, sharesTable } from '../reading/queries/row-changes.js';
 import { listOpenStretches } from './open-stretches.js';
+import { findRivalState } from './rival-states.js';
 
 export const ID = /^(?:_?id|uuid)$|(?:Id|ID|_id)s?$/;
 const HANDLE =
   /^(?:tr?x|txn|t|em|db|client|session|options|opts|conn(?:ection)?|queryRunner)$|(?:transaction|manager|repo(?:sitory)?)$/i;
 
-/** Says why the message has to be sent before the commit, as a clause. Null if it has no value from a locked row. */
+/** Says why the message has to be sent before the commit, as a clause. Null if no lock orders it. */
 export function describeLockedValue(code: Code, publish: Level): string | null {
   const stretches = listOpenStretches(code, publish);
   const [lock] = stretches.flatMap(({ fn, site: outer }) => {
@@ -55,9 +56,12 @@ export function describeLockedValue(code: Code, publish: Level): string | null {
         locksOf(code, call).filter((each) => sources.includes(call) || isReadBack(call, each) || isWritten(call)),
       );
   });
-  return lock === undefined
+  if (lock !== undefined)
+    return `it has a value of a row that ${describe(lock)} has locked, which keeps its messages in order`;
+  const rival = findRivalState(code, publish)?.publish;
+  return rival === undefined
     ? null
-    : `it has a value of a row that ${describe(lock)} has locked, which keeps its messages in order`;
+    : `another (${rival.file}:${rival.line}) tells of another state of the locked row, whose lock keeps its messages in order`;
 }
 
 const locksOf = amongReachedCalls(locksExistingRows);
