@@ -33,6 +33,7 @@ import { findingsOfHandler, planInbox, planRewrite } from './planner.js';
 import { breakLongLines } from './typescript/writing/edits/long-lines.js';
 import { noteExactAssertions } from './typescript/writing/project-tests/publish-tests.js';
 import { withLessRecovery } from './typescript/writing/recovery/plan-recovery.js';
+import { checkFreshPatch } from './typescript/fresh-patch.js';
 import { checkScriptTexts, verifyTypescript } from './typescript/verify.js';
 import { checkCallersProtection } from './typescript/weakened-callers.js';
 
@@ -248,6 +249,7 @@ function checkChanges(
   const record = task.planned.result.kind === 'edits' && !isPhp(subject.file) ? task.planned.result.record : undefined;
   const checkResult = (analysis: Analysis, result: Workspace): readonly Reason[] => [
     ...checkIdempotence(task.replan(analysis, result)),
+    ...(record === undefined ? [] : checkFreshPatch(promised, { workspace: result, config, analysis })),
     ...checkCallersProtection(record, { workspace, config, analysis: before }, { workspace: result, config, analysis }),
   ];
   if (defersVerification) {

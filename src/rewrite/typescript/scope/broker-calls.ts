@@ -7,7 +7,14 @@
  *     channel.ack(message);          // so does this, after a publish through amqplib
  */
 import { ts } from '../../../core/typescript.js';
-import { callsIn, enclosingFunction, isInside } from '../../../editing/ast.js';
+import {
+  callsIn,
+  enclosingFunction,
+  isAsync,
+  isFunctionNode,
+  isInside,
+  type FunctionNode,
+} from '../../../editing/ast.js';
 import { externalRole } from '../reading/calls/external-calls.js';
 import { amongReachedCalls } from '../reading/calls/reached-calls.js';
 import type { Code } from '../reading/code/code.js';
@@ -16,6 +23,7 @@ import { describe, levelsOf, type Level } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
 import { removesMessages } from '../reading/stacks/buses.js';
 import { cannotFollow } from '../reading/trace/branches.js';
+import { calleeFunctions } from '../reading/values/origins.js';
 import { isOtherQueue, moduleOf, readersOf } from '../rules/expected-messages.js';
 import { catchesAt } from './catches.js';
 import { listCommitHooks } from './commit-hooks.js';
@@ -117,7 +125,17 @@ export function passesErrorOn(code: Code, call: ts.Node, other?: ts.Node): boole
   const lets = catchesAt(levelAt(call)).every(
     (each) => mayThrow(each) || (other !== undefined && isInside(other, each.node)),
   );
-  return (kind !== 'discarded' || throwsAtOnce(code, call)) && swallowers.length === 0 && lets;
+  return (kind !== 'discarded' || failsAtOnce(code, call)) && swallowers.length === 0 && lets;
+}
+
+/** Like `throwsAtOnce`, also through the functions of the project that are not async. */
+function failsAtOnce(code: Code, call: ts.Node, seen: Set<ts.Node> = new Set()): boolean {
+  if (throwsAtOnce(code, call)) return true;
+  const passesOn = (fn: FunctionNode, inner: ts.Node): boolean =>
+    enclosingFunction(inner) === fn && failsAtOnce(code, inner, seen) && catchesAt(levelAt(inner)).every(mayThrow);
+  return calleeFunctions(code, call)
+    .filter(isFunctionNode)
+    .some((fn) => !isAsync(fn) && !seen.has(fn) && seen.add(fn) && callsIn(fn).some((each) => passesOn(fn, each)));
 }
 
 function throwsAtOnce(code: Code, call: ts.Node): boolean {

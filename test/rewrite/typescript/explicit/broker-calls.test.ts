@@ -127,6 +127,32 @@ async function timed(work) {\nawait work();\n}\n`;
     expect([outcome, read('src/loans.js').includes('withdraw: true')]).toEqual(['written', withdraws]);
   });
 
+  const change = (values, send) =>
+    inCallback(`await trx('loans').where({ id }).${values};`, `await queue.add(${send});`);
+  it.each([
+    [true, "update({ state: 'lost' })", "'changed', { id, state: 'lost' }"],
+    [true, "update({ state: 'lost' })", "'lost', { id }"],
+    [true, 'del()', "'removed', { id }"],
+    [false, "update({ state: 'lost' })", "'changed', { id, state: 'out' }"],
+    [false, 'update({ seenAt: new Date() })', "'seen', { id }"],
+  ])('keeps (%s) a send under its lock beside a transaction with %s and %s', async (stays, values, send) => {
+    const body = change("update({ state: 'out' })", "'changed', { id, state: 'out' }");
+    const { refusal, outcome } = await rewrite(body, `exports.lose = async (id) => {\n${change(values, send)}\n};\n`);
+
+    expect([refusal.includes('keeps its messages in order'), outcome === 'written']).toEqual([stays, !stays]);
+  });
+
+  it.each([
+    [true, 'function announce(id) {'],
+    [false, 'async function announce(id) {'],
+  ])('withdraws (%s) an event whose publisher is not awaited, and check agrees: %s', async (withdraws, head) => {
+    const more = `${head}\n${PUBLISH}\n}\nexports.serve = async (id) => {\nawait exports.lend(id);\nawait channel.close();\n};\n`;
+    const { outcome, read, run } = await rewrite(`${SAVE}\nannounce(id);`, more);
+
+    expect([outcome, read('src/loans.js').includes('withdraw: true')]).toEqual(['written', withdraws]);
+    expect((await run('check')).problems.filter(({ severity }) => severity === 'error')).toEqual([]);
+  });
+
   it.each([
     ['would fail the handler', `${inCallback(WRITE, PUBLISH)}\nchannel.ack(isOff);`],
     ['closes its client', inCallback(WRITE, PUBLISH, 'await channel.close();')],
