@@ -105,7 +105,7 @@ export function connectionQuestion({
 }
 
 const REPEATS =
-  "The arguments are stored, and the relay repeats the call with the message as plain JSON: a Date or an ObjectId arrives as text, and a delay counts from the relay's call. The relay runs no start-up code, so connect or start the client in the route's 'findClient'.";
+  "The arguments are stored, and the relay repeats the call with the message as JSON and its dates: an ObjectId arrives as text, and a delay counts from the relay's call. The relay runs no start-up code, so connect or start the client in the route's 'findClient'.";
 
 export function repeatQuestion({
   call,
@@ -114,7 +114,7 @@ export function repeatQuestion({
 }: Readonly<{ call: string; lacksId: boolean; caveat: string }>): Wording {
   const copies = lacksId
     ? ''
-    : "A message that is one JSON object gains 'eventId'. outboxify may neither find its subscribers nor give them an inbox, so they have to drop the copy themselves. ";
+    : "A message that is one JSON object gains 'eventId', which they have to allow. outboxify may neither find its subscribers nor give them an inbox, so they have to drop the copy themselves. ";
   return {
     text: `To resend the event, the outbox would repeat ${call}. Can its subscribers take each message twice, as they can after a crash?`,
     choices: [{ value: 'yes', text: `${REPEATS} ${copies}${caveat}`.trim() }],

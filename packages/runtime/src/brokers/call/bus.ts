@@ -6,6 +6,7 @@ import { answerCallback, cannotStore, logFailure, toMessage } from '../shared/ca
 import { isObject, setField, snapshot } from '../../message/snapshot.js';
 import { packArguments } from './arguments.js';
 import { knownClasses } from './classes.js';
+import { listDates } from './dates.js';
 
 export interface CallShape {
   /** The path to the message inside its argument, such as `data` or `args.0`. False if the message must not get an id. */
@@ -32,10 +33,12 @@ export function callBus(name: string, bodyAt = 0, { idIn, hasCallback, result }:
       const others = snapshot(args.map((each, at) => (at === bodyAt ? null : each)));
       // The first string usually names the event, by which the scope chooses among the routes of one client.
       const event = others.find((each) => typeof each === 'string' && /^[ -~]{1,255}$/.test(each));
-      const message = toMessage(id, storeValue(body), {
+      const stored = storeValue(body);
+      const dates = listDates(body);
+      const message = toMessage(id, stored, {
         destination: name,
         name: event,
-        options: { args: others, bodyAt, hasCallback },
+        options: { args: others, bodyAt, hasCallback, dates: dates.length > 0 ? dates : undefined },
       });
       const sent = others.map((each, at) => (at === bodyAt ? body : each));
       return {

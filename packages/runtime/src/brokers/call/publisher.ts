@@ -9,6 +9,7 @@ import { BrokerDown, BrokerFault, reasonOf } from '../shared/publisher.js';
 import type { Publisher } from '../shared/publisher.js';
 import { optionsOf, valueOf } from '../shared/stored-message.js';
 import { unpackArguments } from './arguments.js';
+import { withDates } from './dates.js';
 import { checkUnstoredJob, isPgBossSend, withLateKey } from './pg-boss.js';
 import { RunningCall, storedCalls } from './running-call.js';
 
@@ -44,7 +45,7 @@ export class CallPublisher implements Publisher {
 
   async publishCaptured(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
     const { destination } = message.delivery;
-    const { args, bodyAt, hasCallback, storedCall } = optionsOf(message.delivery);
+    const { args, bodyAt, hasCallback, dates, storedCall } = optionsOf(message.delivery);
     // No inbox can catch what a second run removes, replaces or writes.
     if (isObject(storedCall) && wasSentByService(message)) return;
     const client = await this.clientOf(route);
@@ -54,7 +55,7 @@ export class CallPublisher implements Publisher {
     if (isObject(storedCall))
       return repeatStoredCall(message, storedCall, (given) => Reflect.apply(method, client, given));
     if (!Array.isArray(args)) throw new TypeError("its delivery has no list of 'args'");
-    const given = args.map((each: unknown, at) => (at === bodyAt ? valueOf(message) : each));
+    const given = args.map((each: unknown, at) => (at === bodyAt ? withDates(valueOf(message), dates) : each));
     try {
       if (hasCallback === true) await untilCallback((done) => Reflect.apply(method, client, [...given, done]));
       else if (!isPgBossSend(client, name)) await Reflect.apply(method, client, given);
