@@ -247,9 +247,12 @@ function checkChanges(
 ): Pick<Prepared, 'changes' | 'reasons' | 'typesChecked' | 'unverified'> {
   const { promised, service, subject } = task;
   const record = task.planned.result.kind === 'edits' && !isPhp(subject.file) ? task.planned.result.record : undefined;
+  const answers = { ...config.answers, ...('answers' in task.planned.result ? task.planned.result.answers : {}) };
   const checkResult = (analysis: Analysis, result: Workspace): readonly Reason[] => [
     ...checkIdempotence(task.replan(analysis, result)),
-    ...(record === undefined ? [] : checkFreshPatch(promised, { workspace: result, config, analysis })),
+    ...(record === undefined
+      ? []
+      : checkFreshPatch(promised, { workspace: result, config: { ...config, answers }, analysis })),
     ...checkCallersProtection(record, { workspace, config, analysis: before }, { workspace: result, config, analysis }),
   ];
   if (defersVerification) {

@@ -6,7 +6,6 @@
  *   runtime is too old, if the message precedes every write, or if the user has asked for it with an answer such as
  *   `gap=close`.
  */
-import { invocation } from '../../core/invocation.js';
 import type { CodemodResult, Question, Reason } from '../../core/outcome.js';
 import type { FunctionNode } from '../../editing/ast.js';
 import { supports } from '../../outbox-code/api-level.js';
@@ -141,15 +140,9 @@ function withServiceObstacle(code: Code, findings: HandlerFindings, result: Code
 function checkRegistration({ context }: Code, findings: HandlerFindings): void {
   const { workspace, service, answers } = context;
   if (hasDatabase(workspace, service) || answers[findGapId(findings, context)] === 'close') return;
-  const call = choosePoolCall(workspace, service);
-  if (call === null) return;
-  const step = isHookless(workspace, service)
-    ? adviseRegistration(workspace, service)
-    : `Run '${invocation} update --join --write', which does that or says how`;
-  refuse(
-    'no-data-source',
-    `'${service.name}' has not passed its database to '${call}', so nothing would recover its events. ${step}.`,
-  );
+  if (!isHookless(workspace, service)) return;
+  const cause = `'${service.name}' has not registered its database, so nothing would recover its events.`;
+  refuse('no-data-source', `${cause} ${adviseRegistration(workspace, service)}.`);
 }
 
 function findServiceObstacle(code: Code, findings: HandlerFindings, reasons: readonly Reason[]): Reason | undefined {
