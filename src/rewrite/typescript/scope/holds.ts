@@ -35,7 +35,7 @@ export interface Hold {
 }
 
 /**
- * - `telling`: it tells others of the write, and the runtime would not commit for it, as with an acknowledgement.
+ * - `telling`: it tells others of the write or has to see theirs, and the runtime would not commit for it, as with an acknowledgement.
  * - `awaited`: the code waits for another process, or for a timer.
  * - `unknown`: it may do either.
  */
@@ -52,6 +52,8 @@ export function classifyCall(state: ScopeState, call: ExternalStep): CallKind | 
   const { code } = state;
   const { node, role } = call;
   if (role === 'broker' || role === 'loader' || code.generatedName(node) === 'commitSoFar') return null;
+  // To the runtime, this is a read like any other.
+  if (call.isBlind === true) return 'telling';
   if (call.wait !== undefined) return call.wait === 'none' ? 'telling' : null;
   if (role === 'answer' || role === 'background' || hasUnseenOutput(code, call)) return 'telling';
   if (classifyWait(state, call) === 'certain') return 'awaited';

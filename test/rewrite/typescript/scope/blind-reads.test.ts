@@ -102,6 +102,19 @@ it('states a gap for just those reads', async () => {
   );
 });
 
+it.each([
+  ['on a branch', `if (flag) {\nconst [left] = await ${LETTERS};\nif (left) return;\n}`],
+  ['before a further write', `const [left] = await ${LETTERS};\nif (left) await db('notes').insert({ id });`],
+])('commits before such a read %s, which the runtime would not', async (_, body) => {
+  const head = "const { Queue } = require('bullmq');\nconst queue = new Queue('loans');\nconst batch = 1;";
+  const { agree, run, read } = await plannedProject(script(head, { lend: `${body}\n${SEND}` }), ['bullmq']);
+
+  await agree('lend');
+
+  expect(read('src/loans.js')).toMatch(/await commitSoFar\(\);\s+const \[left\]|const \[left\][^]*dualPublish\(/);
+  expect((await run('check')).problems.filter(({ severity }) => severity === 'error')).toEqual([]);
+});
+
 it('passes check if work in waitFor writes again behind such a read', async () => {
   const head = "const { Queue } = require('bullmq');\nconst queue = new Queue('loans');";
   const files = script(head, { lend: "await queue.add('late', { id });" });

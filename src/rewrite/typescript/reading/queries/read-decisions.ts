@@ -203,5 +203,6 @@ function acts(code: Code, node: ts.Node): boolean {
 function isAction(code: Code, call: ts.CallExpression): boolean {
   const { write, publish, read } = code.resolved(call)?.effects ?? {};
   if (write === true || publish === true) return true;
+  if (code.generatedName(call) === 'commitSoFar') return false;
   return read !== true && ts.isAwaitExpression(call.parent) && !/^Promise\./.test(call.getText()) && !isLogging(call);
 }
