@@ -103,7 +103,9 @@ function findCause(state: ScopeState, send: Send, stop: ts.Node | null): string 
   const publisher = isStoredCall(send.step) ? findPublisher(state.code, send.step.call) : null;
   const compensation = publisher?.undoing ?? findCompensation(state, [send]);
   if (compensation !== null) return `${describeReaction(compensation)} may undo or replace the work.`;
-  const [failing] = failsInPlace(send) ? listFailingCalls(state.code, send.step, send.step.call) : [];
+  // Today, the error of a deferred send keeps those calls from running too.
+  const [failing] =
+    failsInPlace(send) || send.isDeferred ? listFailingCalls(state.code, send.step, send.step.call) : [];
   if (failing !== undefined) return `${describe(failing)} would fail in the same outage.`;
   const expiration = findExpiration(state.code, send.step);
   if (expiration !== undefined) return `with ${describe(expiration)}, the message could expire in the outbox.`;

@@ -356,3 +356,11 @@ describe('the default form', () => {
     expect((await rewrite(inCallback(before, sends.whole))).outcome).toBe('written');
   });
 });
+
+it('withdraws a deferred event before a read of Redis, as check expects', async () => {
+  const { rewrite, read, run } = await open(`${SAVE}\n${ADD}\nawait redis.get('rate');\n${ADD}`);
+
+  expect(await rewrite('lend')).toMatchObject({ outcome: 'written' });
+  expect(read('src/loans.js')).toMatch(/defer: true,\s+withdraw: true/);
+  expect((await run('check')).problems.filter(({ severity }) => severity === 'error')).toEqual([]);
+});
