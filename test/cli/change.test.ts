@@ -4,7 +4,7 @@ import path from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { expect, test } from 'vitest';
 import { temporaryProject } from '../project.js';
-import { orderProject, subscriberSource } from './project.js';
+import { databaseModule, orderProject, subscriberSource } from './project.js';
 import { outboxify } from './in-process.js';
 
 const validate = new Ajv2020({ allErrors: true }).compile<{
@@ -12,8 +12,6 @@ const validate = new Ajv2020({ allErrors: true }).compile<{
   patch: string;
   files: readonly { path: string; change: string }[];
 }>(JSON.parse(readFileSync('schemas/change.schema.json', 'utf8')));
-
-const appModule = "import { Module } from '@nestjs/common';\n\n@Module({})\nexport class AppModule {}\n";
 
 async function change(
   root: string,
@@ -34,7 +32,7 @@ test('every command that changes files answers in the published shape, and its p
   const root = temporaryProject({
     ...orderProject,
     'src/mail.controller.ts': subscriberSource,
-    'src/app.module.ts': appModule,
+    ...databaseModule,
   });
   execFileSync('git', ['init', '--quiet'], { cwd: root });
   for (const args of [

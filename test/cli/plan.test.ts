@@ -34,7 +34,7 @@ describe('plan', () => {
     expect(await run(root, ['plan'])).toMatch(/^OUTBOX-MIGRATION\.md is up to date: 0 of/);
     expect(read(root, 'OUTBOX-MIGRATION.md')).toBe(before);
     writeFileSync(path.join(root, 'OUTBOX-MIGRATION.md'), `${before}\nAsk Kim about the broker.\n`);
-    await run(root, ['migration', 'outbox', '--write']);
+    await run(root, ['migration', 'outbox', '--form', 'captured', '--write']);
     await run(root, ['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write']);
     await run(root, ['plan']);
     // Recovery does not cover this handler, so the second half is due.
@@ -63,7 +63,7 @@ describe('plan', () => {
           ?.sort() ?? []
       );
     };
-    await run(root, ['migration', 'outbox', '--write']);
+    await run(root, ['migration', 'outbox', '--form', 'captured', '--write']);
     await run(root, [...rewrite, '--event', 'order.confirmed'], 1);
     expect(await listOffers()).toEqual(['OrderService.pay', 'OrderService.place']);
     await run(root, rewrite, 1);
@@ -177,7 +177,7 @@ export async function book() {
 }
 `,
     });
-    await run(root, ['migration', 'outbox', '--write']);
+    await run(root, ['migration', 'outbox', '--form', 'captured', '--write']);
     await run(root, ['plan']);
     expect(read(root, 'OUTBOX-MIGRATION.md')).toContain('- [x] outbox table:');
   });
@@ -315,7 +315,7 @@ describe('check', () => {
       /error {2}src\/order\.service\.ts:17 {2}new-dual-write\n {2}'OrderService\.announce'/,
     );
     writeFileSync(path.join(root, 'src/order.service.ts'), legacy);
-    await run(root, ['migration', 'outbox', '--write']);
+    await run(root, ['migration', 'outbox', '--form', 'captured', '--write']);
     await run(root, ['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write']);
     expect(await run(root, ['check'])).toMatch(/warning .* stale-baseline/);
     await run(root, ['check', '--update-baseline']);
@@ -388,7 +388,7 @@ test('outbox-only is refused until its gate is met; --force says why, and the co
   const root = temporaryProject(project);
   const { execFileSync } = await import('node:child_process');
   const git = (...args: readonly string[]): string => execFileSync('git', args, { cwd: root, encoding: 'utf8' });
-  await run(root, ['migration', 'outbox', '--write']);
+  await run(root, ['migration', 'outbox', '--form', 'captured', '--write']);
   await run(root, ['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write']);
   git('init', '--quiet');
   git('config', 'user.name', 'Kim');

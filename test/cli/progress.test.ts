@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
-import { orderProject } from './project.js';
+import { connectedProject, orderProject } from './project.js';
 import { pretendSlowTerminal, restoreTerminal } from './slow-terminal.js';
 
 const inFolder = (folder: string): Record<string, string> =>
@@ -64,7 +64,7 @@ test('a log gets a plain line for every ten seconds of work', async () => {
 });
 
 test('every other command that analyses or plans shows progress, and erases it', async () => {
-  const project = temporaryProject(orderProject);
+  const project = temporaryProject(connectedProject);
   pretendSlowTerminal();
   process.stdin.isTTY = false;
   for (const [command, line] of [

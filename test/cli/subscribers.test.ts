@@ -21,7 +21,7 @@ async function json(cwd: string, line: string) {
 async function atDualPublish(files: Readonly<Record<string, string>>): Promise<string> {
   const app = "import { Module } from '@nestjs/common';\n\n@Module({})\nexport class AppModule {}\n";
   const root = temporaryProject({ ...orderProject, 'src/app.module.ts': app, ...files });
-  await json(root, 'migration outbox --write');
+  await json(root, 'migration outbox --form captured --write');
   await json(root, 'rewrite OrderService.place --to dual-publish --write');
   return root;
 }

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { terminalAsker } from '../../dist/src/wizard/ask.js';
 import { outboxify } from '../cli/in-process.js';
-import { orderProject, twoHandlers } from '../cli/project.js';
+import { connectedProject, databaseModule, orderProject, twoHandlers } from '../cli/project.js';
 import { createRepository } from '../cli/repository.js';
 import { pretendSlowTerminal, restoreTerminal } from '../cli/slow-terminal.js';
 import { temporaryProject } from '../project.js';
@@ -59,7 +59,7 @@ test('an edit while the wizard waits is seen, and kept', async () => {
 });
 
 test('back from a new branch, scripts are neither analysed nor planned again', async () => {
-  const cwd = await withOutbox(orderProject, 'typeorm');
+  const cwd = await withOutbox(connectedProject, 'typeorm');
   const { stdout, stderr } = await rewriteOne(cwd, () => 'branch', createRepository(cwd).env);
   expect(stdout).toContain('Back on main.');
   expect(workIn(stderr).analyses).toBe(1);
@@ -99,7 +99,7 @@ test('--all analyses the branch with the table once for all handlers', async () 
 });
 
 test.each([
-  ['Node', () => withOutbox(twoHandlers, 'typeorm')],
+  ['Node', () => withOutbox({ ...twoHandlers, ...databaseModule }, 'typeorm')],
   ['Symfony', () => withOutbox(shopFiles(['Direct', 'EarlyReturn']))],
 ])('the preview of --all verifies the handlers of a %s service together', async (_, setUp) => {
   const cwd = await setUp();

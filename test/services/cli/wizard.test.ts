@@ -53,7 +53,8 @@ const setUps = new Map<string, Promise<string>>();
 async function prepared(files, ...more) {
   const setUp = async () => {
     const root = temporaryProject(files);
-    for (const args of [['init'], ['migration', 'outbox', '--write'], ['check', '--update-baseline'], ...more])
+    const migration = ['migration', 'outbox', '--form', 'captured', '--write'];
+    for (const args of [['init'], migration, ['check', '--update-baseline'], ...more])
       expect(await outboxify(args, { cwd: root })).toMatchObject({ code: 0 });
     return root;
   };

@@ -31,7 +31,7 @@ describe.skipIf(!database.available)('two services that share an outbox table', 
     };
     connection = await connectWithTables(database.url);
     for (const name of ['shop', 'till']) {
-      await run(`migration outbox --service ${name} --write`);
+      await run(`migration outbox --service ${name} --form captured --write`);
       await run(`rewrite ${name}/src/order.service.ts#OrderService.place --to dual-publish --write`);
     }
     await run('rewrite till/src/order.service.ts#OrderService.place --to outbox-only --force test --write');

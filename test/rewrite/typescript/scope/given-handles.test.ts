@@ -56,8 +56,9 @@ it("does not store a call with one of pg-boss's adapters, which no row can hold"
 
 it('stores the call of a publisher that is given what the handle has read', async () => {
   const body = inCallback("const book = await db('books').first().transacting(trx);\nawait tell(book);");
-  const { rewrite, read } = await open(body);
+  const { agree, read } = await open(body);
 
-  expect(await rewrite('lend')).toMatchObject({ outcome: 'written' });
+  await agree('lend');
+
   expect(read('src/loans.js')).toContain('storedCall(');
 });

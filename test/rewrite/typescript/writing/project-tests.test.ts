@@ -3,7 +3,7 @@ import { readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { outboxify } from '../../../cli/in-process.js';
-import { orderProject } from '../../../cli/project.js';
+import { connectedProject, orderProject } from '../../../cli/project.js';
 import { temporaryProject } from '../../../project.js';
 import { freshDatabase } from '../../../services/service.js';
 
@@ -81,8 +81,8 @@ test('a handler whose publisher does more gets the captured form, which can reac
       /\}\s*$/,
       `  sent = 0;\n  private announce(message: object): void {\n    this.sent += 1;\n    this.client.emit('order.placed', message);\n  }\n}\n`,
     );
-  const { run, read } = await project({ ...orderProject, [file]: counting });
+  const { run, read } = await project({ ...connectedProject, [file]: counting });
   await run('rewrite OrderService.place --to dual-publish --write');
   await run('rewrite OrderService.place --to outbox-only --force test --write');
-  expect(read(file)).toMatch(/stage: 'outbox-only'[^]*this\.announce\([^]*this\.sent \+= 1/);
+  expect(read(file)).toMatch(/[sS]toreOnly[^]*this\.announce\([^]*this\.sent \+= 1/);
 });
