@@ -48,11 +48,13 @@ export function withFreeName(request: StackRequest): Config {
 function findOwnTable(request: Request): string | null {
   const { workspace, config, service, role, live = null } = request;
   const generated = generatedFolders(workspace, config).filter((folder) => isGenerated(workspace, config, folder));
-  const uses = workspace
+  const files = workspace
     .files()
     .filter((file) => MAY_NAME_TABLE.test(file) && !isOfTests(file) && !/(?:^|\/)vendor\//.test(file))
-    .filter((file) => !generated.some((folder) => isInFolder(file, folder)))
-    .filter((file) => namesTable(workspace, file, config.tables[role]));
+    .filter((file) => !generated.some((folder) => isInFolder(file, folder)));
+  const name = config.tables[role];
+  const constants = files.flatMap((file) => listConstants(workspace.read(file) ?? '', name));
+  const uses = files.filter((file) => namesTable(workspace, file, { name, constants }));
   const migrations = uses.length === 0 ? [] : listMigrations(request);
   const ofService = uses.filter((file) => isInFolder(file, service.root) || migrations.includes(file));
   // Services may share a database, and the first set-up chooses the name for all of them.
@@ -83,9 +85,33 @@ function listMigrations(request: StackRequest): readonly string[] {
   return stack === null || 'code' in stack ? [] : stack.found.files.map(({ file }) => file);
 }
 
+/** Returns `TABLE` for `const TABLE = 'outbox'`. A key such as `name` is too common to stand for the table. */
+function listConstants(text: string, name: string): readonly string[] {
+  if (!text.includes(name)) return [];
+  return [...text.matchAll(new RegExp(String.raw`\b(\w+)\s*[:=]\s*["'\x60]${name}["'\x60]`, 'g'))]
+    .map(([, constant = '']) => constant)
+    .filter((constant) => new RegExp(`${name}|table|collection`, 'i').test(constant));
+}
+
+interface Names {
+  readonly name: string;
+  readonly constants: readonly string[];
+}
+
+/** Puts the name where a template or a call's first argument has one of its constants. */
+function withoutConstants(text: string, { name, constants }: Names): string {
+  if (!constants.some((each) => text.includes(each))) return text;
+  const constant = String.raw`(?:[\w$]+(?:\.|::))*(?:${constants.join('|')})`;
+  return text
+    .replace(new RegExp(String.raw`\$\{${constant}\}`, 'g'), name)
+    .replace(new RegExp(String.raw`\(\s*${constant}(?=\s*[,)])`, 'g'), `('${name}'`);
+}
+
 /** Whether a file creates, maps or queries a table or a collection of that name. */
-function namesTable(workspace: Workspace, file: string, name: string): boolean {
-  const text = workspace.read(file) ?? '';
+function namesTable(workspace: Workspace, file: string, names: Names): boolean {
+  const { name } = names;
+  const written = workspace.read(file) ?? '';
+  const text = withoutConstants(written, names);
   if (!text.toLowerCase().includes(name)) return false;
   const inSql = String.raw`(?:\\?["\x60]?\w+\\?["\x60]?\.)?\\?["\x60]?${name}(?![\w$./-])`;
   const quoted = String.raw`["'\x60](?:\w+\.)?${name}["'\x60]`;
@@ -103,7 +129,7 @@ function namesTable(workspace: Workspace, file: string, name: string): boolean {
     createsTable({ file, text }, name) ||
     createsCollection({ file, text }, name) ||
     new RegExp(uses.join('|'), 'im').test(text) ||
-    declaredIn(workspace, file, text).some(({ table }) => table.name.toLowerCase() === name)
+    declaredIn(workspace, file, written).some(({ table }) => table.name.toLowerCase() === name)
   );
 }
 

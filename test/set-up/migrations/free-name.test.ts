@@ -40,6 +40,11 @@ describe.each(['outbox', 'inbox'] as const)('the name of the %s', (role) => {
     ['a renaming', { 'migrations/1_own.sql': `ALTER TABLE letters RENAME TO ${role};` }],
     ['a builder', { 'migrations/1_own.js': `exports.up = (knex) => knex.schema.createTable('${role}', columns);` }],
     ['SQL in the code', { 'src/poll.js': `pool.query(\`SELECT id\n  FROM ${role} WHERE NOT done\`);` }],
+    [
+      'a constant in a call',
+      { 'src/names.js': `exports.tables = { ${role}: '${role}' };`, 'src/poll.js': `db.collection(tables.${role});` },
+    ],
+    ['a constant in SQL', { 'src/poll.js': `const TABLE = '${role}';\npool.query(\`SELECT id FROM \${TABLE}\`);` }],
     ['a query builder', { 'src/poll.js': `db.selectFrom('${role}').selectAll();` }],
     ["code in the project's own folder of that name", { [`src/${role}/poll.js`]: `knex('${role}').first();` }],
     ['a model of Prisma', { 'prisma/schema.prisma': `model ${Role} {\n  id Int @id\n}\n` }],
