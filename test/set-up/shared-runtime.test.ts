@@ -79,7 +79,10 @@ async function expectAtomic(root, name) {
     await Promise.allSettled([place(1), place(2)]);
     await db.destroy();
   })();`;
-  const options = { cwd: path.join(root, 'services', name), env: { DATABASE_URL: database.url } };
+  const options = {
+    cwd: path.join(root, 'services', name),
+    env: { DATABASE_URL: database.url, OUTBOX_CLEAR_SENT: 'off' },
+  };
   expect(String(execFileSync(process.execPath, ['-e', main], options))).toBe('1\n');
   expect(await query(database.url, "SELECT i.id, payload->>'id' AS event FROM items i, outbox")).toEqual([
     { id: 1, event: '1' },
@@ -176,7 +179,7 @@ it('asks for the column delivery in an outbox that exists', async () => {
       "exports.up = (knex) => knex.schema.createTable('outbox', require('./columns'));",
   });
   await runOk(root, ['init']);
-  const command = ['migration', 'outbox', '--service', 'bills', '--write'];
+  const command = ['migration', 'outbox', '--service', 'bills', '--table', 'outbox', '--write'];
   expect(JSON.parse((await run(root, command)).stdout).reasons).toMatchObject([{ code: 'runtime-differs' }]);
   await runOk(root, [...command, '--upgrade']);
 });

@@ -21,8 +21,7 @@ import { countFailures, explainRepeat, isOfOtherMessage, noteRun, readJobRun } f
 import type { JobRun } from './job-runs.js';
 import { identify, noteSource, withOwnKey } from './message-id.js';
 import type { MessageIds } from './message-id.js';
-import { reportDelivery } from './reports.js';
-import { reportUnrecorded } from './unrecorded.js';
+import { reportDelivery, reportUnusableTable } from './reports.js';
 
 /** The options of `withInbox`. */
 export interface InboxOptions {
@@ -89,7 +88,7 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
   } catch (error) {
     // The subscriber has worked without that table, and a broker may give a failed message up.
     if (!hasStarted && hasCode(error, unusableTable) && options.record !== 'before' && openFrame() === null) {
-      reportUnrecorded(options.consumer, ids.eventId, error);
+      reportUnusableTable(options.consumer);
       return await openScope(toScope(options), start);
     }
     if (!hasStarted && isObject(error)) ownErrors.add(error);
