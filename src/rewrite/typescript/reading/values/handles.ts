@@ -14,6 +14,7 @@ import { calleeFunctions } from './origins.js';
 
 const HANDLE_TYPES = /\b(?:EntityManager|QueryRunner|TransactionClient|ClientSession|PoolClient|Knex\.Transaction)$/;
 const OPENERS = /^(?:transaction|startTransaction|createQueryRunner|startSession|getConnection|connect)$/;
+const RUNS_TRANSACTION = /transact|atomic|tr?xn?$|^(?:begin|execute)$/i;
 /** The members of a handle that run queries too. */
 const CARRYING_MEMBERS = /^(?:manager|queryRunner|client|connection|query|raw|execute\w*|bind)$/;
 
@@ -48,8 +49,11 @@ function isHandle(code: Code, name: ts.Identifier): boolean {
   if (HANDLE_TYPES.test(variable.type?.getText() ?? '')) return true;
   if (ts.isParameter(variable)) {
     const { parent: fn } = variable;
-    const opener = fn.parameters[0] === variable ? code.resolved(fn.parent) : undefined;
-    return opener?.effects.transaction === true;
+    const { parent: call } = fn;
+    if (fn.parameters[0] !== variable || !ts.isCallExpression(call)) return false;
+    // A call such as `map` also has the effects of its callback.
+    const name = ts.isIdentifier(call.expression) ? call.expression.text : methodOf(call);
+    return code.resolved(call)?.effects.transaction === true && RUNS_TRANSACTION.test(name);
   }
   const value = variable.initializer && unwrap(variable.initializer);
   const call = value !== undefined && ts.isAwaitExpression(value) ? value.expression : value;
