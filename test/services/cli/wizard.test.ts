@@ -155,12 +155,11 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
 
   test('proposes the set-up as a pull request, and builds the next one on it', async () => {
     skipRerun();
-    const root = temporaryProject({ ...orderProject, '.gitlab-ci.yml': '' });
+    const root = temporaryProject({ ...orderProject, ...databaseModule, '.gitlab-ci.yml': '' });
     const { git, env, calls } = createRepository(root);
     const terminal = onTerminal([], root, env);
     await terminal.choose('What next?', 'Set up the project');
     await terminal.choose('Set it up?', 'Open a pull request');
-    await namesNoPool(terminal);
     await terminal.choose('What next?', 'Finish');
     expect(await terminal.done).toBe(0);
     expect(terminal.shown()).not.toContain('not pushed yet');
