@@ -4,6 +4,7 @@ import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { expect, test } from 'vitest';
 import { openContext } from '../../src/cli/context.js';
+import { applyChanges } from '../../src/cli/git/save.js';
 import { renderSupportFiles } from '../../src/outbox-code/node/support-files.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { forgetRuntimes } from '../new-process.js';
@@ -115,7 +116,7 @@ test('a copy of 0.11.0 without scopes gets one before its update, and keeps the 
 
 test("files that a rewrite adds to a copy of 0.6.0 before its update use that copy's scope", async () => {
   const project = copyProject({ release: sixthRelease });
-  const names = ['enlist.ts', 'decorator.ts', 'store.ts', 'inbox.ts', 'stored-events.ts', 'buses/kafkajs.ts'];
+  const names = ['enlist.ts', 'decorator.ts', 'store.ts', 'inbox.ts', 'stored-events.ts'];
   for (const name of names) rmSync(path.join(project, 'src/outbox/runtime', name), { force: true });
   const { workspace, config } = await openContext({ cwd: project, quiet: true });
   const [service] = resolveServices(workspace, config);
@@ -131,4 +132,27 @@ test("files that a rewrite adds to a copy of 0.6.0 before its update use that co
   const method = { value: async () => openFrame().options.stage };
   load('./decorator.js').WithOutbox({ stage: 'outbox-only', events: () => [] })({}, 'run', method);
   expect(await method.value()).toBe('outbox-only');
+});
+
+test('a file that needs more than an old copy has is added only after the update', async () => {
+  const project = copyProject({ release: sixthRelease });
+  const add = async () => {
+    const { workspace, config } = await openContext({ cwd: project, quiet: true });
+    const files = renderSupportFiles(
+      workspace,
+      resolveServices(workspace, config)[0],
+      config.tables,
+      'buses/kafkajs.ts',
+    );
+    const changes = files.map(({ file, content }) => ({ file, before: null, after: content }));
+    return applyChanges(project, { write: true }, changes, {});
+  };
+  rmSync(path.join(project, 'src/outbox/runtime/buses/kafkajs.ts'), { force: true });
+  await expect(add()).rejects.toMatchObject({ code: 'older-code', hint: expect.stringContaining('update --write') });
+  expect(existsSync(path.join(project, 'src/outbox/runtime/buses/kafkajs.ts'))).toBe(false);
+
+  await runOk(project, ['update', '--write']);
+  await add();
+  expect(existsSync(path.join(project, 'src/outbox/runtime/brokers/kafka/kafkajs-bus.ts'))).toBe(true);
+  compileAndLoad(project);
 });

@@ -19,6 +19,7 @@ import { assertCanCommit } from './checks.js';
 import { fitToRepository } from './commitlint.js';
 import { commitMessage, type Description } from './description.js';
 import { wantsCommit } from './flags.js';
+import { assertImportsExist } from './new-imports.js';
 import { publishBranch } from './pull-request.js';
 import { getEmbedding } from '../embedding.js';
 import { keepRejected } from './rejected-commit.js';
@@ -79,6 +80,7 @@ export async function applyChanges(
   changes: readonly Change[],
   description: Description,
 ): Promise<Saved> {
+  assertImportsExist(cwd, changes);
   if (!wantsCommit(options)) {
     const outcome = (options.write === true ? diskSink : dryRunSink)(cwd).apply(changes);
     if (outcome.outcome === 'written') getEmbedding().onWrite?.(changes, description);

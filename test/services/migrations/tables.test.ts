@@ -166,7 +166,16 @@ describe.skipIf(!database.available).each([...withoutRerun('typeorm'), ...repeti
       linkDependencies(root, variant);
       expect(
         await runMigration(
-          { cwd: root, table: 'outbox', write: true, quiet: true, format: 'json', db: url, concurrently: true },
+          {
+            cwd: root,
+            table: 'outbox',
+            tableName: 'outbox',
+            write: true,
+            quiet: true,
+            format: 'json',
+            db: url,
+            concurrently: true,
+          },
           clock,
         ),
       ).toBe(0);

@@ -16,7 +16,7 @@ const handler = (name, between) => `exports.${name} = async function ${name}(id)
   await queue.add('${name}', { id });
 };`;
 const head = "const { pool } = require('./db');\nconst { queue } = require('./queue');\n";
-const read = "const { rows } = await pool.query('SELECT id FROM parts');\n  if (rows.length > 0) return;";
+const read = "await pool.query('SELECT id FROM parts');";
 const files = {
   'package.json': JSON.stringify({ name: 'shop', dependencies: { pg: '*', bullmq: '*' } }),
   'src/db.js':

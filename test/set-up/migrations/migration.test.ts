@@ -211,7 +211,7 @@ describe('what is there already', () => {
       'src/migrations/1740000000000-own.ts': `export class Own1740000000000 { async up(queryRunner) { ${body} } }`,
     };
     expect(plan(files).changes.map(({ file }) => file)).not.toContainEqual(expect.stringContaining('migrations/'));
-    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 29 } });
+    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 30 } });
   });
 
   it('a second table of another name is known to the statements of an earlier release', () => {
