@@ -411,7 +411,7 @@ describe.skipIf(!database.available)('the relay', () => {
     const runner = dataSource.createQueryRunner();
     await runner.startTransaction();
     await runner.query(
-      "INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload) VALUES (gen_random_uuid(), 'Order', '1', 'order.placed', '{}')",
+      "INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload) VALUES (gen_random_uuid(), 'Order', '1', 'order.placed', '{\"id\": 1}')",
     );
     start(fakePublisher(async () => undefined));
     await storeEvents(dataSource, 2);
