@@ -2,11 +2,12 @@ import { AmqpConnection } from '@golevelup/nestjs-rabbitmq';
 import { ClientRMQ, RmqRecordBuilder } from '@nestjs/microservices';
 import { connect as connectManaged } from 'amqp-connection-manager';
 import amqp, { type Channel, type ConfirmChannel } from 'amqplib';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { channelWrapperBus } from '../../../packages/runtime/src/brokers/amqp/connection-manager-bus.js';
 import { amqpBus } from '../../../packages/runtime/src/brokers/amqp/amqplib-bus.js';
 import { golevelupBus } from '../../../packages/runtime/src/brokers/amqp/golevelup-bus.js';
 import { nestBus } from '../../../packages/runtime/src/brokers/nest/bus.js';
+import { watchSend } from '../../../packages/runtime/src/brokers/direct-publish.js';
 import { capture } from '../../../packages/runtime/src/core/capture/capture.js';
 import { amqpResender } from '../../../packages/runtime/src/brokers/amqp/resend.js';
 import { nestResender } from '../../../packages/runtime/src/brokers/nest/resend.js';
@@ -289,4 +290,18 @@ describe.skipIf(!rabbitmq.available)('captured messages on RabbitMQ', () => {
       );
     });
   });
+
+  it.for(['createChannel', 'createConfirmChannel'])(
+    "does not let TCP delay the broker's answer after %s",
+    async (create) => {
+      const own = await amqp.connect(rabbitmq.url);
+      onTestFinished(() => own.close());
+      const sender = await own[create]();
+      const setNoDelay = vi.spyOn(sender.connection.stream, 'setNoDelay');
+
+      await new Promise((onSent) => watchSend(sender, 'sendToQueue', ['nobody', Buffer.from('{}')], onSent));
+
+      expect(setNoDelay).toHaveBeenCalledWith(true);
+    },
+  );
 });

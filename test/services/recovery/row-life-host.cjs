@@ -19,7 +19,8 @@ const bus = {
     result: Promise.resolve(),
   }),
 };
-const publish = () => capture(bus, { send: async () => console.log('sent') }).send();
+const broker = { send: async () => console.log('sent') };
+const publish = () => capture(bus, { send: () => broker.send() }).send();
 const die = () => process.kill(process.pid, 'SIGKILL');
 
 async function store(library, id = 'a') {
@@ -52,6 +53,16 @@ const logErrors = {
 const scenes = {
   'dies behind its send': async (library) => (await store(library)).send().then(die),
   'dies behind its commit': (library) => store(library).then(die),
+  async 'closes without waiting'(library) {
+    const event = await store(library);
+    Object.assign(load('./pool/pool.js').limits, { patienceMs: 600_000 });
+    await new Promise((resolve) => {
+      broker.send = () => new Promise((answer) => (resolve(), setTimeout(answer, 50)));
+      void event.send();
+    });
+    await library.close();
+    die();
+  },
   async 'keeps its connection'(library) {
     const held = await checkOut[given.library](library);
     const control = (statement, method) => held.queryRunner?.[method]() ?? held.query(statement);

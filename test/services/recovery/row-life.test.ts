@@ -69,6 +69,14 @@ describe.for(stacks)('$library on $engine', (stack) => {
     expect(JSON.parse(toText(row.delivery))).toEqual({ commitNote: expect.objectContaining({ caller: 'store' }) });
   });
 
+  // Prisma connects again for a mark.
+  if (library !== 'prisma')
+    test('is marked before the pool closes, if nothing has waited for it', async () => {
+      await play('closes without waiting');
+
+      expect(await database.rows('outbox')).toMatchObject([{ status: 'sent' }]);
+    });
+
   if (['pg', 'mysql2', 'typeorm'].includes(library))
     test("is marked while its handler keeps the pool's last connection", async () => {
       await play('keeps its connection');

@@ -4,6 +4,7 @@
 
 import { EventEmitter } from 'events';
 import { types } from 'util';
+import { hasMethod, propertyOf } from '../common/reflection.js';
 import { followConfirm } from './amqp/wait-for-confirms.js';
 import { findFailedEntries } from './shared/failed-entries.js';
 import type { OnSent } from './shared/send-outcome.js';
@@ -125,6 +126,7 @@ function callClient(client: object, method: string, args: readonly unknown[], on
   const has = (name: string): boolean => typeof Reflect.get(client, name) === 'function';
   const last = args[args.length - 1];
   const isConfirmed = has('waitForConfirms') && /^(?:publish|sendToQueue)$/.test(method);
+  if (has('_rpc')) sendAtOnce(client as Channel);
   const findRefusal =
     isConfirmed && has('on') ? watchRefusal(client as Channel, method === 'publish' ? args[0] : '') : null;
   const confirm = (error: unknown, answer: unknown): void => {
@@ -297,6 +299,12 @@ function watchKafkaResult(result: unknown, { record, findMissing }: KafkaSend, o
 interface Channel extends NodeJS.EventEmitter {
   readonly connection: NodeJS.EventEmitter;
   _rpc(method: number, fields: object, expected: number, callback: (error: unknown) => void): void;
+}
+
+/** By default, amqplib lets TCP hold a frame back for about 40 ms behind one that has no answer. The handler would wait for that. */
+function sendAtOnce({ connection }: Channel): void {
+  const socket = propertyOf(connection, 'stream');
+  if (hasMethod(socket, 'setNoDelay')) (socket as { setNoDelay(isOn: boolean): unknown }).setNoDelay(true);
 }
 
 /** Unlike a listener of 'error', one of this event leaves an unhandled error unhandled. */

@@ -2,11 +2,13 @@
 import { hasServer } from '../common/active-handles.js';
 import { isTestRun } from '../common/mocks.js';
 import { processWide } from '../common/process-wide.js';
+import { hasMethod, propertyOf } from '../common/reflection.js';
 import { findPreload } from '../prove/trace.js';
 import { log } from '../telemetry/logger.js';
 import { ignore, poolBelow, resolved } from '../core/connection/pool.js';
 import type { Connection, Pool } from '../core/connection/pool.js';
 import { findProcessPool } from '../core/connection/separate-connection.js';
+import { isSettled, settleSends } from '../core/sends/settle-sends.js';
 import { findPools, isPoolJoined, registerUnjoined } from '../core/state/join-link.js';
 import { connect } from './connection.js';
 import { libraries } from './libraries.js';
@@ -44,6 +46,7 @@ export function registerDatabase<Database>(given: Database): Database {
   }
   if (registered.some((each) => each.database === database)) return given;
   found.library.prepare?.(database);
+  if (!isTestRun) markBeforeClosing(database);
   const acquire = (): Promise<Connection> => resolved.then(() => connect(found, database));
   const acquireExtra = (): Promise<Connection> | null =>
     found.library
@@ -54,6 +57,20 @@ export function registerDatabase<Database>(given: Database): Database {
   registered.splice(maxRegistered);
   registerUnjoined({ findPools: findRegistered, createQuiet: (scope) => new UnjoinedScope(scope, findDatabase()) });
   return given;
+}
+
+/** The marks that no handler has waited for, as after a wait that has run out, would find the pool closed. */
+function markBeforeClosing(database: unknown): void {
+  // Drizzle leaves the closing to its driver's pool.
+  const pool = (propertyOf(database, '$client') ?? database) as object;
+  for (const method of ['end', 'destroy', 'close', 'disconnect'].filter((each) => hasMethod(pool, each))) {
+    const close = propertyOf(pool, method) as (...args: unknown[]) => unknown;
+    const value = function (this: unknown, ...args: unknown[]): unknown {
+      return isSettled() ? close.apply(this, args) : settleSends().then(() => close.apply(this, args));
+    };
+    // Knex's is read-only.
+    Reflect.defineProperty(pool, method, { value, writable: true, configurable: true });
+  }
 }
 
 /** A script that has not used its pool will not close it either, so recovery must leave no connection in it. */

@@ -9,7 +9,8 @@ import type { Work } from './separate-connection.js';
 
 /** @internal Times are in milliseconds. */
 export const spareLimits = {
-  connectMs: 500,
+  /** A login can take long on a busy machine, and the pool's queue longer still. */
+  connectMs: 5_000,
   /** Closing a pool of pg waits for it. */
   idleMs: 100,
   /** After this long, the pool is asked again whether it has room. */

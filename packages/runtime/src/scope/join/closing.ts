@@ -1,14 +1,9 @@
 // Delays the closing of a joined pool until finished sends are marked as sent. Otherwise recovery would repeat them.
-import { setTimeout } from 'timers';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { isTestRun } from '../../common/mocks.js';
 import type { Pool } from '../../core/connection/pool.js';
-import { endsInTime, notePool } from '../../core/connection/separate-connection.js';
-import { flushSendNotes, hasNotes } from '../../core/sends/mark-sent.js';
-import { heldRows } from '../../core/sends/recovery-link.js';
+import { notePool } from '../../core/connection/separate-connection.js';
+import { isSettled, settleSends } from '../../core/sends/settle-sends.js';
 import { hasOpenDeliveries, waitForRecords } from '../../core/state/deliveries.js';
-
-const pollMs = 5;
 
 /** Makes the method that closes a pool wait for the sends under way and their notes, if there are any. */
 export function settleBefore(target: object, method: string, pool: Pool): void {
@@ -30,22 +25,4 @@ export function settleBefore(target: object, method: string, pool: Pool): void {
     if (hasOpenDeliveries()) return waitForRecords().then(settleSends).then(closeNow);
     return isSettled() ? closeNow() : settleSends().then(closeNow);
   });
-}
-
-/** A test double may never answer. */
-function isSettled(): boolean {
-  return !hasNotes() && (isTestRun || heldRows.size === 0);
-}
-
-/** Resolves when each send of this process has failed or is noted, and after two seconds at the latest. */
-export async function settleSends(): Promise<void> {
-  let isOver = false;
-  const wait = async (): Promise<void> => {
-    await flushSendNotes();
-    if (isOver || isSettled()) return;
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
-    return wait();
-  };
-  await endsInTime(wait());
-  isOver = true;
 }
