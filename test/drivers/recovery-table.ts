@@ -165,28 +165,27 @@ export function describeRecovery(stack, engine, server) {
 
     // The pools of Prisma, Postgres.js and MongoDB open no extra connection.
     const hasExtra = stack.orm !== 'prisma' && stack.hasPostgresJs !== true && engine !== 'mongodb';
-    it.runIf(hasExtra)('renews a row, and then marks it, while the pool is busy', async () => {
+    it.runIf(hasExtra)('renews a row while its note waits for the busy pool', async () => {
       let deliver;
       const handling = handle('sent', () => new Promise((resolve) => (deliver = resolve)));
       await vi.waitFor(() => expect(deliver).toBeDefined(), 30_000);
       await wait(3_700);
       const [before] = await database.rows('outbox');
       const release = await occupyConnection(queries);
+      deliver();
+      await handling;
       vi.stubEnv('OUTBOX_RECOVERY_GRACE_MS', '100');
       const heart = loop();
       const beating = heart.beat().then(() => heart.beat());
       try {
         const isRenewed = async () => (await database.rows('outbox'))[0].available_at > before.available_at;
         await vi.waitUntil(isRenewed, 30_000);
-        runtime.load('./core/connection/spare-connection.js').spareLimits.connectMs = 60_000;
-        deliver();
-        await handling;
-        expect(await states()).toEqual({ sent });
       } finally {
         vi.stubEnv('OUTBOX_RECOVERY_GRACE_MS', '3600000');
         await release();
       }
       await beating;
+      expect(await states()).toEqual({ sent });
     });
 
     it('says that a client holds a recovered send, and that it has none for a route', async () => {

@@ -63,6 +63,19 @@ const scenes = {
     await library.close();
     die();
   },
+  // Another request takes the pool's only connection between the commit and the send.
+  async 'finds the pool busy'(library) {
+    // A process's first send waits for recovery's first poll.
+    await (await store(library, 'first')).send();
+    const event = await store(library);
+    const held = await checkOut[given.library](library);
+    await held.query('SELECT 1');
+    const sending = event.send().then(() => console.log('marked'));
+    await new Promise((resolve) => setTimeout(resolve, 300));
+    console.log('released');
+    await (held.queryRunner ?? held).release();
+    await sending.then(die);
+  },
   async 'keeps its connection'(library) {
     const held = await checkOut[given.library](library);
     const control = (statement, method) => held.queryRunner?.[method]() ?? held.query(statement);

@@ -84,6 +84,11 @@ describe.for(stacks)('$library on $engine', (stack) => {
       expect(await database.rows('outbox')).toMatchObject([{ status: 'sent' }]);
     });
 
+  if (['pg', 'mysql2', 'typeorm'].includes(library))
+    test('waits for a pool that is only busy, and takes no connection beyond its size', async () => {
+      expect(await play('finds the pool busy')).toMatch(/released\n(?:sent\n)?marked\n$/);
+    });
+
   if (['pg', 'prisma'].includes(library))
     test('is recovered by an idle worker, which still ends by itself', async () => {
       await play('dies behind its commit');

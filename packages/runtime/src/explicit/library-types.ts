@@ -15,6 +15,8 @@ export type Body = (transaction: unknown, isNew: boolean, commitWith?: CommitWit
 export interface Entered extends OpenTransaction {
   /** Returns what has become of this attempt, or null if only the database can tell. */
   readonly findState?: (() => RowState | null) | undefined;
+  /** Asked after the commit: whether the code still has this connection of the pool. */
+  readonly isHeld?: () => boolean;
   /** After this long, the client gives a statement or the transaction up. */
   readonly timeoutMs?: number | undefined;
 }

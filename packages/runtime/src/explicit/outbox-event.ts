@@ -5,6 +5,7 @@ import { settings } from '../common/settings.js';
 import { findScopes } from '../core/capture/scope-link.js';
 import { ignore } from '../core/connection/pool.js';
 import type { Pool } from '../core/connection/pool.js';
+import { noteHolder } from '../core/connection/spare-connection.js';
 import { waitForMarks } from '../core/sends/wait-for-marks.js';
 import { openFrame } from '../core/state/frames.js';
 import { isOff, isSwitchedOff } from '../core/state/off-switch.js';
@@ -195,10 +196,12 @@ class Event<Result> implements OutboxEvent<Result> {
     if (outer !== null) await outer.commitSoFar();
     // The handler has joined a transaction that its caller has yet to commit.
     if (this.attempt?.state === 'open') await insertRemembered(this.attempt)?.catch(ignore);
+    const forget = this.pool && noteHolder(this.pool, () => stores.some((store) => store.isHeld?.()));
     try {
       return (await sendStores(stores, this.pool)) as Result;
     } finally {
       await waitForMarks(stores.flatMap((store) => store.takeCommitted()));
+      forget?.();
     }
   }
 

@@ -41,6 +41,8 @@ export interface Pending {
   findState(): State | StoredRow;
   /** Resolves to the publisher's result. */
   send(state: State): Promise<unknown>;
+  /** Whether the code still has the connection of its transaction. */
+  isHeld?(): boolean;
   /** Returns the messages that it has sent, unless their transaction may still be open. */
   takeCommitted(): readonly QuietMessage[];
   /** Deletes rows of its transaction. Never rejects. */
@@ -177,6 +179,10 @@ export class StoredPublish implements Pending {
     if (kind === 'no-transaction') quiet?.resume(messages);
     else quiet?.resume(messages, kind === 'stored' ? this.toStored(state, rows) : null);
     return this.result;
+  }
+
+  isHeld(): boolean {
+    return this.entered.isHeld?.() === true;
   }
 
   takeCommitted(): readonly QuietMessage[] {

@@ -1,5 +1,5 @@
-// Runs the statements that a handler waits for. Handlers may keep their connections meanwhile, so a full pool may never
-// have one. These statements then share one connection beyond its size.
+// Runs the statements that a handler waits for. If handlers keep their connections meanwhile, a full pool may never have
+// one. Only then do these statements share one connection beyond its size, since the server may have none to spare.
 import { clearTimeout, now, setTimeout } from '../../common/real-timers.js';
 import { noteSent } from '../sends/mark-sent.js';
 import { ignore } from './pool.js';
@@ -21,6 +21,15 @@ export const spareLimits = {
 
 const spares = new WeakMap<Pool, Spare>();
 const refusedAt = new WeakMap<Pool, number>();
+/** For each waiting handler, a function that tells whether it still has its connection. */
+const holders = new WeakMap<Pool, Set<() => boolean>>();
+
+/** Allows the spare connection while `isHeld` is true, until the returned function is called. */
+export function noteHolder(pool: Pool, isHeld: () => boolean): () => void {
+  const all = holders.get(pool) ?? new Set<() => boolean>();
+  holders.set(pool, all.add(isHeld));
+  return () => void all.delete(isHeld);
+}
 
 /** Returns the function that marks rows as sent in this pool. */
 export function notesIn(pool: Pool): (ids: readonly string[]) => void {
@@ -29,7 +38,7 @@ export function notesIn(pool: Pool): (ids: readonly string[]) => void {
   return Object.assign(note, { runAlone: (work: Work) => runPromptly(pool, work) });
 }
 
-/** Like `runAlone`, but it does not queue in a full pool. */
+/** Like `runAlone`, but it does not queue behind handlers that wait for it. */
 export function runPromptly(pool: Pool, work: Work, isOneStatement = false): Promise<void> {
   const spare = spares.get(pool) ?? openSpare(pool);
   return spare === null ? runAlone(pool, work, isOneStatement) : spare.run(work, isOneStatement);
@@ -37,11 +46,15 @@ export function runPromptly(pool: Pool, work: Work, isOneStatement = false): Pro
 
 function openSpare(pool: Pool): Spare | null {
   const isRefused = now() - (refusedAt.get(pool) ?? -Infinity) < spareLimits.retryMs;
-  const opening = isRefused ? null : (pool.acquireExtra?.() ?? null);
+  const opening = isRefused || !hasHolder(pool) ? null : (pool.acquireExtra?.() ?? null);
   if (opening === null) return null;
   const spare = new Spare(pool, opening);
   spares.set(pool, spare);
   return spare;
+}
+
+function hasHolder(pool: Pool): boolean {
+  return Array.from(holders.get(pool) ?? []).some((isHeld) => isHeld());
 }
 
 class Spare {

@@ -13,6 +13,9 @@ const readOnlyCodes = /^(?:1290|1792|1836)$/;
 const plainRows = { rowsAsArray: false, nestTables: false, typeCast: (_: unknown, next: () => unknown) => next() };
 const used = new WeakSet<object>();
 
+/** The connections that `transact` has taken from a pool. Nothing tells when the code releases one of its own. */
+const borrowed = new WeakSet<object>();
+
 export const mysql: Library<Client> = {
   dialectOf: (given) =>
     isOfMariadb(given) ||
@@ -36,6 +39,7 @@ export const mysql: Library<Client> = {
     }
     const connection = (await call(database, 'getConnection')) as Client;
     let end = 'release';
+    borrowed.add(connection);
     try {
       await transact(connection, body);
     } catch (error) {
@@ -43,11 +47,15 @@ export const mysql: Library<Client> = {
       if (hasCode(error, readOnlyCodes)) end = 'destroy';
       throw error;
     } finally {
+      borrowed.delete(connection);
       connection[end]?.();
     }
   },
   withoutTransaction: (database) => database,
-  enter: (connection) => (isPool(connection) ? null : { handle: handleOf(connection), attempt: connection }),
+  enter(connection) {
+    const isOwn = !borrowed.has(connection);
+    return isPool(connection) ? null : { handle: handleOf(connection), attempt: connection, isHeld: () => isOwn };
+  },
   borrow: (database) => ({ handle: handleOf(database) }),
   async closeIdle(database) {
     const pool = coreOf(database) as Client;

@@ -43,9 +43,12 @@ export const pg: Library<Queryable> = {
   withoutTransaction: (database) => database,
   enter(client) {
     const timeoutMs = findQueryTimeout(propertyOf(client, 'connectionParameters'));
+    // Each checkout gets its own `release`. While a client is idle, its pool has room anyway.
+    const release = propertyOf(client, 'release');
+    const isHeld = (): boolean => propertyOf(client, 'release') === release;
     return isPgPool(client)
       ? null
-      : { handle: handleOf(client), attempt: client, takesScripts: true, timeoutMs, ...watchAnswers(client) };
+      : { handle: handleOf(client), attempt: client, takesScripts: true, timeoutMs, isHeld, ...watchAnswers(client) };
   },
   async closeIdle(pool) {
     if (!isPgPool(pool)) return;

@@ -32,7 +32,13 @@ const typeorm: Library<object> = {
     const runner = manager.queryRunner;
     const timeoutMs = findQueryTimeout(optionOf(given, 'extra'));
     return runner?.isTransactionActive === true
-      ? { handle: throughOrm(manager), attempt: runner, takesScripts: true, timeoutMs }
+      ? {
+          handle: throughOrm(manager),
+          attempt: runner,
+          takesScripts: true,
+          timeoutMs,
+          isHeld: () => !runner.isReleased,
+        }
       : null;
   },
   borrow(database) {

@@ -7,6 +7,7 @@ import { findTracedRow, isTracing } from '../../prove/trace.js';
 import type { Handle } from '../../store/run.js';
 import { isConflict } from '../../store/shared/database-errors.js';
 import { log } from '../../telemetry/logger.js';
+import { noteHolder } from '../../core/connection/spare-connection.js';
 import { waitForMarks } from '../../core/sends/wait-for-marks.js';
 import { outside } from '../../core/state/frames.js';
 import type { Deferred, Scope } from '../../core/state/scope.js';
@@ -145,7 +146,7 @@ export class OuterTransaction {
     this.committing = answer.then(forget, forget);
     const result = await answer;
     const followers = this.log.rollBack();
-    if (followers.length > 0) await outside(() => runAfterCommit(followers));
+    if (followers.length > 0) await outside(() => runAfterCommit(this.pool, followers));
     return result;
   }
 
@@ -165,8 +166,9 @@ export class OuterTransaction {
 }
 
 /** The caller still holds its connection, so it does not wait long for a slow broker, or a call that needs the pool. */
-function runAfterCommit(followers: readonly Follower[]): Promise<void> {
-  return new Promise((resolve) => {
+function runAfterCommit(pool: Pool, followers: readonly Follower[]): Promise<void> {
+  const forget = noteHolder(pool, () => true);
+  return new Promise<void>((resolve) => {
     const timer = setTimeout(resolve, limits.patienceMs);
     const runAll = async (): Promise<void> => {
       const sent: (readonly Deferred[])[] = [];
@@ -175,5 +177,5 @@ function runAfterCommit(followers: readonly Follower[]): Promise<void> {
       clearTimeout(timer);
     };
     void runAll().then(resolve);
-  });
+  }).finally(forget);
 }
