@@ -83,7 +83,7 @@ describe('placing templates', () => {
   it('takes over the quotes, where no escape is needed', () => {
     const files = renderAll({ importExtension: '', quotes: 'double' }, ['nest']);
     expect(textOf(files, 'source/outbox/database.ts')).toContain(
-      'import type { DataSource, EntityManager } from "typeorm";',
+      'import type { DataSource, EntityManager, QueryRunner } from "typeorm";',
     );
     expect(textOf(files, 'source/outbox/rows.ts')).toContain(`new SqlNames('"')`);
     expect(

@@ -10,6 +10,7 @@ import {
   remoteTip,
 } from '../../workspace/branches.js';
 import { commit, createBranch, currentBranch, git, head, ignoredFiles } from '../../workspace/git.js';
+import { assertImportsExist } from '../../workspace/new-imports.js';
 import { stopIfSignalled } from '../../workspace/signals.js';
 import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -19,7 +20,6 @@ import { assertCanCommit } from './checks.js';
 import { fitToRepository } from './commitlint.js';
 import { commitMessage, type Description } from './description.js';
 import { wantsCommit } from './flags.js';
-import { assertImportsExist } from './new-imports.js';
 import { publishBranch } from './pull-request.js';
 import { getEmbedding } from '../embedding.js';
 import { keepRejected } from './rejected-commit.js';

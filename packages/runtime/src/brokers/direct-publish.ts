@@ -301,7 +301,7 @@ interface Channel extends NodeJS.EventEmitter {
   _rpc(method: number, fields: object, expected: number, callback: (error: unknown) => void): void;
 }
 
-/** By default, amqplib lets TCP hold a frame back for about 40 ms behind one that has no answer. The handler would wait for that. */
+/** By default, the client lets TCP hold a frame back for about 40 ms behind one that has no answer. The handler would wait for that. */
 function sendAtOnce({ connection }: Channel): void {
   const socket = propertyOf(connection, 'stream');
   if (hasMethod(socket, 'setNoDelay')) (socket as { setNoDelay(isOn: boolean): unknown }).setNoDelay(true);

@@ -4,7 +4,7 @@ import { propertyOf } from '../../common/reflection.js';
 import type { BrokerServer } from '../../message/delivery.js';
 import { toServer, toUrl } from '../shared/same-server.js';
 
-/** Takes the URL, options or list of them that amqplib and its wrappers connect with. */
+/** Takes the URL, options or list of them that RabbitMQ's clients connect with. */
 export function amqpServerAt(configured: unknown): BrokerServer | undefined {
   const server = toServer(configured, 5672);
   const [first] = [configured].flat();

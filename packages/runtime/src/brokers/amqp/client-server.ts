@@ -4,7 +4,7 @@ import type { BrokerServer } from '../../message/delivery.js';
 import { toServer } from '../shared/same-server.js';
 import { amqpServerAt } from './address.js';
 
-/** For a channel of amqplib, a ChannelWrapper or golevelup's AmqpConnection. */
+/** For a plain channel, a ChannelWrapper or golevelup's AmqpConnection. */
 export function amqpServerOf(client: unknown): BrokerServer | undefined {
   const uri = propertyOf(propertyOf(client, 'configuration') ?? propertyOf(client, 'config'), 'uri');
   if (uri !== undefined) return amqpServerAt(uri);
@@ -15,7 +15,7 @@ export function amqpServerOf(client: unknown): BrokerServer | undefined {
   return isConfigured ? amqpServerAt(propertyOf(manager, '_urls')) : undefined;
 }
 
-/** amqplib keeps neither its URL nor its virtual host. A socket has a host's name unless it was given an IP address. */
+/** A plain connection keeps neither its URL nor its virtual host. A socket has a host's name unless it was given an IP address. */
 function serverOfSocket(socket: unknown): BrokerServer | undefined {
   const name = propertyOf(socket, '_host') ?? propertyOf(propertyOf(socket, '_parent'), '_host');
   const port = propertyOf(socket, 'remotePort');

@@ -1,10 +1,10 @@
 // A command may add files of today's runtime to a copy of an earlier release, which can lack what they import.
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { ToolError } from '../../core/errors.js';
-import { readTextFile } from '../../workspace/decode.js';
-import { joinPath } from '../../workspace/paths.js';
-import type { Change } from '../../workspace/sink.js';
+import { ToolError } from '../core/errors.js';
+import { readTextFile } from './decode.js';
+import { joinPath } from './paths.js';
+import type { Change } from './sink.js';
 
 /** `import { a, b as c } from './x.js'` and `const { a, b: c } = require('./x')`. */
 const NAMED_IMPORT = /^(?:import|const) (?:type )?\{([^}]*)\} (?:from |= require\()['"](\.[^'"]*?)(?:\.[jt]s)?['"]/gm;
