@@ -8,7 +8,7 @@ import { log } from '../telemetry/logger.js';
 import { ignore, poolBelow, resolved } from '../core/connection/pool.js';
 import type { Connection, Pool } from '../core/connection/pool.js';
 import { findProcessPool } from '../core/connection/separate-connection.js';
-import { isSettled, settleSends } from '../core/sends/settle-sends.js';
+import { isSettled, settleSends } from '../core/connection/settle-sends.js';
 import { findPools, isPoolJoined, registerUnjoined } from '../core/state/join-link.js';
 import { connect } from './connection.js';
 import { libraries } from './libraries.js';

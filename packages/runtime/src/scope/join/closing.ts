@@ -2,7 +2,7 @@
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import type { Pool } from '../../core/connection/pool.js';
 import { notePool } from '../../core/connection/separate-connection.js';
-import { isSettled, settleSends } from '../../core/sends/settle-sends.js';
+import { isSettled, settleSends } from '../../core/connection/settle-sends.js';
 import { hasOpenDeliveries, waitForRecords } from '../../core/state/deliveries.js';
 
 /** Makes the method that closes a pool wait for the sends under way and their notes, if there are any. */

@@ -1,9 +1,9 @@
 // Lets the closing of a pool wait until finished sends are marked as sent. Otherwise recovery would repeat them.
 import { setTimeout } from 'timers';
 import { isTestRun } from '../../common/mocks.js';
-import { endsInTime } from '../connection/separate-connection.js';
-import { flushSendNotes, hasNotes } from './mark-sent.js';
-import { heldRows } from './recovery-link.js';
+import { endsInTime } from './separate-connection.js';
+import { flushSendNotes, hasNotes } from '../sends/mark-sent.js';
+import { heldRows } from '../sends/recovery-link.js';
 
 const pollMs = 5;
 
