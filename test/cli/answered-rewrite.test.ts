@@ -34,7 +34,7 @@ module.exports = { Store };
 test('the commit and the pull request say each answer in words, once', async () => {
   const dependencies = { sequelize: '6', pg: '8', bullmq: '5' };
   const cwd = temporaryProject({ 'package.json': JSON.stringify({ dependencies }), 'src/store.js': source });
-  await outboxify(['migration', 'outbox', '--write'], { cwd });
+  await outboxify(['migration', 'outbox', '--form', 'captured', '--write'], { cwd });
   const { env, git, calls } = createRepository(cwd);
   const rewrite = ['rewrite', 'Store.place', '--to', 'dual-publish'];
 
