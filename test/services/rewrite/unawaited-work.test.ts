@@ -335,7 +335,13 @@ test.skipIf(!postgres.available || !redis.available).each(cases)(
     const run = async (...args) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
     const database = await createDatabase('postgresql', postgres.url);
     const outcome = async (expectedJobs) => {
-      const env = { DATABASE_URL: database.url, REDIS_URL: redis.url, QUEUE: path.basename(cwd), JOBS: expectedJobs };
+      const env = {
+        DATABASE_URL: database.url,
+        REDIS_URL: redis.url,
+        QUEUE: path.basename(cwd),
+        JOBS: expectedJobs,
+        OUTBOX_CLEAR_SENT: 'off',
+      };
       const printed = execFileSync(process.execPath, ['-e', main], { cwd, env, stdio: 'pipe', timeout: 60_000 });
       const items = (await database.rows('items')).map(({ id }) => id).sort();
       const stored = (await database.rows('outbox')).map(({ payload }) => payload.id).sort();
