@@ -42,7 +42,7 @@ module.exports = { place, Order };
       'test/orders.test.js':
         "const { place } = require('../src/orders');\nit('announces', async () => {\n  await place(1);\n  expect(publishEvent).toHaveBeenCalled();\n});\n",
     });
-    const env = { DATABASE_URL: '' };
+    const env = { DATABASE_URL: '', OUTBOX_CLEAR_SENT: 'off' };
     let client;
     let database;
     const run = async (line: string, code = 0) => {

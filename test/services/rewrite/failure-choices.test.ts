@@ -120,7 +120,12 @@ test.skipIf(!postgres.available || !redis.available)('rewritten handlers keep wh
     const database = await createDatabase('postgresql', postgres.url);
     try {
       await database.reset();
-      const env = { DATABASE_URL: database.url, REDIS_URL: redis.url, QUEUE: path.basename(cwd) };
+      const env = {
+        DATABASE_URL: database.url,
+        REDIS_URL: redis.url,
+        QUEUE: path.basename(cwd),
+        OUTBOX_CLEAR_SENT: 'off',
+      };
       const printed = execFileSync(process.execPath, ['-e', main], { cwd, env, stdio: 'pipe', timeout: 20_000 });
       const items = (await database.rows('items')).map(({ id }) => id).sort();
       const stored = (await database.rows('outbox')).map(({ payload }) => payload.id).sort();

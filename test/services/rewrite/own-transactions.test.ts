@@ -223,7 +223,12 @@ test.skipIf(!postgres.available || !mongodb.available || !redis.available).each(
       );
     const run = async (...args) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
     const queue = path.basename(cwd);
-    const env = { DATABASE_URL: await databaseUrl(isSql, queue), REDIS_URL: redis.url, QUEUE: queue };
+    const env = {
+      DATABASE_URL: await databaseUrl(isSql, queue),
+      REDIS_URL: redis.url,
+      QUEUE: queue,
+      OUTBOX_CLEAR_SENT: 'off',
+    };
     const outcome = () =>
       JSON.parse(String(execFileSync(process.execPath, ['-e', main], { cwd, env, stdio: 'pipe', timeout: 60_000 })));
     const before = outcome();

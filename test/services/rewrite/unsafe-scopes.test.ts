@@ -65,7 +65,12 @@ function open(handlers: string) {
           await new Promise(() => {});
         };
         queue.waitUntilReady().then(async () => { ${script} }).then(stop);`;
-      const env = { DATABASE_URL: database.url, REDIS_URL: redis.url, QUEUE: path.basename(cwd) };
+      const env = {
+        DATABASE_URL: database.url,
+        REDIS_URL: redis.url,
+        QUEUE: path.basename(cwd),
+        OUTBOX_CLEAR_SENT: 'off',
+      };
       const { stdout, stderr } = await promisify(execFile)(process.execPath, ['-e', main], {
         cwd,
         env,

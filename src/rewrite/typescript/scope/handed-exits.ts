@@ -38,6 +38,19 @@ export function endsHandler(later: WrittenScope, write: Write): boolean {
   return ts.findAncestor(host, catches) === undefined;
 }
 
+/** True inside the function that the scope's promise resolves to, which runs after the scope: `resolve(() => callback(null, id))`. */
+export function isHandedAnswer({ call }: WrittenScope, node: ts.Node): boolean {
+  const executor = ts.findAncestor(
+    node,
+    (each) => isFunctionNode(each) && ts.isNewExpression(each.parent) && each.parent.parent.parent === call,
+  );
+  if (executor === undefined || !isFunctionNode(executor)) return false;
+  const resolve = executor.parameters[0]?.name.getText();
+  const isAnswer = (each: ts.Node): boolean =>
+    ts.isArrowFunction(each) && ts.isCallExpression(each.parent) && each.parent.expression.getText() === resolve;
+  return ts.findAncestor(node, isAnswer) !== undefined;
+}
+
 function takesReturn(call: ts.Node): boolean {
   const position = statementOf(call);
   const next = position?.list.statements.find((each) => each.pos >= position.statement.end);

@@ -32,7 +32,7 @@ import { indexOf } from '../reading/trace/step-index.js';
 import { followsUsualSend } from './commits-first.js';
 import { followsSend, isAwaited, isBarrier } from './commits.js';
 import { findCommitBetween } from './deferral.js';
-import { endsHandler } from './handed-exits.js';
+import { endsHandler, isHandedAnswer } from './handed-exits.js';
 import { classifyCall, listHeldWrites, listOutsideCalls, type Hold } from './holds.js';
 import { isSentByHelper, listInnerScopes } from './inner-scopes.js';
 import { listDroppedWork } from './late-calls.js';
@@ -111,6 +111,7 @@ function findCallsInHold(given: Traced): readonly ScopeFault[] {
   const isCurrent = supports(state.code.context.workspace, state.code.context.service, 'ownOutputOnly');
   const calls = listOutsideCalls(traced)
     .filter((call) => classifyCall(state, call) === 'telling' && (isCurrent || hasUnseenOutput(state.code, call)))
+    .filter((call) => !levelsOf(call).some(({ node }) => isHandedAnswer(scope, node)))
     .filter((call) => {
       const open = listHeldWrites(traced, call);
       return open.length > 0 && !followsUsualSend(traced, call, open);
