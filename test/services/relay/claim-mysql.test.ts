@@ -53,7 +53,7 @@ describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect
           await claim(async (second) => {
             expect([first.length, second.length, new Set([...first, ...second]).size]).toEqual([100, 100, 200]);
             await at.run(
-              "SET SESSION innodb_lock_wait_timeout = 1; INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload) VALUES (UNHEX(REPEAT('f', 32)), 'Order', 1, 'order.placed', '{}')",
+              "SET SESSION innodb_lock_wait_timeout = 1; INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload) VALUES (UNHEX(REPEAT('f', 32)), 'Order', 1, 'order.placed', '{\"id\":1}')",
             );
           });
         });
@@ -122,7 +122,7 @@ describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect
       }))
         await at.run(statement);
       await at.run(
-        "INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, available_at) VALUES (UNHEX(REPEAT('a', 32)), 'Order', 1, 'order.placed', '{}', NOW(6))",
+        "INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, available_at) VALUES (UNHEX(REPEAT('a', 32)), 'Order', 1, 'order.placed', '{\"id\":1}', NOW(6))",
       );
       const dataSource = await new DataSource({ type: dialect, url: at.url }).initialize();
       const claim = (work: () => Promise<unknown>): Promise<number> =>

@@ -25,7 +25,7 @@ it.skipIf(!postgres.available)('stops for a missing part, and works after the co
     ['b', 'pending'],
   ])
     await at.run(`INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, status, available_at)
-      VALUES ('${randomUUID()}', 'order', '${aggregate}', 'placed', '{}', '${status}', now())`);
+      VALUES ('${randomUUID()}', 'order', '${aggregate}', 'placed', '{"id":1}', '${status}', now())`);
   const cwd = temporaryProject({
     'package.json': JSON.stringify({ name: 'example-service', dependencies: { pg: '^8' } }),
     'src/app.js': "require('pg');\n",

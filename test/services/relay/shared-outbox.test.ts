@@ -36,7 +36,7 @@ describe.skipIf(!database.available)('two services that share an outbox table', 
     }
     await run('rewrite till/src/order.service.ts#OrderService.place --to outbox-only --force test --write');
     await connection.query(`INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, occurred_at)
-      SELECT gen_random_uuid(), 'Order', '1', type, '{}', now() - age::interval
+      SELECT gen_random_uuid(), 'Order', '1', type, '{"id":1}', now() - age::interval
       FROM (VALUES ('shop.placed', '2 hours'), ('till.placed', '3 hours'), ('other.placed', '4 hours')) AS stored (type, age)`);
 
     for (const name of ['till', 'shop', 'till']) await run(`ops cut-over --service ${name} --unnoted close --write`);

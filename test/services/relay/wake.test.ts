@@ -48,7 +48,7 @@ describe.skipIf(!database.available)('an idle relay', () => {
     await dataSource
       .transaction(async (manager) => {
         await manager.query(
-          "INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload) VALUES (gen_random_uuid(), 'Order', '1', 'order.placed', '{}')",
+          "INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload) VALUES (gen_random_uuid(), 'Order', '1', 'order.placed', '{\"id\":1}')",
         );
         throw new Error('rolled back');
       })

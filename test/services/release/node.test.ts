@@ -1,4 +1,4 @@
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { run, runOk } from '../../release/command-line.js';
@@ -80,7 +80,7 @@ describe.skipIf(!database.available)('the project of 0.2.0 without update', { ti
     expect((await readLabels()).filter((label) => label.startsWith('tracking'))).toEqual(['tracking of sent']);
   });
 
-  it('takes its first bus file, which compiles, and asks for update where its older bus files would not do', async () => {
+  it('asks for update before its first bus file, which then compiles', async () => {
     skipRerun();
     const folder = copyProject({ release });
     const jobs = `import { Queue } from 'bullmq';
@@ -98,6 +98,9 @@ export async function takeBack(parcels: Repository<Parcel>, id: string): Promise
       expect((await run(folder, args)).stdout).toContain('outboxify update --write');
       rmSync(path.join(folder, `src/outbox/buses/${older}.ts`));
     }
+    expect((await run(folder, args)).stdout).toContain('outboxify update --write');
+    expect(readFileSync(path.join(folder, 'src/returns.ts'), 'utf8')).toBe(jobs);
+    await runOk(folder, ['update', '--write']);
     await runOk(folder, args);
     linkPackages(folder);
     expect(compile(folder)).toEqual([]);
