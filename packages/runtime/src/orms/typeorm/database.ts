@@ -44,7 +44,15 @@ async function runBelow<Row>(
   const type = propertyOf(propertyOf(propertyOf(runner, 'driver'), 'options'), 'type');
   if (runner.isReleased || !/^(?:postgres|mysql|mariadb)$/.test(String(type))) return null;
   const running = runOnDriver<Row>(await runner.connect(), statement, values);
+  if (running !== null) tellOfInsert(runner);
   return running && running.catch((error: Error) => Promise.reject(new QueryFailedError(statement, [], error)));
+}
+
+/** `wakeOnCommit` gets no event from TypeORM for a statement below it. */
+function tellOfInsert(queryRunner: QueryRunner): void {
+  const source = propertyOf(queryRunner, 'dataSource') ?? propertyOf(queryRunner, 'connection');
+  const subscribers = (propertyOf(source, 'subscribers') ?? []) as { afterOutboxInsert?(runner: object): void }[];
+  for (const subscriber of subscribers) subscriber.afterOutboxInsert?.(queryRunner);
 }
 
 /** Before 0.2.36, a query runner returns no structured result: it returns rows, or MySQL's header, or PostgreSQL's rows and count. */

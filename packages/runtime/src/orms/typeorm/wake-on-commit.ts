@@ -18,6 +18,7 @@ export function wakeOnCommit(dataSource: DataSource, wake: () => void): void {
     afterTransactionCommit({ queryRunner }: Pick<Told, 'queryRunner'>): void {
       if (storing.delete(queryRunner)) wake();
     },
+    afterOutboxInsert: (queryRunner: object): void => void storing.add(queryRunner),
     afterOutboxCommit: wake,
     afterTransactionRollback({ queryRunner }: Pick<Told, 'queryRunner'>): void {
       storing.delete(queryRunner);
