@@ -92,7 +92,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   migration: {
     usage: 'migration outbox|inbox [flags]',
     about:
-      "Writes the table's migration for the project's own tool, and the code that uses the table. In Node, it also passes your database client to registerDatabase, which hooks nothing.\nIf the table exists, the migration adds only what is missing. Without --write, it only prints the patch.",
+      "Writes the table's migration for the project's own tool, and the code that uses the table. In Node, it also passes your database client to registerDatabase, which hooks no query.\nIf the table exists, the migration adds only what is missing. Without --write, it only prints the patch.",
     examples: ['migration outbox', 'migration inbox --service payments --write'],
   },
   rewrite: {

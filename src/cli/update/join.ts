@@ -19,7 +19,7 @@ import { analyserOf } from '../analyse.js';
 
 const WHAT_CHANGES = {
   registerDatabase:
-    "The service now passes its pool to 'registerDatabase', which hooks nothing. New patches in the explicit form need that.",
+    "The service now passes its pool to 'registerDatabase', which hooks no query. New patches in the explicit form need that.",
   joinPool:
     "Every query below a scope now takes part in its transaction, also those of hooks and libraries. A scope that sends no statement for 5 s commits early: give it 'idleMs' if it waits for a slow call.",
 };

@@ -1,4 +1,4 @@
-// What the explicit form needs of a database library. The folders in `orms/` implement it, and replace nothing in it.
+// What the explicit form needs of a database library. The folders in `orms/` implement it, and hook none of its queries.
 import { propertyOf } from '../common/reflection.js';
 import type { Handle } from '../store/run.js';
 import type { RowState } from '../store/shared/row-state.js';
