@@ -107,12 +107,13 @@ final class LockLimit
         // Only MariaDB runs that comment. MySQL's least is a second.
         $limit = 0 === $seconds ? '1 /*M! - 1 */' : $seconds;
         // With `innodb_rollback_on_timeout`, the end of a wait for a row would undo the application's write.
+        // Without the cast, the IF() is a decimal, which MySQL rejects.
         $connection->executeStatement(
             self::MARK .
                 "SET @outbox_table_wait = @@lock_wait_timeout, @outbox_row_wait = @@innodb_lock_wait_timeout,
                 SESSION lock_wait_timeout = $limit,
                 SESSION innodb_lock_wait_timeout =
-                    IF(@@innodb_rollback_on_timeout, @@innodb_lock_wait_timeout, $limit)",
+                    CAST(IF(@@innodb_rollback_on_timeout, @@innodb_lock_wait_timeout, $limit) AS UNSIGNED)",
         );
         try {
             return $work();

@@ -77,6 +77,12 @@ final class Sql
         return $this->isPostgresql() ? "replace($column::text, '-', '')" : "HEX($column)";
     }
 
+    /** Selects a hash of a text in hexadecimal digits. MySQL 9.6 has no MD5(). */
+    public function hash(string $text): string
+    {
+        return $this->isMysql() ? "SHA2($text, 256)" : "MD5($text)";
+    }
+
     /** Returns the time for a column. Doctrine's hold whole seconds, and rounding could put a new row in the future. */
     public function now(string $table, string $column, int $plusSeconds = 0): string
     {

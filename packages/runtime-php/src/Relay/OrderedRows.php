@@ -79,7 +79,7 @@ final class OrderedRows implements RowOrder
         $type = Settings::outboxAggregateTypeColumn();
         $id = Settings::outboxAggregateIdColumn();
         // A hash compares alike under every collation. A leader without OUTBOX_ORDER lets no row wait for another.
-        $key = 'aggregate' === $options->order ? "MD5(CONCAT($type, ' ', $id))" : $this->sql->hex('id');
+        $key = 'aggregate' === $options->order ? $this->sql->hash("CONCAT($type, ' ', $id)") : $this->sql->hex('id');
         $states =
             'aggregate' === $options->order && 'block' === $options->afterFailed ? "'pending', 'failed'" : "'pending'";
         // These times have 16 digits, so they sort as text. Rows that older code stored have none.
