@@ -66,7 +66,7 @@ function serviceOf(files: Files): ReturnType<typeof resolveServices>[number] {
 }
 
 /** Adds what `migration outbox` and `relay` write. */
-export function withOutbox(files: Files, database: 'postgresql' | 'mariadb' = 'postgresql'): Files {
+export function withOutbox(files: Files, database: 'postgresql' | 'mysql' | 'mariadb' = 'postgresql'): Files {
   const target = { workspace: memoryWorkspace(files), service: serviceOf(files), tables: defaultConfig.tables };
   const { changes } = planPhpSetup(target.workspace, defaultConfig, { ...target.service, database }, 'outbox');
   return {

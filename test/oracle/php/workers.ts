@@ -1,4 +1,4 @@
-// Runs programs in workers that live on after each failure, alone and in a crowd, on PostgreSQL or MariaDB.
+// Runs programs in workers that live on after each failure, alone and in a crowd, on PostgreSQL, MySQL or MariaDB.
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -18,9 +18,8 @@ const PRODUCERS = 3;
 const PATIENCE_MS = 240_000;
 
 function toDoctrineUrl({ dialect, url }) {
-  return dialect === 'mariadb'
-    ? `${url.replace(/^\w+:/, 'mysql:')}?serverVersion=10.11.0-MariaDB`
-    : `${url}?serverVersion=15`;
+  const version = { postgresql: '15', mysql: '8.4.0', mariadb: '10.11.0-MariaDB' }[dialect];
+  return `${dialect === 'postgresql' ? url : url.replace(/^\w+:/, 'mysql:')}?serverVersion=${version}`;
 }
 
 /** Returns a function that runs cases in a new process of this project. */
@@ -58,6 +57,8 @@ function listLabels(block, suffixes = ['']) {
   });
 }
 
+const countDeadlocks = (cases) => cases.filter(({ outcome }) => outcome.errors.at(-1) === DEADLOCK).length;
+
 const summarize = ({ sent, ...rest }) => ({ ...rest, sent: sent.map(({ step }) => step).sort() });
 
 /**
@@ -72,7 +73,7 @@ function isAsBefore(original, rewritten) {
 }
 
 /**
- * Returns the rewrites, how many deadlocks the crowd has met, and each difference from the original.
+ * Returns the rewrites, how many deadlocks each form has met alone and in the crowd, and each difference from the original.
  * `forms` are those of `project.ts`. Of every `lockEvery` programs, one also meets a locked outbox.
  */
 export async function runInWorkers(setting, { programs, forms, lockEvery }) {
@@ -81,7 +82,7 @@ export async function runInWorkers(setting, { programs, forms, lockEvery }) {
   const outbox = { ...tableSpecs.outbox, columns: [...tableSpecs.outbox.columns, deliveryColumn] };
   for (const statement of createStatements(outbox, { schema: null, name: 'outbox', dialect }))
     await database.run(statement);
-  await database.run(readFileSync(path.join(folder, `${dialect}.sql`), 'utf8'));
+  await database.run(readFileSync(path.join(folder, dialect === 'postgresql' ? 'postgresql.sql' : 'mysql.sql'), 'utf8'));
   await loadPhpParser();
   const base = {
     ...baseFiles(),
@@ -90,7 +91,7 @@ export async function runInWorkers(setting, { programs, forms, lockEvery }) {
   const original = await runOriginal(load(setting, withPrograms(base, programs)), programs);
   const isOfSame = (one) => (other) => one.program === other.program && one.caller === other.caller;
   const calm = original.filter(({ fault }) => fault === null);
-  const report = { rewrites: {}, deadlocks: 0, differences: [] };
+  const report = { rewrites: {}, deadlocks: {}, differences: [] };
 
   for (const form of forms) {
     const rewrites = new Map(programs.map((program) => [program, toRewrite(form)]));
@@ -117,7 +118,7 @@ export async function runInWorkers(setting, { programs, forms, lockEvery }) {
     });
     const alone = await run([...inTurn, ...locked]);
     const together = (await Promise.all(Array.from({ length: PRODUCERS }, () => run([...crowd, ...crowd])))).flat();
-    report.deadlocks += together.filter(({ outcome }) => outcome.errors.at(-1) === DEADLOCK).length;
+    report.deadlocks[form] = { alone: countDeadlocks(alone), crowd: countDeadlocks(together) };
 
     const rows = await database.query('SELECT id, status FROM outbox');
     const toHex = (id) => (Buffer.isBuffer(id) ? id.toString('hex') : id.replaceAll('-', ''));

@@ -1,25 +1,5 @@
-import { describe, expect, it } from 'vitest';
-import { drawExplicit } from '../../oracle/php/explicit.js';
-import { runInWorkers } from '../../oracle/php/workers.js';
 import { isLong } from '../../repetitions.js';
-import { service } from '../service.js';
-import { isHere, target } from '../target.js';
+import { describeWorkers } from './php-workers-table.js';
 
-const php = await service('php');
-const [first, end] = (process.env['OUTBOXIFY_TEST_SEEDS'] ?? (isLong() ? '100-140' : '1-11')).split('-').map(Number);
-const programs = Array.from({ length: end - first }, (_, at) => drawExplicit(first + at));
-
-describe.each(['postgresql', 'mariadb'] as const)('the PHP oracle, in workers on %s', (dialect) => {
-  it.skipIf(!php.available || !isHere[dialect])('finds no difference in either form', async () => {
-    const setting = { php: php.url, database: await target(dialect) };
-    const forms = ['explicit', 'default'];
-    const { rewrites, deadlocks, differences } = await runInWorkers(setting, { programs, forms, lockEvery: 10 });
-
-    expect(differences.slice(0, 10)).toEqual([]);
-    const count = (form, codemod) => rewrites[form].filter(({ codemods }) => codemods.includes(codemod)).length;
-    const [explicit, scopes] = [count('explicit', 'symfony-explicit'), count('default', 'symfony-scoped')];
-    process.stderr.write(`${dialect}: ${explicit} explicit, ${scopes} scopes, ${deadlocks} deadlocks in the crowd.\n`);
-    expect(explicit).toBeGreaterThanOrEqual(0.4 * programs.length);
-    expect(scopes).toBeGreaterThanOrEqual(0.6 * programs.length);
-  });
-});
+describeWorkers('postgresql', isLong());
+describeWorkers('mariadb', isLong());

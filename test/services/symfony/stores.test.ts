@@ -106,18 +106,24 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
     });
 
     it.runIf(dialect === 'mariadb')("mends the connection after a deadlock in a released patch's flush", async () => {
-      // A rollback behind DBAL's back is what the server does after a deadlock.
+      // The rival has written more, so the server rolls the patch back.
       const result = await run(`
         if (!$db->getNestTransactionsWithSavepoints()) $db->setNestTransactionsWithSavepoints(true);
-        $this->em->getEventManager()->addEventListener('postPersist', new class ($db) {
-          public function __construct(private $db) {}
-          public function postPersist() { [$this->db->executeStatement('ROLLBACK'), throw new DomainException('Deadlock')]; }
-        });
-        $error = $this->attempt(fn () => $this->em->wrapInTransaction(fn () => [$this->save(1), $store(new OrderPlaced(1))]));
+        ['host' => $host, 'user' => $user, 'password' => $password, 'dbname' => $name, 'port' => $port] = $db->getParams();
+        $rival = new mysqli($host, $user, $password, $name, $port);
+        $rival->query('BEGIN');
+        $rival->query('INSERT INTO purchase (id) VALUES ('.implode('), (', range(100, 300)).')');
+        $error = $this->attempt(fn () => $this->em->wrapInTransaction(fn () => [
+          $this->save(1),
+          $store(new OrderPlaced(1)),
+          $rival->query('INSERT INTO purchase (id) VALUES (1)', MYSQLI_ASYNC),
+          $this->save(100),
+        ]));
+        [$rival->reap_async_query(), $rival->query('ROLLBACK')];
         $db->transactional(fn () => $db->insert('purchase', ['id' => 2]));
         return [$error, $db->getTransactionNestingLevel(), $seen()];`);
 
-      expect(result).toEqual(['Deadlock', 0, 1]);
+      expect(result).toEqual([expect.stringContaining('1213 Deadlock found'), 0, 1]);
     });
 
     it.runIf(hasNewMessenger).each([

@@ -13,7 +13,7 @@ final class Rival
     public Connection $observer;
     private ?\mysqli $client = null;
 
-    public function __construct(private array $params, private bool $isMariadb)
+    public function __construct(private array $params, private bool $isMysql)
     {
         $this->observer = DriverManager::getConnection($params);
     }
@@ -23,7 +23,7 @@ final class Rival
     {
         return match (true) {
             'locked' === $fault => $this->whileLocked($work),
-            $this->isMariadb && str_starts_with($fault, 'deadlock') => $this->againstDeadlock($run, $work),
+            $this->isMysql && str_starts_with($fault, 'deadlock') => $this->againstDeadlock($run, $work),
             default => $work(),
         };
     }
@@ -31,7 +31,7 @@ final class Rival
     private function whileLocked(\Closure $work): mixed
     {
         $this->observer->beginTransaction();
-        $this->observer->executeStatement($this->isMariadb ? 'DELETE FROM outbox' : 'LOCK outbox');
+        $this->observer->executeStatement($this->isMysql ? 'DELETE FROM outbox' : 'LOCK outbox');
         try {
             return $work();
         } finally {
@@ -43,7 +43,8 @@ final class Rival
     {
         ['host' => $host, 'user' => $user, 'dbname' => $name, 'port' => $port] = $this->params;
         $client = $this->client ??= new \mysqli($host, $user, $this->params['password'] ?? '', $name, $port);
-        foreach (['BEGIN', 'INSERT INTO ballast SELECT seq FROM seq_1_to_200', 'UPDATE gate SET passes = passes + 1 WHERE id = 2'] as $statement) {
+        $ballast = 'INSERT INTO ballast VALUES (' . implode('), (', range(1, 200)) . ')';
+        foreach (['BEGIN', $ballast, 'UPDATE gate SET passes = passes + 1 WHERE id = 2'] as $statement) {
             $client->query($statement);
         }
         $client->query("CALL close_cycle('$run')", \MYSQLI_ASYNC);

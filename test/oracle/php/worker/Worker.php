@@ -16,15 +16,15 @@ use Symfony\Component\Messenger\Exception\HandlerFailedException;
 /** Like Messenger's worker, it resets the entity manager after each message, and not the connection. */
 final class Worker
 {
-    private bool $isMariadb;
+    private bool $isMysql;
     private Rival $rival;
     private string $fault = '';
 
     public function __construct(private Connection $connection, private ManagerRegistry $doctrine, private Broker $broker)
     {
         $params = $connection->getParams();
-        $this->isMariadb = str_contains($params['driver'], 'mysql');
-        $this->rival = new Rival($params, $this->isMariadb);
+        $this->isMysql = str_contains($params['driver'], 'mysql');
+        $this->rival = new Rival($params, $this->isMysql);
     }
 
     /** @param array{controller: string, action: string, flags: array<string, bool>, fault: ?string, mayBreak: bool} $case */
@@ -70,7 +70,7 @@ final class Worker
         [$this->fault, $this->broker->sent, $this->broker->uncommitted] = [$fault, [], []];
         // A wait for the operator's lock never ends by itself.
         $this->connection->executeQuery(
-            $this->isMariadb
+            $this->isMysql
                 ? 'SET @run = ?, @fault = ?, SESSION innodb_lock_wait_timeout = 100000'
                 : "SELECT set_config('oracle.run', ?, false), set_config('oracle.fault', ?, false), set_config('deadlock_timeout', '20ms', false)",
             [$run, $fault],
