@@ -179,7 +179,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   ops: {
     usage: 'ops lag|failed|show|retry|purge|cut-over|parity [ids...] [flags]',
     about:
-      "Inspects and maintains the outbox and inbox tables. Rows change only with --write.\n'lag' shows the backlog, 'failed' lists failed messages, 'show' prints messages by id, and 'retry' makes failed ones pending again. 'purge' deletes old rows. 'cut-over' marks rows as sent if they were already published directly; run it before the relay first starts. 'parity' compares stored events with what the inboxes received.",
+      "Inspects and maintains the outbox and inbox tables. Rows change only with --write.\n'lag' shows the backlog, the median lag, the table's growth and the duplicates that inboxes dropped. 'failed' lists failed messages, 'show' prints messages by id, and 'retry' makes failed ones pending again. 'purge' deletes old rows. 'cut-over' marks rows as sent if they were already published directly; run it before the relay first starts. 'parity' compares stored events with what the inboxes received.",
     examples: [
       'ops lag',
       'ops show 01890a5d-ac96-774b-bcce-b302099a8057',

@@ -7,6 +7,7 @@ import type { NamedType } from './message-name.js';
 import type { ParityWindow, Sighting, StoredEvent, StoredEvents } from './parity.js';
 import type { Purged } from './purge.js';
 import type { Receipt, StoredMessage } from './show.js';
+import type { Trend } from './trend.js';
 
 /** What `status` and `ops` do in a database, by SQL or in MongoDB. `types` limits figures and cut-over to one service's rows. */
 export interface Operations {
@@ -31,6 +32,7 @@ export interface OutboxOperations extends Retention {
   countRetryable(selection: RetrySelection): Promise<Retryable>;
   retryFailed(selection: RetrySelection, options: BatchOptions): Promise<number>;
   listPendingNames(): Promise<readonly NamedType[]>;
+  readTrend(): Promise<Trend>;
   readMessage(id: string): Promise<StoredMessage | null>;
   readEvents(window: ParityWindow): Promise<StoredEvents>;
   markedInstant(): Promise<string | null>;

@@ -9,6 +9,7 @@ import { readEvents, readSightings } from './parity.js';
 import { countOldInbox, countSentOutbox, purgeInbox, purgeOutbox } from './purge.js';
 import { readMessage, readReceipts } from './show.js';
 import { findTable, requireTable } from './table.js';
+import { readTrend } from './trend.js';
 
 export function sqlOperations(plain: DatabaseConnection, tables: TablesConfig): Operations {
   const connection = forUsualColumns(plain, tables);
@@ -25,6 +26,7 @@ export function sqlOperations(plain: DatabaseConnection, tables: TablesConfig): 
         countRetryable: (selection) => countRetryable(table, selection),
         retryFailed: (selection, options) => retryFailed(table, selection, options),
         listPendingNames: () => listPendingNames(table),
+        readTrend: () => readTrend(table),
         readMessage: (id) => readMessage(table, id),
         readEvents: (window) => readEvents(table, window),
         markedInstant: () => markedInstant(table),

@@ -12,6 +12,7 @@ import type { TableRole } from '../../sql/tables.js';
 import type { Collection, MongodbConnection } from '../../check/schema/mongodb/connection.js';
 import { readInboxFigures, readOutboxFigures, unconfirmedNote } from './figures.js';
 import { count, inBatches, ofTypes, read } from './queries.js';
+import { readTrend } from './trend.js';
 
 /** The documents, as the runtime's `store/mongodb/rows.ts` stores them. */
 interface OutboxDocument {
@@ -87,6 +88,7 @@ export function mongodbOperations(connection: MongodbConnection, tables: TablesC
         ...failures(outbox),
         ...messages(outbox, now),
         ...cutOver(outbox, now, ofTypes(types)),
+        readTrend: async () => readTrend(outbox, await now()),
       };
     },
     async inbox() {

@@ -152,6 +152,9 @@ module.exports = { place, Order };
       expect(await run('ops lag')).toMatchObject({
         outbox: { types: [{ type: 'order.paid', pending: 0, failed: 1 }] },
         inbox: { consumers: [{ consumer: 'mail', messages: 2, duplicates: 1 }] },
+        lag: { medianSeconds: expect.any(Number), rows: expect.toSatisfy((rows: number) => rows >= 2) },
+        growth: { rowsInLastDay: expect.any(Number), oldestSentSeconds: expect.closeTo(12 * 86_400, -3) },
+        duplicates: { count: 1 },
       });
       expect((await run('ops failed')).messages).toMatchObject([{ id: failed, attempts: 10, lastError: 'refused' }]);
       expect(await run(`ops show ${fresh}`)).toMatchObject({

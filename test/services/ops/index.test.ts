@@ -3,6 +3,7 @@ import { withConnection, type Binding, type DatabaseConnection } from '../../../
 import { readFigures } from '../../../src/ops/figures.js';
 import { purgeOutbox } from '../../../src/ops/purge.js';
 import { requireTable } from '../../../src/ops/table.js';
+import { readTrend } from '../../../src/ops/trend.js';
 import { defaultTables } from '../../../src/sql/tables.js';
 import { isLong } from '../../repetitions.js';
 import { createTables, operatedDatabases, store, type Operated } from './operated.js';
@@ -82,6 +83,9 @@ describe.each(designs)(
 
     it.skipIf(!database.available)('ops lag, and each batch of a purge', async () => {
       const lag = await plansOf(database, (connection) => readFigures(connection, defaultTables));
+      const trend = await plansOf(database, async (connection) =>
+        readTrend(await requireTable(connection, defaultTables, 'outbox')),
+      );
       const stop = new AbortController();
       // A batch is a small part of these 10,000 rows, as it is in a real table: a larger one is read faster without an index.
       const purge = await plansOf(database, async (connection) =>
@@ -91,9 +95,9 @@ describe.each(designs)(
           onBatch: () => stop.abort(),
         }),
       );
-      expect([lag.length, purge.length]).toEqual([5, 2]);
+      expect([lag.length, trend.length, purge.length]).toEqual([5, 5, 2]);
       // Of what was sent, a partial index has nothing to show.
-      for (const plan of [...(partialIndex ? [] : lag), ...purge])
+      for (const plan of [...(partialIndex ? [] : [...lag, ...trend]), ...purge])
         expect(plan).not.toMatch(wholeTable[database.dialect]);
       // The pattern knows what it is to find.
       expect(

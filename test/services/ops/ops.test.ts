@@ -90,6 +90,39 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
     expect(await text({ action: 'lag' })).toContain('pending  4, the oldest for 2 h\n');
   });
 
+  it('lag shows the median lag, the growth, the failed rows and the duplicates', async () => {
+    expect(await ops({ action: 'lag' })).toMatchObject({
+      lag: { medianSeconds: null, rows: 0 },
+      growth: { rowsInLastDay: 0, isEstimated: false, oldestSentSeconds: null },
+    });
+    const change = (id: string, assignments: string): Promise<unknown> =>
+      database.rows(`UPDATE outbox SET ${assignments} WHERE id = ${database.id(id)}`);
+    for (const lag of [0, 10 * minute, 5 * hour]) {
+      const [id = ''] = await store(database, { status: 'sent', age: 6 * hour });
+      await change(id, `sent_at = ${database.ago(6 * hour - lag)}`);
+    }
+    const [cutOver = '', dropped = ''] = await store(database, { status: 'sent', age: 9 * day, count: 2 });
+    await change(cutOver, "last_error = 'delivered by the legacy publish; cut-over'");
+    await change(dropped, "last_error = 'dropped: low priority'");
+    const [leader = ''] = await store(database, { status: 'sent', age: 400 * day });
+    await change(leader, 'sent_at = NULL');
+    for (const status of ['pending', 'failed'] as const) await store(database, { status, age: hour });
+    for (const consumer of ['billing', 'mail'])
+      await receive(database, { ids: [randomUUID()], consumer, age: hour, duplicates: 2 });
+
+    expect(await ops({ action: 'lag' })).toMatchObject({
+      outbox: { failed: { count: 1 } },
+      lag: { medianSeconds: expect.closeTo(10 * minute, -2), rows: 3 },
+      growth: { rowsInLastDay: 5, isEstimated: false, oldestSentSeconds: expect.closeTo(9 * day, -3) },
+      duplicates: { count: 4, isCapped: false },
+    });
+    expect(await text({ action: 'lag' })).toContain(
+      'lag      10 min, the median of 3 sent rows\n' +
+        'growth   5 rows in the last day; the oldest sent row is 9 d old\n' +
+        'copies   4 dropped by inboxes\n',
+    );
+  });
+
   it('the figures of empty tables, and of missing ones', async () => {
     const figures = () => withConnection(database.url, (connection) => readFigures(connection, defaultTables));
     expect(await figures()).toEqual({
