@@ -435,8 +435,8 @@ class Outbox implements OutboxInterface
         );
         $this->scopes->noteStored($stamp, fn(array $ids): array => $this->findExisting($ids));
         if (null !== $this->rowCheck && $this->scopes->tracer->isOn()) {
-            $check = $this->rowCheck->prepare($stamp->getEventId(), $envelope->getMessage(), $destination);
-            $this->scopes->tracer->noteRow($stamp, $check);
+            $prepare = fn() => $this->rowCheck->prepare($stamp->getEventId(), $envelope->getMessage(), $destination);
+            $this->scopes->tracer->noteRow($stamp, $this->scopes->runAside($prepare));
         }
 
         return $envelope->withoutAll(Settings::stampClass())->with($stamp);

@@ -52,6 +52,12 @@ final class RecoveryMode
         return !self::isPresent() || (self::relays() && true === self::read('needs_cut_over'));
     }
 
+    /** Whether a row loses its message when it is marked as sent. */
+    public static function clearsSent(): bool
+    {
+        return 'off' !== ScopeSwitch::readVariable('OUTBOX_CLEAR_SENT');
+    }
+
     public static function keepSentDays(): int
     {
         return self::read('keep_sent_days');

@@ -151,6 +151,7 @@ const relay = [
   'Relay/AmqpPipeline.php',
   'Relay/AmqpProbe.php',
   'Relay/Leader.php',
+  'Relay/EmptiedRowException.php',
   'Relay/Lifetime.php',
   'Relay/LifetimeEndedException.php',
   'Relay/Metrics.php',

@@ -20,10 +20,7 @@ export function describeAlert({ orm }: Pick<ServiceConfig, 'orm'>): string {
       ? "'outbox_pending_seconds' of 'bin/console app:outbox:metrics' is above 120"
       : "the metric 'outbox_pending_seconds' stays above 30 for a minute";
   const queuing = orm === 'doctrine' ? '' : ' A client that queues its sends in an outage still makes requests wait.';
-  const kept =
-    orm === 'doctrine'
-      ? 'A row keeps its whole message, by default for 14 days after its send.'
-      : 'A sent row keeps no message: to be able to send events again, set OUTBOX_CLEAR_SENT=off beforehand.';
+  const kept = 'A sent row keeps no message: to be able to send events again, set OUTBOX_CLEAR_SENT=off beforehand.';
   return `Events can wait in the outbox while no request fails, so alert when ${sign}.${queuing} ${kept}`;
 }
 

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Command;
 
+use Outboxify\Bundle\Storage\DoctrineOutboxRepository;
 use Outboxify\Bundle\Storage\OutboxRepository;
 use Symfony\Component\Console\Attribute\AsCommand;
 use Symfony\Component\Console\Command\Command;
@@ -17,7 +18,7 @@ final class RetryFailedCommand extends Command
 {
     private const BATCH_SIZE = 1000;
 
-    public function __construct(private OutboxRepository $repository)
+    public function __construct(private OutboxRepository $repository, private DoctrineOutboxRepository $table)
     {
         parent::__construct();
     }
@@ -41,7 +42,14 @@ final class RetryFailedCommand extends Command
             $total += $count = $this->repository->retryFailed(self::BATCH_SIZE, $ids, $type);
         } while (self::BATCH_SIZE === $count);
         $output->writeln(sprintf('%d failed messages are pending again.', $total));
+        $emptied = $this->table->countEmptied($ids, $type);
+        if ($emptied > 0) {
+            $output->writeln(
+                "$emptied rows are refused: they lost their message when they were first sent. Delete them. " .
+                    'To send events again in future, set OUTBOX_CLEAR_SENT=off.',
+            );
+        }
 
-        return $total < \count(array_unique($ids)) ? self::FAILURE : self::SUCCESS;
+        return $emptied > 0 || $total < \count(array_unique($ids)) ? self::FAILURE : self::SUCCESS;
     }
 }

@@ -94,7 +94,7 @@ final class Recovery
         $rows = $this->table->findNoted(self::ROWS_PER_STATEMENT, $options->graceMs, $this->relay->skippedTypes());
         $routed = array_filter($rows, fn(array $row): bool => $this->relay->isKnown($row['type']));
         $settled = array_filter($routed, static fn(array $row): bool => !LegacyNotes::isUnconfirmed($row['note']));
-        $this->table->close(array_column($settled, 'id'), $options->clearsSent);
+        $this->table->close(array_column($settled, 'id'));
         $unconfirmed = \count($routed) - \count($settled);
 
         return [\count($rows) - $unconfirmed, $unconfirmed > 0 || [] !== $backlogs];

@@ -162,9 +162,6 @@ final class Relay
                     $this->repository->markSent($sent);
                 }
                 $this->backPressure?->markDropped($dropped);
-                if ($options->clearsSent) {
-                    $this->table->clearPayloads([...$sent, ...array_column($dropped, 'id')]);
-                }
                 $this->recordFailures($options);
                 if ($options->recovers) {
                     $this->renewHolds();
@@ -333,7 +330,13 @@ final class Relay
     /** @return array{Envelope, Destination} */
     private function restore(OutboxRow $row): array
     {
-        [$envelope, $destination] = $this->factory->restore($row);
+        try {
+            [$envelope, $destination] = $this->factory->restore($row);
+        } catch (\UnexpectedValueException $error) {
+            throw OutboxRow::EMPTIED === $row->payload
+                ? new EmptiedRowException('its message was removed when it was first sent')
+                : $error;
+        }
         // A message that has left in time is only waiting to be marked.
         $hasLeft = isset($this->delivered[$row->id]) && ($this->sentAhead[$row->id] ?? false);
 
@@ -351,9 +354,12 @@ final class Relay
 
             return false;
         } catch (\Throwable $error) {
-            $this->noteFailure($row, $error, $options);
+            // takesAnother() may have sent and marked it, before its large payload was read for this turn.
+            if (!($error instanceof EmptiedRowException && isset($this->delivered[$row->id]))) {
+                $this->noteFailure($row, $error, $options);
 
-            return false;
+                return false;
+            }
         }
         unset($this->delivered[$row->id]);
         $this->metrics->addPublished($row);
@@ -651,6 +657,7 @@ final class Relay
     private static function isFinal(OutboxRow $row, \Throwable $error, RelayOptions $options): bool
     {
         return $row->attempts + 1 >= $options->maxAttempts ||
+            $error instanceof EmptiedRowException ||
             $error instanceof LifetimeEndedException ||
             ($error instanceof RefusedException && null === $row->waitsFor);
     }
@@ -658,7 +665,9 @@ final class Relay
     /** Such failures are logged once for a batch. */
     private static function strikesMany(\Throwable $error): bool
     {
-        return $error instanceof LifetimeEndedException || $error instanceof RefusedException;
+        return $error instanceof EmptiedRowException ||
+            $error instanceof LifetimeEndedException ||
+            $error instanceof RefusedException;
     }
 
     private function recordFailures(RelayOptions $options): void

@@ -35,7 +35,6 @@ final class RelayOptions
         public array $lowPriorityTypes,
         public int $lowPriorityLagMs,
         public float $lowPriorityRate,
-        public bool $clearsSent,
         /** Only rows whose own send was not confirmed are sent. */
         public bool $recovers,
         public int $graceMs,
@@ -72,6 +71,8 @@ final class RelayOptions
         $word = static fn(string $name, string ...$words): string => '' === $read($name)
             ? $words[0]
             : self::word($name, $read($name), $words);
+        // RecoveryMode reads it, and would take a mistyped value for `on`.
+        $word('OUTBOX_CLEAR_SENT', 'on', 'off');
         $graceMs = $number('OUTBOX_RECOVERY_GRACE_MS', RecoveryMode::graceMs(), 0);
 
         return new self(
@@ -92,7 +93,6 @@ final class RelayOptions
             preg_split('/[\s,]+/', $read('OUTBOX_LOW_PRIORITY_TYPES'), -1, \PREG_SPLIT_NO_EMPTY),
             $number('OUTBOX_LOW_PRIORITY_LAG_MS', 60000),
             self::rate($read('OUTBOX_LOW_PRIORITY_RATE')),
-            'on' === $word('OUTBOX_CLEAR_SENT', 'off', 'on'),
             $recovers,
             $graceMs,
             $number('OUTBOX_RECOVERY_MAX_AGE_HOURS', 24),

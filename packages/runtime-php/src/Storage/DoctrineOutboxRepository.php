@@ -264,18 +264,18 @@ final class DoctrineOutboxRepository implements OutboxRepository
     /** @param string[] $ids */
     public function markDropped(array $ids): void
     {
-        $this->update($ids, "status = 'sent', sent_at = {$this->now()}, last_error = 'dropped: low priority'");
+        $this->update($ids, "{$this->asSent()}, last_error = 'dropped: low priority'");
     }
 
     public function markSent(array $ids): void
     {
-        $this->update($ids, "status = 'sent', sent_at = {$this->now()}, last_error = NULL");
+        $this->update($ids, "{$this->asSent()}, last_error = NULL");
     }
 
     /** @param string[] $ids */
     public function markRecovered(array $ids): void
     {
-        $this->update($ids, "status = 'sent', sent_at = {$this->now()}, last_error = ?", [LegacyNotes::RECOVERED]);
+        $this->update($ids, "{$this->asSent()}, last_error = ?", [LegacyNotes::RECOVERED]);
     }
 
     /**
@@ -283,16 +283,9 @@ final class DoctrineOutboxRepository implements OutboxRepository
      *
      * @param string[] $ids
      */
-    public function close(array $ids, bool $clearsPayload): void
+    public function close(array $ids): void
     {
-        $changes = "status = 'sent', sent_at = {$this->now()}" . ($clearsPayload ? ", payload = '{}'" : '');
-        $this->update($ids, $changes, [], "AND status = 'pending'");
-    }
-
-    /** @param string[] $ids */
-    public function clearPayloads(array $ids): void
-    {
-        $this->update($ids, "payload = '{}'", [], "AND status = 'sent'");
+        $this->update($ids, $this->asSent(), [], "AND status = 'pending'");
     }
 
     public function reschedule(string $id, int $attempts, string $error, int $delayInSeconds): void
@@ -317,13 +310,11 @@ final class DoctrineOutboxRepository implements OutboxRepository
 
     public function retryFailed(int $limit, array $ids = [], ?string $type = null): int
     {
-        $filter =
-            ([] === $ids ? '' : " AND id IN ({$this->sql->ids($ids)})") .
-            (null === $type ? '' : " AND $this->typeColumn = ?");
+        [$isFailed, $values] = $this->selectFailed($ids, $type);
         $failed = $this->selectIds(
             $this->sql->tableByStatus(Settings::outboxTable()),
-            "status = 'failed'$filter ORDER BY occurred_at LIMIT $limit",
-            null === $type ? [] : [$type],
+            "$isFailed AND NOT ({$this->isEmptied()}) ORDER BY occurred_at LIMIT $limit",
+            $values,
         );
         // Without its `last_error`, recovery would leave the row to the relay.
         $note = 'CASE WHEN ' . LegacyNotes::IS_UNCONFIRMED . " THEN '" . LegacyNotes::RETRIED . "' END";
@@ -333,6 +324,22 @@ final class DoctrineOutboxRepository implements OutboxRepository
             "status = 'pending', attempts = 0, last_error = $note, available_at = {$this->now()}",
             [],
             "AND status = 'failed'",
+        );
+    }
+
+    /**
+     * Counts the failed rows that retryFailed() refuses, since they have no message.
+     *
+     * @param string[] $ids none for all
+     */
+    public function countEmptied(array $ids, ?string $type): int
+    {
+        [$isFailed, $values] = $this->selectFailed($ids, $type);
+        $table = $this->sql->tableByStatus(Settings::outboxTable());
+
+        return (int) $this->connection()->fetchOne(
+            "SELECT COUNT(*) FROM $table WHERE $isFailed AND {$this->isEmptied()}",
+            $values,
         );
     }
 
@@ -394,6 +401,33 @@ final class DoctrineOutboxRepository implements OutboxRepository
         return "{$this->excluding($exceptTypes)} ORDER BY $order LIMIT $limit";
     }
 
+    /**
+     * @param string[] $ids
+     *
+     * @return array{string, list<string>} a condition and its values
+     */
+    private function selectFailed(array $ids, ?string $type): array
+    {
+        $isFailed = "status = 'failed'" . ([] === $ids ? '' : " AND id IN ({$this->sql->ids($ids)})");
+
+        return null === $type ? [$isFailed, []] : ["$isFailed AND $this->typeColumn = ?", [$type]];
+    }
+
+    private function isEmptied(): string
+    {
+        return "{$this->payloadAsText()} = '" . OutboxRow::EMPTIED . "'";
+    }
+
+    private function payloadAsText(): string
+    {
+        return $this->sql->isPostgresql() ? 'payload::text' : $this->sql->json('payload');
+    }
+
+    private function asSent(): string
+    {
+        return OutboxRow::toSentAssignments($this->now());
+    }
+
     /** The stored times are rounded down, so a row may look up to a second older than it is. */
     private function isPast(int $graceMs): string
     {
@@ -416,7 +450,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
             $table = $this->sql->tableById(Settings::outboxTable());
             $isDue .= " AND id IN ({$this->sql->ids(array_map([EventId::class, 'fromHex'], $found))})";
         }
-        $text = $this->sql->isPostgresql() ? 'payload::text' : $this->sql->json('payload');
+        $text = $this->payloadAsText();
         $isSmall = "LENGTH($text) <= " . self::MAX_INLINE_LENGTH;
         // On the relay's rows, `ops retry` writes 'retried', and the console command leaves no `last_error`.
         $marks = "'retried', '" . LegacyNotes::RETRIED . "'";

@@ -10,7 +10,6 @@ use Outboxify\Bundle\Doctrine\Sql;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\EventId;
 use Outboxify\Bundle\RecoveryMode;
-use Outboxify\Bundle\Scope\ScopeSwitch;
 use Outboxify\Bundle\Settings;
 
 /**
@@ -151,8 +150,7 @@ final class LegacyNotes
         $isOpen = "id IN ({$this->sql->ids($ids)}) AND status = 'pending' AND (last_error IS NULL OR $hasNoError)";
         $update = "UPDATE $table SET last_error = '$note'";
         if (self::SENT === $note && RecoveryMode::recovers()) {
-            $update .= ", status = 'sent', sent_at = {$this->now()}";
-            $update .= 'on' === ScopeSwitch::readVariable('OUTBOX_CLEAR_SENT') ? ", payload = '{}'" : '';
+            $update .= ', ' . OutboxRow::toSentAssignments($this->now());
         }
         if (!$this->sql->isMysql()) {
             $connection->executeStatement(

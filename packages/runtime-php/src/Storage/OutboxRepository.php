@@ -37,7 +37,7 @@ interface OutboxRepository
     public function markFailed(string $id, int $attempts, string $error): void;
 
     /**
-     * Makes up to $limit failed rows pending again, and returns their number.
+     * Makes up to $limit failed rows pending again, and returns their number. An emptied row stays failed.
      *
      * @param string[] $ids none for all
      */

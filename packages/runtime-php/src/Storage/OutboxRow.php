@@ -4,12 +4,16 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Storage;
 
+use Outboxify\Bundle\RecoveryMode;
 use Symfony\Component\DependencyInjection\Attribute\Exclude;
 
 /** A row of the outbox. It is no entity: rows are written through DBAL, which also works during a flush. */
 #[Exclude]
 final class OutboxRow
 {
+    /** The payload of a row that has lost its message when it was marked as sent. */
+    public const EMPTIED = '{}';
+
     /** What the row is inserted with in `last_error`: see LegacyNotes. */
     public ?string $legacyNote = null;
 
@@ -45,6 +49,14 @@ final class OutboxRow
         int $ageInSeconds = 0,
     ): self {
         return new self($id, $type, $aggregateType, $aggregateId, $payload, $attempts, $ageInSeconds);
+    }
+
+    /** @internal returns the SQL that marks a row as sent. It also empties the row, so that no crash comes between */
+    public static function toSentAssignments(string $now): string
+    {
+        $emptying = RecoveryMode::clearsSent() ? ", payload = '" . self::EMPTIED . "'" : '';
+
+        return "status = 'sent', sent_at = $now$emptying";
     }
 
     /** Makes each use of `$payload` call $read, so that a batch does not hold all its large payloads in memory. */

@@ -32,19 +32,26 @@ final class RowCheck
         $mapping = $this->whitelist->findMapping($message::class);
         // An integration event differs from its message by design.
         $original = null !== $mapping && $mapping::isPublished() ? null : serialize($message);
+        // The mark may have emptied the row by the time of the check.
+        $row = $this->read($id);
 
-        return fn(): string => $this->check($id, $original, $destination);
+        return fn(): string => false === $row || false === $this->read($id)
+            ? 'missing'
+            : $this->check($id, $row, $original, $destination);
     }
 
-    private function check(string $id, ?string $original, Destination $destination): string
+    /** @return array{string, string}|false the type and the payload */
+    private function read(string $id): array|false
     {
-        $row = $this->entityManager->getConnection()->fetchNumeric(
+        return $this->entityManager->getConnection()->fetchNumeric(
             "SELECT $this->typeColumn, {$this->sql->json('payload')}
             FROM {$this->sql->table(Settings::outboxTable())} WHERE id = {$this->sql->id($id)}",
         );
-        if (false === $row) {
-            return 'missing';
-        }
+    }
+
+    /** @param array{string, string} $row */
+    private function check(string $id, array $row, ?string $original, Destination $destination): string
+    {
         try {
             [$envelope, $target] = $this->factory->restore(OutboxRow::create($id, $row[0], '', '', $row[1]));
             if (null !== $target->port) {
