@@ -421,9 +421,7 @@ class Outbox implements OutboxInterface
         bool $isQuiet = false,
     ): Envelope {
         $notes = $this->legacyNotes;
-        if ($alsoSends && RecoveryMode::recovers()) {
-            $destination->server = $this->servers?->describe($destination->transports);
-        }
+        $destination->server = $this->servers?->describe($destination->transports);
         $note = $alsoSends && null !== $notes ? self::firstNote($envelope, $destination) : null;
         $insert = fn(): object => $this->insertWithFreeId($envelope, $destination, $note, $isQuiet && $alsoSends);
         $stamp = $isQuiet ? $insert() : $this->transactions->storeMessage($insert);

@@ -12,9 +12,10 @@ final class OtherServerException extends \RuntimeException
 
     public static function create(string $description, string $meant, string $own): self
     {
+        $alias = explode(',', $meant)[0] . '=' . explode(',', $own)[0];
         $error = new self(
-            "Recovery leaves the messages for $meant alone, since this process sends to $own. " .
-                "If both are one server, set OUTBOX_SAME_SERVERS=$meant=$own.",
+            "The messages for $meant stay in the outbox, since this process sends to $own. " .
+                "If both are one server, set OUTBOX_SAME_SERVERS=$alias.",
         );
         $error->description = $description;
 

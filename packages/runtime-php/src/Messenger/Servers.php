@@ -38,7 +38,7 @@ final class Servers implements TransportFactoryInterface
     }
 
     /**
-     * Returns what a row says about its servers, such as `async=rabbit:5672&audit=redis:6379`.
+     * Returns what a row says about its servers, such as `async=rabbit:5672&audit=redis-1:6379,redis-2:6379`.
      *
      * @param string[] $transports
      */
@@ -56,17 +56,48 @@ final class Servers implements TransportFactoryInterface
         $own = $this->addresses[$transport] ?? null;
         foreach (null === $own ? [] : explode('&', $description) as $pair) {
             [$name, $meant] = explode('=', $pair, 2) + [1 => ''];
-            if ($name === $transport && !self::areSame($meant, $own)) {
+            if ($name === $transport && !self::overlap($meant, $own)) {
                 throw OtherServerException::create($description, $meant, $own);
             }
         }
     }
 
-    /** Returns the host and port, with RabbitMQ's virtual host or the account of SQS. It has no credentials. */
+    /** Returns the hosts of a DSN, with commas between them, or null if one cannot be read. */
     private static function toAddress(string $dsn): ?string
     {
-        // The nodes of a cluster may be listed in any order.
-        $url = str_contains($dsn, ',') ? false : parse_url($dsn);
+        $hosts = array_map(static fn(string $url): ?string => self::toHost($url), self::listUrls($dsn));
+        sort($hosts);
+
+        return [] === $hosts || \in_array(null, $hosts, true) ? null : implode(',', array_unique($hosts));
+    }
+
+    /**
+     * A cluster is written `redis://a,redis://b`, `kafka://a,b` or `redis:?host[a]&host[b]`.
+     *
+     * @return list<string> a URL for each host, without credentials
+     */
+    private static function listUrls(string $dsn): array
+    {
+        $urls = [];
+        foreach (preg_split('~,(?=[a-z][\w+.-]*://)~i', $dsn) as $url) {
+            // A further `@` before the query may end a password, of which no part must be stored.
+            if (1 !== preg_match('~^([\w+.-]+):(?://(?:[^/?#]*@)?([^/?#]*))?([^?@]*)(\?.*)?$~Ds', $url, $parts)) {
+                return [];
+            }
+            [, $scheme, $authority, $path, $query] = $parts + [4 => ''];
+            preg_match_all('/[?&]host\[([^\]]+)\]/', $query, $listed);
+            foreach ('' === $authority ? $listed[1] : explode(',', $authority) as $host) {
+                $urls[] = "$scheme://$host$path";
+            }
+        }
+
+        return $urls;
+    }
+
+    /** Returns the host and port, with RabbitMQ's virtual host or the account of SQS. */
+    private static function toHost(string $given): ?string
+    {
+        $url = parse_url($given);
         if (!isset($url['scheme'], $url['host']) || \in_array($url['scheme'], ['doctrine', 'in-memory'], true)) {
             return null;
         }
@@ -76,6 +107,19 @@ final class Servers implements TransportFactoryInterface
             \in_array($url['scheme'], ['amqp', 'amqps', 'https'], true) && '' !== trim(urldecode($segment), '/');
 
         return strtolower($url['host']) . (null === $port ? '' : ":$port") . ($hasTenant ? "/$segment" : '');
+    }
+
+    private static function overlap(string $meant, string $own): bool
+    {
+        foreach (explode(',', $meant) as $one) {
+            foreach (explode(',', $own) as $other) {
+                if (self::areSame($one, $other)) {
+                    return true;
+                }
+            }
+        }
+
+        return false;
     }
 
     /** `OUTBOX_SAME_SERVERS` has `=` between the names of one server, and commas between servers. `*` is any name. */

@@ -89,7 +89,7 @@ final class OrderedRows implements RowOrder
         $isDue =
             "status = 'pending' AND available_at <= {$this->sql->now(Settings::outboxTable(), 'occurred_at')}" .
             ($options->runsBesideRecovery ? ' AND ' . LegacyNotes::IS_FOR_RELAY : '') .
-            self::except(Settings::outboxTypeColumn(), $exceptTypes);
+            $this->repository->excluding($exceptTypes);
         $isWanted = $isCurrent . self::except($key, $exceptAggregates);
         $values = [...$exceptTypes, ...$exceptAggregates];
         // Only the oldest seconds are sorted, and more of them if their rows are held up.

@@ -465,9 +465,7 @@ final class Relay
         RelayOptions $options,
     ): ?\Throwable {
         try {
-            if ($options->recovers) {
-                $this->publisher->assertServer($envelope, $destination, $target);
-            }
+            $this->publisher->assertServer($envelope, $destination, $target);
             if (isset($this->refused[$row->id][$target])) {
                 unset($this->refused[$row->id]);
 
