@@ -255,7 +255,7 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         expect([refused, await states()]).toEqual([true, []]);
       });
 
-      it('gives up a row after a day, until it is retried', async () => {
+      it('gives up a row after a day, until it is retried, but not one of a backlog', async () => {
         await during('async.down', () => place([1]));
         await shop.run(`${unsent}(new OrderPlaced(2));`);
         await shop.age('outbox', ['occurred_at', 'available_at'], 25 * 3600);
@@ -263,7 +263,7 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         expect(await states()).toEqual([waits('async'), `pending ${unconfirmed}`]);
         await work();
         const givenUp: unknown = expect.stringMatching(/^failed .*24 hours.*outboxify ops retry/);
-        expect([orders(), await states()]).toEqual([[], [givenUp, givenUp]]);
+        expect([orders(), await states()]).toEqual([[1], ['sent recovered', givenUp]]);
         await shop.outboxify('ops', 'retry', '--all', '--db', shop.database.url, '--write');
         // The column has whole seconds, and the database may round the time of the retry up.
         await shop.age('outbox', ['available_at'], 1);

@@ -219,6 +219,7 @@ final class QuietScopes
             $this->logger?->error('Could not send a message that stays in the outbox: {error}', [
                 'error' => SendError::describe($error),
             ]);
+            $this->scopes->noteHiddenError($publish->rowIds);
         }
     }
 

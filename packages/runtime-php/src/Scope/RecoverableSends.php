@@ -59,6 +59,7 @@ final class RecoverableSends
                 'target' => $destination,
                 'error' => SendError::describe($error),
             ]);
+            $this->scopes->noteHiddenError($publish->rowIds);
         }
     }
 

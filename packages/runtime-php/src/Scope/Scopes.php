@@ -15,6 +15,7 @@ use Outboxify\Bundle\Messenger\AfterCommitSubscriber;
 use Outboxify\Bundle\Messenger\DeduplicationLocks;
 use Outboxify\Bundle\Messenger\SendError;
 use Outboxify\Bundle\Settings;
+use Outboxify\Bundle\Storage\LegacyNotes;
 use Outboxify\Bundle\Trace\TracedMessage;
 use Outboxify\Bundle\Trace\Tracer;
 use Psr\Log\LoggerInterface;
@@ -52,6 +53,7 @@ final class Scopes
         ?Tracer $tracer = null,
         ?EventDispatcherInterface $events = null,
         private ?EntityManagerInterface $entityManager = null,
+        private ?LegacyNotes $legacyNotes = null,
     ) {
         $this->tracer = $tracer ?? new Tracer();
         $this->stored = new \WeakMap();
@@ -168,6 +170,16 @@ final class Scopes
                 default => $work(),
             },
         );
+    }
+
+    /** @param string[] $ids rows whose send has failed with only a log line */
+    public function noteHiddenError(array $ids): void
+    {
+        try {
+            $this->runAside(fn() => $this->legacyNotes?->noteHiddenError($ids));
+        } catch (\Throwable) {
+            // Recovery still sends them within its age limit.
+        }
     }
 
     public function afterCommit(callable $call): void
@@ -524,6 +536,7 @@ final class Scopes
                         'class' => $send->describe(),
                         'error' => SendError::describe($error),
                     ]);
+                    $this->noteHiddenError(array_filter($send->rowIds));
                 }
             }
         }

@@ -209,7 +209,8 @@ final class DoctrineOutboxRepository implements OutboxRepository
     }
 
     /**
-     * Returns the unconfirmed rows that have been due for longer than $hours. A retry starts that time again.
+     * Returns the unconfirmed rows that have been due for longer than $hours, as those of a restored dump have. A
+     * backlog, a retry, a rejection and an error that the code did not get leave another `last_error`.
      *
      * @param string[] $exceptTypes
      *
@@ -222,13 +223,9 @@ final class DoctrineOutboxRepository implements OutboxRepository
             "SELECT {$this->sql->hex('id')} AS hex_id, $this->typeColumn FROM {$this->sql->tableByStatus(
                 Settings::outboxTable(),
             )}
-            WHERE status = 'pending' AND occurred_at < $before AND " .
-                LegacyNotes::IS_UNCONFIRMED .
-                "
-            AND (available_at < $before OR " .
-                LegacyNotes::IS_WAITING .
-                ") {$this->oldest($limit, $exceptTypes)}",
-            array_values($exceptTypes),
+            WHERE status = 'pending' AND occurred_at < $before AND available_at < $before AND last_error = ?
+            {$this->oldest($limit, $exceptTypes)}",
+            [LegacyNotes::NOT_CONFIRMED, ...array_values($exceptTypes)],
         );
 
         return array_combine(array_map([EventId::class, 'fromHex'], array_column($rows, 0)), array_column($rows, 1));

@@ -24,6 +24,7 @@ final class LegacyNotes
     public const CANNOT_BE_CONFIRMED = 'legacy publish: cannot be confirmed';
     public const RECOVERED = 'recovered';
     public const RETRIED = self::NOT_CONFIRMED . '; retried';
+    private const ONLY_LOGGED = self::NOT_CONFIRMED . '; its error was only logged';
 
     /** A failed recovery adds its reason to `last_error`. */
     public const IS_UNCONFIRMED = "last_error LIKE '" . self::NOT_CONFIRMED . "%'";
@@ -117,6 +118,19 @@ final class LegacyNotes
     }
 
     /**
+     * Notes that the code did not get the error of a send, so that recovery sends these rows whatever their age.
+     *
+     * @param string[] $ids
+     */
+    public function noteHiddenError(array $ids): void
+    {
+        if ([] !== $ids && RecoveryMode::recovers()) {
+            $isUntried = "last_error = '" . self::NOT_CONFIRMED . "'";
+            $this->lockLimit->run(fn() => $this->update($ids, "last_error = '" . self::ONLY_LOGGED . "'", $isUntried));
+        }
+    }
+
+    /**
      * @param string[] $ids
      *
      * @return string[]
@@ -144,14 +158,25 @@ final class LegacyNotes
             return;
         }
         $wasSent = self::NOT_CONFIRMED !== $note;
+        $hasNoError = $wasSent ? self::IS_UNCONFIRMED : "last_error = '" . self::NOT_CONFIRMED . "'";
+        $changes = "last_error = '$note'";
+        if (self::SENT === $note && RecoveryMode::recovers()) {
+            $changes .= ', ' . OutboxRow::toSentAssignments($this->now());
+        }
+        $this->update($ids, $changes, "(last_error IS NULL OR $hasNoError)");
+    }
+
+    /**
+     * Changes the pending rows that meet the condition, and that no relay holds.
+     *
+     * @param string[] $ids
+     */
+    private function update(array $ids, string $changes, string $condition): void
+    {
         $connection = $this->entityManager->getConnection();
         $table = $this->sql->tableById(Settings::outboxTable());
-        $hasNoError = $wasSent ? self::IS_UNCONFIRMED : "last_error = '" . self::NOT_CONFIRMED . "'";
-        $isOpen = "id IN ({$this->sql->ids($ids)}) AND status = 'pending' AND (last_error IS NULL OR $hasNoError)";
-        $update = "UPDATE $table SET last_error = '$note'";
-        if (self::SENT === $note && RecoveryMode::recovers()) {
-            $update .= ', ' . OutboxRow::toSentAssignments($this->now());
-        }
+        $isOpen = "id IN ({$this->sql->ids($ids)}) AND status = 'pending' AND $condition";
+        $update = "UPDATE $table SET $changes";
         if (!$this->sql->isMysql()) {
             $connection->executeStatement(
                 "$update WHERE id IN (SELECT id FROM $table WHERE $isOpen {$this->sql->skipLocked()})",
