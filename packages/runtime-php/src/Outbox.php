@@ -474,6 +474,7 @@ class Outbox implements OutboxInterface
         $store = function (object $stamp) use ($envelope, $destination, $legacyNote, $mayBeSkipped): bool {
             $row = $this->factory->create($stamp->getEventId(), $envelope, $destination, $mayBeSkipped);
             $row->legacyNote = $legacyNote;
+            $row->mustBeMarkable = $mayBeSkipped && RecoveryMode::recovers();
 
             return $this->repository->store($row);
         };

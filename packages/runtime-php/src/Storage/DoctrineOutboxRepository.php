@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Storage;
 
 use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\DBAL\Exception\UniqueConstraintViolationException;
 use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Doctrine\Sql;
@@ -23,6 +24,8 @@ final class DoctrineOutboxRepository implements OutboxRepository
 
     /** In bytes. The lowest default of `max_allowed_packet` is 1 MB. */
     private const ALWAYS_FITS = 400_000;
+
+    private const MYSQL_OUT_OF_RANGE = 1690;
 
     private string $typeColumn;
     private string $aggregateColumns;
@@ -46,9 +49,14 @@ final class DoctrineOutboxRepository implements OutboxRepository
             return false;
         }
         $payload = str_starts_with($message->payload, '{"') ? $this->sql->withStoredAt() : '?';
+        // A locking read needs the right to update, even if it reads nothing.
+        $status =
+            $message->mustBeMarkable && $this->sql->isPostgresql()
+                ? "COALESCE((SELECT status FROM {$this->table()} WHERE false FOR UPDATE), 'pending')"
+                : "'pending'";
         $insert = "INSERT INTO {$this->table()}
             (id, $this->aggregateColumns, $this->typeColumn, payload, occurred_at, available_at, status, last_error)
-            VALUES ({$this->sql->id($message->id)}, ?, ?, ?, $payload, {$this->now()}, {$this->now()}, 'pending', ?)";
+            VALUES ({$this->sql->id($message->id)}, ?, ?, ?, $payload, {$this->now()}, {$this->now()}, $status, ?)";
         $values = [
             $message->aggregateType,
             $message->aggregateId,
@@ -57,15 +65,27 @@ final class DoctrineOutboxRepository implements OutboxRepository
             $message->legacyNote,
         ];
         $this->assertFitsInPacket($values[3]);
+        $ifTaken = match (true) {
+            // An error would abort the transaction.
+            $this->sql->isPostgresql() => ' ON CONFLICT DO NOTHING',
+            // This needs the right to update. It overflows, since a row that is left as it is can count like an insert.
+            $this->sql->isMysql() && $message->mustBeMarkable
+                => ' ON DUPLICATE KEY UPDATE attempts = EXP(1000 + attempts)',
+            default => '',
+        };
         try {
-            // On PostgreSQL an error would abort the transaction.
-            return $this->connection()->executeStatement(
-                $this->sql->isPostgresql() ? "$insert ON CONFLICT DO NOTHING" : $insert,
-                $values,
-            ) > 0;
+            return $this->connection()->executeStatement($insert . $ifTaken, $values) > 0;
         } catch (UniqueConstraintViolationException) {
             return false;
+        } catch (DriverException $error) {
+            return self::MYSQL_OUT_OF_RANGE === self::readCode($error) ? false : throw $error;
         }
+    }
+
+    /** DBAL 2 has a method of its own for the driver's code. */
+    private static function readCode(DriverException $error): int
+    {
+        return (int) (method_exists($error, 'getErrorCode') ? $error->getErrorCode() : $error->getCode());
     }
 
     /** MySQL answers a statement that is too large by closing the connection, which would lose the caller's write. */

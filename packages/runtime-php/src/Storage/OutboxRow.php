@@ -17,6 +17,9 @@ final class OutboxRow
     /** What the row is inserted with in `last_error`: see LegacyNotes. */
     public ?string $legacyNote = null;
 
+    /** Whether the insert fails for a user who may not update the table. Recovery would repeat each such row. */
+    public bool $mustBeMarkable = false;
+
     /** The transport or port in whose backlog recovery has found the row. */
     public ?string $waitsFor = null;
 
