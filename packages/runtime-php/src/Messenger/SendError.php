@@ -8,6 +8,7 @@ namespace Outboxify\Bundle\Messenger;
 final class SendError
 {
     private const MAX_LENGTH = 300;
+    private const STATEMENT_FOLLOWS = "An exception occurred while executing '";
 
     /** ACCESS_REFUSED and PRECONDITION_FAILED. */
     private const AMQP_REJECTIONS = [403, 406];
@@ -34,12 +35,33 @@ final class SendError
     /** Returns the error for a log. Clients quote the message after their first line, or as a statement's values. */
     public static function describe(\Throwable $error): string
     {
+        // DBAL 2 begins with the statement, and the driver's error has only the reason.
+        if (null !== $error->getPrevious() && str_starts_with($error->getMessage(), self::STATEMENT_FOLLOWS)) {
+            return self::describe($error->getPrevious());
+        }
         [$line] = preg_split('/[\r\n]| with params /', ltrim($error->getMessage()), 2);
 
         return substr(self::withoutPasswords($line), 0, self::MAX_LENGTH);
     }
 
-    public static function withoutPasswords(string $text): string
+    /**
+     * Shortens the messages of an error and of its causes as for a log, and returns it. The application may log it, and
+     * needs its class to retry after a deadlock.
+     */
+    public static function withoutValues(\Throwable $error): \Throwable
+    {
+        $message = new \ReflectionProperty(\Exception::class, 'message');
+        if (\PHP_VERSION_ID < 80100) {
+            $message->setAccessible(true);
+        }
+        for ($each = $error; $each instanceof \Exception; $each = $each->getPrevious()) {
+            $message->setValue($each, self::describe($each));
+        }
+
+        return $error;
+    }
+
+    private static function withoutPasswords(string $text): string
     {
         return preg_replace(
             ['~(?<=://)\S*@~', '/((?:password|auth|secret|secret_key|token)["\']?\s*[=:]\s*)("[^"]*"|[^\s&,;]+)/i'],

@@ -7,6 +7,7 @@ namespace Outboxify\Bundle\Relay;
 use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Doctrine\Sql;
 use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\Messenger\SendError;
 use Outboxify\Bundle\Settings;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\Cache\Adapter\RedisAdapter;
@@ -78,8 +79,7 @@ final class LockLeader implements Leader
             }
         } catch (\Exception $error) {
             $this->logger?->warning('Cannot give up the lead; it ends with its lease: {error}', [
-                'error' => $error->getMessage(),
-                'exception' => $error,
+                'error' => SendError::describe($error),
             ]);
         }
     }
@@ -101,7 +101,7 @@ final class LockLeader implements Leader
                 throw $cause;
             }
             $this->logger?->error('Cannot tell which relay leads, so this one waits: {error}', [
-                'error' => $cause->getMessage(),
+                'error' => SendError::describe($cause),
             ]);
             // phpredis may never reconnect by itself.
             $this->lock = $this->createLock();

@@ -8,6 +8,7 @@ use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Purgeable;
+use Outboxify\Bundle\Messenger\SendError;
 use Outboxify\Bundle\RecoveryMode;
 use Outboxify\Bundle\Storage\Backlog;
 use Outboxify\Bundle\Storage\BacklogWatch;
@@ -138,7 +139,9 @@ final class Recovery
             );
         } catch (DriverException $error) {
             // The inbox's migration may not have run yet, which must not hold up the outbox.
-            $this->logger?->warning('Recovery cannot purge the inbox: {error}', ['error' => $error->getMessage()]);
+            $this->logger?->warning('Recovery cannot purge the inbox: {error}', [
+                'error' => SendError::describe($error),
+            ]);
 
             return 0;
         }

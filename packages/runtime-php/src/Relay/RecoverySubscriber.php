@@ -8,6 +8,7 @@ use Doctrine\DBAL\Connections\PrimaryReadReplicaConnection;
 use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\Messenger\SendError;
 use Outboxify\Bundle\RecoveryMode;
 use Psr\Container\ContainerInterface;
 use Psr\Log\LoggerInterface;
@@ -82,8 +83,7 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
             $this->dueAt = Outages::now() + max($delay, self::PAUSE_FACTOR * $blocked);
             if (0 === $this->failures++) {
                 $this->logger?->error('Outbox recovery cannot run in this worker: {error}', [
-                    'error' => $error->getMessage(),
-                    'exception' => $error,
+                    'error' => SendError::describe($error),
                 ]);
             }
         } finally {

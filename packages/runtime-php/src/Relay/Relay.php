@@ -673,7 +673,7 @@ final class Relay
         $unlogged = [];
         foreach ($this->failures as [$row, $error]) {
             $attempts = $row->attempts + 1;
-            $reason = SendError::withoutPasswords($error->getMessage());
+            $reason = SendError::describe($error);
             if (self::strikesMany($error)) {
                 $unlogged[] = $reason;
             } else {

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Relay;
 
+use Outboxify\Bundle\Messenger\SendError;
 use Psr\Log\LoggerInterface;
 
 /** Runs the relay until a signal or the time limit. */
@@ -94,8 +95,7 @@ final class RelayWorker
             $this->metrics->add('outbox_database_errors_total');
             if (!$this->isFailing || !$options->logsOutageOnce) {
                 $this->logger?->error('The outbox relay cannot use its table: {error}', [
-                    'error' => $error->getMessage(),
-                    'exception' => $error,
+                    'error' => SendError::describe($error),
                 ]);
             }
             $this->isFailing = true;

@@ -8,6 +8,7 @@ use Doctrine\DBAL\Exception\DriverException;
 use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\Messenger\AmqpTransports;
+use Outboxify\Bundle\Messenger\SendError;
 use Outboxify\Bundle\RecoveryMode;
 use Outboxify\Bundle\Settings;
 use Psr\Log\LoggerInterface;
@@ -152,7 +153,7 @@ final class LegacySends
             }
             $this->logger?->warning(
                 'Could not record direct publishes in the outbox, so the relay may repeat them: {error}',
-                ['error' => $error->getMessage(), 'exception' => $error],
+                ['error' => SendError::describe($error)],
             );
         }
     }

@@ -11,6 +11,7 @@ use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Doctrine\Sql;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\Messenger\SendError;
 use Outboxify\Bundle\Settings;
 
 /** Uses the default entity manager's connection, so that a row commits together with the entities. */
@@ -78,7 +79,8 @@ final class DoctrineOutboxRepository implements OutboxRepository
         } catch (UniqueConstraintViolationException) {
             return false;
         } catch (DriverException $error) {
-            return self::MYSQL_OUT_OF_RANGE === self::readCode($error) ? false : throw $error;
+            // PostgreSQL quotes a row that it refuses, and DBAL 2 every value.
+            return self::MYSQL_OUT_OF_RANGE === self::readCode($error) ? false : throw SendError::withoutValues($error);
         }
     }
 
