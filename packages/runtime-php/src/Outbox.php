@@ -433,8 +433,8 @@ class Outbox implements OutboxInterface
         );
         $this->scopes->noteStored($stamp, fn(array $ids): array => $this->findExisting($ids));
         if (null !== $this->rowCheck && $this->scopes->tracer->isOn()) {
-            $prepare = fn() => $this->rowCheck->prepare($stamp->getEventId(), $envelope->getMessage(), $destination);
-            $this->scopes->tracer->noteRow($stamp, $this->scopes->runAside($prepare));
+            $check = $this->rowCheck->prepare($stamp->getEventId(), $envelope->getMessage(), $destination);
+            $this->scopes->tracer->noteRow($stamp, $check);
         }
 
         return $envelope->withoutAll(Settings::stampClass())->with($stamp);

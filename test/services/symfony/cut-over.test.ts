@@ -79,7 +79,9 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     await sleep(1000); // Doctrine's times are whole seconds
     const cutOver = await app.outboxify('ops', 'cut-over', '--db', database.url, '--unnoted', 'close', '--write');
     const env = { OUTBOX_CUT_OVER_AT: (cutOver as { instant: string }).instant, OUTBOX_MONITORING_PORT: '0' };
-    const relay = app.start(['bin/console', 'app:outbox:dispatch'], env);
+    // The outage was another port of the same broker.
+    const OUTBOX_SAME_SERVERS = `*=${new URL(rabbitmq.url).host}`;
+    const relay = app.start(['bin/console', 'app:outbox:dispatch'], { ...env, OUTBOX_SAME_SERVERS });
     await eventually(
       () => rowsWith("status <> 'sent'"),
       (count) => count === 0,

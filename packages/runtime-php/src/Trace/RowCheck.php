@@ -32,26 +32,27 @@ final class RowCheck
         $mapping = $this->whitelist->findMapping($message::class);
         // An integration event differs from its message by design.
         $original = null !== $mapping && $mapping::isPublished() ? null : serialize($message);
-        // The mark may have emptied the row by the time of the check.
-        $row = $this->read($id);
+        $verdict = 'refused';
 
-        return fn(): string => false === $row || false === $this->read($id)
-            ? 'missing'
-            : $this->check($id, $row, $original, $destination);
+        // A row is checked before its send, and that verdict stands once the mark has emptied it.
+        return function () use ($id, $original, $destination, &$verdict): string {
+            return $verdict = $this->check($id, $original, $destination) ?? $verdict;
+        };
     }
 
-    /** @return array{string, string}|false the type and the payload */
-    private function read(string $id): array|false
+    /** Returns null for an emptied row. */
+    private function check(string $id, ?string $original, Destination $destination): ?string
     {
-        return $this->entityManager->getConnection()->fetchNumeric(
+        $row = $this->entityManager->getConnection()->fetchNumeric(
             "SELECT $this->typeColumn, {$this->sql->json('payload')}
             FROM {$this->sql->table(Settings::outboxTable())} WHERE id = {$this->sql->id($id)}",
         );
-    }
-
-    /** @param array{string, string} $row */
-    private function check(string $id, array $row, ?string $original, Destination $destination): string
-    {
+        if (false === $row) {
+            return 'missing';
+        }
+        if (OutboxRow::EMPTIED === $row[1]) {
+            return null;
+        }
         try {
             [$envelope, $target] = $this->factory->restore(OutboxRow::create($id, $row[0], '', '', $row[1]));
             if (null !== $target->port) {
