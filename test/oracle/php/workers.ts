@@ -82,7 +82,9 @@ export async function runInWorkers(setting, { programs, forms, lockEvery }) {
   const outbox = { ...tableSpecs.outbox, columns: [...tableSpecs.outbox.columns, deliveryColumn] };
   for (const statement of createStatements(outbox, { schema: null, name: 'outbox', dialect }))
     await database.run(statement);
-  await database.run(readFileSync(path.join(folder, dialect === 'postgresql' ? 'postgresql.sql' : 'mysql.sql'), 'utf8'));
+  await database.run(
+    readFileSync(path.join(folder, dialect === 'postgresql' ? 'postgresql.sql' : 'mysql.sql'), 'utf8'),
+  );
   await loadPhpParser();
   const base = {
     ...baseFiles(),

@@ -62,7 +62,13 @@ describe.each([...withoutRerun('postgresql', 'mysql'), ...repetitions('mariadb')
       await run(`$this->outbox->scope()->dualPublish([], fn () => ${call});`, { OUTBOX_TRACE: shop.file('trace') });
 
       const files = readdirSync(shop.file('trace')).map((name) => readFileSync(shop.file(`trace/${name}`), 'utf8'));
-      expect([files.join().match(/(?<="row":")\w+/g)?.at(-1), await countMessages()]).toEqual(['deliverable', 0]);
+      expect([
+        files
+          .join()
+          .match(/(?<="row":")\w+/g)
+          ?.at(-1),
+        await countMessages(),
+      ]).toEqual(['deliverable', 0]);
     });
 
     it('is refused by a retry, recovery and the relay once it is emptied', async () => {
