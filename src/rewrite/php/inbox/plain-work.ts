@@ -9,6 +9,7 @@ import { listenersAfter, ownMiddleware } from '../reading/trace/middleware.js';
 import { isFlushObserved } from '../reading/trace/observing-bundles.js';
 import { levelsOf, type StepKind } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
+import { findDecidingReads } from '../rules/blind-reads.js';
 import { hasStamp } from '../rules/deferred-handlers.js';
 import { bundleNamespace } from '../../../workspace/bundle.js';
 
@@ -31,6 +32,8 @@ export function isPlainWork(code: PhpCode, { span }: Subscriber): boolean {
     const steps = traceBody(code, handler);
     if (!steps.every(({ kind }) => PLAIN_STEPS.includes(kind))) return false;
     if (isFlushObserved(code) && steps.some(({ kind }) => kind === 'flush')) return false;
+    // Other processes have to see its write before it reads theirs.
+    if (findDecidingReads({ code, steps }).length > 0) return false;
     // The trace also reaches listeners and the handlers of in-process messages.
     const reached = steps.flatMap(levelsOf).map(({ frame }) => ({ file: frame.file, node: frame.fn }));
     // A postponed handler runs after the commit, so the record would skip its retry.

@@ -1,9 +1,9 @@
-// A read that looks at the rows of concurrent workers has to follow the commit of the handler's own write.
+// A read that decides something by the rows of other processes has to follow the commit of the handler's own write.
 import { expect, it } from 'vitest';
 import { run } from '../../../release/command-line.js';
 import { entity } from '../../../symfony/accounts.js';
 import { anyForm } from '../../../symfony/rewrites.js';
-import { FLUSH, open, SEND } from '../../../symfony/rules.js';
+import { FLUSH, open, outcomeOf, SEND } from '../../../symfony/rules.js';
 
 const files = {
   ...entity(
@@ -36,8 +36,8 @@ it.each([
   ["an entity's loop over its collection", FINISH, '$batch->isComplete()', 'gap'],
   ['a collection after an earlier change', `${FINISH} $id += 1; $name = strval($id);`, '$batch->isComplete()', 'gap'],
   ['a collection from a getter', FINISH, '$batch->getTasks()->forAll(fn ($key, $each) => $each->done)', 'gap'],
-  ['a search by another property', FINISH, `null !== ${TASKS}->findOneBy(['batch' => $batch])`, 'all-writes'],
-  ['a collection of another table', FINISH, '$batch->isPaid()', 'all-writes'],
+  ['a search by another property', FINISH, `null !== ${TASKS}->findOneBy(['batch' => $batch])`, 'gap'],
+  ['a collection of another table', FINISH, '$batch->isPaid()', 'gap'],
   [
     'the collection of a new entity',
     `${FINISH} $new = new \\App\\Entity\\Batch();`,
@@ -49,6 +49,78 @@ it.each([
   const shop = open({ name, signature, body, files, outcome: '' }, 'dual-publish');
 
   expect((await shop.rewrite('Subject.run', 'dual-publish', anyForm)).protection).toBe(protection);
+});
+
+const BATCH = '$this->em->find(\\App\\Entity\\Batch::class, $id)';
+const ORDERS = "$this->em->getRepository(Order::class)->findBy(['batch' => $id])";
+const FLAG = "$this->db->fetchOne('SELECT stopped FROM mailing WHERE id = ?', [$id])";
+const tell = (value: string): string => `$this->bus->dispatch(new OrderPaid(${value}));`;
+const members = `function refuseIfAny(array $rows) { if (count($rows) > 0) { throw new \\LogicException(); } }
+    function hasOrders(int $id) { if ([] === ${ORDERS}) { return false; } return true; }
+    function reload($entity) { $this->em->refresh($entity); }
+    function saveAndCheck(int $id) { ${FLUSH} return ${FLAG}; }`;
+
+// prettier-ignore
+it.each([
+  ['a flag of another row', 'gap', `if (${FLAG}) { return; }`, SEND],
+  ['a search that ends the handler', 'gap', `$left = ${ORDERS};`, "if ($left) { return 'too late'; }", SEND],
+  ['a search that fails it', 'gap', `if (count(${ORDERS}) > 0) { throw new \\LogicException(); }`, SEND],
+  ['a search whose verdict it returns', 'gap', `$left = ${ORDERS};`, SEND, "return ['isLate' => count($left) > 0];"],
+  ['a search that decides later', 'gap', `$left = ${ORDERS};`, SEND, `if ($left) { ${UPDATE} }`],
+  ['a search that sets a flag', 'gap', `$isLate = false; if (${ORDERS}) { $isLate = true; }`, `if (!$isLate) { ${SEND} }`],
+  ['a search that a helper tests', 'gap', `$this->refuseIfAny(${ORDERS});`, SEND],
+  ['a search in a helper', 'gap', 'if ($this->hasOrders($id)) { return; }', SEND],
+  ['a search with a message for each row', 'gap', `foreach (${ORDERS} as $each) { ${tell('$each->id')} }`],
+  ['a flag that has to be on', 'gap', `if (!${FLAG}) { throw new \\LogicException(); }`, SEND],
+  ['a row that must not exist', 'gap', `if (null !== ${BATCH}) { throw new \\LogicException(); }`, SEND],
+  ['a match', 'gap', `match (${FLAG}) { true => throw new \\LogicException(), default => null };`, SEND],
+  ['a refresh of another entity', 'gap', '$this->reload($batch);', 'if ($batch->isStopped) { return; }', SEND],
+  ['a search that feeds the message', 'all-writes', `$left = ${ORDERS};`, tell('count($left)'), 'return $left;'],
+  ['a search by another property that feeds it', 'all-writes', `$first = ${TASKS}->findOneBy(['batch' => $batch]);`, tell('$first->id')],
+  ['a choice of values', 'all-writes', `$found = ${BATCH};`, '$size = $found ? $found->size : 0;', 'if ($found?->isLate) { $size = 1; }', tell('$size')],
+  ['a list that feeds it', 'all-writes', `$ids = []; foreach (${ORDERS} as $each) { if (!$each->isOpen) { continue; } $ids[] = $each->id; }`, tell('$ids')],
+  ['a row that must exist', 'all-writes', `$found = ${BATCH} ?? throw new \\LogicException();`, tell('$found->id')],
+  ['a row that is tested for null', 'all-writes', `$found = ${BATCH};`, 'if (null === $found) { throw new \\LogicException(); }', tell('$found->id')],
+  ['a refresh of the written entity', 'all-writes', '$this->em->refresh($task);', `if ($task->done) { ${SEND} }`],
+  ['a collection that feeds the message', 'all-writes', tell('$batch->isPaid()')],
+])('states the protection of a flush that is followed by %s', async (name, protection, ...rest) => {
+  const body = [FINISH, FLUSH, ...rest].join('\n');
+  const shop = open({ name, signature, members, body, files, outcome: '' }, 'dual-publish');
+
+  expect((await shop.rewrite('Subject.run', 'dual-publish', anyForm)).protection).toBe(protection);
+});
+
+it.each([
+  ['the row that it has updated', UPDATE, "$this->db->fetchOne('SELECT done FROM task WHERE id = ?', [$id])"],
+  [
+    'the children of a new row',
+    `$new = new \\App\\Entity\\Batch(); $this->em->persist($new);\n${FLUSH}`,
+    `[] === ${TASKS}->findBy(['parent' => $new->getId()])`,
+  ],
+])('holds a write while the handler decides by %s', async (name, write, test) => {
+  const body = [write, `if (${test}) {`, SEND, '}'].join('\n');
+  const shop = open({ name, signature, body, files, outcome: '' }, 'dual-publish');
+
+  expect((await shop.rewrite('Subject.run', 'dual-publish', anyForm)).protection).toBe('all-writes');
+});
+
+it.each([
+  ['after the write', `${FLUSH}\n$isStopped = ${FLAG};`],
+  ['in the helper that writes', '$isStopped = $this->saveAndCheck($id);'],
+])('writes no explicit form around a read %s', async (name, work) => {
+  const body = [FINISH, work, 'if (!$isStopped) {', SEND, '}'].join('\n');
+  const shop = open({ name, signature, members, body, files, outcome: '' }, 'dual-publish');
+
+  expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', { form: 'explicit' }))).toBe('transaction-shape');
+});
+
+it('gives a claim to a subscriber that writes, and then decides by a flag', async () => {
+  const body = ['$id = 1;', UPDATE, `if (!${FLAG}) {`, SEND, '}'].join('\n');
+  const shop = open({ name: '', body, outcome: '' }, 'inbox');
+
+  await shop.rewrite('Subject.__invoke', 'inbox');
+
+  expect(shop.read('Subject')).toContain('skipDuplicates');
 });
 
 it('fails the check once the transaction of a patch walks a collection of its written table', async () => {

@@ -7,7 +7,7 @@ import type { Finding } from '../../../../core/finding.js';
 import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { refuse } from '../../../engine/refusal.js';
-import { bodyOf, describe, nameOf, type Located } from '../source/nodes.js';
+import { ancestorsOf, bodyOf, describe, nameOf, type Located } from '../source/nodes.js';
 import { classAround } from '../source/project.js';
 import { actionsIn, type Action, type Effect } from './actions.js';
 import { calleesOf, isHandedDown, isOnThis, listenersOf, locateAll, mailListeners } from './callees.js';
@@ -157,10 +157,14 @@ class Tracer {
     if (kind === 'change') this.unflushed = this.steps.at(-1);
   }
 
-  /** A collection may have been loaded before. So it counts as a read only where it has rows of a table that was written. */
+  /**
+   * A collection may have been loaded before. So it counts as a read only in a condition, or where it has rows of a
+   * table that was written.
+   */
   private load(site: Site): void {
     if (this.writes === 0 || isOfNewObject(site.level)) return;
     const loaded = findLoadedEntities(this.code, site.level).map(keyOf);
+    if (loaded.length > 0 && levelsOf(site.level).some(isInCondition)) return this.add('read', site);
     if (this.written?.writes !== this.writes) {
       const changes = findRowChanges(this.code, this.steps, []);
       this.written = { writes: this.writes, keys: changes.map(({ entity, table }) => keyOf(entity?.name ?? table)) };
@@ -294,6 +298,10 @@ class Tracer {
     if (runs === undefined) all.push((runs = { situation, count: 0, left: [] }));
     return runs;
   }
+}
+
+function isInCondition({ node, frame }: Level): boolean {
+  return [node, ...ancestorsOf(node, frame.fn)].some(({ field }) => field === 'condition');
 }
 
 /** Whether a change stands before the publish, and is written only after it. */
