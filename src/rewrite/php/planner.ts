@@ -31,6 +31,7 @@ import { recordTransaction, withRecord } from './writing/capture/record.js';
 import { needsOnlyTransaction } from './rules/own-database.js';
 import { idOf, type Plan } from './rules/plan-state.js';
 import { canHoldCommits, explainWhyNoClaim, hasSafeStores } from './rules/runtime.js';
+import { lacksWorker } from './rules/workers.js';
 import { PhpCode } from './reading/trace/code.js';
 
 /** The one codemod whose result calls no generated code. */
@@ -124,7 +125,9 @@ function chooseScope(findings: HandlerFindings, to: RewriteStage, context: Codem
       : scope;
   };
   const wantsScope = (context.form ?? context.service.form) === 'captured' || servesCaller(findings, context);
-  if (wantsScope || !hasSafeStores(planFor(findings[0].handler, context))) return planScope();
+  // Only a scope can withdraw a failed send.
+  const needsError = !needsNoOutbox && lacksWorker(new PhpCode(context));
+  if (wantsScope || needsError || !hasSafeStores(planFor(findings[0].handler, context))) return planScope();
   const explicit = planStores();
   if (isRefused(explicit.result)) return planScope();
   if (explicit.result.kind === 'edits' && explicit.result.protection === 'all-writes') return explicit;

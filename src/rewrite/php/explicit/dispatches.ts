@@ -2,7 +2,7 @@
 import type { Finding } from '../../../core/finding.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { refuse } from '../../engine/refusal.js';
-import { chooseOutcome, type SendOutcome } from '../scope/failed-sends.js';
+import { findNeedForError } from '../scope/failed-sends.js';
 import { isBlock } from '../reading/source/flow.js';
 import {
   ancestorsOf,
@@ -43,7 +43,6 @@ export interface Dispatch {
   readonly isPostponedByWrapper: boolean;
   /** The bus's name, unless it is the default one. */
   readonly bus: string | null;
-  readonly outcome: SendOutcome;
 }
 
 /** Reads the call of a handler that leads to the publishes of some findings, or refuses it. */
@@ -77,9 +76,8 @@ export function readDispatch(plan: ScopePlan, call: PhpNode, findings: readonly 
   const lineages = findings.flatMap((each) => each.publish.messageClasses ?? []).flatMap(code.project.lineage);
   if (lineages.includes(OWN_STAMPS))
     refuse('publisher-does-more', `A message of ${at} gives itself stamps, whose effect may outlive a rollback.`);
-  const outcome = chooseOutcome(code, [levels]);
-  if (outcome.cause !== undefined)
-    refuse('transaction-shape', `The code needs the error of a failed send: ${outcome.cause}.`);
+  const need = findNeedForError(code, levels);
+  if (need !== undefined) refuse('transaction-shape', `The code needs the error of a failed send: ${need}.`);
   const [, wrapper] = levels;
   const takesMany = wrapper !== undefined && parametersOf(wrapper.frame.fn)[0]?.type === 'variadic_parameter';
   const isSpread = value.type === 'variadic_unpacking';
@@ -94,7 +92,6 @@ export function readDispatch(plan: ScopePlan, call: PhpNode, findings: readonly 
     stamps: stamps && stampList,
     isPostponedByWrapper: levels.slice(1).some((level) => listCreated(level).includes(POSTPONING_STAMP)),
     bus: findBus(code, findings, at),
-    outcome,
   };
 }
 

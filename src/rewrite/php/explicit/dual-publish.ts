@@ -15,6 +15,7 @@ import { supports } from '../../../outbox-code/api-level.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { refuse } from '../../engine/refusal.js';
 import { findRowWrites, isUnresolved } from '../scope/barriers.js';
+import { describeOutage } from '../scope/failed-sends.js';
 import { hasUntracedWrites, toHandlerPlan } from '../scope/scope.js';
 import { checkAbortedTransaction, checkFailureNotice } from '../scope/failure-notices.js';
 import { Imports } from '../reading/source/imports.js';
@@ -38,7 +39,7 @@ import { findSender, withRecord } from '../writing/capture/record.js';
 import {
   blocked,
   checkMessages,
-  DEPLOY_FIRST,
+  describeDeployment,
   isBlocked,
   readFunction,
   SENT_AFTER_CALLERS_TRANSACTION,
@@ -98,12 +99,12 @@ export function planExplicit(state: Plan, findings: HandlerFindings, keepsWork =
   const injection = injector.edits(writer.imports);
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
   const notes = [
-    ...new Set(stored.length === 0 ? [] : dispatches.map(({ outcome }) => outcome.note)),
+    ...(stored.length === 0 ? [] : [describeOutage(code)]),
     ...(isHeld && stored.length > 0 && !dispatches.every(isPostponed) ? [FOLLOWS_COMMIT] : []),
     ...(hasOuter && !isUnderBus && stored.length > 0 ? [SENT_AFTER_CALLERS_TRANSACTION] : []),
     ...(isHeld ? [] : [BUILT_INSIDE]),
     ...(stored.length < findings.length ? [OWN_DATABASE_NEEDS_NO_RELAY] : []),
-    ...(stored.length > 0 ? [DEPLOY_FIRST] : []),
+    ...(stored.length > 0 ? describeDeployment(code) : []),
   ];
   const result = isBlocked(plan)
     ? blocked(plan)

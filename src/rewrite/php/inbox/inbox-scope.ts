@@ -15,7 +15,7 @@ import { SEND_EMAIL_MESSAGE } from '../../../ir/php.js';
 import { findHookObstacle } from '../../engine/php-hooks.js';
 import { PHP_IDEMPOTENT, PHP_RECORD_AFTER, phpEffectText } from '../../engine/questions/subscribers.js';
 import { rewriteClientCalls } from '../writing/capture/client-edits.js';
-import { blocked, isBlocked, readFunction, toResult, DEPLOY_FIRST } from '../writing/capture/scope.js';
+import { blocked, isBlocked, readFunction, toResult, describeDeployment } from '../writing/capture/scope.js';
 import { Injector } from '../writing/edits/injection.js';
 import { findFlushAfterInbox } from '../rules/late-flushes.js';
 import { answerTo, ask, type Plan, type ScopePlan } from '../rules/plan-state.js';
@@ -91,7 +91,7 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'inbox', scope.isReadCommitted);
   if (verdict.reasons.length === 0 && outbox !== null) checkGeneratedCode(plan, 'outbox', scope.isReadCommitted);
   if (isBlocked(plan)) return blocked(plan, SNIPPET);
-  const notes = outbox === null ? [ONCE] : [ONCE, ALSO_STORED, DEPLOY_FIRST];
+  const notes = outbox === null ? [ONCE] : [ONCE, ALSO_STORED, ...describeDeployment(plan.code)];
   return toResult(plan, [...imports.edits(), ...edits], [scope], notes);
 }
 

@@ -18,7 +18,7 @@ import {
   type ScopeMethod,
   SENT_AFTER_CALLERS_TRANSACTION,
   insertCommits,
-  DEPLOY_FIRST,
+  describeDeployment,
 } from '../writing/capture/scope.js';
 import { Injector } from '../writing/edits/injection.js';
 import { checkFlushingCallers, findOuterTransactions } from '../rules/callers.js';
@@ -27,6 +27,7 @@ import { needsOnlyTransaction, ONE_TRANSACTION, OWN_DATABASE } from '../rules/ow
 import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
 import { hasCurrentScopes, requireGenerated } from '../rules/runtime.js';
 import { checkGeneratedCode } from '../rules/service.js';
+import { checkMovedSend } from '../rules/workers.js';
 import { closureHead, planCaptures, wrapRegion } from '../reading/source/closure.js';
 import { Imports } from '../reading/source/imports.js';
 import { indentableLines, indentAt, indentUnit, insert, replace, startsLine } from '../reading/source/layout.js';
@@ -34,6 +35,7 @@ import { cite, type Located } from '../reading/source/nodes.js';
 import { classAround } from '../reading/source/project.js';
 import { referenceTakers } from '../reading/source/references.js';
 import { findRegions } from '../reading/trace/regions.js';
+import { publishesAmong } from '../reading/trace/steps.js';
 import { checkScope, renderScope, toScopePlan, ALL_OR_NOTHING } from '../transaction-rules/scope-checks.js';
 import { BEFORE_COMMIT, isAfterFlush, markListener, planListenerScope } from './flush-listener.js';
 
@@ -93,11 +95,14 @@ export function planOneTransaction(
       home,
     ),
   ];
+  // A listener's sends follow the commit of a flush that has returned by then.
+  const moved = plans.filter(({ isInFlush }) => isInFlush === true).flatMap(({ steps }) => publishesAmong(steps));
+  if (!findings.every(needsOnlyTransaction)) for (const send of moved) checkMovedSend(plan, send);
   const needsReadCommitted = scopes.some(({ isReadCommitted }) => isReadCommitted);
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox', needsReadCommitted);
   let result: CodemodResult;
   if (isBlocked(plan)) result = blocked(plan);
-  else result = toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(plans, findings));
+  else result = toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(plan, plans, findings));
   // A commit before an outside call leaves the earlier writes without their message if the process dies.
   const cut = plans.flatMap(({ partial }) => partial?.points ?? []).findLast(({ side }) => side === 'before');
   const call = cut && cite({ file: handler.file, node: cut.statement });
@@ -140,7 +145,7 @@ function deferStatements({ region: { file, start }, partial }: ScopePlan, inject
 }
 
 /** Returns the notes that tell the user what behaves differently after the rewrite. */
-function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings): readonly GivenNote[] {
+function describeChange({ code }: Plan, plans: readonly ScopePlan[], findings: HandlerFindings): readonly GivenNote[] {
   const change = ({ isInFlush, isAlwaysInTransaction, partial }: ScopePlan): string => {
     if (isInFlush === true) return BEFORE_COMMIT;
     if (partial !== undefined && (partial.keeps || partial.points.length > 0) && !isAlwaysInTransaction)
@@ -156,5 +161,5 @@ function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings):
   if (findings.some(needsOnlyTransaction)) notes.push(OWN_DATABASE);
   if (findings.every(needsOnlyTransaction)) return notes;
   if (waits) notes.push(SENT_AFTER_CALLERS_TRANSACTION);
-  return [...notes, DEPLOY_FIRST];
+  return [...notes, ...describeDeployment(code)];
 }

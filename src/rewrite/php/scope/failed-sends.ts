@@ -1,13 +1,15 @@
 /**
  * Chooses what a failed send leads to, as an option of the scope. With `recover`, the request succeeds and recovery
  * sends the event later. With `withdraw`, the code gets the error and the stored row is deleted. That is needed where
- * the code uses the send's result, or reacts to its error: `catch (\Throwable) { $this->cancel($order); }`.
+ * the code uses the send's result, or reacts to its error: `catch (\Throwable) { $this->cancel($order); }`. It is also
+ * needed where nothing runs recovery.
  */
 import { note, type Note } from '../../../core/note.js';
 import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
 import { findSendReaction } from '../rules/reactions.js';
 import { sendsStoredMessages } from '../rules/runtime.js';
 import { useOf } from '../rules/sends.js';
+import { lacksWorker } from '../rules/workers.js';
 import { describe, findAll, isCall, nameOf, type Located } from '../reading/source/nodes.js';
 import { oncePerService, type PhpCode } from '../reading/trace/code.js';
 import { ownMiddleware } from '../reading/trace/middleware.js';
@@ -29,22 +31,36 @@ const NEEDS_RECOVERY = note(
   "A failed send still fails this request, and its stored event is deleted, since this service has no recovery. Run 'outboxify recovery --write' to change that.",
 );
 
+const NO_WORKER = 'this application shows no worker that would send the event later';
+
+const OUTAGE_IS_HIDDEN = note(
+  'limit',
+  'A send that fails in an outage does not fail the handler, and its event waits until you run recovery.',
+);
+
 /**
- * Returns `withdraw` if any send needs its error, else `recover`. `ways` lead to the sends whose error would reach the
- * handler.
+ * Returns `withdraw` if any send needs its error, or nothing would repeat it, else `recover`. `ways` lead to the sends
+ * whose error would reach the handler.
  */
 export function chooseOutcome(code: PhpCode, ways: readonly Way[]): SendOutcome {
-  const [cause] = ways.flatMap((way) => findNeedForError(code, way) ?? []);
+  const [need] = ways.flatMap((way) => findNeedForError(code, way) ?? []);
+  const cause = need ?? (sendsStoredMessages(code.context) && lacksWorker(code) ? NO_WORKER : undefined);
   if (cause !== undefined)
     return {
       option: 'withdraw',
       cause,
       note: note(
         'outage',
-        `${cause.replace(/^the/, 'The')}. So a failed send throws as before, and the scope deletes the message's row.`,
+        `${cause.replace(/^t/, 'T')}. So a failed send throws as before, and the scope deletes the message's row.`,
       ),
     };
-  return { option: 'recover', note: sendsStoredMessages(code.context) ? OUTAGE_FAILS_NO_REQUEST : NEEDS_RECOVERY };
+  return { option: 'recover', note: describeOutage(code) };
+}
+
+/** Says what an outage does to a send that is not withdrawn. */
+export function describeOutage(code: PhpCode): Note {
+  if (!sendsStoredMessages(code.context)) return NEEDS_RECOVERY;
+  return lacksWorker(code) ? OUTAGE_IS_HIDDEN : OUTAGE_FAILS_NO_REQUEST;
 }
 
 /** Whether the result of a send is read, or leaves the handler. */
@@ -53,7 +69,7 @@ export function isResultUsed(way: Way): boolean {
 }
 
 /** Returns why the code has to get the error of a send, as a clause for the user, or undefined if it need not. */
-function findNeedForError(code: PhpCode, way: Way): string | undefined {
+export function findNeedForError(code: PhpCode, way: Way): string | undefined {
   const send = way.at(-1);
   if (send !== undefined && isResultUsed(way)) return `the result of ${describe(send)} is used`;
   const reaction = findSendReaction(code, way) ?? findReactionOfMiddleware(code);

@@ -20,7 +20,7 @@ import { rewriteClientCalls } from '../writing/capture/client-edits.js';
 import { findStoredCalls, rewritePortCall, type StoredCalls } from '../writing/capture/ports.js';
 import { withRecord } from '../writing/capture/record.js';
 import {
-  DEPLOY_FIRST,
+  describeDeployment,
   insertCommits,
   SENT_AFTER_CALLERS_TRANSACTION,
   blocked,
@@ -50,6 +50,7 @@ import { describeSubject, idOf, type Plan, type ScopePlan } from '../rules/plan-
 import { hasScopeDefaults, requireFeature, requireDefaultScope } from '../rules/runtime.js';
 import { checkEarlyMiddleware, checkLaterChange, checkResult } from '../rules/sends.js';
 import { checkGeneratedCode } from '../rules/service.js';
+import { checkMovedSend } from '../rules/workers.js';
 import { checkMovable, planCaptures, wrapRegion } from '../reading/source/closure.js';
 import { Imports } from '../reading/source/imports.js';
 import { bodyOf, contains, describe, type Located } from '../reading/source/nodes.js';
@@ -327,7 +328,10 @@ function checkDefaultScope(survey: ScopePlan, handler: Located, commits: Commits
   for (const pairing of pairings) {
     checkLaterChange(plan, pairing.publish);
     if (!followsFlush(survey, pairing.publish)) checkEarlyMiddleware(plan, pairing.publish);
-    if (pairing.position === 'ahead' || pairing.position === 'inside') checkResult(plan, pairing.publish);
+    const precedesCommit = pairing.position === 'ahead' || pairing.position === 'inside';
+    if (precedesCommit) checkResult(plan, pairing.publish);
+    const isMoved = (precedesCommit || hasOuter) && !hasStamp(pairing.publish);
+    if (isMoved && !isToOwnDatabase(plan, pairing.publish)) checkMovedSend(plan, pairing.publish);
   }
   const senders = taken.filter((step) =>
     pairings.every((pairing) => pairing.publish !== step || sendsInPlace(plan, pairing)),
@@ -399,5 +403,5 @@ function describeChange(plan: ScopePlan, pairings: readonly Pairing[]): readonly
   if (hasPhantom || outer.length > 0) notes.push(FOLLOWS_COMMIT);
   if (outer.some(({ style }) => isHook || style !== 'ambient')) notes.push(SENT_AFTER_CALLERS_TRANSACTION);
   if (findings.some(needsOnlyTransaction)) notes.push(OWN_DATABASE_NEEDS_NO_RELAY);
-  return [...notes, DEPLOY_FIRST];
+  return [...notes, ...describeDeployment(plan.code)];
 }

@@ -15,13 +15,13 @@ import { expectsDispatch, findStores } from '../../reading/trace/store-calls.js'
 import { describeSubject, type Plan, type ScopePlan } from '../../rules/plan-state.js';
 import { checkGeneratedCode } from '../../rules/service.js';
 import { findRowWrites, isUnresolved } from '../../scope/barriers.js';
-import { chooseOutcome } from '../../scope/failed-sends.js';
+import { describeOutage } from '../../scope/failed-sends.js';
 import { hasUntracedWrites, toHandlerPlan } from '../../scope/scope.js';
 import { findSender, withRecord } from '../../writing/capture/record.js';
 import {
   blocked,
   checkMessages,
-  DEPLOY_FIRST,
+  describeDeployment,
   isBlocked,
   readFunction,
   toResult,
@@ -79,8 +79,8 @@ export function planCompletion(state: Plan, findings: HandlerFindings): CodemodR
     ...left.map(({ publish }) =>
       note('limit', `The message at ${publish.file}:${publish.line} is not stored, so a crash can still lose it.`),
     ),
-    chooseOutcome(code, []).note,
-    DEPLOY_FIRST,
+    describeOutage(code),
+    ...describeDeployment(code),
   ];
   const result = isBlocked(plan) ? blocked(plan) : toResult(plan, [], [{ ...NO_CALLS, messages }], notes);
   const protection = weakestOf(entries.map((each) => each.protection)) ?? 'all-writes';

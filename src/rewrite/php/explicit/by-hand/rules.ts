@@ -4,7 +4,7 @@ import { ancestorsOf, contains, findOwn, isLoop, ofType, type Located } from '..
 import { catchAround, levelsOf, rootOf, type TraceStep } from '../../reading/trace/steps.js';
 import { needsOnlyTransaction } from '../../rules/own-database.js';
 import { findRowWrites } from '../../scope/barriers.js';
-import { chooseOutcome } from '../../scope/failed-sends.js';
+import { findNeedForError } from '../../scope/failed-sends.js';
 import { MYSQL_RISK } from '../mysql.js';
 import { findEnclosed, listBlockedWork, locate, locateAll, type TaskSite, type TaskSubject } from './sites.js';
 
@@ -63,7 +63,7 @@ function listDispatchRules(subject: TaskSubject, { write, dispatches }: TaskSite
       /^(?:if|switch)_statement$|^(?:match|conditional)_expression$/.test(node.type),
     );
     const conditions = [...branches.map(toCondition), ...listExits(publish, write)];
-    const { cause } = chooseOutcome(plan.code, [levelsOf(publish)]);
+    const cause = findNeedForError(plan.code, levelsOf(publish));
     const rules = [
       conditions.length > 0 &&
         `${at} depends on ${locateAll(subject, conditions)}. Its ${store} needs the same conditions. Where it is skipped, return ${quote('null')} from the transaction, and dispatch only a message that is not null.`,

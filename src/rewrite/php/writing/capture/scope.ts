@@ -17,9 +17,11 @@ import { checkConsumer, checkMessage, noteCallSecrets } from '../../rules/messag
 import { needsOnlyTransaction, sendsInTransaction } from '../../rules/own-database.js';
 import type { CommitPoint } from '../../rules/partial-commits.js';
 import { describeSubject, type Plan, type ScopePlan } from '../../rules/plan-state.js';
+import { describeMissingWorker } from '../../rules/workers.js';
 import { indentAt, indentUnit, insert, startsLine, withComments } from '../../reading/source/layout.js';
 import type { Located } from '../../reading/source/nodes.js';
 import type { Region } from '../../reading/source/region.js';
+import type { PhpCode } from '../../reading/trace/code.js';
 import type { TraceStep } from '../../reading/trace/steps.js';
 import { stepsBelow } from './client-calls.js';
 import { isThroughPort, type StoredCalls } from './ports.js';
@@ -151,7 +153,12 @@ export function toResult(
   };
 }
 
-export const DEPLOY_FIRST = note('deploy', 'Restart all workers first: they need EventIdStamp.');
+const DEPLOY_FIRST = note('deploy', 'Restart all workers first: they need EventIdStamp.');
+
+/** Returns what has to be in place for a patch that stores messages for a broker. */
+export function describeDeployment(code: PhpCode): readonly GivenNote[] {
+  return [...describeMissingWorker(code), DEPLOY_FIRST];
+}
 
 /** Returns the edits that put a `commitSoFar()` at each commit point. */
 export function insertCommits(
