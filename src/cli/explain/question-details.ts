@@ -67,7 +67,7 @@ export const questionDetails: Readonly<Record<string, readonly string[]>> = {
     'It is asked if that write is the first one, or appears to record the send. Otherwise the rewrite only adds a note.',
   ],
   duplicates: [
-    'No inbox can recognise the copy of a message that is sent without Messenger. Answer `yes` if its consumers tolerate duplicates.',
+    'No inbox can recognise the copy of a queued mail, or of a message that is sent without Messenger. Answer `yes` if its consumers tolerate duplicates.',
   ],
   'sns-structure': ['Answer `yes` if every subscriber that must drop duplicates gets a JSON object.'],
   consumer: ['Answer `yes` if all consumers have the class `EventIdStamp`.'],

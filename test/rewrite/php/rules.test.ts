@@ -56,7 +56,7 @@ const closedRules: readonly Rule[] = [
   { name: 'HTTP before the write', body: `${SEND} ${HTTP} ${FLUSH}`, outcome: '' },
   { name: 'HTTP in the other branch', body: `if ($rows) { ${FLUSH} } else { ${HTTP} } ${SEND}`, outcome: '' },
   { name: 'HTTP in its own transaction', body: `$this->em->wrapInTransaction(function () { ${FLUSH} ${HTTP} }); ${SEND}`, outcome: '' },
-  { name: 'a queued mail', ...MAIL, body: `${FLUSH} $this->mailer->send($order); ${SEND}`, outcome: '' },
+  { name: 'a queued mail', ...MAIL, body: `${FLUSH} $this->mailer->send($order); ${SEND}`, outcome: 'duplicates?' },
   { name: 'a mail that is sent at once', members: MAIL.members, body: `${FLUSH} $this->mailer->send($order); ${SEND}`, outcome: 'external?' },
   { name: "a package's client in a variable", body: `${FLUSH} $push = new \\Acme\\WebPush(); $push->flush(); ${SEND}`, outcome: 'external?' },
   { name: 'a file in a helper', body: `${FLUSH} $this->tidy(); ${SEND}`, members: "function tidy() { unlink('a'); }", outcome: 'external?' },
@@ -113,7 +113,7 @@ const inboxRules: readonly Rule[] = [
   { name: 'HTTP after the write', body: `${FLUSH} ${HTTP}`, outcome: 'external?' },
   { name: 'a result that a duplicate lacks', signature: '__invoke(OrderPlaced $event): int', body: `${FLUSH} return 1;`, outcome: 'subscriber-result-used' },
   { name: 'a failure that is recorded and thrown', body: `try { ${HTTP} } catch (\\Exception $e) { ${INSERT} throw $e; }`, outcome: 'throw?' },
-  { name: 'a queued mail', ...MAIL, body: `${FLUSH} $this->mailer->send($event);`, outcome: '' },
+  { name: 'a queued mail', ...MAIL, body: `${FLUSH} $this->mailer->send($event);`, outcome: 'duplicates?' },
   { name: 'a subclass', body: FLUSH, files: { 'src/Service/Child.php': php('class Child extends Subject {}') }, outcome: 'subscriptions?' },
 ];
 
@@ -224,6 +224,7 @@ describe('a queued mail', () => {
     function __construct(private HttpClientInterface $http) {}
     function __invoke(\Symfony\Component\Mailer\Event\MessageEvent $event) { ${guard} $event->getMessage(); ${HTTP} } }`),
   });
+  const answers = { 'duplicates:Symfony-Component-Mailer-Messenger-SendEmailMessage': 'yes' };
   const SYLIUS = String.raw`private \Sylius\Component\Mailer\Sender\SenderInterface $mailer;`;
 
   // prettier-ignore
@@ -234,7 +235,15 @@ describe('a queued mail', () => {
     { name: 'with one that acts only in the worker', body: `${FLUSH} ${SEND_MAIL}`, files: tracker('if ($event->isQueued()) { return; }'), outcome: '' },
     { name: "through a bundle's mailer", body: `${FLUSH} ${SEND_MAIL}`, members: SYLIUS, outcome: 'gap?' },
   ])('is stored $name', (rule) =>
-    check({ members: MAIL.members, ...rule, files: { ...MAIL.files, ...rule.files } }, 'Subject.run', 'dual-publish'));
+    check({ members: MAIL.members, ...rule, files: { ...MAIL.files, ...rule.files } }, 'Subject.run', 'dual-publish', answers));
+
+  it.each([
+    ['amqp://localhost', 'duplicates?'],
+    ['doctrine://default', ''],
+  ])('is asked about only if a crash can double it, for %s', (dsn, outcome) => {
+    const files = { ...MAIL.files, '.env': (base['.env'] ?? '').replace(/^(MESSENGER_TRANSPORT_DSN=).*/m, `$1${dsn}`) };
+    return check({ name: '', ...MAIL, files, body: `${FLUSH} ${SEND_MAIL}`, outcome }, 'Subject.run', 'dual-publish');
+  });
 
   it.each([
     ['a broker', 'in-memory://', 'as-is close'],
@@ -256,16 +265,18 @@ describe('a queued mail', () => {
       { name: '', files, body: `${FLUSH}\n$this->bus->dispatch(new Welcome());`, outcome: '' },
       'dual-publish',
     );
-    const { questions: [question] = [] } = await shop.rewrite('Subject.run', 'dual-publish');
+    const { questions: [question] = [] } = await shop.rewrite('Subject.run', 'dual-publish', { answers });
     expect(question?.choices.map(({ value }) => value).join(' ')).toBe(choices);
-    expect(await shop.rewrite('Subject.run', 'dual-publish', closing())).toMatchObject({ protection: 'all-writes' });
+    expect(await shop.rewrite('Subject.run', 'dual-publish', closing('Subject.run', answers))).toMatchObject({
+      protection: 'all-writes',
+    });
   });
 
   it('asks for an update of an earlier runtime', async () => {
     const shop = open({ name: '', ...MAIL, body: `${FLUSH} ${SEND_MAIL}`, outcome: '' }, 'dual-publish');
     const after = JSON.stringify({ schemaVersion: 2, apiLevel: 9, orm: 'doctrine', module: null, files: {} });
     shop.write([{ file: 'src/Outbox/.generated.json', before: null, after }]);
-    const { reasons } = await shop.rewrite('Subject.run', 'dual-publish');
+    const { reasons } = await shop.rewrite('Subject.run', 'dual-publish', { answers });
     expect(reasons).toEqual([
       { code: 'no-outbox', message: expect.stringContaining('update'), command: ['update', '--write'] },
     ]);
@@ -284,17 +295,23 @@ describe('a queued mail', () => {
 
   it('joins a scope that has left it out', async () => {
     const shop = open({ name: '', ...MAIL, body: `${FLUSH}\n${SEND}\n// mail`, outcome: '' }, 'dual-publish');
-    await shop.rewrite('Subject.run', 'dual-publish');
+    await shop.rewrite('Subject.run', 'dual-publish', { answers });
     const before = shop.read('Subject');
     shop.write([{ file: 'src/Service/Subject.php', before, after: before.replace('// mail', SEND_MAIL) }]);
-    expect(await shop.rewrite('Subject.run', 'dual-publish')).toMatchObject({ reasons: [], protection: 'all-writes' });
+    expect(await shop.rewrite('Subject.run', 'dual-publish', { answers })).toMatchObject({
+      reasons: [],
+      protection: 'all-writes',
+    });
   });
 
   it('goes through the stages with the message beside it', async () => {
     const shop = open({ name: '', ...MAIL, body: `${FLUSH} ${SEND_MAIL} ${SEND}`, outcome: '' }, 'dual-publish');
     const before = shop.read('Subject');
-    expect(await shop.rewrite('Subject.run', 'dual-publish')).toMatchObject({ reasons: [], protection: 'all-writes' });
-    expect((await shop.rewrite('Subject.run', 'outbox-only')).reasons).toEqual([]);
+    expect(await shop.rewrite('Subject.run', 'dual-publish', { answers })).toMatchObject({
+      reasons: [],
+      protection: 'all-writes',
+    });
+    expect((await shop.rewrite('Subject.run', 'outbox-only', { answers })).reasons).toEqual([]);
     await shop.undo('Subject.run', 'outbox-only');
     await shop.undo('Subject.run', 'dual-publish');
     expect(shop.read('Subject')).toBe(before);

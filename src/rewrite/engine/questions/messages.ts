@@ -68,6 +68,16 @@ export const BEAR_DUPLICATES: Choice = {
   text: 'A message arrives twice whenever it is resent, as after a crash. Nothing can skip the copy, so its consumer repeats the work.',
 };
 
+export const MAIL_DUPLICATES: Wording = {
+  text: "The outbox would store the queued mail, and Symfony's own handler has no inbox. May a mail of this application go out twice after a crash? If not, dispatch a message of your own, and send the mail from a handler with an inbox.",
+  choices: [
+    {
+      value: 'yes',
+      text: 'A crash no longer loses the mail. If the process dies just after it has queued the mail, recovery queues it again, and the recipient gets both.',
+    },
+  ],
+};
+
 export function portDuplicatesText(message: string, port: string): string {
   return `'${message}' has no 'eventId', and '${port}' carries no stamp, so consumers cannot tell the relay's copy from the original. Do they bear each message twice? If not, give the class an 'eventId' first.`;
 }

@@ -6,14 +6,15 @@
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { SEND_EMAIL_MESSAGE, shortName } from '../../../ir/php.js';
 import { isInService } from '../../../workspace/services.js';
-import { consumerQuestion, entityQuestion, eventIdQuestion } from '../../engine/questions/messages.js';
+import { consumerQuestion, entityQuestion, eventIdQuestion, MAIL_DUPLICATES } from '../../engine/questions/messages.js';
 import { describeSecrets, describeUnseenFields, isIdName } from '../../engine/secrets.js';
 import { questionId } from '../../engine/verdict.js';
 import { describe, enclosingFunction, findAll, nameOf, ofType, type Located } from '../reading/source/nodes.js';
 import { findMethod, propertiesOf, type PhpClass } from '../reading/source/project.js';
 import type { PhpCode } from '../reading/trace/code.js';
 import { isEntity } from '../reading/trace/entities.js';
-import { listTransportNames } from '../reading/trace/routing.js';
+import { listTransportNames, transportsOf } from '../reading/trace/routing.js';
+import { isInOwnDatabase } from './own-database.js';
 import type { Plan } from './plan-state.js';
 import { requireFeature } from './runtime.js';
 
@@ -78,12 +79,16 @@ export function findHeldEntity(code: PhpCode, message: string): PhpClass | undef
 }
 
 const STORED_MAIL =
-  "The whole mail stays in the outbox until its row is purged, with its attachments, its context and any link or token in it. Symfony's handler skips no copy, so the mail goes out twice if the process dies just after it has queued it.";
+  'The whole mail is in the outbox until it is sent, with its attachments, its context and any link or token in it.';
 
 /** An earlier runtime does not rebuild the objects in a template's context. */
 function checkMail(plan: Plan): void {
   requireFeature(plan, 'phpMails');
-  plan.verdict.notes.add(STORED_MAIL);
+  const { code, verdict } = plan;
+  verdict.notes.add(STORED_MAIL);
+  const transports = transportsOf(code, SEND_EMAIL_MESSAGE);
+  if (transports.length > 0 && transports.every((each) => isInOwnDatabase(code, each))) return;
+  verdict.decide({ id: questionId('duplicates', SEND_EMAIL_MESSAGE), ...MAIL_DUPLICATES });
 }
 
 /** Names the secrets in a message, its subclasses and the objects that they hold, and says what cannot be seen. */

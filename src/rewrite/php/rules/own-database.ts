@@ -8,6 +8,7 @@ import { isSameSpan } from '../../../core/place.js';
 import { sourceOf } from '../../../frontends/php/syntax.js';
 import type { MessengerTransport } from '../../../ir/symfony-settings.js';
 import { spanOf } from '../reading/source/nodes.js';
+import type { PhpCode } from '../reading/trace/code.js';
 import { reachesBus } from '../reading/trace/external-calls.js';
 import { messageClass } from '../reading/trace/message-class.js';
 import { transportsOf } from '../reading/trace/routing.js';
@@ -53,13 +54,16 @@ export function sendsInTransaction(plan: ScopePlan): boolean {
   return !plan.isSubscriber && (plan.findings.every(needsOnlyTransaction) || !hasDeferredDispatch(plan));
 }
 
+export function isInOwnDatabase({ settings }: PhpCode, { kind, connection }: MessengerTransport): boolean {
+  return kind === 'doctrine' && connection === settings.connections[0];
+}
+
 /** Whether a publish is an insert in the open transaction. */
 export function isToOwnDatabase(plan: ScopePlan, step: TraceStep): boolean {
   const { code, findings } = plan;
   if (!findings.some(needsOnlyTransaction) || !sendsInTransaction(plan)) return false;
-  const { messenger, connections } = code.settings;
-  const isOwn = (each: MessengerTransport): boolean =>
-    each.kind === 'sync' || (each.kind === 'doctrine' && each.connection === connections[0]);
+  const { messenger } = code.settings;
+  const isOwn = (each: MessengerTransport): boolean => each.kind === 'sync' || isInOwnDatabase(code, each);
   // The findings whose publish is this step. The scan knows their transport; for other steps the routing decides.
   const paired = findings.filter(({ publish }) =>
     [publish.path[0] ?? publish, publish].every(({ span }) =>
