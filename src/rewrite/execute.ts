@@ -26,6 +26,7 @@ import { noteGuesses } from './engine/guesses.js';
 import { isPhp } from './engine/languages.js';
 import { withoutRefusedChoices } from './engine/refused-choices.js';
 import { changed, toChanges, type Promised, type UnverifiedRewrite } from './engine/verification.js';
+import { isSwitchOn } from './php/integration/publish.js';
 import { PLAIN_TRANSACTION } from './php/planner.js';
 import { breakLongLines as breakLongPhpLines } from './php/reading/source/long-lines.js';
 import { checkPhpTexts, verifyPhp } from './php/verify.js';
@@ -280,9 +281,9 @@ async function format(workspace: Workspace, changes: readonly Change[]): Promise
 function checkIdempotence(planned: Planned | null): readonly Reason[] {
   if (planned?.result.kind === 'skip' && planned.result.reason.code === INTERNAL_ERROR) return [planned.result.reason];
   if (planned === null || planned.result.kind === 'skip' || planned.result.kind === 'blocked') return [];
-  // The completion of a patch in PHP may only state its protection.
-  if (planned.result.kind === 'edits' && planned.result.edits.length + (planned.result.newFiles ?? []).length === 0)
-    return [];
+  // The completion of a patch in PHP may only state its protection. An integration event takes two runs.
+  const { result } = planned;
+  if (result.kind === 'edits' && result.edits.every(isSwitchOn) && (result.newFiles ?? []).length === 0) return [];
   return [
     { code: 'not-idempotent', message: `A second run of '${planned.codemod ?? ''}' would change the result again.` },
   ];

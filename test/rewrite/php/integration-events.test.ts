@@ -37,10 +37,26 @@ describe('an integration event', () => {
     ]);
   });
 
+  it('is added by one release, and sent by the next', async () => {
+    const shop = new Shop(files);
+    const readSwitch = (): string | undefined =>
+      /isPublished[^;]*return (\w+)/.exec(shop.files().get('src/Outbox/Routes/OrderPlacedMapping.php') ?? '')?.[1];
+
+    expect((await shop.rewrite('Direct.run', 'dual-publish', wishes)).followUps.join()).toContain('same command again');
+    expect(readSwitch()).toBe('false');
+    await shop.rewrite('Direct.run', 'dual-publish', wishes);
+    expect(readSwitch()).toBe('true');
+    await shop.undo('Direct.run', 'dual-publish');
+    expect(readSwitch()).toBe('false');
+  });
+
   it('is switched on again after an undo, and a move is undone with its inbox', async () => {
     const shop = new Shop(files);
     await shop.rewrite('Direct.run', 'dual-publish', wishes);
-    const mapping = shop.files().get('src/Outbox/Routes/OrderPlacedMapping.php');
+    const mapping = shop
+      .files()
+      .get('src/Outbox/Routes/OrderPlacedMapping.php')
+      ?.replace('return false', 'return true');
     expect((await shop.rewrite('PublishingConsumer.__invoke', 'inbox')).reasons).toEqual([]);
     expect(shop.read('PublishingConsumer')).toContain('(OrderPlacedIntegrationEvent $event)');
 

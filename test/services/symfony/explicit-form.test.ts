@@ -275,7 +275,8 @@ describe.each([
 
     it('leaves an integration event to the relay at outbox-only', async () => {
       const wishes = { integrationEvent: true, answers: {} };
-      expect((await shop.rewrite('Till.wrapper', 'dual-publish', wishes)).reasons).toEqual([]);
+      for (const release of ['adds', 'sends'])
+        expect((await shop.rewrite('Till.wrapper', 'dual-publish', wishes)).reasons, release).toEqual([]);
       expect((await shop.rewrite('Till.wrapper', 'outbox-only')).reasons).toEqual([]);
       for (const step of ['update', 'relay']) await runOk(shop.folder, [step, '--write'], env['DATABASE_URL']);
       await run(['bin/console', 'cache:clear']);

@@ -57,6 +57,8 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('i
     await register();
 
     await write('rewrite', handler, '--to', 'dual-publish', '--integration-event');
+    await app.deploy();
+    await write('rewrite', handler, '--to', 'dual-publish', '--integration-event');
     await write('inbox', 'PrepareGift.__invoke');
     expect(read('src/MessageHandler/PrepareGift.php')).toContain('(GuestRegisteredIntegrationEvent $event)');
     await write('relay', '--repeat');

@@ -11,7 +11,7 @@ import { joinPath } from '../../../workspace/paths.js';
 import type { PhpCode } from '../reading/trace/code.js';
 import { readShape } from './shape.js';
 
-/** Returns the integration event of a message, and its mapping. */
+/** Returns the integration event of a message, and its mapping. That is switched off until every worker has both. */
 export function renderIntegrationEvent(code: PhpCode, message: string): readonly NewFile[] {
   const { outbox } = code.context.service;
   // Messages of different namespaces may share a short name. A hash then keeps their generated classes apart.
@@ -61,7 +61,7 @@ final class ${mapping} implements Mapping
 
     public static function isPublished(): bool
     {
-        return true;
+        return false;
     }
 
     /** @param ${messageName} $message */

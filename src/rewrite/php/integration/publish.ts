@@ -1,6 +1,6 @@
 /** The publisher's side of `--integration-event`. */
 import type { Edit } from '../../../core/edit.js';
-import { note } from '../../../core/note.js';
+import { note, type GivenNote } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { childOfType } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
@@ -52,7 +52,7 @@ function addIntegrationEvents(plan: Plan, findings: HandlerFindings, result: Cod
     return { kind: 'blocked', reasons: [], questions, answers: used, snippet: null, ...protection };
   const edits = [
     ...decorateLocators(code),
-    ...mappings.flatMap(({ file }) => switchOn(file, workspace.read(file) ?? '')),
+    ...(added.length > 0 ? [] : mappings.flatMap(({ file }) => switchOn(file, workspace.read(file) ?? ''))),
   ];
   const newFiles = [
     ...classes,
@@ -64,19 +64,31 @@ function addIntegrationEvents(plan: Plan, findings: HandlerFindings, result: Cod
     kind: 'edits',
     edits: [...(base?.edits ?? []), ...edits],
     newFiles: [...(base?.newFiles ?? []), ...newFiles],
-    followUps: [
-      ...(base?.followUps ?? []),
-      `The relay now sends each stored '${messages.map(shortName).join("', '")}' as its integration event, whichever handler stores it. The service's subscribers get it as before; 'outboxify inbox' moves them to the new class.`,
-      note(
-        'deploy',
-        `Before this goes live, deploy '${joinPath(service.outbox, 'Events')}' to every worker, also those of other applications, and restart them before the relay: Messenger rejects a message whose class is missing, and it is lost.`,
-      ),
-      ...verdict.notes,
-    ],
+    followUps: [...(base?.followUps ?? []), ...describeRelease(plan, messages, added), ...verdict.notes],
     record: base?.record,
     answers: { ...base?.answers, ...verdict.answered },
     ...protection,
   };
+}
+
+/** A worker loses a message whose class it lacks. So one release adds the classes, and the next sends them. */
+function describeRelease({ code }: Plan, messages: readonly string[], added: readonly string[]): readonly GivenNote[] {
+  const folder = joinPath(code.context.service.outbox, 'Events');
+  const list = (names: readonly string[]): string => `'${names.map(shortName).join("', '")}'`;
+  if (added.length > 0)
+    return [
+      note(
+        'task',
+        `The integration event of ${list(added)} is not sent yet. Deploy this change to every worker, and '${folder}' to those of other applications. Then run the same command again to send it.`,
+      ),
+    ];
+  return [
+    `The relay now sends each stored ${list(messages)} as its integration event, whichever handler stores it. The service's subscribers get it as before; 'outboxify inbox' moves them to the new class.`,
+    note(
+      'deploy',
+      `Before this goes live, every worker needs the release that added the event to '${folder}': Messenger rejects a message whose class is missing, and it is lost.`,
+    ),
+  ];
 }
 
 /** Returns the classes of which the handler may dispatch an instance. */
@@ -153,9 +165,13 @@ function checkConsumers({ code, verdict }: Plan, message: string): void {
     });
 }
 
-/** Returns the edit that makes a mapping's `isPublished()` return true again. An undo leaves it returning false. */
+/** Returns the edit that makes a mapping's `isPublished()` return true. It begins with false, as after an undo. */
 function switchOn(file: string, text: string): readonly Edit[] {
   const found = IS_PUBLISHED.exec(text);
   if (found?.[0] !== 'false') return [];
   return [{ file, start: found.index, end: found.index + found[0].length, text: 'true' }];
+}
+
+export function isSwitchOn({ file, text }: Edit): boolean {
+  return file.endsWith('Mapping.php') && text === 'true';
 }
