@@ -7,7 +7,7 @@ import { loadPhpParser } from '../../../src/frontends/php/parse.js';
 import { query } from '../../release/fixture.js';
 import { runOk } from '../../release/command-line.js';
 import { accountFiles, onMariadb } from '../../symfony/accounts.js';
-import { cases, Shop, shopFiles } from '../../symfony/rewrites.js';
+import { anyForm, cases, Shop, shopFiles } from '../../symfony/rewrites.js';
 import { closing, FLUSH, php as inService, SEND } from '../../symfony/rules.js';
 import { installStack } from '../../symfony/vendor.js';
 import { freshDatabase, service } from '../service.js';
@@ -131,6 +131,15 @@ const bank = (name: string): string =>
         ${SEND}
     }
 
+    public function stop(int $a): void
+    {
+        $this->db->executeStatement('UPDATE account SET balance = 77 WHERE id = ?', [$a]);
+        $this->found = $this->db->fetchFirstColumn('SELECT account_id FROM entry');
+        if ([] === $this->found) {
+            ${SEND}
+        }
+    }
+
     #[AsMessageHandler(bus: 'event.bus')]
     public function consume(Tagged $event): void
     {
@@ -209,6 +218,8 @@ describe.each(['postgresql', 'mariadb'] as const)('writes that share a transacti
           new RegExp(`function ${method}\\((?:(?!public function)[^])*\\$this->(?:out|in)box`),
         );
       }
+      const answers = { 'gap:src/Service/Bank.php:Bank.stop': 'as-is' };
+      expect((await shop.rewrite('Bank.stop', 'dual-publish', { ...anyForm, answers })).reasons).toEqual([]);
       installStack(shop.folder, php.url);
       writeFileSync(path.join(shop.folder, 'src/Service/Legacy.php'), bank('Legacy'));
       writeFileSync(path.join(shop.folder, 'call.php'), CALL);
@@ -227,6 +238,19 @@ describe.each(['postgresql', 'mariadb'] as const)('writes that share a transacti
       expect(await atOnce('Bank', method, after, both)).toEqual(['deadlock', 'done']);
       expect(asked[method]).toBe('deadlock');
     });
+
+    // On MariaDB, the other connection would wait for a held write.
+    if (!isMysql)
+      it.each([
+        ['Legacy', 1],
+        ['Bank', 2],
+      ])('%s has committed its stop flag when it searches, so that a worker sees it', async (name, id) => {
+        const worker = `INSERT INTO tag SELECT id FROM account WHERE id = ${id} AND balance = 77`;
+
+        await call(name, 'stop', [id], 'SELECT account_id', '', worker);
+
+        expect(await query(db.url, `SELECT id FROM tag WHERE id = ${id}`)).toEqual([{ id }]);
+      });
 
     if (isMysql)
       it.each([
