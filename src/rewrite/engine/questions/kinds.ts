@@ -257,7 +257,8 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     cache: {
       choices: ['before-commit'],
-      about: 'A cache in memory changes before the commit, so another request can fill it with the old row.',
+      about:
+        "A cache in memory changes before the commit, so another request can fill it with the old row. Doctrine's second-level cache gets the new row before the commit.",
       example: ['await users.update(id, values);', 'cachedUsers.delete(id);'],
     },
     'table-lock': {

@@ -32,6 +32,18 @@ export function entityQuestion(message: string, entity: string): Wording {
   };
 }
 
+export function secondLevelCacheQuestion(entity: string): Wording {
+  return {
+    text: `Doctrine's second-level cache has '${entity}', and a flush will fill it just before the commit. May other requests see the change that early?`,
+    choices: [
+      {
+        value: 'before-commit',
+        text: 'If the commit fails or the process dies before it, the cache shows a change that the database lacks, until that entry expires.',
+      },
+    ],
+  };
+}
+
 export function eventIdQuestion(message: string, file: string): Wording {
   return {
     text: `'${message}' (${file}) has an 'eventId'. Does that identify the message, and not something that the message is about? If not, rename it.`,

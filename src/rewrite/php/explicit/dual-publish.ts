@@ -30,6 +30,7 @@ import { checkConnection } from '../rules/connection.js';
 import { checkDeferredHandlers, hasStamp } from '../rules/deferred-handlers.js';
 import { checkFlushAfterScope } from '../rules/late-flushes.js';
 import { checkLockedValue } from '../rules/locked-values.js';
+import { checkSecondLevelCache } from '../rules/outlived-rollbacks.js';
 import { needsOnlyTransaction, OWN_DATABASE_NEEDS_NO_RELAY } from '../rules/own-database.js';
 import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
 import { hasStoredInstances, refuseAsOutdated } from '../rules/runtime.js';
@@ -186,6 +187,7 @@ export function checkRules(plan: ScopePlan, handler: Located, dispatches: readon
   if (!plan.isAlwaysInTransaction) checkFlushAfterScope(plan, handler);
   checkDeferredHandlers(plan);
   checkConnection(plan);
+  checkSecondLevelCache(plan);
   for (const { publish } of dispatches) {
     checkFailureNotice(plan, publish, hasOuter);
     checkLockedValue(plan, publish);

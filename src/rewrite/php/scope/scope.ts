@@ -38,6 +38,7 @@ import { checkConnection } from '../rules/connection.js';
 import { checkDeferredHandlers, hasStamp } from '../rules/deferred-handlers.js';
 import { checkFlushAfterScope } from '../rules/late-flushes.js';
 import { checkLockedValue } from '../rules/locked-values.js';
+import { checkDeduplication, checkSecondLevelCache } from '../rules/outlived-rollbacks.js';
 import {
   hasDeferredDispatch,
   isToOwnDatabase,
@@ -305,6 +306,7 @@ function checkDefaultScope(survey: ScopePlan, handler: Located, commits: Commits
   checkDeferredHandlers(plan);
   checkMovable(region, verdict);
   checkConnection(plan);
+  if (calls.method === 'dualPublish' && commits.obstacle === undefined) checkSecondLevelCache(survey);
   const hasOuter =
     plan.isAlwaysInTransaction ||
     hasCallerWithTransaction(code, handler) ||
@@ -331,7 +333,9 @@ function checkDefaultScope(survey: ScopePlan, handler: Located, commits: Commits
     const precedesCommit = pairing.position === 'ahead' || pairing.position === 'inside';
     if (precedesCommit) checkResult(plan, pairing.publish);
     const isMoved = (precedesCommit || hasOuter) && !hasStamp(pairing.publish);
-    if (isMoved && !isToOwnDatabase(plan, pairing.publish)) checkMovedSend(plan, pairing.publish);
+    if (!isMoved || isToOwnDatabase(plan, pairing.publish)) continue;
+    checkMovedSend(plan, pairing.publish);
+    if (calls.method === 'dualPublish') checkDeduplication(plan, pairing.publish);
   }
   const senders = taken.filter((step) =>
     pairings.every((pairing) => pairing.publish !== step || sendsInPlace(plan, pairing)),
