@@ -11,7 +11,7 @@ const redis = await service('redis');
 const inOrder = { OUTBOX_ORDER: 'aggregate' };
 const range = (from: number, to: number): number[] => Array.from({ length: to - from + 1 }, (_, index) => from + index);
 
-describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as const)(
+describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb', 'mysql')] as const)(
   'the PHP relay on a partitioned outbox of %s',
   (dialect) => {
     describe.skipIf(!php.available || !isHere[dialect])('relay', () => {
