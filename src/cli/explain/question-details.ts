@@ -70,7 +70,9 @@ export const questionDetails: Readonly<Record<string, readonly string[]>> = {
     'No inbox can recognise the copy of a queued mail, or of a message that is sent without Messenger. Answer `yes` if its consumers tolerate duplicates.',
   ],
   'sns-structure': ['Answer `yes` if every subscriber that must drop duplicates gets a JSON object.'],
-  consumer: ['Answer `yes` if all consumers have the class `EventIdStamp`.'],
+  consumer: [
+    'Only a project that was set up before 0.13.0 sends its `EventIdStamp`. Answer `yes` if all consumers have that class.',
+  ],
   'integration-event': ['Answer `yes` if middleware, serializers and other applications are ready for the new class.'],
   'replica-set': [
     'This question does not block a rewrite. The pull request lists it under "Deploy first" unless the source or a Compose file shows a replica set, and `check --db` tests it.',

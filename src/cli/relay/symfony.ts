@@ -11,7 +11,8 @@ import { isSubscribed, readServiceRoutes, readStoredRoutes } from '../../plan/ro
 import { distinctRoutes, findMissingRoutes } from '../../plan/missing-routes.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { isSameCode } from '../../editing/same-code.js';
-import { hasSymfonyCode, outboxNamespace } from '../../outbox-code/common/php-application.js';
+import { hasSymfonyCode } from '../../outbox-code/common/php-application.js';
+import { nameIdStamp } from '../../outbox-code/symfony/sendable-stamp.js';
 import { renderSymfonyRelay } from '../../outbox-code/symfony/place.js';
 import { planRelaySettings } from '../../set-up/relay/settings.js';
 import { listCopies } from '../../plan/copies.js';
@@ -167,7 +168,7 @@ function findWarnings(
   const missing = findMissingRoutes(workspace, service, { stored, services: resolveServices(workspace, config) });
   const routes = distinctRoutes(missing).map(({ message }) => ({ code: 'missing-route', message }));
   // Both paths have to deliver the event id, or the inbox takes the second copy for a new message.
-  const stamp = `${outboxNamespace(workspace, service) ?? ''}\\EventIdStamp`;
+  const stamp = nameIdStamp(workspace, service);
   const serializers = [...readSymfonySettings(workspace, service.root).messenger.transports]
     .filter(
       ([, { serializer }]) =>

@@ -3,7 +3,7 @@ import type { Reason } from '../../core/outcome.js';
 import { CONFIRMS_ARE_ON } from '../../set-up/add-table/symfony.js';
 import { supports } from '../../outbox-code/api-level.js';
 import { hasSymfonyCode } from '../../outbox-code/common/php-application.js';
-import { describeStampRisk } from '../../outbox-code/symfony/stamp-risk.js';
+import { describeStampRisk } from '../../outbox-code/symfony/sendable-stamp.js';
 import { withChanges } from '../../workspace/changes.js';
 import { composerVersion } from '../../workspace/composer.js';
 import { isInFolder } from '../../workspace/paths.js';

@@ -15,6 +15,7 @@ import type { SymfonyTarget } from '../common/php-target.js';
 import { layoutOf } from '../older-layouts/layouts.js';
 import { bundleNamespace, usesBundle } from '../../workspace/bundle.js';
 import { readBundleOptions } from '../common/bundle-config.js';
+import { hasSendableStamp, toSendableStamp } from './sendable-stamp.js';
 import { renderBundle } from './bundle-files.js';
 
 /** What both the outbox and the inbox need. */
@@ -272,7 +273,9 @@ export function placeClasses(target: SymfonyTarget, names: readonly string[]): N
   const wanted = [...new Set(names)].filter((name) => !usesBundle(service) || OWN_CLASSES.includes(name));
   const sources = renderFlatClasses(target, wanted) ?? wanted.map((name) => [name, render(name)] as const);
   return sources.map(([name, source]) => {
-    const text = sortImports(keepRowName(source, has)).replace(/(?<=^(?:namespace|use) )App\\Outbox\b/gm, namespace);
+    const isSendable = name === 'EventIdStamp.php' && hasSendableStamp(workspace, service);
+    const kept = keepRowName(isSendable ? toSendableStamp(source) : source, has);
+    const text = sortImports(kept).replace(/(?<=^(?:namespace|use) )App\\Outbox\b/gm, namespace);
     // Edited files are merged, so their imports keep the order that they have in `App\Outbox`.
     const content = layoutOf(service).separatesRuntime ? sortImports(text) : text;
     return { file: classFile(service, keepRowName(name, has)), content };

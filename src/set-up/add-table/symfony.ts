@@ -3,8 +3,8 @@ import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
 import { isSameCode } from '../../editing/same-code.js';
 import { planTableSettings } from '../../outbox-code/common/php-settings.js';
-import { hasSymfonyCode, outboxNamespace } from '../../outbox-code/common/php-application.js';
-import { describeStampRisk } from '../../outbox-code/symfony/stamp-risk.js';
+import { hasSymfonyCode } from '../../outbox-code/common/php-application.js';
+import { describeStampRisk, hasSendableStamp } from '../../outbox-code/symfony/sendable-stamp.js';
 import { hasGeneratedCode, readGenerated } from '../../workspace/generated.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
@@ -106,12 +106,15 @@ function findManualSteps(
 ): readonly Reason[] {
   const addsCode = plan.changes.some(({ file }) => isInFolder(file, service.outbox));
   if (!addsCode && hasSymfonyCode(workspace, service, role)) return [];
-  const stamp = `${outboxNamespace(workspace, service) ?? ''}\\EventIdStamp`;
-  const deployFirst = { code: 'deploy-stamp-first', message: describeStampRisk(workspace, service) };
+  const after = withChanges(workspace, plan.changes);
+  const deployFirst = hasSendableStamp(after, service)
+    ? [{ code: 'deploy-stamp-first', message: describeStampRisk(after, service) }]
+    : [];
   const ofInbox = [
     {
       code: 'message-without-id',
-      message: `An inbox does nothing for a message without an id. This application's messages get one. Those of another application need '${stamp}' or an 'eventId' that is a UUID, and a serializer of your own has to keep the stamp.`,
+      message:
+        "An inbox does nothing for a message without an id. This application's messages get one. Another application needs this set-up too, or an 'eventId' that is a UUID, and a serializer of your own has to keep the stamps.",
     },
   ];
   const ofOutbox = [
@@ -127,7 +130,7 @@ function findManualSteps(
         ]
       : []),
   ];
-  return [deployFirst, ...(role === 'outbox' ? ofOutbox : ofInbox)];
+  return [...deployFirst, ...(role === 'outbox' ? ofOutbox : ofInbox)];
 }
 
 /** With the shared classes of an earlier release, `Outbox` would mark rows as not confirmed and never note their send. */

@@ -17,12 +17,12 @@ export const notices: Readonly<Record<string, string>> = {
     "The connector's file lacks the topic or a header of an event. Write it again with 'outboxify relay --cdc debezium --write'.",
   'connector-stopped': 'The connector does not run. Check its status in Kafka Connect.',
   'custom-serializer':
-    'A Messenger transport has its own serializer. Check that it keeps the EventIdStamp, by which the inbox recognises a copy.',
+    'A Messenger transport has its own serializer. Check that it keeps the stamps, in which the event id travels.',
   'delete-cache':
     "The container that was compiled for the old runtime cannot run 'cache:clear'. Delete Symfony's cache directory when you deploy in place.",
   'dependency-added': 'A package that the generated code needs was added to package.json. Install it.',
   'deploy-stamp-first':
-    'Messages now carry the EventIdStamp. Deploy that class to the applications that consume them first.',
+    'In a project that was set up before 0.13.0, messages carry its EventIdStamp. Deploy that class to the applications that consume them first.',
   'drizzle-config-computed':
     "Drizzle's configuration computes 'schema' or 'out', and outboxify runs none of your code. Write them as strings or constants.",
   'index-locks':

@@ -5,6 +5,7 @@
  */
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { SEND_EMAIL_MESSAGE, shortName } from '../../../ir/php.js';
+import { hasSendableStamp } from '../../../outbox-code/symfony/sendable-stamp.js';
 import { isInService } from '../../../workspace/services.js';
 import { consumerQuestion, entityQuestion, eventIdQuestion, MAIL_DUPLICATES } from '../../engine/questions/messages.js';
 import { describeSecrets, describeUnseenFields, isIdName } from '../../engine/secrets.js';
@@ -169,11 +170,12 @@ export function checkEventId({ code, verdict }: Plan, message: string): void {
 }
 
 /**
- * Asks about a message that this service does not consume. Its consumer needs the class `EventIdStamp`: Messenger
- * cannot decode an envelope with a stamp whose class it lacks, and drops it.
+ * Asks about a message that this service does not consume, if its `EventIdStamp` is sendable. Messenger cannot decode
+ * an envelope with a stamp whose class it lacks, and drops it.
  */
 export function checkConsumer({ code, verdict }: Plan, message: string): void {
   const { project, context } = code;
+  if (!hasSendableStamp(context.workspace, context.service)) return;
   const names = [...project.lineage(message), ...project.descendants(message).map(({ name }) => name)].map(shortName);
   const isConsumed = context.analysis.result.subscribers.some(
     ({ file, destination }) => isInService(context.service, file) && names.includes(destination ?? ''),

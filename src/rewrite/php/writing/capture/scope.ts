@@ -9,6 +9,7 @@ import { note, type GivenNote } from '../../../../core/note.js';
 import type { CodemodResult } from '../../../../core/outcome.js';
 import { lineOf } from '../../../../frontends/php/syntax.js';
 import { renderClientRoutes } from '../../../../outbox-code/symfony/client-route.js';
+import { hasSendableStamp } from '../../../../outbox-code/symfony/sendable-stamp.js';
 import { symfonyRuntimeChanges } from '../../../../outbox-code/symfony/whitelist.js';
 import type { Injector } from '../edits/injection.js';
 import { renderDoubles } from '../project-tests/doubles.js';
@@ -157,7 +158,8 @@ const DEPLOY_FIRST = note('deploy', 'Restart all workers first: they need EventI
 
 /** Returns what has to be in place for a patch that stores messages for a broker. */
 export function describeDeployment(code: PhpCode): readonly GivenNote[] {
-  return [...describeMissingWorker(code), DEPLOY_FIRST];
+  const { workspace, service } = code.context;
+  return [...describeMissingWorker(code), ...(hasSendableStamp(workspace, service) ? [DEPLOY_FIRST] : [])];
 }
 
 /** Returns the edits that put a `commitSoFar()` at each commit point. */
