@@ -5,10 +5,10 @@ declare(strict_types=1);
 namespace App\Outbox;
 
 use App\Outbox\Runtime\EventId;
-use Symfony\Component\Messenger\Stamp\StampInterface;
+use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
 
-/** Identifies an event for the inbox. Every application that consumes it needs this class, under this name. */
-final class EventIdStamp implements StampInterface
+/** Identifies an event for the inbox. Only its id is sent, so no consumer needs this class. */
+final class EventIdStamp implements NonSendableStampInterface
 {
     private string $eventId;
 

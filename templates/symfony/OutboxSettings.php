@@ -9,6 +9,6 @@ final class OutboxSettings
     /** The property or getter in which a message keeps its own id. Null if `eventId` means something else here. */
     public const EVENT_ID_PROPERTY = 'eventId';
 
-    /** Transports whose consumers cannot load EventIdStamp yet. On these, only stored messages get the stamp. */
+    /** Transports on which only stored messages get an event id. */
     public const SKIPPED_TRANSPORTS = [];
 }

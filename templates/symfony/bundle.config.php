@@ -7,7 +7,6 @@ use Symfony\Component\DependencyInjection\Loader\Configurator\ContainerConfigura
 // Help: bin/console config:dump-reference outboxify. The names of tables and columns follow outboxify.json.
 return static function (ContainerConfigurator $container): void {
     $container->extension('outboxify', [
-        // Queued messages name this class, so never rename it.
         'stamp_class' => \App\Outbox\EventIdStamp::class,
     ]);
 

@@ -1,6 +1,5 @@
 # Help: bin/console config:dump-reference outboxify. The names of tables and columns follow outboxify.json.
 outboxify:
-    # Queued messages name this class, so never rename it.
     stamp_class: App\Outbox\EventIdStamp
 
 services:

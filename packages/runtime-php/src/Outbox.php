@@ -6,6 +6,7 @@ namespace Outboxify\Bundle;
 
 use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Transactions;
+use Outboxify\Bundle\Messenger\IdStamps;
 use Outboxify\Bundle\Messenger\Redispatches;
 use Outboxify\Bundle\Messenger\Servers;
 use Outboxify\Bundle\Messenger\Transports;
@@ -437,7 +438,7 @@ class Outbox implements OutboxInterface
             $this->scopes->tracer->noteRow($stamp, $check);
         }
 
-        return $envelope->withoutAll(Settings::stampClass())->with($stamp);
+        return IdStamps::forTransport(IdStamps::without($envelope)->with($stamp));
     }
 
     private static function firstNote(Envelope $envelope, Destination $destination): ?string
@@ -468,9 +469,7 @@ class Outbox implements OutboxInterface
         ?string $legacyNote,
         bool $mayBeSkipped,
     ): object {
-        $id =
-            EventId::parse($envelope->last(Settings::stampClass())?->getEventId()) ??
-            EventId::of($envelope->getMessage());
+        $id = EventId::parse(IdStamps::find($envelope)) ?? EventId::of($envelope->getMessage());
         $store = function (object $stamp) use ($envelope, $destination, $legacyNote, $mayBeSkipped): bool {
             $row = $this->factory->create($stamp->getEventId(), $envelope, $destination, $mayBeSkipped);
             $row->legacyNote = $legacyNote;

@@ -47,6 +47,7 @@ const shared = [
   'Messenger/DeduplicationLocks.php',
   'Messenger/Deliveries.php',
   'Messenger/EventIdSubscriber.php',
+  'Messenger/IdStamps.php',
   'Messenger/OutboxMiddleware.php',
   'Messenger/OutboxSendersLocator.php',
   'Messenger/PostponedFlush.php',

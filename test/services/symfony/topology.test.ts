@@ -109,6 +109,8 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('replicas of a
     let shop: Shop;
     let old: Shop;
     let ninth: Shop;
+    /** Was set up by today's release, and so sends no stamp of its own. */
+    let fresh: Shop;
     beforeAll(async () => {
       shop = await Shop.create(dialect, {
         recovers: true,
@@ -117,6 +119,8 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('replicas of a
           renameSync(path.join(root, 'src/Topology/topology.yaml'), path.join(root, 'config/packages/topology.yaml'));
         },
       });
+      fresh = shop.replicate();
+      editFile(shop.root, 'src/Outbox/EventIdStamp.php', (text) => text.replaceAll('NonSendableStamp', 'Stamp'));
       old = shop.replicate();
       installOldRuntime(old.root);
       ninth = shop.replicate();
@@ -129,7 +133,7 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('replicas of a
 
     /** Runs `Replica::run()` on a host, after the statements of `prelude`. */
     async function consume(host: string, plan: readonly unknown[], prelude = ''): Promise<string[]> {
-      const done = await ({ old, ninth }[host] ?? shop).run(
+      const done = await ({ old, ninth }[host] ?? (host.startsWith('fresh') ? fresh : shop)).run(
         `$container = $this->getApplication()->getKernel()->getContainer(); ${prelude}
         return $container->get('replica')->run(...json_decode(getenv('PLAN'), true));`,
         { REPLICA: host, PLAN: JSON.stringify(plan) },
@@ -158,6 +162,17 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('replicas of a
       await shop.reset();
       const early = copies.filter(({ host }) => !earlierHosts.includes(host));
       expect(await deliver(hosts, [...messages, ...early])).toEqual(expected);
+    });
+
+    it.each([1, ...repetitions(2, 3, 4)])('do so for the topology %i without a stamp of their own', async (seed) => {
+      const drawn = drawTopology(seed);
+      const hosts = drawn.hosts.map((host) => `fresh${host}`);
+      const [messages, copies] = [drawn.messages, drawn.copies].map((list) =>
+        list.map((each) => ({ ...each, host: earlierHosts.includes(each.host) ? hosts[0] : `fresh${each.host}` })),
+      );
+      const expected = await deliver(hosts, messages.map(withoutInbox));
+      expect(await deliver(hosts, messages)).toEqual(expected);
+      expect(await deliver(hosts, copies)).toEqual([]);
     });
 
     it.skipIf(inject('symfony') === '5.4').each([1, ...repetitions(2, 3, 4)])(

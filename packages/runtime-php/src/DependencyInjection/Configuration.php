@@ -27,7 +27,7 @@ final class Configuration implements ConfigurationInterface
     {
         $options
             ->scalarNode('stamp_class')
-            ->info('Your stamp with the event id. Queued messages name this class, so never rename it.')
+            ->info('Your stamp with the event id. If it is sendable, queued messages name it, so do not rename it.')
             ->example('App\Outbox\EventIdStamp')
             ->isRequired()
             ->validate()
@@ -63,7 +63,7 @@ final class Configuration implements ConfigurationInterface
             ->thenInvalid('%s is not the name of a property. Use null for none.');
         $options
             ->arrayNode('skipped_transports')
-            ->info('Transports whose consumers cannot load the stamp yet. On these, only stored messages get it.')
+            ->info('Transports on which only stored messages get an event id.')
             ->scalarPrototype();
     }
 

@@ -5,7 +5,6 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Messenger;
 
 use Outboxify\Bundle\Scope\StoredMessage;
-use Outboxify\Bundle\Settings;
 use Psr\Container\ContainerInterface;
 use Symfony\Component\DependencyInjection\Attribute\Autoconfigure;
 use Symfony\Component\EventDispatcher\EventDispatcherInterface;
@@ -113,8 +112,8 @@ final class BusMiddleware implements ServiceSubscriberInterface
     /** Returns the bus and the kinds of stamps. If a dispatch differs in these, the middleware runs again. */
     public static function describe(Envelope $envelope): array
     {
-        $others = [BusNameStamp::class, DispatchAfterCurrentBusStamp::class, Settings::stampClass()];
-        $counts = array_map('count', array_diff_key($envelope->all(), array_flip($others)));
+        $others = [BusNameStamp::class, DispatchAfterCurrentBusStamp::class];
+        $counts = array_map('count', array_diff_key(IdStamps::without($envelope)->all(), array_flip($others)));
         ksort($counts);
 
         return [$envelope->last(BusNameStamp::class)?->getBusName(), $counts];

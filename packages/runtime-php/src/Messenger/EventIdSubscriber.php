@@ -26,10 +26,12 @@ final class EventIdSubscriber implements EventSubscriberInterface
     public function onSend(SendMessageToTransportsEvent $event): void
     {
         $envelope = $event->getEnvelope();
-        if (null === $envelope->last(Settings::stampClass()) && $this->needsId($envelope)) {
+        if (null !== IdStamps::last($envelope)) {
+            $event->setEnvelope(IdStamps::forTransport($envelope));
+        } elseif ($this->needsId($envelope)) {
             // A recurring message that the Scheduler redispatches has the same id of its own at each run.
             $ownId = ScheduledRuns::isScheduled($envelope) ? null : EventId::of($envelope->getMessage());
-            $event->setEnvelope($envelope->with(Settings::createStamp($ownId)));
+            $event->setEnvelope(IdStamps::replace($envelope, $ownId ?? EventId::generate()));
         }
     }
 

@@ -12,6 +12,7 @@ use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
 use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
 use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
 use Symfony\Component\Messenger\Event\WorkerRunningEvent;
+use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 
 /**
@@ -98,10 +99,11 @@ final class Fingerprints implements EventSubscriberInterface
     public function beforeRetry(WorkerMessageFailedEvent $event): void
     {
         $envelope = $event->getEnvelope();
-        // A message without the stamp may have consumers that cannot load it.
-        if (null === $envelope->last(Settings::stampClass())) {
+        // A message without a stamped id may have consumers that take no stamp of ours.
+        if (null === IdStamps::last($envelope)) {
             return;
         }
+        $this->keepId($event);
         $this->addBodyNote($event);
         if (ContentHash::of($envelope->getMessage()) !== $this->content) {
             $this->addNote($event);
@@ -123,12 +125,17 @@ final class Fingerprints implements EventSubscriberInterface
     public function onSend(SendMessageToTransportsEvent $event): void
     {
         $envelope = $event->getEnvelope();
-        $stamp = $envelope->last(Settings::stampClass());
-        $isInherited = null !== $stamp && $stamp === $this->received?->last(Settings::stampClass());
+        $stamp = IdStamps::last($envelope);
+        $isInherited = null !== $stamp && null !== $this->received && $stamp === IdStamps::last($this->received);
         if (!$isInherited || null === $this->eventId || $envelope->getMessage() === $this->received->getMessage()) {
             // A retry does not pass the bus, so this is a new body.
             if (null !== self::readBodyNote($envelope)) {
-                $event->setEnvelope($envelope->withoutAll(Settings::stampClass())->with($stamp));
+                $bare = IdStamps::without($envelope);
+                // LegacySends knows a stored message by the instance of its stamp.
+                $own = $envelope->last(Settings::stampClass());
+                $event->setEnvelope(
+                    null === $own ? IdStamps::replace($bare, IdStamps::find($envelope)) : $bare->with($own),
+                );
             }
 
             return;
@@ -137,13 +144,20 @@ final class Fingerprints implements EventSubscriberInterface
         $key = self::hash($this->content, $this->queue, $handler, ContentHash::of($envelope->getMessage()));
         $this->followUps[$key] = ($this->followUps[$key] ?? 0) + 1;
         $id = ContentHash::deriveId($this->eventId, "$key {$this->followUps[$key]}");
-        $event->setEnvelope($envelope->withoutAll(Settings::stampClass())->with(Settings::createStamp($id)));
+        $event->setEnvelope(IdStamps::replace($envelope, $id));
     }
 
-    /**
-     * Lets the next attempt have this one's fingerprint. Workers of an earlier release could not decode a stamp of a
-     * new class, so the note is an EventIdStamp, of which they read only the last.
-     */
+    /** Another application may have sent the id in a stamp that this one does not send. */
+    private function keepId(WorkerMessageFailedEvent $event): void
+    {
+        $envelope = $event->getEnvelope();
+        $id = IdStamps::find($envelope);
+        if ($id !== IdStamps::find($envelope->withoutStampsOfType(NonSendableStampInterface::class))) {
+            $event->addStamps(...IdStamps::create($envelope, $id));
+        }
+    }
+
+    /** Lets the next attempt have this one's fingerprint. The note travels like an id, and before the real one. */
     private function addNote(WorkerMessageFailedEvent $event): void
     {
         $message = $event->getEnvelope()->getMessage();
@@ -152,10 +166,8 @@ final class Fingerprints implements EventSubscriberInterface
         }
         $note = [$this->queue, $this->content, ContentHash::of($message)];
         if ($note !== self::readNote($event->getEnvelope())) {
-            $event->addStamps(
-                Settings::createStamp(implode(':', [self::NOTE, ...$note])),
-                Settings::createStamp($this->eventId),
-            );
+            $text = implode(':', [self::NOTE, ...$note]);
+            $event->addStamps(...IdStamps::create($event->getEnvelope(), $text, $this->eventId));
         }
     }
 
@@ -164,18 +176,15 @@ final class Fingerprints implements EventSubscriberInterface
         $envelope = $event->getEnvelope();
         $isCurrent = null !== $this->body && $envelope->getMessage() === $this->received->getMessage();
         if ($isCurrent && null === self::readBodyNote($envelope)) {
-            $event->addStamps(
-                Settings::createStamp(self::BODY_NOTE . $this->body),
-                Settings::createStamp($this->eventId),
-            );
+            $event->addStamps(...IdStamps::create($envelope, self::BODY_NOTE . $this->body, $this->eventId));
         }
     }
 
     private static function readBodyNote(Envelope $envelope): ?string
     {
-        foreach ($envelope->all(Settings::stampClass()) as $stamp) {
-            if (str_starts_with($stamp->getEventId(), self::BODY_NOTE)) {
-                return substr($stamp->getEventId(), \strlen(self::BODY_NOTE));
+        foreach (IdStamps::values($envelope) as $value) {
+            if (str_starts_with($value, self::BODY_NOTE)) {
+                return substr($value, \strlen(self::BODY_NOTE));
             }
         }
 
@@ -185,8 +194,8 @@ final class Fingerprints implements EventSubscriberInterface
     /** @return array{?string, ?string, ?string} the queue, and the content before and after the failed work */
     private static function readNote(Envelope $envelope): array
     {
-        foreach (array_reverse($envelope->all(Settings::stampClass())) as $stamp) {
-            $parts = explode(':', $stamp->getEventId());
+        foreach (array_reverse(IdStamps::values($envelope)) as $value) {
+            $parts = explode(':', $value);
             if (self::NOTE === array_shift($parts) && 3 === \count($parts)) {
                 return $parts;
             }

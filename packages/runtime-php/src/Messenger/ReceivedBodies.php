@@ -88,7 +88,14 @@ final class ReceivedBodies
 
             public function encode(Envelope $envelope): array
             {
-                return $this->inner->encode($envelope);
+                $encoded = $this->inner->encode($envelope);
+                $stamp = IdStamps::isSendable() ? null : $envelope->last(Settings::stampClass());
+                // An application's serializer may write every stamp, also one that is not sendable.
+                $namesStamp =
+                    null !== $stamp &&
+                    str_contains(serialize($encoded), (new \ReflectionClass($stamp))->getShortName());
+
+                return $namesStamp ? $this->inner->encode($envelope->withoutAll($stamp::class)) : $encoded;
             }
         };
     }

@@ -5,7 +5,6 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Messenger;
 
 use Outboxify\Bundle\EventId;
-use Outboxify\Bundle\Settings;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
@@ -96,7 +95,7 @@ final class ReceivedEventIds implements EventSubscriberInterface
 
     private function idOf(Envelope $envelope): ?string
     {
-        return EventId::parse($envelope->last(Settings::stampClass())?->getEventId()) ??
+        return EventId::parse(IdStamps::find($envelope)) ??
             ($this->scheduledRuns->findId($envelope) ?? ReceivedBodies::findReplacedId($envelope));
     }
 }

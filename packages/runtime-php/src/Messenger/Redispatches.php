@@ -5,7 +5,6 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Messenger;
 
 use Outboxify\Bundle\EventId;
-use Outboxify\Bundle\Settings;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
@@ -93,7 +92,7 @@ final class Redispatches implements EventSubscriberInterface
             if ($work['class'] !== $message::class) {
                 continue;
             }
-            $eventId = EventId::parse($envelope->last(Settings::stampClass())?->getEventId()) ?? EventId::of($message);
+            $eventId = EventId::parse(IdStamps::find($envelope)) ?? EventId::of($message);
             if ($work['eventId'] === $eventId) {
                 $this->running[$index]['isRepeated'] = true;
             }

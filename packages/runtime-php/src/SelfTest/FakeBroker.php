@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\SelfTest;
 
-use Outboxify\Bundle\Settings;
+use Outboxify\Bundle\Messenger\IdStamps;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\TransportException;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
@@ -25,7 +25,7 @@ final class FakeBroker implements SenderInterface, SendersLocatorInterface
 
     public function send(Envelope $envelope): Envelope
     {
-        $this->messages[$envelope->last(Settings::stampClass())?->getEventId() ?? ''][] = $envelope->getMessage();
+        $this->messages[IdStamps::find($envelope) ?? ''][] = $envelope->getMessage();
 
         return $this->isDown ? throw new TransportException('The test withholds the confirmation.') : $envelope;
     }

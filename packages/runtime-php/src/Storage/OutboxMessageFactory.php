@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Storage;
 
+use Outboxify\Bundle\Messenger\IdStamps;
 use Outboxify\Bundle\Payload\Decoder;
 use Outboxify\Bundle\Payload\Encoder;
 use Outboxify\Bundle\Routing\NestedClasses;
@@ -90,14 +91,15 @@ final class OutboxMessageFactory
                 sprintf('The payload is a "%s", not a "%s".', get_debug_type($message), $row->type),
             );
         }
-        // An integration event has the id in its body, so its consumers do not need the stamp's class.
+        // An integration event has the id in its body.
         $envelope = new Envelope($message, [
             ...Decoder::decode($payload['stamps']),
             ...$class === $row->type ? [Settings::createStamp($row->id)] : [],
         ]);
         $row->isDelayed = $envelope->last(DelayStamp::class)?->getDelay() > 0;
+        $envelope = self::withRemainingDelay($envelope, $row->ageInSeconds);
 
-        return [self::withRemainingDelay($envelope, $row->ageInSeconds), Destination::fromPayload($payload)];
+        return [IdStamps::forTransport($envelope), Destination::fromPayload($payload)];
     }
 
     private function assertRestorable(string $class, array $content): void
@@ -144,9 +146,9 @@ final class OutboxMessageFactory
     private static function encodeStamps(Envelope $envelope): array
     {
         $encoded = [];
-        foreach (array_merge(...array_values($envelope->all())) as $stamp) {
+        foreach (array_merge(...array_values(IdStamps::without($envelope)->all())) as $stamp) {
             try {
-                if (!\in_array($stamp::class, [Settings::stampClass(), ...self::NOT_STORED], true)) {
+                if (!\in_array($stamp::class, self::NOT_STORED, true)) {
                     $encoded[] = Encoder::encode($stamp);
                 }
             } catch (\Exception $error) {

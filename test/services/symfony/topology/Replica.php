@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Acme\Shop\Topology;
 
 use Acme\Shop\Outbox\EventIdStamp;
+use Outboxify\Bundle\Messenger\IdStamps;
 use Psr\Container\ContainerInterface;
 use Symfony\Component\DependencyInjection\Attribute\Target;
 use Symfony\Component\EventDispatcher\EventDispatcherInterface;
@@ -12,14 +13,15 @@ use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
 use Symfony\Component\Messenger\Event\WorkerRunningEvent;
 use Symfony\Component\Messenger\MessageBusInterface;
+use Symfony\Component\Messenger\Stamp\SerializerStamp;
 use Symfony\Component\Messenger\Worker;
 
 final class Replica
 {
     public array $journal = [];
 
-    /** The stamp of the current delivery. */
-    public ?EventIdStamp $stamp = null;
+    /** The stamps with the id of the current delivery. */
+    public array $stamps = [];
 
     public function __construct(
         #[Target('outboxReceivers')] private ContainerInterface $outboxReceivers,
@@ -38,10 +40,11 @@ final class Replica
                 'id', 'id without a stamp' => IdentifiedJob::restore($job, $id),
             };
             $stamps = 'id without a stamp' === $sets ? [] : [new EventIdStamp($id)];
-            $this->outboxReceivers->get($transport)->send(new Envelope($message, $stamps));
+            $envelope = new Envelope($message, $stamps);
+            $this->outboxReceivers->get($transport)->send(class_exists(IdStamps::class) ? IdStamps::forTransport($envelope) : $envelope);
         }
         $this->events->addListener(WorkerMessageReceivedEvent::class, function ($event): void {
-            $this->stamp = $event->getEnvelope()->last(EventIdStamp::class);
+            $this->stamps = array_filter([$event->getEnvelope()->last(EventIdStamp::class), ...$event->getEnvelope()->all(SerializerStamp::class)]);
         });
         $timetable = null === $schedule ? null : new Timetable(...$schedule);
         $this->events->addListener(WorkerRunningEvent::class, function ($event) use ($timetable): void {

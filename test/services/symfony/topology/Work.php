@@ -29,7 +29,7 @@ final class Work
             }
             $this->replica->journal[] = "$job->name by $this->service";
             foreach ($job->followUps as $name) {
-                $this->bus->dispatch(new Job("$name of $job->name", $job->kind, ['a']), array_filter([$this->replica->stamp]));
+                $this->bus->dispatch(new Job("$name of $job->name", $job->kind, ['a']), $this->replica->stamps);
             }
         };
         match ($job->kind) {

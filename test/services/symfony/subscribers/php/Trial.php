@@ -4,9 +4,9 @@ declare(strict_types=1);
 
 namespace Acme\Shop\Subscribers;
 
-use Acme\Shop\Outbox\EventIdStamp;
 use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\EventId;
+use Outboxify\Bundle\Messenger\IdStamps;
 use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerRunningEvent;
@@ -34,7 +34,7 @@ final class Trial
     {
         array_map('unlink', glob(getenv('WORK_DIR').'/{trial-*,sent.jsonl}', \GLOB_BRACE));
         $id = EventId::generate();
-        $envelope = (new Queue())->send(new Envelope(new $class($id), [new EventIdStamp($id), new BusNameStamp($bus)]));
+        $envelope = (new Queue())->send(IdStamps::replace(new Envelope(new $class($id), [new BusNameStamp($bus)]), $id));
         [$worker, $parent] = stream_socket_pair(\STREAM_PF_UNIX, \STREAM_SOCK_STREAM, 0);
         $first = $this->fork(function () use ($fault, $step, $worker, $envelope, $endsWithCopy): void {
             $this->em->getConnection()->executeStatement('DELETE FROM purchase');

@@ -6,7 +6,8 @@ namespace Acme\Shop\Bus;
 
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\TransportException;
-use Symfony\Component\Messenger\Stamp\SentStamp;
+use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
+use Symfony\Component\Messenger\Stamp\SerializerStamp;
 use Symfony\Component\Messenger\Transport\Serialization\SerializerInterface;
 use Symfony\Component\Messenger\Transport\TransportFactoryInterface;
 use Symfony\Component\Messenger\Transport\TransportInterface;
@@ -42,12 +43,12 @@ final class FileTransport implements TransportInterface, TransportFactoryInterfa
             $is('slow') => usleep(10000),
             default => null,
         };
-        $stamps = array_merge(...array_values($envelope->withoutAll(SentStamp::class)->all()));
+        $stamps = array_merge(...array_values($envelope->withoutStampsOfType(NonSendableStampInterface::class)->all()));
         $find = static fn (string $getter): mixed => array_values(array_map(static fn (object $stamp) => $stamp->$getter(), array_filter($stamps, static fn (object $stamp): bool => method_exists($stamp, $getter))))[0] ?? null;
         $line = [
             'transport' => $this->name,
             'orderId' => $envelope->getMessage()->orderId ?? null,
-            'eventId' => $find('getEventId'),
+            'eventId' => $find('getEventId') ?? (implode(array_map(static fn (SerializerStamp $stamp) => $stamp->getContext()['outbox_event_id'] ?? '', $envelope->all(SerializerStamp::class))) ?: null),
             'delay' => $find('getDelay'),
             'bus' => $find('getBusName'),
             'bytes' => base64_encode(serialize($envelope->getMessage())),
