@@ -46,7 +46,7 @@ export const everyChange = [
   'test/services/relay/relay.test.ts',
   'test/services/rewrite/without-hooks.test.ts',
   'test/services/scope/{default-scope,every-orm,explicit,joined,postgres-js}.test.ts',
-  'test/services/symfony/{default-scope,explicit-form,inbox,mysql,rabbitmq,stores}.test.ts',
+  'test/services/symfony/{default-scope,explicit-form,inbox,mysql,rabbitmq,set-up-alone,silent-servers,stores}.test.ts',
 ];
 
 /** The service tests that run PHP. */

@@ -26,7 +26,7 @@ return static function (ContainerConfigurator $container, ContainerBuilder $buil
             'Outbox.php',
             'Command/{Check,Dispatch,Metrics,Purge,RetryFailed}Command.php',
             'Doctrine/FlushTransaction.php',
-            'Messenger/{AmqpTransports,BusMiddleware,Servers}.php',
+            'Messenger/{BusMiddleware,DirectConfirms,Servers}.php',
             'Scope/StoredMessages.php',
             'SelfTest/{Outbox,Relay}Checks.php',
         );

@@ -28,6 +28,7 @@ const shared = [
   'EventIdStamp.php',
   'RecoveryMode.php',
   'Command/NumberOption.php',
+  'Doctrine/CommitWatch.php',
   'Doctrine/HeldTransaction.php',
   'Doctrine/HoldingConnection.php',
   'Doctrine/InsertId.php',
@@ -92,6 +93,8 @@ const own: Readonly<Record<TableRole, readonly string[]>> = {
     'Doctrine/FlushTransaction.php',
     'Command/CheckCommand.php',
     'Messenger/BusMiddleware.php',
+    'Messenger/ConfirmChannel.php',
+    'Messenger/DirectConfirms.php',
     'Messenger/OtherServerException.php',
     'Messenger/Servers.php',
     'Payload/Decoder.php',
@@ -166,9 +169,11 @@ const relay = [
   'Relay/RelayWorker.php',
   'Relay/RowOrder.php',
   'Relay/Sampling.php',
+  'Relay/ServerProbe.php',
+  'Relay/SilentBrokers.php',
 ];
 
-const recovery = ['RecoverySettings.php', 'Relay/Recovery.php', 'Relay/RecoverySubscriber.php'];
+const recovery = ['RecoverySettings.php', 'Relay/OwnSession.php', 'Relay/Recovery.php', 'Relay/RecoverySubscriber.php'];
 
 /** Returns the classes of the outbox or the inbox, and the configuration that registers them. */
 export function renderSymfonyFiles(target: SymfonyTarget, role: TableRole): NewFile[] {

@@ -40,7 +40,7 @@ export const WHERE_RECOVERY_RUNS = {
 export const CONFIRMS_ARE_ON = {
   code: 'confirms-on',
   message:
-    "Each transport whose DSN is 'amqp://' or 'amqps://' now waits up to five seconds for RabbitMQ to confirm a message, unless it has its own 'confirm_timeout'. Otherwise a message that RabbitMQ never took would be marked as sent. That applies to every message: a send takes a round trip longer, and throws if it is not confirmed.",
+    "On a transport whose DSN is 'amqp://' or 'amqps://', a stored message is marked as sent once RabbitMQ has confirmed it. Its send waits up to a second for that, and throws nothing if the confirm is missing. Other messages wait for none, and a 'confirm_timeout' of your own still applies.",
 };
 
 /** Returns what stands against the generated PHP, what wires it in, and what is left to do by hand. */

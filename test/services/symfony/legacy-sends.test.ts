@@ -84,6 +84,30 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
         expect(await notes()).toEqual([unconfirmed, ...Array<string>(120).fill(sent)]);
       });
 
+      it.each(['dualPublish', 'scope()->dualPublish'])(
+        "follow a caller's commit at once, and not its rollback: %s",
+        async (form) => {
+          const counts = await shop.run(`
+          $db = $this->em->getConnection();
+          $place = fn ($id) => $this->outbox->${form}([OrderPlaced::class], fn () => [$this->save($id), $this->send(new OrderPlaced($id))]);
+          $counts = [];
+          $db->beginTransaction();
+          array_map($place, [1, 2]);
+          $counts[] = $this->countSent();
+          $db->commit();
+          $counts[] = $this->countSent();
+          $this->attempt(fn () => $db->transactional(fn () => [$place(3), throw new RuntimeException()]));
+          $db->transactional(fn () => null);
+          $counts[] = $this->countSent();
+          $this->em->wrapInTransaction(fn () => $place(4));
+          return [...$counts, $this->countSent()];`);
+          expect([counts, shop.sent().map(({ orderId }) => orderId)]).toEqual([
+            [0, 2, 2, 3],
+            [1, 2, 4],
+          ]);
+        },
+      );
+
       it('are noted in batches by a process that goes on, and the rest after exit()', async () => {
         const during = await shop.run(`
         foreach (range(1, 102) as $id) ${scoped}(new OrderPlaced($id));

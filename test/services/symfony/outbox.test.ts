@@ -196,11 +196,11 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
         expect([sentOrders(), (await shop.rows()).length]).toEqual([[2, 2], 1]);
       });
 
-      it("in a caller's own transaction it sends when the command ends", async () => {
+      it("in a caller's own transaction it sends after the commit", async () => {
         const result = await shop.run(`
         $this->em->wrapInTransaction(fn () => $this->outbox->dualPublish([OrderPlaced::class], fn () => $this->send(new OrderPlaced(1))));
         return $this->countSent();`);
-        expect([result, sentOrders()]).toEqual([0, [1]]);
+        expect([result, sentOrders()]).toEqual([1, [1]]);
       });
 
       it('the innermost scope that lists a message decides, and it is stored once', async () => {

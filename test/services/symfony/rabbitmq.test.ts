@@ -8,6 +8,7 @@ import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vit
 import { isLong } from '../../repetitions.js';
 import { eventually } from '../relay/relay-kit.js';
 import { ownBroker, service } from '../service.js';
+import { pausingProxy } from './runtime/pausing-proxy.js';
 import { php, Shop } from './runtime/shop.js';
 import { postgres } from '../target.js';
 
@@ -218,6 +219,65 @@ describe.skipIf(!php.available || !postgres.available || !rabbitmq.available)('t
         ...Array(3).fill('recovered'),
       ]);
       expect(ids(await take(queue, 4, broker.url))).toEqual([1, 2, 3, 4]);
+    });
+
+    const untilFile = (name: string): Promise<unknown> => eventually(() => existsSync(own.file(name)), Boolean, 60_000);
+    /** PHP that tells the test of a step, and waits until the test has deleted that file. */
+    const step = (name: string): string =>
+      `touch($file = getenv('WORK_DIR').'/${name}'); for (; file_exists($file); clearstatcache()) usleep(10000);`;
+    const plain = (id: number | string): string => `$this->send(new StockChanged(${id}), new AmqpStamp('stock.low'));`;
+
+    it('does not begin with a pause of the broker, which costs no error, no order and no second copy', async () => {
+      const proxy = await pausingProxy(rabbitmq.url);
+      const { queue, env } = newQueue(proxy.url);
+      const withdrawing = (id: number): string => publish(id).replace('recover: true', 'recover: true, withdraw: true');
+      const sends = own.run(
+        `${publish(1)} ${step('connected')} ${withdrawing(2)} ${plain(3)} ${publish(4)} ${plain(5)} ${step('sent')}`,
+        env,
+      );
+      await untilFile('connected');
+      await eventually(
+        () => statuses(own),
+        (all) => all.length === 1,
+      );
+      proxy.pause();
+      rmSync(own.file('connected'));
+      await untilFile('sent');
+      expect((await statuses(own)).slice(1)).toEqual(['pending 0', 'pending 0']);
+      proxy.resume();
+      rmSync(own.file('sent'));
+      await sends;
+      expect((await own.rows()).map(({ error }) => error)).toEqual(Array(3).fill('legacy publish: sent'));
+      expect(ids(await take(queue, 5))).toEqual([1, 2, 3, 4, 5]);
+    });
+
+    it('is not needed for the order of messages with and without a row', async () => {
+      const { queue, env } = newQueue();
+      await own.run(
+        `foreach (range(1, 600) as $id) { if (0 === $id % 150 || 1 === $id % 150) { ${publish('$id')} } else { ${plain('$id')} } }`,
+        env,
+      );
+      const connection = await amqp.connect(rabbitmq.url);
+      onTestFinished(() => connection.close());
+      const messages: amqp.GetMessage[] = [];
+      await (await connection.createChannel()).consume(queue, (each) => messages.push(each as never), { noAck: true });
+      await eventually(
+        () => messages.length,
+        (count) => count === 600,
+      );
+      expect(ids(messages)).toEqual(Array.from({ length: 600 }, (_, at) => at + 1));
+    });
+
+    it('leaves a row unconfirmed whose message is lost or closes the channel, and goes on', async () => {
+      const { queue, env } = newQueue();
+      const poison = publish(2, "'stock.low', AMQP_NOPARAM, ['user_id' => 'nobody']");
+      await own.run(publish(1) + poison + publish(3) + plain(4), env);
+      expect(await statuses(own)).toEqual(['sent 0', 'pending 0', 'sent 0']);
+      expect(ids(await take(queue, 3))).toEqual([1, 3, 4]);
+
+      await own.reset();
+      await own.run(publish(1), newQueue((await lossyProxy()).url).env);
+      expect(await own.rows()).toMatchObject([{ error: "legacy publish: not confirmed; waits for 'rabbit'" }]);
     });
 
     it('is not repeated to a broker that blocks its publishers, by any process', async () => {

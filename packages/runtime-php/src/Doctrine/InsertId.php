@@ -39,6 +39,14 @@ final class InsertId
         }
     }
 
+    /** Takes the wrapper away, and returns the connection that DBAL has without it. */
+    public static function unwrap(Connection $connection): ?object
+    {
+        $driver = self::findDriver($connection);
+
+        return null !== $driver && property_exists($driver, 'keptId') ? $driver->leave() : $driver;
+    }
+
     private static function findDriver(Connection $connection): ?object
     {
         return (fn() => $this->_conn)->call($connection);
@@ -83,7 +91,7 @@ final class InsertId
                 return $id ?: $this->keptId ?? $id;
             }
 
-            private function leave(): DriverConnection
+            public function leave(): DriverConnection
             {
                 $this->keptId = null;
                 if (null !== $this->owner->get()) {

@@ -4,30 +4,16 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Messenger;
 
-use Outboxify\Bundle\Outbox;
+use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpFactory;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpTransport;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\Connection;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 
-/**
- * @internal makes Messenger's AMQP transports wait for RabbitMQ's confirms. Without them, a send returns once the bytes
- *           are in a socket.
- */
+/** @internal reaches into Messenger's AMQP transports, which have no API for publisher confirms */
 final class AmqpTransports
 {
-    public const CONFIRM_TIMEOUT_IN_SECONDS = 5;
-
     /** The extension takes 0 for no limit. */
     private const NO_WAIT_IN_SECONDS = 0.00001;
-
-    /** Other transports reject the option. The application's own value wins, and an empty one turns confirms off. */
-    public function withConfirms(#[\SensitiveParameter] string $dsn, array $options): array
-    {
-        // A copy of the runtime may have only an inbox.
-        $needsConfirms = 1 === preg_match('~^amqps?://~', $dsn) && class_exists(Outbox::class);
-
-        return $needsConfirms ? $options + ['confirm_timeout' => self::CONFIRM_TIMEOUT_IN_SECONDS] : $options;
-    }
 
     /** Returns the sender if it is an AMQP transport, or the one that it decorates. */
     public static function find(SenderInterface $sender, int $depth = 0): ?AmqpTransport
@@ -43,31 +29,51 @@ final class AmqpTransports
         return 1 === \count($inner) && $depth < 5 ? self::find(reset($inner), $depth + 1) : null;
     }
 
-    public static function lacksConfirms(SenderInterface $sender): bool
+    /** Does nothing if the application has a factory of its own, or any `confirm_timeout`: an empty one wants none. */
+    public static function replaceFactory(SenderInterface $sender, \Closure $create): void
     {
-        $options = self::readConnection($sender, 'connectionOptions');
-
-        return null !== $options && '' === ($options['confirm_timeout'] ?? '');
+        $factory = self::readConnection($sender, 'amqpFactory');
+        $isUsual = null !== $factory && AmqpFactory::class === $factory::class;
+        if (!$isUsual || isset(self::readConnection($sender, 'connectionOptions')['confirm_timeout'])) {
+            return;
+        }
+        try {
+            $connection = self::readPrivate(self::find($sender), AmqpTransport::class, 'connection');
+            \Closure::bind(fn() => ($this->amqpFactory = $create()), $connection, Connection::class)();
+        } catch (\Error) {
+            // This version of Messenger does not allow it, which the self-test reports.
+        }
     }
 
+    public static function lacksConfirms(SenderInterface $sender): bool
+    {
+        $factory = self::readConnection($sender, 'amqpFactory');
+
+        return null !== $factory && !isset($factory->confirms) && !self::waitsByItself($sender);
+    }
+
+    /** Returns 0 unless the application has set a limit. */
     public static function readConfirmTimeout(SenderInterface $sender): float
     {
-        $options = self::readConnection($sender, 'connectionOptions');
-
-        return (float) ($options['confirm_timeout'] ?? '' ?: self::CONFIRM_TIMEOUT_IN_SECONDS);
+        return (float) (self::readConnection($sender, 'connectionOptions')['confirm_timeout'] ?? 0);
     }
 
     /** After a timeout, many versions of Messenger take each confirm for that of the following message. */
     public static function discardLateConfirms(SenderInterface $sender): void
     {
         try {
-            $channel = self::lacksConfirms($sender) ? null : self::readConnection($sender, 'amqpChannel');
+            $channel = self::waitsByItself($sender) ? self::readConnection($sender, 'amqpChannel') : null;
             while ($channel?->isConnected()) {
                 $channel->waitForConfirm(self::NO_WAIT_IN_SECONDS);
             }
         } catch (\Throwable) {
             // None is left. Any other failure is for the send to report.
         }
+    }
+
+    private static function waitsByItself(SenderInterface $sender): bool
+    {
+        return '' !== (self::readConnection($sender, 'connectionOptions')['confirm_timeout'] ?? '');
     }
 
     private static function readConnection(SenderInterface $sender, string $property): mixed

@@ -41,8 +41,7 @@ final class DeduplicationLocks
         } catch (\Throwable $error) {
             $this->logger?->error('Could not release the deduplication lock of {class} after a rollback: {error}', [
                 'class' => get_debug_type($envelope->getMessage()),
-                'error' => $error->getMessage(),
-                'exception' => $error,
+                'error' => SendError::describe($error),
             ]);
         }
     }

@@ -32,6 +32,12 @@ final class SendError
             is_a($error, 'AsyncAws\Core\Exception\Http\NetworkException');
     }
 
+    /** The extension gives the timeout of a confirm neither a class nor a code of its own. */
+    public static function isConfirmTimeout(\Throwable $error): bool
+    {
+        return str_contains($error->getMessage(), 'Wait timeout exceed');
+    }
+
     /** Returns the error for a log. Clients quote the message after their first line, or as a statement's values. */
     public static function describe(\Throwable $error): string
     {

@@ -11,7 +11,7 @@ use Symfony\Component\Messenger\Transport\TransportFactoryInterface;
 use Symfony\Component\Messenger\Transport\TransportInterface;
 
 /**
- * @internal adjusts the options and the serializer of Messenger's own transports, and leaves the rest to their real
+ * @internal watches the serializer and the publishes of Messenger's own transports, and leaves the rest to their real
  *           factory. Only a factory sees the DSN of this environment.
  */
 #[AsTaggedItem(priority: 1000)]
@@ -25,7 +25,7 @@ final class TransportSetup implements TransportFactoryInterface
     /** @param TransportFactoryInterface|null $outboxFactory asks every factory in turn, this one too */
     public function __construct(
         #[Target('outboxFactory')] private ?TransportFactoryInterface $outboxFactory = null,
-        private ?AmqpTransports $amqpTransports = null,
+        private ?DirectConfirms $confirms = null,
     ) {}
 
     public function supports(string $dsn, array $options): bool
@@ -38,10 +38,12 @@ final class TransportSetup implements TransportFactoryInterface
         array $options,
         SerializerInterface $serializer,
     ): TransportInterface {
-        $options = $this->amqpTransports?->withConfirms($dsn, $options) ?? $options;
         $this->isDelegating = true;
         try {
-            return $this->outboxFactory->createTransport($dsn, $options, ReceivedBodies::watch($serializer));
+            $transport = $this->outboxFactory->createTransport($dsn, $options, ReceivedBodies::watch($serializer));
+            $this->confirms?->attach($transport);
+
+            return $transport;
         } finally {
             $this->isDelegating = false;
         }

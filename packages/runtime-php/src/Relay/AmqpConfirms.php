@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Relay;
 
 use Outboxify\Bundle\Messenger\AmqpTransports;
+use Outboxify\Bundle\Messenger\SendError;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpTransport;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\Connection;
 use Symfony\Component\Messenger\Envelope;
@@ -18,6 +19,12 @@ use Symfony\Component\Messenger\Exception\TransportException;
 final class AmqpConfirms
 {
     private const RPC_TIMEOUT_IN_SECONDS = 15;
+    private const CONFIRM_TIMEOUT_IN_SECONDS = 5;
+
+    /** A worker's own messages wait meanwhile. */
+    private const WORKER_TIMEOUT_IN_SECONDS = 2;
+
+    private const PROTOCOL_HEADER = "AMQP\0\0\x09\x01";
 
     /** @var \WeakMap<AmqpTransport, Connection> connections that wait for confirms, and on which none is outstanding */
     private \WeakMap $clean;
@@ -28,7 +35,7 @@ final class AmqpConfirms
     /** @var \WeakMap<AmqpTransport, AmqpProbe> */
     private \WeakMap $probes;
 
-    public function __construct()
+    public function __construct(private ?SilentBrokers $silentBrokers = null)
     {
         $this->probes = new \WeakMap();
         $this->pipelines = new \WeakMap();
@@ -43,16 +50,16 @@ final class AmqpConfirms
     public function send(AmqpTransport $transport, \Closure $send, bool $isOverdue = false): void
     {
         $probe = $this->probes[$transport] ??= new AmqpProbe();
-        $connect = static fn(): \AMQPChannel => self::connect($transport, waits: false)->channel();
+        $connect = fn(): \AMQPChannel => $this->connect($transport, waits: false)->channel();
         // Unlike a message, the probe is confirmed without a write to the broker's disk.
-        $probe->assertUnblocked($connect, $isOverdue, max(1, AmqpTransports::readConfirmTimeout($transport) / 5));
+        $probe->assertUnblocked($connect, $isOverdue, max(1, $this->confirmTimeout($transport) / 5));
         $connection = $this->clean[$transport] ?? null;
         unset($this->clean[$transport]);
         // After missed heartbeats, channel() disconnects.
         if (null === $connection || !$connection->channel()->isConnected()) {
             // What has broken this connection has probably broken that one too.
             unset($this->pipelines[$transport]);
-            $connection = self::connect($transport);
+            $connection = $this->connect($transport);
         }
         $channel = $connection->channel();
         $isRefused = false;
@@ -65,7 +72,7 @@ final class AmqpConfirms
         try {
             self::sendOn($connection, $transport, $send);
         } catch (TransportException $error) {
-            if (AmqpProbe::isTimeout($error)) {
+            if (SendError::isConfirmTimeout($error)) {
                 $probe->noteSilence($channel);
             }
             $isRefused = str_contains($error->getMessage(), 'negative acknowledgment') ?: throw $error;
@@ -91,7 +98,7 @@ final class AmqpConfirms
     public function sendAll(AmqpTransport $transport, iterable $envelopes): array
     {
         try {
-            $pipeline = $this->pipelines[$transport] ??= AmqpPipeline::open(self::connect($transport, waits: false));
+            $pipeline = $this->pipelines[$transport] ??= AmqpPipeline::open($this->connect($transport, waits: false));
         } catch (\Exception) {
             return [];
         }
@@ -102,7 +109,7 @@ final class AmqpConfirms
                 yield $key => static fn() => self::sendOn($pipeline->connection, $transport, $send);
             }
         };
-        $answers = $pipeline->sendAll($sends());
+        $answers = $pipeline->sendAll($sends(), $this->confirmTimeout($transport));
         if ($pipeline->isBroken) {
             ($this->probes[$transport] ?? null)?->noteSilence($pipeline->channel);
             unset($this->pipelines[$transport]);
@@ -111,8 +118,18 @@ final class AmqpConfirms
         return $answers;
     }
 
+    private function confirmTimeout(AmqpTransport $transport): float
+    {
+        return AmqpTransports::readConfirmTimeout($transport) ?: $this->limit(self::CONFIRM_TIMEOUT_IN_SECONDS);
+    }
+
+    private function limit(int $seconds): int
+    {
+        return true === $this->silentBrokers?->isInWorker ? self::WORKER_TIMEOUT_IN_SECONDS : $seconds;
+    }
+
     /** @param bool $waits Messenger waits for the confirm of each message */
-    private static function connect(AmqpTransport $transport, bool $waits = true): Connection
+    private function connect(AmqpTransport $transport, bool $waits = true): Connection
     {
         try {
             $old = \Closure::bind(fn(): Connection => $this->connection, $transport, AmqpTransport::class)();
@@ -123,13 +140,14 @@ final class AmqpConfirms
                 $this->amqpFactory,
             ];
             [$options, $exchange, $queues, $factory] = \Closure::bind($read, $old, Connection::class)();
-            $options['confirm_timeout'] =
-                $options['confirm_timeout'] ?? '' ?: AmqpTransports::CONFIRM_TIMEOUT_IN_SECONDS;
+            // The extension has no limit of its own for the handshake.
+            $this->silentBrokers?->assertAnswers("$options[host]:$options[port]", self::PROTOCOL_HEADER);
+            $options['confirm_timeout'] = $this->confirmTimeout($transport);
             if (!$waits) {
                 unset($options['confirm_timeout']);
             }
             // Closing a connection waits for the broker, and a persistent one would not be closed at all.
-            $options['rpc_timeout'] ??= self::RPC_TIMEOUT_IN_SECONDS;
+            $options['rpc_timeout'] ??= $this->limit(self::RPC_TIMEOUT_IN_SECONDS);
             unset($options['persistent']);
 
             return new Connection($options, $exchange, $queues, $factory);

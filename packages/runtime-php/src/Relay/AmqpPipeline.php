@@ -11,8 +11,6 @@ use Symfony\Component\Messenger\Bridge\Amqp\Transport\Connection;
 #[Exclude]
 final class AmqpPipeline
 {
-    private const CONFIRM_TIMEOUT_IN_SECONDS = 5;
-
     public bool $isBroken = false;
     public \AMQPChannel $channel;
 
@@ -40,7 +38,7 @@ final class AmqpPipeline
      *
      * @return array<string, bool|null> for each that it began: true after an ack, false after a nack, else null
      */
-    public function sendAll(iterable $sends): array
+    public function sendAll(iterable $sends, float $timeoutInSeconds): array
     {
         $answers = [];
         try {
@@ -58,11 +56,11 @@ final class AmqpPipeline
             $this->isBroken = true;
         }
 
-        return $this->awaitAnswers() + $answers;
+        return $this->awaitAnswers($timeoutInSeconds) + $answers;
     }
 
     /** @return array<string, bool> */
-    private function awaitAnswers(): array
+    private function awaitAnswers(float $timeoutInSeconds): array
     {
         [$answers, $outstanding, $this->outstanding] = [[], $this->outstanding, []];
         $note = static function (bool $isAck, int $tag, bool $isMultiple) use (&$answers, &$outstanding): bool {
@@ -81,7 +79,7 @@ final class AmqpPipeline
                 static fn(int $tag, bool $isMultiple): bool => $note(false, $tag, $isMultiple),
             );
             if ([] !== $outstanding) {
-                $this->channel->waitForConfirm(self::CONFIRM_TIMEOUT_IN_SECONDS);
+                $this->channel->waitForConfirm($timeoutInSeconds);
             }
         } catch (\Throwable) {
             // The answers that have come still count.

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Relay;
 
+use Outboxify\Bundle\Messenger\SendError;
 use Symfony\Component\DependencyInjection\Attribute\Exclude;
 use Symfony\Component\Messenger\Exception\TransportException;
 
@@ -50,7 +51,7 @@ final class AmqpProbe
     }
 
     /**
-     * Throws while the broker blocks its publishers. It waits only for a new probe.
+     * Throws while the broker blocks its publishers. It waits only until it knows of that.
      *
      * @param \Closure(): \AMQPChannel $connect
      * @param bool                     $isOverdue another process may have sent the next message without an answer
@@ -66,7 +67,7 @@ final class AmqpProbe
         if (!$isSilent || Outages::now() >= $this->replaceAt) {
             $this->channel = null;
             $this->publish($connect());
-            $isSilent = $this->isSilent($waitInSeconds);
+            $isSilent = $this->isSilent($isSilent ? self::NO_WAIT_IN_SECONDS : $waitInSeconds);
         }
         if ($isSilent) {
             throw new TransportException('RabbitMQ confirms no message, as during a memory or disk alarm.');
@@ -94,13 +95,7 @@ final class AmqpProbe
             return false;
         } catch (\AMQPException $error) {
             // A refusal of access to the default exchange is an answer too.
-            return self::isTimeout($error);
+            return SendError::isConfirmTimeout($error);
         }
-    }
-
-    /** The extension gives the timeout of a confirm neither a class nor a code of its own. */
-    public static function isTimeout(\Throwable $error): bool
-    {
-        return str_contains($error->getMessage(), 'Wait timeout exceed');
     }
 }

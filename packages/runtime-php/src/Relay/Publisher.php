@@ -44,6 +44,7 @@ final class Publisher
         private Transactions $transactions,
         private AmqpConfirms $confirms,
         private ?Servers $servers = null,
+        private ?SilentBrokers $silentBrokers = null,
     ) {}
 
     /** @return list<string> the names of the transports, or the type of the port */
@@ -85,6 +86,7 @@ final class Publisher
         $sendInSavepoint = fn() => $this->transactions->run($send);
         $amqp = AmqpTransports::find($sender);
         if (null === $amqp) {
+            $this->silentBrokers?->assertTransport($target);
             $sendInSavepoint();
         } else {
             $this->confirms->send($amqp, $amqp === $sender ? $send : $sendInSavepoint, $isOverdue);

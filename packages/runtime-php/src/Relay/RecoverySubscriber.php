@@ -4,7 +4,6 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Relay;
 
-use Doctrine\DBAL\Connections\PrimaryReadReplicaConnection;
 use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Transactions;
@@ -31,6 +30,9 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
     private const PAUSE_FACTOR = 10;
     private const MAX_PAUSE_IN_SECONDS = 60;
 
+    /** Between two turns, the worker gets this many times as long as a login takes, up to a second. */
+    private const LOGIN_FACTOR = 20;
+
     private float $pausedUntil = 0;
     private float $alertUntil = 0;
     private ?RelayOptions $options = null;
@@ -51,7 +53,15 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
 
     public static function getSubscribedServices(): array
     {
-        return [Recovery::class, Relay::class, Outages::class, Transactions::class, EntityManagerInterface::class];
+        return [
+            Recovery::class,
+            Relay::class,
+            Outages::class,
+            OwnSession::class,
+            SilentBrokers::class,
+            Transactions::class,
+            EntityManagerInterface::class,
+        ];
     }
 
     public function runIfDue(?object $event = null): void
@@ -60,22 +70,18 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
         if (Outages::now() < max($this->dueAt, $isBusy ? $this->pausedUntil : 0) || $this->isOff()) {
             return;
         }
-        [$opened, $startedAt] = [null, Outages::now()];
+        $startedAt = Outages::now();
         try {
-            $connection = $this->services->get(EntityManagerInterface::class)->getConnection();
-            $isOpen =
-                $connection instanceof PrimaryReadReplicaConnection
-                    ? $connection->isConnectedToPrimary()
-                    : $connection->isConnected();
-            $opened = $isOpen ? null : $connection;
+            $session = $this->services->get(OwnSession::class);
+            if ($this->isInTransaction() || $session->isSilent()) {
+                return;
+            }
             $this->options ??= $this->start();
-            // A lock that has outlasted one wait must not cost another between each two messages.
-            $this->options->lockWaitSeconds = 0 === $this->failures ? LockLimit::SECONDS : 0;
-            $isDone = $this->takeTurn($this->options);
+            $isDone = $session->run(fn(): bool => $this->takeTurn());
             $this->failures = 0;
             $isIdle = $isDone && Outages::now() >= $this->alertUntil;
-            $this->dueAt =
-                Outages::now() + min($this->options->idleMaxMs / 1000, $isIdle ? \INF : self::TURN_IN_SECONDS / 10);
+            $rest = max(self::TURN_IN_SECONDS / 10, min(1, self::LOGIN_FACTOR * $session->costInSeconds));
+            $this->dueAt = Outages::now() + min($this->options->idleMaxMs / 1000, $isIdle ? \INF : $rest);
         } catch (\Throwable $error) {
             // A database that does not answer has held the worker's own messages up until its timeout.
             $blocked = Outages::now() - $startedAt - LockLimit::SECONDS - self::TURN_IN_SECONDS;
@@ -86,11 +92,14 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
                     'error' => SendError::describe($error),
                 ]);
             }
-        } finally {
-            // With `doctrine_close_connection`, an idle worker has no connection that the server could drop.
-            // And a worker that only reads goes back to its replica.
-            $opened?->close();
         }
+    }
+
+    /** A batch handler may keep a transaction open between two messages. */
+    private function isInTransaction(): bool
+    {
+        return $this->services->get(EntityManagerInterface::class)->getConnection()->isConnected() &&
+            !$this->services->get(Transactions::class)->isIdle();
     }
 
     private function isOff(): bool
@@ -114,20 +123,29 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
     }
 
     /** Returns false if rows are left. */
-    private function takeTurn(RelayOptions $options): bool
+    private function takeTurn(): bool
     {
-        // A batch handler may keep a transaction open between two messages.
-        if (!$this->services->get(Transactions::class)->isIdle()) {
+        // Without auto-commit, a new session is in a transaction too, whose marks would never commit.
+        if ($this->isInTransaction()) {
             return true;
         }
+        $options = $this->options;
+        // A lock that has outlasted one wait must not cost another between each two messages.
+        $options->lockWaitSeconds = 0 === $this->failures ? LockLimit::SECONDS : 0;
+        $brokers = $this->services->get(SilentBrokers::class);
         $end = Outages::now() + self::TURN_IN_SECONDS;
         $isOver = static fn(): bool => Outages::now() >= $end;
-        do {
-            $count = $this->services->get(Recovery::class)->runBatch($options, $isOver);
-            if ($count > 0) {
-                $this->alertUntil = Outages::now() + self::ALERT_IN_SECONDS;
-            }
-        } while ($count > 0 && !$isOver());
+        $brokers->isInWorker = true;
+        try {
+            do {
+                $count = $this->services->get(Recovery::class)->runBatch($options, $isOver);
+                if ($count > 0) {
+                    $this->alertUntil = Outages::now() + self::ALERT_IN_SECONDS;
+                }
+            } while ($count > 0 && !$isOver());
+        } finally {
+            $brokers->isInWorker = false;
+        }
         // A broker may block its publishers until this very worker has emptied its queue.
         $overrun = $this->services->get(Outages::class)->exist() ? Outages::now() - $end : 0;
         $this->pausedUntil = Outages::now() + min(self::MAX_PAUSE_IN_SECONDS, self::PAUSE_FACTOR * $overrun);

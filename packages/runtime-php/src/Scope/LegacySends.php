@@ -8,6 +8,7 @@ use Doctrine\DBAL\Exception\DriverException;
 use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Transactions;
 use Outboxify\Bundle\Messenger\AmqpTransports;
+use Outboxify\Bundle\Messenger\DirectConfirms;
 use Outboxify\Bundle\Messenger\SendError;
 use Outboxify\Bundle\RecoveryMode;
 use Outboxify\Bundle\Settings;
@@ -15,11 +16,15 @@ use Psr\Log\LoggerInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 
-/** @internal watches the direct publishes of stored messages, and records the outcome in their rows in batches */
+/** @internal watches the direct publishes of stored messages, and records the outcome in their rows */
 final class LegacySends
 {
     private const BATCH_SIZE = 100;
     private const BATCH_WAIT_IN_NANOSECONDS = 1_000_000_000;
+    private const CONFIRM_WAIT_IN_SECONDS = 1;
+
+    /** The end of a process waits for the broker anyway, when it closes the connection. */
+    private const LAST_CONFIRM_WAIT_IN_SECONDS = 15;
 
     /** @var \WeakMap<object, string[]> the transports of a row that do not have its message yet */
     private \WeakMap $missing;
@@ -30,13 +35,25 @@ final class LegacySends
     /** @var array<string, bool> by row, whether its message was sent */
     private array $outcomes = [];
 
+    /** @var array<string, array{list<string>, \Throwable}> by transport, the rows whose connection has broken */
+    private array $broken = [];
+
+    /** @var (\Closure(list<string>, string, \Throwable): void)|null puts such rows into the transport's backlog */
+    public ?\Closure $onOutage = null;
+
     private int|float $dueAt = 0;
     private bool $flushesAtShutdown = false;
+
+    /** In a batch, whether it has made a send. */
+    private ?bool $batchHasSend = null;
     private \Closure $write;
     private ?\Closure $renew = null;
 
-    public function __construct(private Transactions $transactions, private ?LoggerInterface $logger = null)
-    {
+    public function __construct(
+        private Transactions $transactions,
+        private ?LoggerInterface $logger = null,
+        private ?DirectConfirms $confirms = null,
+    ) {
         $this->missing = new \WeakMap();
         $this->storedAt = new \WeakMap();
     }
@@ -71,19 +88,26 @@ final class LegacySends
             return $envelope;
         }
         AmqpTransports::discardLateConfirms($sender);
-        try {
-            $sent = $sender->send($envelope);
-        } catch (\Throwable $error) {
-            $this->noteFailed([$stamp->getEventId()]);
-
-            throw $error;
-        }
+        $this->note($stamp->getEventId(), false);
         // A caller's rollback would take back what went to `doctrine://`.
-        if (0 === $this->transactions->level() || !$this->transactions->cover($sender)) {
-            $this->missing[$stamp] = array_diff($this->missing[$stamp], [$transport]);
+        $isFinal = 0 === $this->transactions->level() || !$this->transactions->cover($sender);
+        $isLast = [$transport] === array_values($this->missing[$stamp]);
+        $onTaken = function () use ($stamp, $transport, $isFinal): void {
+            $this->missing[$stamp] = array_diff($this->missing[$stamp], $isFinal ? [$transport] : []);
+            $this->note($stamp->getEventId(), [] === $this->missing[$stamp]);
+        };
+        $send = static fn(): Envelope => $sender->send($envelope);
+        $onOutage = function (\Throwable $error) use ($stamp, $transport): void {
+            $this->note($stamp->getEventId(), false);
+            $this->broken[$transport] = [[...$this->broken[$transport][0] ?? [], $stamp->getEventId()], $error];
+        };
+        if (null === $this->confirms) {
+            $sent = $send();
+            $onTaken();
+        } else {
+            $sent = $this->confirms->send($send, $onTaken, $onOutage);
         }
-        $this->note($stamp->getEventId(), [] === $this->missing[$stamp]);
-        if ([] === $this->missing[$stamp]) {
+        if ($isLast) {
             $this->flushBeforeRecovery();
         }
 
@@ -125,6 +149,20 @@ final class LegacySends
         }
     }
 
+    /** Makes several sends, which share the wait for their confirms and marks. */
+    public function inBatch(\Closure $sendAll): void
+    {
+        [$outer, $this->batchHasSend] = [$this->batchHasSend, false];
+        try {
+            $sendAll();
+        } finally {
+            [$hasSend, $this->batchHasSend] = [$this->batchHasSend, $outer];
+            if ($hasSend) {
+                $this->flushBeforeRecovery();
+            }
+        }
+    }
+
     /** For a process that sends many messages, or runs for long. */
     public function flushIfDue(): void
     {
@@ -137,10 +175,16 @@ final class LegacySends
     public function flush(): void
     {
         try {
-            if ([] === $this->outcomes || !$this->transactions->isIdle()) {
+            $mayWrite = fn(): bool => [] !== $this->outcomes && $this->transactions->isIdle();
+            // Without a new outcome, it only reads the confirms that have come late.
+            $this->confirms?->await($mayWrite() ? self::CONFIRM_WAIT_IN_SECONDS : 0);
+            if (!$mayWrite()) {
                 return;
             }
-            [$outcomes, $this->outcomes] = [$this->outcomes, []];
+            [$outcomes, $this->outcomes, $broken, $this->broken] = [$this->outcomes, [], $this->broken, []];
+            foreach ($broken as $transport => [$ids, $error]) {
+                $this->onOutage?->__invoke($ids, (string) $transport, $error);
+            }
             foreach ([false, true] as $wasSent) {
                 foreach (array_chunk(array_keys($outcomes, $wasSent, true), self::BATCH_SIZE) as $ids) {
                     ($this->write)($ids, $wasSent);
@@ -158,12 +202,21 @@ final class LegacySends
         }
     }
 
-    /** A command or a handler may work on for longer than the grace period. A request records after its response. */
+    /** The process may be stopped once it has answered, or work on for longer than the grace period. */
     private function flushBeforeRecovery(): void
     {
-        if ('cli' === \PHP_SAPI && RecoveryMode::recovers()) {
+        if (null !== $this->batchHasSend) {
+            $this->batchHasSend = true;
+            $this->flushIfDue();
+        } elseif (RecoveryMode::recovers()) {
             $this->flush();
         }
+    }
+
+    private function flushAtShutdown(): void
+    {
+        $this->confirms?->await(self::LAST_CONFIRM_WAIT_IN_SECONDS, true);
+        $this->flush();
     }
 
     /** A send that comes late, as after a long transaction, takes its row back from recovery or leaves it to that. */
@@ -192,7 +245,7 @@ final class LegacySends
             // After exit(), and in a script that only boots the kernel, no event marks the end.
             $this->flushesAtShutdown = true;
             $self = \WeakReference::create($this);
-            register_shutdown_function(static fn() => $self->get()?->flush());
+            register_shutdown_function(static fn() => $self->get()?->flushAtShutdown());
         }
     }
 }

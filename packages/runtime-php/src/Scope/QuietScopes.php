@@ -66,6 +66,7 @@ final class QuietScopes
                 $this->entityManager->close();
             }
             $end();
+            $this->scopes->watchCommit();
         }
     }
 
@@ -175,9 +176,11 @@ final class QuietScopes
         [$due, $this->due] = [$this->due, []];
         $send = function () use (&$due, $call): mixed {
             $this->scopes->sendCommitted();
-            for (; [] !== $due; array_shift($due)) {
-                $this->sendDue(...$due[0]);
-            }
+            $this->legacySends->inBatch(function () use (&$due): void {
+                for (; [] !== $due; array_shift($due)) {
+                    $this->sendDue(...$due[0]);
+                }
+            });
 
             return $call?->__invoke();
         };

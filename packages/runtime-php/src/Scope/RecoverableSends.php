@@ -22,7 +22,14 @@ final class RecoverableSends
         private Scopes $scopes,
         private ?KernelInterface $kernel = null,
         private ?LoggerInterface $logger = null,
-    ) {}
+        ?LegacySends $legacySends = null,
+    ) {
+        if (null !== $legacySends) {
+            $legacySends->onOutage = fn(array $ids, string $transport, \Throwable $error) => $this->tryWithBacklog(
+                fn() => $this->gate->joinAfterFailure($ids, $transport, $error),
+            );
+        }
+    }
 
     /**
      * Throws the errors that recovery cannot make up for.

@@ -6,6 +6,7 @@ namespace Outboxify\Bundle\Scope;
 
 use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\ORM\EntityManagerInterface;
+use Outboxify\Bundle\Doctrine\CommitWatch;
 use Outboxify\Bundle\Doctrine\HeldTransaction;
 use Outboxify\Bundle\Doctrine\InsertId;
 use Outboxify\Bundle\Doctrine\LockLimit;
@@ -370,10 +371,22 @@ final class Scopes
         if ([] !== $this->quiet) {
             return;
         }
-        while ([] !== $this->waiting && 0 === $this->waiting[0]->transactions->level()) {
-            $this->send(array_shift($this->waiting)->sends, [], false);
-        }
+        $this->legacySends->inBatch(function (): void {
+            while ([] !== $this->waiting && 0 === $this->waiting[0]->transactions->level()) {
+                $this->send(array_shift($this->waiting)->sends, [], false);
+            }
+        });
         $this->legacySends->flushIfDue();
+    }
+
+    /** Lets the commit of a caller's transaction send what waits for it, unless an open scope sees that commit. */
+    public function watchCommit(): void
+    {
+        $connection = $this->entityManager?->getConnection();
+        if ([] !== $this->waiting && null === $this->held && true === $connection?->isTransactionActive()) {
+            $self = \WeakReference::create($this);
+            CommitWatch::add($connection, static fn() => $self->get()?->sendCommitted());
+        }
     }
 
     /** A retry may begin its transaction before the rollback of the first try was noticed. */
@@ -492,6 +505,7 @@ final class Scopes
     private function wait(Scope $scope): void
     {
         $this->waiting[] = $scope;
+        $this->watchCommit();
         if ($this->sendsAtShutdown) {
             return;
         }
@@ -523,6 +537,15 @@ final class Scopes
 
             return;
         }
+        $this->legacySends->inBatch(fn() => $this->sendEach($sends, $committed, $mayThrow));
+    }
+
+    /**
+     * @param list<DeferredSend>  $sends
+     * @param array<string, true> $committed
+     */
+    private function sendEach(array $sends, array $committed, bool $mayThrow): void
+    {
         $thrown = null;
         $rolledBack = null;
         foreach ($sends as $send) {

@@ -49,7 +49,7 @@ final class OutboxChecks
         return '' === $unconfirmed
             ? null
             : "Publisher confirms are off for \"$unconfirmed\", so a message that RabbitMQ never took is marked " .
-                    'as sent. Set the option "confirm_timeout" to a number of seconds.';
+                    'as sent. Remove an empty "confirm_timeout", or set that option to a number of seconds.';
     }
 
     public function rollback(): void

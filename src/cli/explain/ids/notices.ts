@@ -8,7 +8,7 @@ export const notices: Readonly<Record<string, string>> = {
     "The runtime's PHP classes have a new namespace. Rename them in files that outboxify does not read, and clear Symfony's cache.",
   'code-without-trace': 'Generated files were written without support for the trace context.',
   'confirms-on':
-    "The runtime makes Messenger's AMQP transports wait for RabbitMQ's confirms. An empty 'confirm_timeout' turns that off for a transport.",
+    "The runtime asks RabbitMQ to confirm each stored message. An empty 'confirm_timeout' turns that off for a transport.",
   'connector-behind':
     'The connector has not yet confirmed all stored rows. If it does not catch up, check its status in Kafka Connect.',
   'connector-limit': 'Names something that the connector does differently from the relay.',

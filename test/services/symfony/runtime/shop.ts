@@ -230,7 +230,7 @@ export class Shop {
     for (const { file, content } of newFiles) writeFileSync(path.join(this.root, file), content);
   }
 
-  private databaseUrl(): string {
+  databaseUrl(): string {
     const { dialect, url } = this.database;
     if (dialect === 'sqlite') return `sqlite:///${url}`;
     return dialect === 'postgresql'
