@@ -63,17 +63,15 @@ function project(files: Files = {}) {
 describe('migration', () => {
   test("writes the code in the project's PSR-4 root and namespace", async () => {
     const shop = project(composer({}, { 'Legacy\\': 'old/', 'Acme\\Shop\\': 'src/Shop/' }));
-    expect(await shop.run('migration', 'outbox', '--write')).toMatchObject({
-      code: 0,
-      stderr: expect.stringContaining("'Acme\\Shop\\Outbox\\EventIdStamp'"),
-    });
+    expect(await shop.run('migration', 'outbox', '--write')).toMatchObject({ code: 0 });
+    expect(shop.read('src/Shop/Outbox/EventIdStamp.php')).toContain('namespace Acme\\Shop\\Outbox;');
     expect(shop.read('src/Shop/Outbox/Runtime/Outbox.php')).toContain('namespace Acme\\Shop\\Outbox\\Runtime;');
     expect(shop.read('config/packages/outbox.yaml')).toContain("resource: '../../src/Shop/Outbox/'");
   });
 
-  test('says for the inbox alone that every message gets a stamp, and which get none', async () => {
+  test('says for the inbox alone which messages get no id', async () => {
     expect((await project().run('migration', 'inbox', '--write')).stderr).toMatch(
-      /Deploy the class to every worker[^]*does nothing for a message without an id/,
+      /does nothing for a message without an id/,
     );
   });
 

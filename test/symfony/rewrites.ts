@@ -86,6 +86,14 @@ export class Shop {
     return this.files().get(`src/Service/${service}.php`) ?? '';
   }
 
+  /** Gives the project the stamp of a set-up before 0.13.0, which travels with its messages. */
+  withSendableStamp(): this {
+    const file = 'src/Outbox/EventIdStamp.php';
+    const before = this.files().get(file) ?? '';
+    this.write([{ file, before, after: before.replaceAll('NonSendableStampInterface', 'StampInterface') }]);
+    return this;
+  }
+
   /** Plans and verifies a rewrite, and writes it with its undo record. It is a scope, unless `wishes` has another form. */
   rewrite(name: string, to: Target, wishes: RewriteWishes = {}): Promise<Prepared> {
     return analysingOnce(() => this.rewriteNow(name, to, wishes));

@@ -96,7 +96,7 @@ const handlerRules: readonly Rule[] = [
   { name: 'a syntax error', body: `${FLUSH} ${SEND} $a = = 1;`, outcome: 'syntax-error' },
   { name: 'a class built with new', body: `${FLUSH} ${SEND}`, members: 'static function make(...$all) { return new self(...$all); }', outcome: 'constructed-by-hand' },
   { name: 'a class without autowiring', body: `${FLUSH} ${SEND}`, files: { 'config/services.yaml': `${base['config/services.yaml'] ?? ''}    App\\Service\\Subject: { autowire: false }\n` }, outcome: 'not-injectable' },
-  { name: 'a message that nothing here consumes', body: SPECIAL, files: { 'src/Service/Special.php': php('class Special implements OrderEvent {}') }, outcome: 'consumer?' },
+  { name: 'a message that nothing here consumes', body: SPECIAL, files: { 'src/Service/Special.php': php('class Special implements OrderEvent {}') }, outcome: '' },
   { name: "a concert's eventId", body: SPECIAL, files: message('function __construct(public string $eventId) {}'), outcome: 'event-id?' },
   { name: 'an entity in the message', body: SPECIAL, files: message('function __construct(public Order $order) {}'), outcome: 'entity?' },
   { name: 'a second connection that it does not use', body: `${INSERT} ${SEND}`, files: TWO_CONNECTIONS, outcome: '' },
@@ -215,6 +215,20 @@ describe('inbox', () => {
     expect((await shop.rewrite('Subject.pay', 'outbox-only')).reasons).toEqual([]);
     expect(shop.read('Subject')).toMatch(/function pay\(\) \{ .*storeOnly\(\s*\[OrderPaid::class\]/);
   });
+});
+
+it('names the stamp and asks about its consumers only in a project whose stamp is sendable', async () => {
+  const files = { 'src/Service/Special.php': php('class Special implements OrderEvent {}') };
+  const openShop = (): Shop => open({ name: '', body: SPECIAL, files, outcome: '' }, 'dual-publish');
+  const [recent, older] = [openShop(), openShop().withSendableStamp()];
+  const answers = { 'consumer:App-Service-Special': 'yes' };
+
+  const prepared = await recent.rewrite('Subject.run', 'dual-publish');
+
+  expect(outcomeOf(prepared)).toBe('');
+  expect(prepared.followUps.join()).not.toContain('EventIdStamp');
+  expect(outcomeOf(await older.rewrite('Subject.run', 'dual-publish'))).toBe('consumer?');
+  expect((await older.rewrite('Subject.run', 'dual-publish', { answers })).followUps.join()).toContain('EventIdStamp');
 });
 
 describe('a queued mail', () => {

@@ -61,7 +61,7 @@ it.each([
     ...edited('config/packages/messenger.yaml', '        routing:', routing),
     'src/Service/Insured.php': php('class Insured {}'),
   };
-  const shop = open({ name: '', outcome, body: bodies.plain, members, files }, 'dual-publish');
+  const shop = open({ name: '', outcome, body: bodies.plain, members, files }, 'dual-publish').withSendableStamp();
   await shop.rewrite('Subject.run', 'dual-publish');
   edit(shop, '/* later */', '$this->bus->dispatch(new Insured());');
 
