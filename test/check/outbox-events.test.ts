@@ -78,4 +78,30 @@ test('check names each mistake in a patch by hand', async () => {
     undo();
   }
   expect(reported).toEqual(Object.fromEntries(Object.entries(edits).map(([name, [, , , ...rules]]) => [name, rules])));
+
+  // Another handler stores the call of a helper, which this scope only runs.
+  const routes = {
+    notify: "type: 'notify', transport: 'call', destinations: ['notify']",
+    mails: "type: 'mails', transport: 'call', destinations: ['mailer.send']",
+  };
+  for (const [name, fields] of Object.entries(routes))
+    writeFileSync(
+      path.join(cwd, `src/outbox/routes/${name}.js`),
+      `const ${name}Route = { ${fields} };\nmodule.exports = { ${name}Route };\n`,
+    );
+  const work = `${save} await dualPublish([loansRoute, mailsRoute], { protection: 'gap' }, () => capture(storedCall('notify'), notify)(id));`;
+  edit(FILE, PATCH, work);
+  edit(FILE, 'dualPublish,', 'dualPublish, storedCall,');
+  edit(
+    FILE,
+    /$/,
+    `const { mailsRoute } = require('./outbox/routes/mails');\nasync function notify(id) { await ${PUBLISH}; }`,
+  );
+  const denials = async (): Promise<string[]> => {
+    const { problems } = JSON.parse((await outboxify(['check', '--format', 'json'], { cwd })).stdout);
+    return problems.map(({ message }) => message).filter((message) => message.includes("publishes to 'notify'"));
+  };
+  expect(await denials()).toEqual([]);
+  edit('src/outbox/routes/notify.js', "['notify']", "['inform']");
+  expect(await denials()).toHaveLength(1);
 });

@@ -10,7 +10,7 @@ import { listWrittenEvents, traceAnySize } from './explicit/by-hand/written-even
 import { Code } from './reading/code/code.js';
 import { listStoredPublishers } from './reading/code/event-syntax.js';
 import { findInSources, oncePerService } from './reading/code/sources.js';
-import { fileOf, isPublish, type PublishStep } from './reading/code/steps.js';
+import { fileOf, isPublish, isStoredCall, type PublishStep } from './reading/code/steps.js';
 import { rootFrame } from './reading/region/sync-region.js';
 import { ANY_STRING, isFixedPattern } from './reading/values/constants.js';
 import { findWrittenScopes, traceWrittenScope } from './scope/written-scopes.js';
@@ -43,6 +43,10 @@ export function findLostDestinations(findings: HandlerFindings, context: Codemod
         const allowing = routes.filter(({ destinations }) => allows(destinations, destination));
         const route = allowing[0] ?? routes.find(({ type }) => type === destination) ?? routes[0];
         if (route === undefined) return [];
+        // A stored call of another handler is only run here.
+        const isOfOthers = (each: RouteFile): boolean =>
+          each.transport === 'call' && allows(each.destinations, destination);
+        if (allowing.length === 0 && isStoredCall(step) && routesOf(code, null).some(isOfOthers)) return [];
         if (allowing.length === 0) return [{ ...about, destination, route, client: null }];
         // Any other client can send to every destination.
         if (step.bus.methods[step.method] !== 'client') return [];
