@@ -173,7 +173,12 @@ const relay = [
   'Relay/SilentBrokers.php',
 ];
 
-const recovery = ['RecoverySettings.php', 'Relay/OwnSession.php', 'Relay/Recovery.php', 'Relay/RecoverySubscriber.php'];
+const recovery = [
+  'RecoverySettings.php',
+  'Relay/Recovery.php',
+  'Relay/RecoverySubscriber.php',
+  'Relay/SilentDatabase.php',
+];
 
 /** Returns the classes of the outbox or the inbox, and the configuration that registers them. */
 export function renderSymfonyFiles(target: SymfonyTarget, role: TableRole): NewFile[] {

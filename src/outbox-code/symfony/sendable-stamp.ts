@@ -27,7 +27,7 @@ export function toSendableStamp(template: string): string {
 export function nameIdStamp(workspace: Workspace, service: ServiceConfig): string {
   return hasSendableStamp(workspace, service)
     ? `${outboxNamespace(workspace, service) ?? ''}\\EventIdStamp`
-    : 'Symfony\\Component\\Messenger\\Stamp\\SerializerStamp';
+    : 'Symfony\\Component\\Messenger\\Stamp\\BusNameStamp';
 }
 
 /** Says what to do before the code that stamps every message is deployed. */

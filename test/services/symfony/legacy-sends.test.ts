@@ -147,6 +147,14 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
         },
       );
 
+      it('get an id that changes neither the bus nor the context of a serializer', async () => {
+        const seen = await shop.run(String.raw`
+        $stamps = $this->eventBus->dispatch(new OrderPlaced(1))->withoutStampsOfType(Symfony\Component\Messenger\Stamp\NonSendableStampInterface::class)->all();
+        $names = array_map(fn ($stamp) => $stamp->getBusName(), reset($stamps));
+        return [count($stamps), $names];`);
+        expect(seen).toEqual([1, ['event.bus', `outbox_event_id:${shop.sent()[0].eventId}`, 'event.bus']]);
+      });
+
       it.each(['dualPublish', 'storeOnly'])('that %s rolls back do not deduplicate their retry', async (stage) => {
         await shop.run(String.raw`
         $db = $this->em->getConnection();

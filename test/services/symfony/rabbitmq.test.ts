@@ -232,22 +232,18 @@ describe.skipIf(!php.available || !postgres.available || !rabbitmq.available)('t
       const { queue, env } = newQueue(proxy.url);
       const withdrawing = (id: number): string => publish(id).replace('recover: true', 'recover: true, withdraw: true');
       const sends = own.run(
-        `${publish(1)} ${step('connected')} ${withdrawing(2)} ${plain(3)} ${publish(4)} ${plain(5)} ${step('sent')}`,
+        `${plain(1)} ${step('connected')} ${withdrawing(2)} ${plain(3)} ${publish(4)} ${plain(5)} ${step('sent')}`,
         env,
       );
       await untilFile('connected');
-      await eventually(
-        () => statuses(own),
-        (all) => all.length === 1,
-      );
       proxy.pause();
       rmSync(own.file('connected'));
       await untilFile('sent');
-      expect((await statuses(own)).slice(1)).toEqual(['pending 0', 'pending 0']);
+      expect(await statuses(own)).toEqual(['pending 0', 'pending 0']);
       proxy.resume();
       rmSync(own.file('sent'));
       await sends;
-      expect((await own.rows()).map(({ error }) => error)).toEqual(Array(3).fill('legacy publish: sent'));
+      expect((await own.rows()).map(({ error }) => error)).toEqual(Array(2).fill('legacy publish: sent'));
       expect(ids(await take(queue, 5))).toEqual([1, 2, 3, 4, 5]);
     });
 

@@ -107,6 +107,15 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         expect(orders()).toEqual([4, 1, 2, 3]);
       });
 
+      it('lets a request send a backlog that no worker looks after', async () => {
+        await during('async.down', () => place([1]));
+        await shop.whileHeld(() => place([2]));
+        expect(orders()).toEqual([]);
+        await shop.age('outbox', ['available_at'], 11);
+        await place([3]);
+        expect(orders()).toEqual([3, 1, 2]);
+      });
+
       it('goes past a row that does not move, also with a message of its own aggregate', async () => {
         await during('async.down', () => place([1, 2]));
         await shop.database.run("UPDATE outbox SET aggregate_id = '1'");

@@ -58,14 +58,9 @@ describe.skipIf(!php.available)("a Symfony worker's recovery", () => {
       const worker = shop.start(['messenger:consume', 'audit', '--sleep=0.02'], env);
       await untilMoreRounds(worker, 2);
       await proxy.pauseAtNextConnection();
-      await eventually(
-        () => proxy.connections(),
-        (count) => count >= 2,
-        60_000,
-      );
       await shop.run(unsent('OrderPlaced'));
       await untilMoreRounds(worker, 100);
-      // One login, and one probe. A slow machine may have replaced that.
+      // One probe, on MariaDB after a login. A slow machine may have replaced it.
       expect(proxy.connections()).toBeLessThanOrEqual(3);
       expect(shop.sent()).toEqual([]);
 

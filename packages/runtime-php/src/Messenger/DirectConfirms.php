@@ -4,8 +4,10 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Messenger;
 
+use Symfony\Component\DependencyInjection\Attribute\Target;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpFactory;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
+use Symfony\Contracts\Service\ServiceProviderInterface;
 
 /**
  * @internal asks RabbitMQ to confirm the direct sends of stored messages. Without that, a send returns once its bytes
@@ -22,7 +24,7 @@ final class DirectConfirms
     /** After a wait has run out, none follows until all is answered. */
     private bool $isOverdue = false;
 
-    public function __construct()
+    public function __construct(#[Target('outboxRoutes')] private ServiceProviderInterface $outboxRoutes)
     {
         $this->channels = new \WeakMap();
     }
@@ -87,30 +89,20 @@ final class DirectConfirms
     }
 
     /**
-     * Returns false if the message is left to the transport's own channel. One that needs no confirm takes that as soon
-     * as it cannot overtake another there.
+     * Returns false if the message is left to the transport's own channel, as in an application without routes.
+     * Changing channels later would take a round trip, which a broker in an alarm does not answer after a publish.
      *
      * @param list<mixed> $arguments
      */
     public function publish(\AMQPExchange $exchange, array $arguments): bool
     {
-        $own = $exchange->getChannel();
-        $channel = $this->channels[$own] ??= new ConfirmChannel();
-        $publish = static fn(?\Closure $onEnd) => $channel->publish(
-            $own,
-            (string) $exchange->getName(),
-            $arguments,
-            $onEnd,
-        );
-        if (null !== $this->expect) {
-            ($this->expect)($publish);
-        } elseif ($channel->settle(0)) {
-            $channel->followsOwn = true;
-
+        if ([] === $this->outboxRoutes->getProvidedServices()) {
             return false;
-        } else {
-            $publish(null);
         }
+        $own = $exchange->getChannel();
+        $channel = $this->channels[$own] ??= new ConfirmChannel($own->getConnection());
+        $publish = static fn(?\Closure $onEnd) => $channel->publish((string) $exchange->getName(), $arguments, $onEnd);
+        null === $this->expect ? $publish(null) : ($this->expect)($publish);
 
         return true;
     }

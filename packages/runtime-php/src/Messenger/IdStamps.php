@@ -6,18 +6,23 @@ namespace Outboxify\Bundle\Messenger;
 
 use Outboxify\Bundle\Settings;
 use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\BusNameStamp;
+use Symfony\Component\Messenger\Stamp\ErrorDetailsStamp;
 use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
-use Symfony\Component\Messenger\Stamp\SerializerStamp;
 use Symfony\Component\Messenger\Stamp\StampInterface;
 
 /**
  * Reads and writes the event id of a queued message. A worker loses a message with a stamp that it cannot load, and its
- * retry drops an unknown header. So the id travels in a SerializerStamp, which every Messenger has and keeps. Only an
- * application whose own stamp is sendable uses that, since its inboxes may know no other.
+ * retry drops an unknown header. So the id travels in a stamp that every Messenger has and keeps: a BusNameStamp
+ * between two with the real name, where nothing reads it. Only an application whose own stamp is sendable uses that,
+ * since its inboxes may know no other.
  */
 final class IdStamps
 {
-    private const KEY = 'outbox_event_id';
+    private const PREFIX = 'outbox_event_id:';
+
+    /** A message without a bus must not get one, so it has the id in the first of these. */
+    private const CARRIERS = [ErrorDetailsStamp::class, BusNameStamp::class];
 
     /** Returns the event id, whichever stamp has it. */
     public static function find(Envelope $envelope): ?string
@@ -55,12 +60,13 @@ final class IdStamps
         if (self::isSendable()) {
             return array_map(static fn(string $value): object => Settings::createStamp($value), $values);
         }
-        // Symfony decodes with the first context and encodes with the last. Its normalizers cache by context, for good.
-        $own = $envelope->last(SerializerStamp::class);
-        $cover = new SerializerStamp([self::KEY => ''] + ($own?->getContext() ?? []));
-        $carriers = array_map(static fn(string $value) => new SerializerStamp([self::KEY => $value]), $values);
+        $bare = self::without($envelope);
+        $bus = $bare->last(BusNameStamp::class);
+        $carry = static fn(string $value): StampInterface => null === $bus
+            ? new ErrorDetailsStamp('', 0, self::PREFIX . $value)
+            : new BusNameStamp(self::PREFIX . $value);
 
-        return [...null === $own ? [$cover] : [], ...$carriers, $cover];
+        return array_filter([...array_map($carry, $values), $bus ?? $bare->last(ErrorDetailsStamp::class)]);
     }
 
     /** @internal returns the envelope with this id alone */
@@ -84,12 +90,19 @@ final class IdStamps
     /** @internal */
     public static function without(Envelope $envelope): Envelope
     {
-        $isForeign = static fn(SerializerStamp $stamp): bool => !isset($stamp->getContext()[self::KEY]);
+        foreach (self::CARRIERS as $class) {
+            [$kept, $followsCarrier] = [[], false];
+            foreach ($envelope->all($class) as $stamp) {
+                $isCarrier = null !== self::read($stamp);
+                if (!$isCarrier && !($followsCarrier && $stamp == end($kept))) {
+                    $kept[] = $stamp;
+                }
+                $followsCarrier = $isCarrier;
+            }
+            $envelope = $kept === $envelope->all($class) ? $envelope : $envelope->withoutAll($class)->with(...$kept);
+        }
 
-        return $envelope
-            ->withoutAll(Settings::stampClass())
-            ->withoutAll(SerializerStamp::class)
-            ->with(...array_filter($envelope->all(SerializerStamp::class), $isForeign));
+        return $envelope->withoutAll(Settings::stampClass());
     }
 
     /** @internal */
@@ -101,18 +114,19 @@ final class IdStamps
     /** @return list<StampInterface> */
     private static function all(Envelope $envelope): array
     {
-        $hasValue = static fn(SerializerStamp $stamp): bool => '' !== self::read($stamp);
+        $stamps = array_merge(...array_map([$envelope, 'all'], [...self::CARRIERS, Settings::stampClass()]));
 
-        return [
-            ...array_filter($envelope->all(SerializerStamp::class), $hasValue),
-            ...$envelope->all(Settings::stampClass()),
-        ];
+        return array_values(array_filter($stamps, static fn(object $stamp): bool => null !== self::read($stamp)));
     }
 
-    private static function read(StampInterface $stamp): string
+    private static function read(StampInterface $stamp): ?string
     {
-        $value = $stamp instanceof SerializerStamp ? $stamp->getContext()[self::KEY] ?? '' : $stamp->getEventId();
+        $text = match (true) {
+            $stamp instanceof BusNameStamp => $stamp->getBusName(),
+            $stamp instanceof ErrorDetailsStamp => $stamp->getExceptionMessage(),
+            default => self::PREFIX . $stamp->getEventId(),
+        };
 
-        return \is_string($value) ? $value : '';
+        return str_starts_with($text, self::PREFIX) ? substr($text, \strlen(self::PREFIX)) : null;
     }
 }

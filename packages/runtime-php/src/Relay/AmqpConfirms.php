@@ -150,7 +150,8 @@ final class AmqpConfirms
             $options['rpc_timeout'] ??= $this->limit(self::RPC_TIMEOUT_IN_SECONDS);
             unset($options['persistent']);
 
-            return new Connection($options, $exchange, $queues, $factory);
+            // This connection reads its confirms by itself.
+            return new Connection($options, $exchange, $queues, isset($factory->confirms) ? null : $factory);
         } catch (\Error $error) {
             throw new TransportException(
                 'Nothing is sent, because publisher confirms cannot be turned on with this version of ' .

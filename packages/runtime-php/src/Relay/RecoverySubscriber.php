@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace Outboxify\Bundle\Relay;
 
+use Doctrine\DBAL\Connections\PrimaryReadReplicaConnection;
 use Doctrine\ORM\EntityManagerInterface;
 use Outboxify\Bundle\Doctrine\LockLimit;
 use Outboxify\Bundle\Doctrine\Transactions;
@@ -11,6 +12,7 @@ use Outboxify\Bundle\Messenger\SendError;
 use Outboxify\Bundle\RecoveryMode;
 use Psr\Container\ContainerInterface;
 use Psr\Log\LoggerInterface;
+use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
 use Symfony\Component\HttpKernel\KernelInterface;
 use Symfony\Component\Messenger\Event\WorkerRunningEvent;
@@ -26,12 +28,9 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
     /** For so long after it had work, the worker looks again at once: a backlog may be about to end or go on. */
     private const ALERT_IN_SECONDS = 5;
 
-    /** After a turn in which a send has hung, a worker that has messages gets this many times as long for them. */
+    /** After a turn in which a server was slow, a worker that has messages gets this many times as long for them. */
     private const PAUSE_FACTOR = 10;
     private const MAX_PAUSE_IN_SECONDS = 60;
-
-    /** Between two turns, the worker gets this many times as long as a login takes, up to a second. */
-    private const LOGIN_FACTOR = 20;
 
     private float $pausedUntil = 0;
     private float $alertUntil = 0;
@@ -39,10 +38,14 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
     private float $dueAt = 0;
     private int $failures = 0;
 
+    /** Null until it first does. */
+    private ?bool $standsIn = null;
+
     public function __construct(
         private ContainerInterface $services,
         private ?KernelInterface $kernel = null,
         private ?LoggerInterface $logger = null,
+        private ?EventDispatcherInterface $events = null,
     ) {}
 
     public static function getSubscribedEvents(): array
@@ -57,8 +60,8 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
             Recovery::class,
             Relay::class,
             Outages::class,
-            OwnSession::class,
             SilentBrokers::class,
+            SilentDatabase::class,
             Transactions::class,
             EntityManagerInterface::class,
         ];
@@ -70,18 +73,24 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
         if (Outages::now() < max($this->dueAt, $isBusy ? $this->pausedUntil : 0) || $this->isOff()) {
             return;
         }
-        $startedAt = Outages::now();
+        [$opened, $startedAt] = [null, Outages::now()];
         try {
-            $session = $this->services->get(OwnSession::class);
-            if ($this->isInTransaction() || $session->isSilent()) {
-                return;
-            }
             $this->options ??= $this->start();
-            $isDone = $session->run(fn(): bool => $this->takeTurn());
+            $this->services->get(SilentDatabase::class)->assertAnswers();
+            $this->pausedUntil = Outages::now() + self::toPause(Outages::now() - $startedAt);
+            $connection = $this->services->get(EntityManagerInterface::class)->getConnection();
+            $isOpen =
+                $connection instanceof PrimaryReadReplicaConnection
+                    ? $connection->isConnectedToPrimary()
+                    : $connection->isConnected();
+            $opened = $isOpen ? null : $connection;
+            // A lock that has outlasted one wait must not cost another between each two messages.
+            $this->options->lockWaitSeconds = 0 === $this->failures ? LockLimit::SECONDS : 0;
+            $isDone = $this->takeTurn($this->options);
             $this->failures = 0;
             $isIdle = $isDone && Outages::now() >= $this->alertUntil;
-            $rest = max(self::TURN_IN_SECONDS / 10, min(1, self::LOGIN_FACTOR * $session->costInSeconds));
-            $this->dueAt = Outages::now() + min($this->options->idleMaxMs / 1000, $isIdle ? \INF : $rest);
+            $this->dueAt =
+                Outages::now() + min($this->options->idleMaxMs / 1000, $isIdle ? \INF : self::TURN_IN_SECONDS / 10);
         } catch (\Throwable $error) {
             // A database that does not answer has held the worker's own messages up until its timeout.
             $blocked = Outages::now() - $startedAt - LockLimit::SECONDS - self::TURN_IN_SECONDS;
@@ -92,14 +101,40 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
                     'error' => SendError::describe($error),
                 ]);
             }
+        } finally {
+            // With `doctrine_close_connection`, an idle worker has no connection that the server could drop.
+            // And a worker that only reads goes back to its replica.
+            $opened?->close();
         }
     }
 
-    /** A batch handler may keep a transaction open between two messages. */
-    private function isInTransaction(): bool
+    /** Takes one turn after this request or command, which has found a backlog that no worker looks after. */
+    public function standIn(): void
     {
-        return $this->services->get(EntityManagerInterface::class)->getConnection()->isConnected() &&
-            !$this->services->get(Transactions::class)->isIdle();
+        // Not in getSubscribedEvents(): see AfterCommitSubscriber::listenToConsole().
+        foreach (null === $this->standsIn ? ['kernel.terminate', 'console.terminate'] : [] as $name) {
+            $this->events?->addListener($name, fn() => $this->runIfStandingIn(), -2048);
+        }
+        $this->standsIn = true;
+    }
+
+    /** Another failed attempt would only make new messages wait for the backlog. */
+    public function standDown(): void
+    {
+        $this->standsIn = null === $this->standsIn ? null : false;
+    }
+
+    private function runIfStandingIn(): void
+    {
+        if ($this->standsIn) {
+            $this->standsIn = false;
+            $this->runIfDue();
+        }
+    }
+
+    private static function toPause(float $lostSeconds): float
+    {
+        return min(self::MAX_PAUSE_IN_SECONDS, self::PAUSE_FACTOR * $lostSeconds);
     }
 
     private function isOff(): bool
@@ -123,15 +158,12 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
     }
 
     /** Returns false if rows are left. */
-    private function takeTurn(): bool
+    private function takeTurn(RelayOptions $options): bool
     {
-        // Without auto-commit, a new session is in a transaction too, whose marks would never commit.
-        if ($this->isInTransaction()) {
+        // A batch handler may keep a transaction open between two messages.
+        if (!$this->services->get(Transactions::class)->isIdle()) {
             return true;
         }
-        $options = $this->options;
-        // A lock that has outlasted one wait must not cost another between each two messages.
-        $options->lockWaitSeconds = 0 === $this->failures ? LockLimit::SECONDS : 0;
         $brokers = $this->services->get(SilentBrokers::class);
         $end = Outages::now() + self::TURN_IN_SECONDS;
         $isOver = static fn(): bool => Outages::now() >= $end;
@@ -148,7 +180,7 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
         }
         // A broker may block its publishers until this very worker has emptied its queue.
         $overrun = $this->services->get(Outages::class)->exist() ? Outages::now() - $end : 0;
-        $this->pausedUntil = Outages::now() + min(self::MAX_PAUSE_IN_SECONDS, self::PAUSE_FACTOR * $overrun);
+        $this->pausedUntil = max($this->pausedUntil, Outages::now() + self::toPause($overrun));
 
         return 0 === $count;
     }

@@ -15,13 +15,17 @@ final class ServerProbe
 {
     /** The system repeats an unanswered attempt to connect ever more rarely, and a connection may die silently. */
     private const CONNECT_LIFETIME_IN_SECONDS = 4;
-    private const LIFETIME_IN_SECONDS = 30;
+
+    /** In between, it is as long as the silence. MySQL counts each of these connections against its host. */
+    private const MIN_LIFETIME_IN_SECONDS = 30;
+    private const MAX_LIFETIME_IN_SECONDS = 300;
 
     /** @var resource|null */
     private $socket = null;
 
     private bool $hasGreeted = false;
     private float $openedAt = 0;
+    private float $silentSince = 0;
 
     /** @param string $address such as `tcp://host:5672` */
     public function __construct(private string $address, private string $greeting) {}
@@ -30,7 +34,11 @@ final class ServerProbe
     public function isAnswered(float $seconds): bool
     {
         $end = Outages::now() + (null === $this->socket ? $seconds : 0);
-        $lifetime = $this->hasGreeted ? self::LIFETIME_IN_SECONDS : self::CONNECT_LIFETIME_IN_SECONDS;
+        $this->silentSince = null === $this->socket ? Outages::now() : $this->silentSince;
+        $silence = min(self::MAX_LIFETIME_IN_SECONDS, $this->openedAt - $this->silentSince);
+        $lifetime = $this->hasGreeted
+            ? max(self::MIN_LIFETIME_IN_SECONDS, $silence)
+            : self::CONNECT_LIFETIME_IN_SECONDS;
         // An application's error handler may log or throw in spite of `@`.
         set_error_handler(static fn(): bool => true);
         try {

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace Outboxify\Bundle\Scope;
 
 use Outboxify\Bundle\Doctrine\LockLimit;
+use Outboxify\Bundle\Relay\RecoverySubscriber;
 use Outboxify\Bundle\Storage\Backlog;
 use Outboxify\Bundle\Storage\BacklogWatch;
 use Outboxify\Bundle\Storage\HostMemory;
@@ -26,6 +27,7 @@ final class BacklogGate
         private BacklogWatch $watch,
         private HostMemory $memory,
         private LockLimit $lockLimit,
+        private ?RecoverySubscriber $recovery = null,
     ) {}
 
     /**
@@ -42,6 +44,9 @@ final class BacklogGate
         $hold = $this->awaitEnd($destination);
         if (!$hold['isFresh']) {
             $this->memory->write("clear $destination", [time()]);
+            if ($hold['count'] > 0) {
+                $this->recovery?->standIn();
+            }
 
             return false;
         }
@@ -57,6 +62,7 @@ final class BacklogGate
      */
     public function joinAfterFailure(array $ids, string $destination, \Throwable $error): void
     {
+        $this->recovery?->standDown();
         ['renewedAt' => $renewedAt] = $this->readHold($destination);
         $this->backlog->add($ids, $destination, $renewedAt);
         $this->memory->write("clear $destination", []);

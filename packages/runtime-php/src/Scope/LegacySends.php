@@ -21,7 +21,9 @@ final class LegacySends
 {
     private const BATCH_SIZE = 100;
     private const BATCH_WAIT_IN_NANOSECONDS = 1_000_000_000;
-    private const CONFIRM_WAIT_IN_SECONDS = 1;
+
+    /** A command may work on until recovery takes a row whose confirm it has not read. A request ends soon. */
+    private const CONFIRM_WAIT_IN_SECONDS = 'cli' === \PHP_SAPI ? 5 : 1;
 
     /** The end of a process waits for the broker anyway, when it closes the connection. */
     private const LAST_CONFIRM_WAIT_IN_SECONDS = 15;

@@ -13,7 +13,8 @@ use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
 use Symfony\Component\Messenger\Event\WorkerRunningEvent;
 use Symfony\Component\Messenger\MessageBusInterface;
-use Symfony\Component\Messenger\Stamp\SerializerStamp;
+use Symfony\Component\Messenger\Stamp\BusNameStamp;
+use Symfony\Component\Messenger\Stamp\ErrorDetailsStamp;
 use Symfony\Component\Messenger\Worker;
 
 final class Replica
@@ -40,11 +41,13 @@ final class Replica
                 'id', 'id without a stamp' => IdentifiedJob::restore($job, $id),
             };
             $stamps = 'id without a stamp' === $sets ? [] : [new EventIdStamp($id)];
-            $envelope = new Envelope($message, $stamps);
+            // Half of the ids travel without a bus.
+            $envelope = new Envelope($message, [...$stamps, ...0 === hexdec($id[0]) % 2 ? [new BusNameStamp('event.bus')] : []]);
             $this->outboxReceivers->get($transport)->send(class_exists(IdStamps::class) ? IdStamps::forTransport($envelope) : $envelope);
         }
         $this->events->addListener(WorkerMessageReceivedEvent::class, function ($event): void {
-            $this->stamps = array_filter([$event->getEnvelope()->last(EventIdStamp::class), ...$event->getEnvelope()->all(SerializerStamp::class)]);
+            $envelope = $event->getEnvelope();
+            $this->stamps = array_filter([$envelope->last(EventIdStamp::class), ...$envelope->all(BusNameStamp::class), ...$envelope->all(ErrorDetailsStamp::class)]);
         });
         $timetable = null === $schedule ? null : new Timetable(...$schedule);
         $this->events->addListener(WorkerRunningEvent::class, function ($event) use ($timetable): void {

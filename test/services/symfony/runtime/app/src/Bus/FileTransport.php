@@ -7,7 +7,6 @@ namespace Acme\Shop\Bus;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\TransportException;
 use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
-use Symfony\Component\Messenger\Stamp\SerializerStamp;
 use Symfony\Component\Messenger\Transport\Serialization\SerializerInterface;
 use Symfony\Component\Messenger\Transport\TransportFactoryInterface;
 use Symfony\Component\Messenger\Transport\TransportInterface;
@@ -48,7 +47,7 @@ final class FileTransport implements TransportInterface, TransportFactoryInterfa
         $line = [
             'transport' => $this->name,
             'orderId' => $envelope->getMessage()->orderId ?? null,
-            'eventId' => $find('getEventId') ?? (implode(array_map(static fn (SerializerStamp $stamp) => $stamp->getContext()['outbox_event_id'] ?? '', $envelope->all(SerializerStamp::class))) ?: null),
+            'eventId' => $find('getEventId') ?? (preg_match('/outbox_event_id:([\w-]+)/', serialize($stamps), $carried) ? $carried[1] : null),
             'delay' => $find('getDelay'),
             'bus' => $find('getBusName'),
             'bytes' => base64_encode(serialize($envelope->getMessage())),
