@@ -295,7 +295,13 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
         'together: true, withdraw: true)',
       ],
       ['an error that a catch does not get', 'error-withheld', 'withdraw: true', '', undoing],
-      ['a message that overtakes a backlog', 'overtakes-backlog', '1 === (int) $isFresh', 'false', twoMessages],
+      [
+        'a message that overtakes a backlog',
+        'overtakes-backlog',
+        '$hold = $this->awaitEnd($destination)',
+        'return false',
+        twoMessages,
+      ],
     ),
   ])('notices %s', async (_, rule, sound, broken, subject = program) => {
     const sabotage = (text: string): string => text.replaceAll(sound, broken);

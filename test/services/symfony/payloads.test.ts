@@ -116,7 +116,8 @@ describe.each([
         writeFileSync(path.join(root, 'src/Message/Token.php'), `<?php namespace Acme\\Shop\\Message; ${token}`);
       };
       shop = await Shop.create(dialect, { recovers: true, prepare });
-      await shop.outboxify('rewrite', 'Receipts.buy', '--to', 'dual-publish', '--write');
+      const answers = hasBroker ? ['--answer', 'duplicates=yes'] : [];
+      await shop.outboxify('rewrite', 'Receipts.buy', '--to', 'dual-publish', ...answers, '--write');
       shop.configure({});
       await shop.console(['messenger:setup-transports', 'mails']);
     });

@@ -111,6 +111,10 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
     /** Takes one turn after this request or command, which has found a backlog that no worker looks after. */
     public function standIn(): void
     {
+        // A relay has settings, such as its order, that this process may lack.
+        if (RecoveryMode::relays()) {
+            return;
+        }
         // Not in getSubscribedEvents(): see AfterCommitSubscriber::listenToConsole().
         foreach (null === $this->standsIn ? ['kernel.terminate', 'console.terminate'] : [] as $name) {
             $this->events?->addListener($name, fn() => $this->runIfStandingIn(), -2048);
