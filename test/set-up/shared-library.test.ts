@@ -71,7 +71,7 @@ async function addOutboxes(root: string): Promise<void> {
   const place = path.join(root, 'services/orders/src/place.js');
   renameSync(place, `${place}.later`);
   writeFileSync(place, '');
-  await runOk(root, ['migration', 'outbox', '--service', 'orders', '--write']);
+  await runOk(root, ['migration', 'outbox', '--service', 'orders', '--form', 'captured', '--write']);
   renameSync(`${place}.later`, place);
   await runOk(root, ['migration', 'outbox', '--service', 'bills', '--form', 'captured', '--write']);
 }
@@ -108,7 +108,7 @@ describe('a write and a publish in a shared library', { timeout: 120_000 }, () =
     expect(scanned.findings).toMatchObject([{ stage: 'dual-publish' }, { stage: 'dual-publish' }]);
 
     symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
-    const options = { cwd: root, env: { DATABASE_URL: database.url } };
+    const options = { cwd: root, env: { DATABASE_URL: database.url, OUTBOX_CLEAR_SENT: 'off' } };
     const { stdout, stderr } = await promisify(execFile)(process.execPath, ['-e', main], options);
     expect(stderr).toBe('');
     expect(stdout.trim().split('\n').sort()).toEqual(['bills 3', 'orders 1', 'outside 4', 'rolled back']);
