@@ -7,6 +7,7 @@
  *
  * The result is followed through variables, helpers and operators, up to the tests and loops that it reaches.
  */
+import { groupBy } from '../../../../core/group.js';
 import { getOrMake, oncePerObject } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { isJump } from '../source/flow.js';
@@ -24,7 +25,7 @@ import {
   ofType,
   parameterNames,
 } from '../source/nodes.js';
-import { isInside, levelsOf, type Level, type TraceFrame, type TraceStep } from './steps.js';
+import { levelsOf, type Level, type TraceFrame, type TraceStep } from './steps.js';
 
 /** A value that comes from the read: the `whole` result, a `part` of it, whether it was `found` or is `missing`, or any other `verdict`. */
 interface Use extends Level {
@@ -42,9 +43,20 @@ const isTest = ofType('if_statement', 'else_if_clause', 'switch_statement', 'mat
 const isAssignment = ofType('assignment_expression', 'augmented_assignment_expression');
 const isVariable = ofType('variable_name', 'member_access_expression');
 
-const actionsAmong = oncePerObject((steps: Steps) =>
-  steps.filter(({ kind }) => /^(?:flush|statement|change|publish|external|lock|throw|exit)$/.test(kind)),
-);
+/** The steps that do more than compute and read, by each run of a function that leads to them. */
+const actionsByFrame = oncePerObject((steps: Steps) => {
+  const actions = steps.filter(({ kind }) =>
+    /^(?:flush|statement|change|publish|external|lock|throw|exit)$/.test(kind),
+  );
+  const ways = actions.flatMap((step) =>
+    levelsOf(step).map((level, depth, all) => ({ step, level, callee: all[depth + 1]?.frame })),
+  );
+  return groupBy(ways, ({ level }) => level.frame);
+});
+
+const stepsByNode = oncePerObject((steps: Steps) => groupBy(steps, ({ node }) => node));
+
+const variablesIn = oncePerObject((node: PhpNode) => findAll([node], isVariable));
 
 /** `isLookUp`: the read fetches one row by its key. Code that fails without that row does not expect others to be writing it. */
 export function decidesSomething(steps: Steps, read: TraceStep, isLookUp: boolean): boolean {
@@ -140,8 +152,8 @@ function listReaders(use: Use, target: PhpNode): readonly Use[] {
   const isWhole = roots[0] === target;
   const loop = closest(use.node, isLoop);
   const from = loop !== undefined && contains(frame.fn, loop) ? loop.start : use.node.start;
-  return findAll([frame.fn], (each) => isVariable(each) && each.start >= from && names.has(sourceOf(file, each)))
-    .filter((each) => !contains(target, each))
+  return variablesIn(frame.fn)
+    .filter((each) => each.start >= from && names.has(sourceOf(file, each)) && !contains(target, each))
     .map((node) => ({ ...(isWhole ? use : toPart(use)), node }));
 }
 
@@ -183,9 +195,9 @@ function listActions(steps: Steps, use: Use, branches: readonly PhpNode[]): read
 
 /** Returns the steps below a node that do more than compute and read, from an offset on. */
 function findActions(steps: Steps, place: Level, from = 0): Steps {
-  const startsLater = (step: TraceStep): boolean =>
-    levelsOf(step).some(({ frame, node }) => frame === place.frame && node.start >= from);
-  return actionsAmong(steps).filter((step) => isInside(step, place) && startsLater(step));
+  return (actionsByFrame(steps).get(place.frame) ?? [])
+    .filter(({ level }) => level.node.start >= from && contains(place.node, level.node))
+    .map(({ step }) => step);
 }
 
 /** Follows a value that is an argument of a call, or its receiver. */
@@ -194,7 +206,7 @@ function listCall(steps: Steps, use: Use, call: PhpNode): readonly Next[] {
   const name = nameOf(file, call);
   const result: Use = { ...toPart(use), node: call };
   if (call.type === 'object_creation_expression') return [result];
-  const own = steps.filter((step) => step.frame === frame && step.node === call).map(({ kind }) => kind);
+  const own = (stepsByNode(steps).get(call) ?? []).filter((step) => step.frame === frame).map(({ kind }) => kind);
   if (own.includes('publish')) return ['message'];
   if (own.includes('statement')) return result.meaning === 'verdict' ? ['decision'] : [];
   if (/^(?:empty|isset|is_null)$/.test(name)) return [{ ...result, meaning: toTested(meaning, name !== 'isset') }];
@@ -204,15 +216,16 @@ function listCall(steps: Steps, use: Use, call: PhpNode): readonly Next[] {
   const actions = findActions(steps, result);
   const isStatement = call.parent?.type === 'expression_statement';
   // A getter or a converter that may throw only checks what goes into the message.
-  const callees = isStatement || actions.some(({ kind }) => kind !== 'throw') ? listCallees(actions, result) : [];
+  const callees = isStatement || actions.some(({ kind }) => kind !== 'throw') ? listCallees(steps, result) : [];
   const position = argumentValues(call).indexOf(node);
   return [
     ...listActions(steps, result, callbacks),
     ...callees.flatMap((callee) => {
       const given = position < 0 ? '$this' : parameterNames({ file: callee.file, node: callee.fn })[position];
-      return findAll(callee.statements, (each) => isVariable(each) && sourceOf(callee.file, each) === given).map(
-        (each) => ({ frame: callee, file: callee.file, node: each, meaning }),
-      );
+      return callee.statements
+        .flatMap(variablesIn)
+        .filter((each) => sourceOf(callee.file, each) === given)
+        .map((each) => ({ frame: callee, file: callee.file, node: each, meaning }));
     }),
     /^(?:in_array|array_any|array_all|isEmpty|exists|forAll|contains|(?:is|has|can)[A-Z]\w*)$/.test(name)
       ? { ...result, meaning: 'verdict' }
@@ -220,8 +233,8 @@ function listCall(steps: Steps, use: Use, call: PhpNode): readonly Next[] {
   ];
 }
 
-/** Returns the runs of functions that a call begins on the way to some steps. */
+/** Returns the runs of functions that a call begins on the way to an action. */
 function listCallees(steps: Steps, call: Level): readonly TraceFrame[] {
-  const frames = steps.flatMap(levelsOf).map(({ frame }) => frame);
-  return [...new Set(frames)].filter(({ caller }) => caller?.frame === call.frame && caller.node === call.node);
+  const ways = (actionsByFrame(steps).get(call.frame) ?? []).filter(({ level }) => level.node === call.node);
+  return [...new Set(ways.flatMap(({ callee }) => callee ?? []))];
 }
