@@ -59,7 +59,7 @@ describe.skipIf(!server.available)('MySQL 5.7', () => {
           const limits = { from: new Date(0), batchSize: 4, isFirstTry: false, exceptTypes: [] };
           const claimed = (await claimRows(manager, limits)).map(({ id }) => id);
           sent.push(...claimed);
-          await markRowsSent(manager, claimed, null);
+          await markRowsSent(manager, claimed, { note: null, lease: null });
         });
     };
     await Promise.all([relay(), relay(), relay()]);

@@ -56,6 +56,7 @@ it.skipIf(!postgres.available || !redis.available)(
       DATABASE_URL: database.url,
       REDIS_URL: redis.url,
       OUTBOX_MONITORING_PORT: '0',
+      OUTBOX_CLEAR_SENT: 'off',
     };
     const read = async () => ({
       done: (await database.rows('done')).map(({ work }) => work).sort(),

@@ -170,12 +170,12 @@ describe.skipIf(!mongodb.available)('a relay on MongoDB', () => {
     expect(current.rows).toHaveLength(1);
     expect((await leaseRows(session, rows, 60_000)).rows).toEqual([]);
 
-    expect(await markRowsSent(session, [id], late.until)).toBe(0);
+    expect(await markRowsSent(session, [id], { note: null, lease: late.until })).toBe(0);
     await markRowsUnsent(session, [{ id, reason: 'late', retryInMs: null, attempts: 9 }], late.until);
     const stored = async (): Promise<Document | undefined> =>
       (await project.documents('outbox')).find(({ _id }) => _id === id);
     expect(await stored()).toMatchObject({ status: 'pending', last_error: null, attempts: 2 });
-    expect(await markRowsSent(session, [id], current.until)).toBe(1);
+    expect(await markRowsSent(session, [id], { note: null, lease: current.until })).toBe(1);
     expect(await stored()).toMatchObject({ status: 'sent' });
   });
 
@@ -192,7 +192,7 @@ describe.skipIf(!mongodb.available)('a relay on MongoDB', () => {
     await markRowsSent(
       session,
       other.rows.map(({ id }) => id),
-      other.until,
+      { note: null, lease: other.until },
     );
     expect((await leaseRows(session, rows.slice(1), 60_000)).rows).toHaveLength(1);
     await project.client

@@ -59,7 +59,7 @@ module.exports = { place, cancel, worker };
 
 describe.skipIf(!mongodb.available)('a service that reaches MongoDB through TypeORM', { timeout: 300_000 }, () => {
   const cwd = temporaryProject(files);
-  const env = { DATABASE_URL: '', NODE_PATH: path.join(cwd, 'node_modules') };
+  const env = { DATABASE_URL: '', OUTBOX_CLEAR_SENT: 'off', NODE_PATH: path.join(cwd, 'node_modules') };
   let client;
   const run = async (line: string, code = 0) => {
     const result = await outboxify([...line.split(' '), '--format', 'json'], { cwd, env });
