@@ -8,7 +8,7 @@ import { isHere } from '../target.js';
 import { pausingProxy } from './runtime/pausing-proxy.js';
 import { php, Shop, type Process } from './runtime/shop.js';
 
-const rabbitmq = await service('rabbitmq');
+const [rabbitmq, redis] = await Promise.all([service('rabbitmq'), service('redis')]);
 
 const eager = { OUTBOX_RECOVERY_GRACE_MS: '0', OUTBOX_BROKER_WAIT_MS: '20', OUTBOX_BROKER_WAIT_MAX_MS: '40' };
 const unsent = (message: string): string =>
@@ -82,5 +82,20 @@ describe.skipIf(!php.available)("a Symfony worker's recovery", () => {
 
     proxy.resume();
     await untilSent(shop);
+  });
+
+  it.skipIf(!isHere.postgresql || !redis.available)('builds no transport for a Redis that is silent', async () => {
+    const [shop, proxy] = await Promise.all([createShop('postgresql'), pausingProxy(redis.url)]);
+    const ask = (tries: number): Promise<unknown> =>
+      shop.run(String.raw`
+        $brokers = new Outboxify\Bundle\Relay\SilentBrokers();
+        $brokers->isInWorker = true;
+        $build = fn () => $brokers->supports('${proxy.url}', ['transport_name' => 'jobs']);
+        for ($try = 0; $try < ${tries} && null !== ($error = $this->attempt($build)); ++$try) usleep(10000);
+        return $error;`);
+    expect(await ask(6000)).toBeNull();
+    proxy.pause();
+    expect(await ask(20)).toMatch(/does not answer/);
+    expect(proxy.connections()).toBe(1);
   });
 });

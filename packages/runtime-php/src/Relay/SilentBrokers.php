@@ -20,14 +20,8 @@ final class SilentBrokers implements TransportFactoryInterface
     private const WAIT_IN_SECONDS = 0.5;
     private const TRUST_IN_SECONDS = 1;
 
-    /** These brokers answer any line of text. AmqpConfirms asks for RabbitMQ, and HTTP may need a proxy. */
-    private const PORTS = [
-        'redis' => 6379,
-        'rediss' => 6379,
-        'valkey' => 6379,
-        'valkeys' => 6379,
-        'beanstalkd' => 11300,
-    ];
+    /** AmqpConfirms asks for RabbitMQ. A broker behind HTTP may be reachable only through a proxy. */
+    private const REDIS_SCHEMES = ['redis', 'rediss', 'valkey', 'valkeys'];
 
     /** Whether the process has messages of its own to handle. */
     public bool $isInWorker = false;
@@ -47,9 +41,9 @@ final class SilentBrokers implements TransportFactoryInterface
         parse_str($url['query'] ?? '', $query);
         $hasOtherAddress =
             str_contains($dsn, ',') || [] !== preg_grep('/^(?:host|port)$/', array_keys($options + $query));
-        if (isset(self::PORTS[$url['scheme'] ?? ''], $url['host'], $options['transport_name']) && !$hasOtherAddress) {
-            $this->addresses[$options['transport_name']] =
-                "$url[host]:" . ($url['port'] ?? self::PORTS[$url['scheme']]);
+        $isRedis = \in_array($url['scheme'] ?? '', self::REDIS_SCHEMES, true);
+        if ($isRedis && isset($url['host'], $options['transport_name']) && !$hasOtherAddress) {
+            $this->addresses[$options['transport_name']] = "$url[host]:" . ($url['port'] ?? 6379);
             $this->assertTransport($options['transport_name']);
         }
 
