@@ -31,10 +31,14 @@ describe.skipIf(!postgres.available)('the page of hooks', () => {
     expect((await listHooks({ OUTBOX_NODE_HOOKS: 'off' })).replaced).toEqual({ pg, amqplib, kafkajs, nats });
   });
 
-  it('has only the pool's closing to list for the explicit form', async () => {
+  it('has only the closing of the pool to list for the explicit form', async () => {
     const listHooks = await prepare('pg', 'postgresql', undefined, placeExplicitRuntime('pg', 'postgresql'));
 
-    expect(await listHooks({ FORM: 'explicit' })).toEqual({ replaced: { pg: ['end'] }, signals: [], rows: [{ status: 'sent' }] });
+    expect(await listHooks({ FORM: 'explicit' })).toEqual({
+      replaced: { pg: ['end'] },
+      signals: [],
+      rows: [{ status: 'sent' }],
+    });
   });
 
   it.for([
