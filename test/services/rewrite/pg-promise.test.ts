@@ -8,7 +8,7 @@ const urls = { DATABASE_URL: database.url, REDIS_URL: redis.url };
 const insert = "none('INSERT INTO loans VALUES ($1)', [id])";
 const publish = "await queue.add('lent', { id });";
 const handlers = {
-  plain: `await db.${insert};\nawait db.one('SELECT 1');\n${publish}`,
+  plain: `await db.${insert};\nawait db.any('SELECT 1');\n${publish}`,
   afterTask: `await db.task('lend', async (t) => { await t.one('SELECT 1'); await t.${insert}; });\n${publish}`,
   connected: `const own = await db.connect();\nawait own.${insert};\nown.done();\n${publish}`,
   inTask: `await db.task(async (t) => {\nawait t.${insert};\n${publish}\n});`,

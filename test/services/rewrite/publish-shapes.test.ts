@@ -124,7 +124,11 @@ describe.skipIf(!postgres.available || !redis.available).each(scopes)(
         await runOk(root, ['rewrite', name, '--to', 'dual-publish', ...scopeFlags, '--write']);
 
       symlinkSync(path.resolve(import.meta.dirname, '../../../node_modules'), path.join(root, 'node_modules'));
-      const options = { cwd: root, env: { DATABASE_URL: database.url, REDIS_URL: redis.url }, timeout: 60_000 };
+      const options = {
+        cwd: root,
+        env: { DATABASE_URL: database.url, REDIS_URL: redis.url, OUTBOX_CLEAR_SENT: 'off' },
+        timeout: 60_000,
+      };
       const { stdout } = await promisify(execFile)(process.execPath, ['-e', main], options);
       expect(JSON.parse(stdout)).toEqual({
         isSaved: true,
