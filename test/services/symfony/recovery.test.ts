@@ -107,6 +107,16 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         expect(orders()).toEqual([4, 1, 2, 3]);
       });
 
+      it('marks a row before a call that follows its send, which may take long', async () => {
+        const seen = await shop.run(`
+        $this->outbox->dualPublish([OrderPlaced::class], function () use (&$seen) {
+          $this->send(new OrderPlaced(1));
+          $this->outbox->afterCommit(function () use (&$seen) { $seen = $this->em->getConnection()->fetchOne('SELECT status FROM outbox'); });
+        });
+        return $seen;`);
+        expect(seen).toBe('sent');
+      });
+
       it('lets a request send a backlog that no worker looks after', async () => {
         await during('async.down', () => place([1]));
         await shop.whileHeld(() => place([2]));

@@ -15,6 +15,7 @@ use Outboxify\Bundle\Messenger\CapturingSender;
 use Outboxify\Bundle\Messenger\AfterCommitSubscriber;
 use Outboxify\Bundle\Messenger\DeduplicationLocks;
 use Outboxify\Bundle\Messenger\SendError;
+use Outboxify\Bundle\RecoveryMode;
 use Outboxify\Bundle\Settings;
 use Outboxify\Bundle\Storage\LegacyNotes;
 use Outboxify\Bundle\Trace\TracedMessage;
@@ -549,6 +550,10 @@ final class Scopes
         $thrown = null;
         $rolledBack = null;
         foreach ($sends as $send) {
+            // A call without a row may be the application's own, and outlast the grace period of the earlier ones.
+            if ([] === array_filter($send->rowIds) && RecoveryMode::recovers()) {
+                $this->legacySends->flush();
+            }
             try {
                 $send->send($rolledBack ??= $this->findRolledBack($sends, $committed));
             } catch (\Throwable $error) {
