@@ -34,7 +34,7 @@ export function withOwnGap({ gap, ...others }: Answers, { file, name }: Pick<Han
 
 /** Questions that earlier releases asked where this one can tell by itself. A script may still answer them. */
 const MAY_BE_SETTLED =
-  /^(?:database|conflict|kysely-object|extension|throw|wiring|external|connection|model|deadlock|time|visibility|order|failure|hook|hook-publish|background|unawaited|cache|callback|closed|send|commit|result|confirm|send-mode|loader|table-lock|collection|skip|early-ack|event-id|consumer|entry|return)(?::|$)|^gap(?::|$)/;
+  /^(?:database|conflict|kysely-object|extension|throw|wiring|external|connection|model|deadlock|time|visibility|order|failure|hook|hook-publish|background|unawaited|cache|callback|closed|send|commit|result|confirm|send-mode|loader|table-lock|collection|skip|early-ack|event-id|entry|return)(?::|$)|^gap(?::|$)/;
 
 /** For each run of `--all`, by its options: the ids, kinds and lists of risks that some rewrite has had. */
 const usedBy = oncePerObject((_: AnswerFlags) => new Set<string>());

@@ -92,7 +92,7 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
       });
       const early = await outboxify(['rewrite', 'ApiSecond.__invoke', '--to', 'dual-publish'], { cwd: shop.root });
       refusal = early.stdout + early.stderr;
-      const answers = ['event-id', 'consumer'].flatMap((kind) => ['--answer', `${kind}=yes`]);
+      const answers = ['--answer', 'event-id=yes'];
       for (const { name, method, id } of hooks)
         await shop.outboxify(
           'rewrite',
