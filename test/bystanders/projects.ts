@@ -3,8 +3,8 @@ import { cpSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { temporaryProject } from '../project.js';
-import { runOk } from '../release/command-line.js';
-import { editFile } from '../release/fixture.js';
+import { runOk } from '../command-line.js';
+import { editFile } from '../files.js';
 import { HANDLERS } from './scenes.js';
 
 const DRIVERS = { postgresql: 'pg', mariadb: 'mysql2', mongodb: 'mongoose' } as const;

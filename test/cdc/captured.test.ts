@@ -5,8 +5,8 @@ import { projectOf } from '../../src/editing/project.js';
 import { readKafkaSends } from '../../src/plan/kafka-sends.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { temporaryProject } from '../project.js';
-import { run, runOk } from '../release/command-line.js';
-import { editFile } from '../release/fixture.js';
+import { run, runOk } from '../command-line.js';
+import { editFile } from '../files.js';
 
 const send = (message: string): string => `capture(kafkaBus, producer).send({ topic, messages: [${message}] });`;
 const emit = (data: string): string => `capture(nestBus, client).emit('placed', ${data});`;

@@ -3,7 +3,7 @@ import { kafkaProject } from '../cdc/project.js';
 import { outboxify } from './in-process.js';
 import { connectWithTables } from '../services/generated-tables.js';
 import { freshDatabase } from '../services/service.js';
-import { readText } from '../release/fixture.js';
+import { readText } from '../files.js';
 
 const database = await freshDatabase();
 

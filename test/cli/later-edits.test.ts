@@ -6,7 +6,8 @@ import type { Problem } from '../../src/core/problem.js';
 import { plannedProject, project, saveAnswers } from '../rewrite/typescript/publish-kit.js';
 import { toCommonJs } from '../drivers/runtime.js';
 import { copyOfProject } from '../project.js';
-import { copyProject, editFile, fifthPackageRelease, releases } from '../release/fixture.js';
+import { copyProject, fifthPackageRelease, releases } from '../release/fixture.js';
+import { editFile } from '../files.js';
 import { FLUSH, HTTP, open, SEND } from '../symfony/rules.js';
 import { outboxify } from './in-process.js';
 

@@ -1,8 +1,8 @@
 import { appendFileSync, cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { run } from '../release/command-line.js';
-import { query } from '../release/fixture.js';
+import { run } from '../command-line.js';
+import { query } from '../query.js';
 import { eventually } from '../services/relay/relay-kit.js';
 import { kafkaConnect, service } from '../services/service.js';
 import { effectsIn, EVENTS_PER_ROUND, useEveryHandler } from '../symfony/hotel.js';

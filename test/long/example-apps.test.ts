@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
 import { Kafka, logLevel } from 'kafkajs';
 import { expect, it, onTestFinished } from 'vitest';
-import { query } from '../release/fixture.js';
+import { query } from '../query.js';
 import { ExampleApp, type Started } from '../services/example-app.js';
 import { eventually } from '../services/relay/relay-kit.js';
 import { freshDatabase, service } from '../services/service.js';

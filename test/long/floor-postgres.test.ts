@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { appendFileSync, existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { runOk } from '../release/command-line.js';
+import { runOk } from '../command-line.js';
 import {
   buildOldService,
   expectExplicitProtection,

@@ -5,7 +5,7 @@ import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { vi } from 'vitest';
 import { requireKept } from '../../scripts/services/npm-packages.mjs';
-import { query } from '../release/fixture.js';
+import { query } from '../query.js';
 
 export const load = await requireKept(
   '@azure/storage-queue@12.30.0',

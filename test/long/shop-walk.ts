@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import amqp from 'amqplib';
 import { expect, onTestFinished, test } from 'vitest';
-import { run, runOk } from '../release/command-line.js';
+import { run, runOk } from '../command-line.js';
 import type { Context, Demo, ServiceName, UrlOf } from '../services/cli/shop-demo.js';
 import { clearShop, eventsOfRound, readEffects, sendTraffic, type Sql } from './shop-traffic.js';
 

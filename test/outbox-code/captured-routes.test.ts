@@ -7,8 +7,8 @@ import type { ChangeOutcome } from '../../src/core/outcome.js';
 import { readRouteFiles, toRouteEntry } from '../../src/outbox-code/node/captured-routes.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { temporaryProject } from '../project.js';
-import { run, runOk } from '../release/command-line.js';
-import { editFile, readText } from '../release/fixture.js';
+import { run, runOk } from '../command-line.js';
+import { editFile, readText } from '../files.js';
 
 const whitelist = 'src/outbox/relay/captured-routes.ts';
 

@@ -8,8 +8,9 @@ import { renderRouteFile } from '../../src/outbox-code/node/route-file.js';
 import { renderSupportFiles } from '../../src/outbox-code/node/support-files.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { temporaryProject } from '../project.js';
-import { run, runOk } from '../release/command-line.js';
-import { editFile, query, readText } from '../release/fixture.js';
+import { run, runOk } from '../command-line.js';
+import { editFile, readText } from '../files.js';
+import { query } from '../query.js';
 import { freshDatabase } from '../services/service.js';
 
 const database = await freshDatabase();

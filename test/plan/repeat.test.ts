@@ -6,7 +6,7 @@ import { repeatGate } from '../../src/plan/repeat-gate.js';
 import { outboxify } from '../cli/in-process.js';
 import { plannedProject, script } from '../rewrite/typescript/publish-kit.js';
 import { drawProgram, renderProgram } from '../oracle/stored-calls/grammar.js';
-import { editFile } from '../release/fixture.js';
+import { editFile } from '../files.js';
 import { subscriber } from './handlers.js';
 
 const worker = (fields = {}) => ({ ...subscriber('work', 'chores'), bus: 'bullmq', ...fields });

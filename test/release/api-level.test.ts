@@ -4,18 +4,17 @@ import { detectApiLevel } from '../../src/outbox-code/older-layouts/api-level.js
 import { completeConfig, readConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { API_LEVEL, readApiLevel } from '../../src/workspace/generated.js';
-import { run, runOk } from './command-line.js';
+import { run, runOk } from '../command-line.js';
 import {
   copyProject,
-  editFile,
   fourthRelease,
   fourthSymfonyRelease,
   packageRelease,
-  readText,
   secondRelease,
   symfonyRelease,
   thirdSymfonyRelease,
 } from './fixture.js';
+import { editFile, readText } from '../files.js';
 
 function levelsOf(project: string): { recorded: number | undefined; detected: number } {
   const workspace = openWorkspace(project, { exclude: [] });

@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type * as Program from '../../src/cli/program.js';
 import { outboxify } from '../cli/run.js';
-import { loadBuilt } from './command-line.js';
+import { loadBuilt } from '../command-line.js';
 import { toCommandSurface, type CommandSurface } from './command-surface.js';
-import { copyProject, readJson, releases } from './fixture.js';
+import { copyProject, releases } from './fixture.js';
+import { readJson } from '../files.js';
 
 const program = loadBuilt<typeof Program>('dist/src/cli/program.js').createProgram(() => undefined);
 

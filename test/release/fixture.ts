@@ -1,7 +1,8 @@
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import pg from 'pg';
+import { editFile, readJson, readText } from '../files.js';
 import { temporaryProject } from '../project.js';
+import { query } from '../query.js';
 import { inRelease } from './archives.js';
 
 /** What a release left behind: a folder with `project/`, `originals/` and `database.sql`. */
@@ -104,18 +105,6 @@ export const userEdit = {
   line: "  if (!type.includes('.')) throw new TypeError('Our message types have a dot in their name.');\n",
 };
 
-export function readText(folder: string, file: string): string {
-  return readFileSync(path.join(folder, file), 'utf8');
-}
-
-export function readJson<Content>(folder: string, file: string): Content {
-  return JSON.parse(readText(folder, file)) as Content;
-}
-
-export function editFile(folder: string, file: string, edit: (text: string) => string): void {
-  writeFileSync(path.join(folder, file), edit(readText(folder, file)));
-}
-
 /** Returns the path and the earlier text of each file that a rewrite changed. */
 export function readOriginals({ folder, base }: Release): [file: string, text: string][] {
   const originals = path.join(base?.folder ?? folder, 'originals');
@@ -183,16 +172,6 @@ export async function restoreDatabase(url: string, release = firstRelease, dump 
     url,
     `DROP SCHEMA public CASCADE; CREATE SCHEMA public; ${withAge(release, readText((release.base ?? release).folder, dump), 1)}`,
   );
-}
-
-export async function query<Row extends object>(url: string, statement: string): Promise<Row[]> {
-  const client = new pg.Client({ connectionString: url });
-  await client.connect();
-  try {
-    return (await client.query<Row>(statement)).rows;
-  } finally {
-    await client.end();
-  }
 }
 
 /** Takes the runtime's package from a registry, so that `update` does not spend seconds on packing a tarball. */

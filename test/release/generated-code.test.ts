@@ -3,9 +3,10 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { freshDatabase } from '../services/service.js';
-import { runOk } from './command-line.js';
+import { runOk } from '../command-line.js';
 import { describeGeneratedExports } from './generated-exports.js';
-import { firstRelease, query, restoreDatabase, userEdit } from './fixture.js';
+import { firstRelease, restoreDatabase, userEdit } from './fixture.js';
+import { query } from '../query.js';
 import { startService, type ParcelPacked, type RunningService } from './running-service.js';
 import { updateProject, type UpdatedProject } from './updated-project.js';
 

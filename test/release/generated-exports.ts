@@ -1,7 +1,8 @@
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { exportedNames } from './exported-names.js';
-import { readJson, type Release } from './fixture.js';
+import { readJson } from '../files.js';
+import { type Release } from './fixture.js';
 
 /** Steps of the relay's loop, which only the relay imports. Templates may reorganize them. */
 const relayInternals = /\/relay\/(?:batch|breaker|claimed-row|destinations|fault|frontier|in-order|rows|turns)\.ts$/;

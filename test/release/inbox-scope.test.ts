@@ -5,9 +5,10 @@ import { openContext } from '../../src/cli/context.js';
 import { hasScope } from '../../src/outbox-code/node/delivery.js';
 import { renderSupportFiles } from '../../src/outbox-code/node/support-files.js';
 import { resolveServices } from '../../src/workspace/services.js';
-import { runOk } from './command-line.js';
-import { copyProject, editFile, readText } from './fixture.js';
-import { compile } from './updated-project.js';
+import { runOk } from '../command-line.js';
+import { copyProject } from './fixture.js';
+import { editFile, readText } from '../files.js';
+import { compile } from '../compile.js';
 
 async function openService(folder: string) {
   const { workspace, config } = await openContext({ cwd: folder, quiet: true });

@@ -1,8 +1,9 @@
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { temporaryProject } from '../project.js';
-import { run, runOk, upgradeFor } from './command-line.js';
-import { copyProject, editFile, firstRelease, restoreDatabase, userEdit, type Release } from './fixture.js';
+import { run, runOk, upgradeFor } from '../command-line.js';
+import { copyProject, firstRelease, restoreDatabase, userEdit, type Release } from './fixture.js';
+import { editFile } from '../files.js';
 import { jsonFields, type JsonFields } from './json-fields.js';
 
 /** A command line, and the state of the project that it runs in. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Service } from '../services/service.js';
-import { readJson, type Release } from './fixture.js';
+import { readJson } from '../files.js';
+import { type Release } from './fixture.js';
 import { runCase, type JsonCase, type JsonOutput } from './json-case.js';
 import { brokenFields } from './json-fields.js';
 

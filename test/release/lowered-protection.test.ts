@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
-import { run, runOk } from './command-line.js';
-import { copyProject, editFile, fifthPackageRelease, fifthSymfonyRelease, readText } from './fixture.js';
+import { run, runOk } from '../command-line.js';
+import { copyProject, fifthPackageRelease, fifthSymfonyRelease } from './fixture.js';
+import { editFile, readText } from '../files.js';
 
 interface Status {
   readonly handlers: readonly { name: string; protection?: string }[];

@@ -9,23 +9,22 @@ import { renderSupportFiles } from '../../src/outbox-code/node/support-files.js'
 import { resolveServices } from '../../src/workspace/services.js';
 import { forgetRuntimes } from '../new-process.js';
 import { repetitions } from '../repetitions.js';
-import { runOk } from './command-line.js';
+import { runOk } from '../command-line.js';
 import { exportedNames } from './exported-names.js';
 import {
   copyProject,
-  editFile,
   eighthRelease,
   eleventhCopyRelease,
   eleventhRelease,
   movedRelease,
   ninthRelease,
   tenthRelease,
-  readText,
   seventhRelease,
   sixthRelease,
 } from './fixture.js';
+import { editFile, readText } from '../files.js';
 import { isRemoved } from './removed-exports.js';
-import { compile, linkPackages } from './updated-project.js';
+import { compile, linkPackages } from '../compile.js';
 
 function compileAndLoad(project) {
   symlinkSync(path.resolve('node_modules'), path.join(project, 'node_modules'), 'junction');

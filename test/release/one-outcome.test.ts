@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { run, runOk } from './command-line.js';
-import { copyProject, editFile, fifthPackageRelease, readText } from './fixture.js';
+import { run, runOk } from '../command-line.js';
+import { copyProject, fifthPackageRelease } from './fixture.js';
+import { editFile, readText } from '../files.js';
 
 const named = async (project) => ((await runOk(project, ['status'])).throwsAndRecovers ?? []).map(({ name }) => name);
 const rewrite = ['rewrite', 'placeOrder', '--to', 'dual-publish', '--write'];

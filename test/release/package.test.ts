@@ -1,8 +1,9 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { loadBuilt } from './command-line.js';
+import { loadBuilt } from '../command-line.js';
 import { exportedNames } from './exported-names.js';
-import { readJson, releases } from './fixture.js';
+import { readJson } from '../files.js';
+import { releases } from './fixture.js';
 
 /** The `typeof` of each export, by its name. */
 type ExportTypes = Readonly<Record<string, string>>;

@@ -3,19 +3,18 @@ import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { freshDatabase } from '../services/service.js';
-import { run, runOk } from './command-line.js';
+import { run, runOk } from '../command-line.js';
 import {
   copyProject,
-  editFile,
   evidenceFile,
   fourthRelease,
   fourthSymfonyRelease,
-  query,
-  readText,
   restoreDatabase,
   type Release,
 } from './fixture.js';
-import { compile, linkPackages } from './updated-project.js';
+import { editFile, readText } from '../files.js';
+import { query } from '../query.js';
+import { compile, linkPackages } from '../compile.js';
 
 const database = await freshDatabase();
 

@@ -1,9 +1,10 @@
 import { rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { runOk } from './command-line.js';
-import { copyProject, editFile, sharedRelease, thirdRelease, thirdSymfonyRelease } from './fixture.js';
-import { compile } from './updated-project.js';
+import { runOk } from '../command-line.js';
+import { copyProject, sharedRelease, thirdRelease, thirdSymfonyRelease } from './fixture.js';
+import { editFile } from '../files.js';
+import { compile } from '../compile.js';
 
 test.each([
   ['src/outbox/runtime/scope.ts', thirdRelease, 1],

@@ -2,17 +2,9 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type * as Outboxify from '../../src/index.js';
-import { loadBuilt, run, runOk, upgradeFor } from './command-line.js';
-import {
-  copyProject,
-  editFile,
-  firstRelease,
-  readCutOver,
-  readJson,
-  readOriginals,
-  readText,
-  type Release,
-} from './fixture.js';
+import { loadBuilt, run, runOk, upgradeFor } from '../command-line.js';
+import { copyProject, firstRelease, readCutOver, readOriginals, type Release } from './fixture.js';
+import { editFile, readJson, readText } from '../files.js';
 
 const service = 'src/parcels/parcels.service.ts';
 

@@ -1,18 +1,10 @@
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Service } from '../services/service.js';
-import { runOk } from './command-line.js';
-import {
-  copyProject,
-  evidenceFile,
-  hasIdsInHeaders,
-  query,
-  readCutOver,
-  readJson,
-  readText,
-  restoreDatabase,
-  type Release,
-} from './fixture.js';
+import { runOk } from '../command-line.js';
+import { copyProject, evidenceFile, hasIdsInHeaders, readCutOver, restoreDatabase, type Release } from './fixture.js';
+import { query } from '../query.js';
+import { readJson, readText } from '../files.js';
 
 interface StoredRows {
   /** The error of the one failed row. */

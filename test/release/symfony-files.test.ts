@@ -3,10 +3,9 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { ScanResult } from '../../src/index.js';
 import { outboxify } from '../cli/in-process.js';
-import { run, runOk } from './command-line.js';
+import { run, runOk } from '../command-line.js';
 import {
   copyProject,
-  editFile,
   eighthSymfonyRelease,
   eleventhSymfonyRelease,
   fifthSymfonyRelease,
@@ -15,12 +14,12 @@ import {
   tenthSymfonyRelease,
   readCutOver,
   readOriginals,
-  readText,
   seventhSymfonyRelease,
   sixthSymfonyRelease,
   symfonyRelease as release,
   thirdSymfonyRelease,
 } from './fixture.js';
+import { editFile, readText } from '../files.js';
 
 const move = ['update', '--move-runtime', '--write'];
 

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
-import { runOk } from './command-line.js';
-import { copyProject, editFile, symfonyRelease as release } from './fixture.js';
+import { runOk } from '../command-line.js';
+import { copyProject, symfonyRelease as release } from './fixture.js';
+import { editFile } from '../files.js';
 
 const controller = 'src/Controller/GuestController.php';
 

@@ -1,9 +1,9 @@
-import { existsSync, symlinkSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import path from 'node:path';
-import ts from 'typescript';
-import { run } from './command-line.js';
-import { copyProject, editFile, readText, userEdit, type Release } from './fixture.js';
-import { hostFor } from '../outbox-code/problems.js';
+import { run } from '../command-line.js';
+import { copyProject, userEdit, type Release } from './fixture.js';
+import { editFile, readText } from '../files.js';
+import { compile, linkPackages } from '../compile.js';
 
 const linesAroundEdit = "  assertName('type', type);\n  assertName('aggregateType', aggregateType);\n";
 const conflict = /^<{7} .*\n([^]*?)^={7}\n([^]*?)^>{7} .*\n/gm;
@@ -27,23 +27,4 @@ export async function updateProject(release: Release, ...flags: string[]): Promi
   else if (exitCode !== 0) throw new Error(`'update --write' exited with ${exitCode}:\n${stdout}${stderr}`);
   linkPackages(folder);
   return { folder, mergedFile, errors: compile(folder) };
-}
-
-/** Stands in for `npm install`. */
-export function linkPackages(folder: string): void {
-  symlinkSync(path.resolve('node_modules'), path.join(folder, 'node_modules'), 'junction');
-}
-
-/** Compiles a project into `dist` and returns the errors. */
-export function compile(folder: string): string[] {
-  const { options, fileNames } = ts.parseJsonConfigFileContent(
-    JSON.parse(readText(folder, 'tsconfig.json')),
-    ts.sys,
-    folder,
-  );
-  const program = ts.createProgram(fileNames, options, hostFor(options));
-  const diagnostics = [...ts.getPreEmitDiagnostics(program), ...program.emit().diagnostics];
-  return diagnostics.map(
-    ({ file, messageText }) => `${file?.fileName ?? ''}: ${ts.flattenDiagnosticMessageText(messageText, '\n')}`,
-  );
 }

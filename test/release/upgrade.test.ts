@@ -9,10 +9,12 @@ import { renderRouteFile } from '../../src/outbox-code/node/route-file.js';
 import { renderSupportFiles } from '../../src/outbox-code/node/support-files.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { freshDatabase } from '../services/service.js';
-import { run, runOk } from './command-line.js';
-import { copyProject, editFile, query, readText, restoreDatabase, userEdit } from './fixture.js';
+import { run, runOk } from '../command-line.js';
+import { copyProject, restoreDatabase, userEdit } from './fixture.js';
+import { editFile, readText } from '../files.js';
+import { query } from '../query.js';
 import { startService } from './running-service.js';
-import { compile } from './updated-project.js';
+import { compile } from '../compile.js';
 
 const database = await freshDatabase();
 const upgrade = ['migration', 'outbox', '--upgrade', '--write'];

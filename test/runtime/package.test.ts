@@ -5,7 +5,7 @@ import { orderProject } from '../cli/project.js';
 import { tarball, unusedTarball } from '../cli/tarball.js';
 import { commitAll, git } from '../pack/install.js';
 import { temporaryProject } from '../project.js';
-import { run, runOk } from '../release/command-line.js';
+import { run, runOk } from '../command-line.js';
 
 const init = ['init', '--runtime', 'package'];
 const manifest = (name: string, dependencies: object): string =>

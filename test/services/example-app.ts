@@ -4,7 +4,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished } from 'vitest';
 import { temporaryProject } from '../project.js';
-import { runOk } from '../release/command-line.js';
+import { runOk } from '../command-line.js';
 import { eventually, freePort } from './relay/relay-kit.js';
 
 export interface Started {

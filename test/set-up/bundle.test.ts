@@ -13,13 +13,12 @@ import { readTree } from '../codemods/harness.js';
 import { temporaryProject } from '../project.js';
 import {
   copyProject,
-  editFile,
   eighthSymfonyRelease,
   ninthSymfonyRelease,
-  readText,
   symfonyRelease,
   symfonyReleases,
 } from '../release/fixture.js';
+import { editFile, readText } from '../files.js';
 
 const configFile = 'config/packages/outbox.yaml';
 

@@ -4,8 +4,9 @@ import path from 'node:path';
 import { expect, it } from 'vitest';
 import { readTree } from '../codemods/harness.js';
 import { temporaryProject } from '../project.js';
-import { run, runOk } from '../release/command-line.js';
-import { editFile, query, readText } from '../release/fixture.js';
+import { run, runOk } from '../command-line.js';
+import { editFile, readText } from '../files.js';
+import { query } from '../query.js';
 import { freshDatabase } from '../services/service.js';
 
 const database = await freshDatabase();

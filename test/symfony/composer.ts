@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect } from 'vitest';
-import { editFile } from '../release/fixture.js';
+import { editFile } from '../files.js';
 import { temporaryProject } from '../project.js';
 import { findInstalledPackages, phpString } from './vendor.js';
 

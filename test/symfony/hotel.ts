@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { query } from '../release/fixture.js';
+import { query } from '../query.js';
 import type { Server, SymfonyApp } from './symfony-app.js';
 
 /** How many events `useEveryHandler` causes. */

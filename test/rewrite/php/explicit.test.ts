@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { loadPhpParser } from '../../../src/frontends/php/parse.js';
-import { run } from '../../release/command-line.js';
+import { run } from '../../command-line.js';
 import { onMariadb } from '../../symfony/accounts.js';
 import { shapes, tillFiles } from '../../symfony/explicit-shapes.js';
 import { anyForm, ownOutbox, Shop, shopFiles } from '../../symfony/rewrites.js';

@@ -12,7 +12,7 @@ import { unusedTarball } from '../../cli/tarball.js';
 import { copyOfProject, temporaryProject } from '../../project.js';
 import { hasTerminal, keys, onTerminal } from '../../wizard/terminal.js';
 import { createDatabase } from '../../drivers/server.js';
-import { query } from '../../release/fixture.js';
+import { query } from '../../query.js';
 import { isLong, repetitions, skipRerun, withoutRerun } from '../../repetitions.js';
 import { freshDatabase, service } from '../service.js';
 

@@ -9,7 +9,7 @@ import { expect, onTestFinished } from 'vitest';
 import { installKept } from '../../../scripts/services/npm-packages.mjs';
 import { run } from '../../pack/install.js';
 import { temporaryProject } from '../../project.js';
-import { runOk } from '../../release/command-line.js';
+import { runOk } from '../../command-line.js';
 import { copyPackedRuntime } from './packed-runtime.js';
 import { eventually } from '../relay/relay-kit.js';
 

@@ -1,6 +1,6 @@
 // The parts of old services on PostgreSQL and Bull.
 import type { Surroundings } from './floor-kit.js';
-import { query } from '../../release/fixture.js';
+import { query } from '../../query.js';
 import { freshDatabase, service } from '../service.js';
 
 const [server, redis] = await Promise.all([freshDatabase(), service('redis')]);

@@ -13,10 +13,10 @@ import {
   eleventhPackageRelease,
   ninthPackageRelease,
   tenthPackageRelease,
-  readJson,
   seventhPackageRelease,
   sixthPackageRelease,
 } from '../../release/fixture.js';
+import { readJson } from '../../files.js';
 import { isRemoved } from '../../release/removed-exports.js';
 import { copyPackedRuntime } from './packed-runtime.js';
 import { oncePerText } from '../../../src/core/memo.js';

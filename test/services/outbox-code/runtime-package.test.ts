@@ -12,22 +12,22 @@ import type { Finding } from '../../../src/index.js';
 import { tarball } from '../../cli/tarball.js';
 import { run } from '../../pack/install.js';
 import { temporaryProject } from '../../project.js';
-import { run as runCommand, runOk } from '../../release/command-line.js';
+import { run as runCommand, runOk } from '../../command-line.js';
 import {
   copyProject,
   eighthPackageRelease,
   fifthPackageRelease,
   ninthPackageRelease,
   packageRelease,
-  query,
   readCutOver,
-  readText,
   restoreDatabase,
   seventhPackageRelease,
   sixthPackageRelease,
   tenthPackageRelease,
   withoutTarball,
 } from '../../release/fixture.js';
+import { query } from '../../query.js';
+import { readText } from '../../files.js';
 import { isLong, repetitions, skipRerun, withoutRerun } from '../../repetitions.js';
 import { compile } from '../../outbox-code/problems.js';
 import { copyPackedRuntime } from './packed-runtime.js';

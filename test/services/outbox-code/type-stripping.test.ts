@@ -8,8 +8,9 @@ import { expect, it, onTestFinished } from 'vitest';
 import { readTemplate } from '../../../src/outbox-code/common/files.js';
 import { adapt } from '../../../src/outbox-code/node/place.js';
 import { temporaryProject } from '../../project.js';
-import { runOk } from '../../release/command-line.js';
-import { query, readText } from '../../release/fixture.js';
+import { runOk } from '../../command-line.js';
+import { query } from '../../query.js';
+import { readText } from '../../files.js';
 import { freshDatabase, service } from '../service.js';
 import { shippedNames } from '../../outbox-code/shipped.js';
 

@@ -6,7 +6,7 @@ import amqp from 'amqplib';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { project } from '../../rewrite/typescript/publish-kit.js';
-import { query } from '../../release/fixture.js';
+import { query } from '../../query.js';
 import { linkPackages } from '../example-app.js';
 import { freshDatabase, service } from '../service.js';
 

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { project, script } from '../../rewrite/typescript/publish-kit.js';
-import { query } from '../../release/fixture.js';
+import { query } from '../../query.js';
 import { freshDatabase } from '../service.js';
 
 const database = await freshDatabase();

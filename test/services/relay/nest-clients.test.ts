@@ -8,8 +8,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { createStatements, newTable } from '../../../src/sql/create.js';
 import { defaultTables } from '../../../src/sql/tables.js';
 import { temporaryProject } from '../../project.js';
-import { runOk } from '../../release/command-line.js';
-import { compile } from '../../release/updated-project.js';
+import { runOk } from '../../command-line.js';
+import { compile } from '../../compile.js';
 import { isHere, target } from '../target.js';
 
 const appModule = `import { Module } from '@nestjs/common';

@@ -5,14 +5,9 @@ import path from 'node:path';
 import { Queue } from 'bullmq';
 import { expect, it, onTestFinished } from 'vitest';
 import { tarball } from '../../cli/tarball.js';
-import { runOk } from '../../release/command-line.js';
-import {
-  copyProject,
-  eleventhCopyRelease,
-  eleventhPackageRelease,
-  query,
-  restoreDatabase,
-} from '../../release/fixture.js';
+import { runOk } from '../../command-line.js';
+import { copyProject, eleventhCopyRelease, eleventhPackageRelease, restoreDatabase } from '../../release/fixture.js';
+import { query } from '../../query.js';
 import { copyPackedRuntime } from '../outbox-code/packed-runtime.js';
 import { freshDatabase, ownBroker, service } from '../service.js';
 

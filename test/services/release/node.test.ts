@@ -1,20 +1,21 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { run, runOk } from '../../release/command-line.js';
+import { run, runOk } from '../../command-line.js';
 import {
   copyProject,
   evidenceFile,
-  query,
-  readText,
   restoreDatabase,
   secondRelease as release,
   userEdit,
 } from '../../release/fixture.js';
+import { query } from '../../query.js';
+import { readText } from '../../files.js';
 import { describeGeneratedExports } from '../../release/generated-exports.js';
 import { describeJsonOutput } from '../../release/json-output.js';
 import { startService, type RunningService } from '../../release/running-service.js';
-import { compile, linkPackages, updateProject, type UpdatedProject } from '../../release/updated-project.js';
+import { compile, linkPackages } from '../../compile.js';
+import { updateProject, type UpdatedProject } from '../../release/updated-project.js';
 import { isLong, repetitions, skipRerun, withoutRerun } from '../../repetitions.js';
 import { freshDatabase } from '../service.js';
 

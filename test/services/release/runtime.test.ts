@@ -4,7 +4,7 @@ import path from 'node:path';
 import { Queue } from 'bullmq';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { forgetRuntimes } from '../../new-process.js';
-import { runOk } from '../../release/command-line.js';
+import { runOk } from '../../command-line.js';
 import {
   copyProject,
   eighthRelease,
@@ -15,7 +15,6 @@ import {
   ninthRelease,
   tenthRelease,
   eleventhRelease,
-  query,
   readCutOver,
   restoreDatabase,
   secondRelease,
@@ -25,10 +24,12 @@ import {
   thirdRelease,
   type Release,
 } from '../../release/fixture.js';
+import { query } from '../../query.js';
 import { describeGeneratedExports } from '../../release/generated-exports.js';
 import { describeJsonOutput } from '../../release/json-output.js';
 import { startService, type RunningService } from '../../release/running-service.js';
-import { compile, linkPackages, updateProject, type UpdatedProject } from '../../release/updated-project.js';
+import { compile, linkPackages } from '../../compile.js';
+import { updateProject, type UpdatedProject } from '../../release/updated-project.js';
 import { repetitions, skipRerun, withoutRerun } from '../../repetitions.js';
 import { freePort } from '../relay/relay-kit.js';
 import { freshDatabase, ownBroker, service } from '../service.js';

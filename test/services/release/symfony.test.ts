@@ -10,10 +10,9 @@ import { planSymfonyRecovery } from '../../../src/outbox-code/symfony/recovery.j
 import { defaultConfig } from '../../../src/workspace/config.js';
 import { openWorkspace } from '../../../src/workspace/disk.js';
 import { resolveServices } from '../../../src/workspace/services.js';
-import { run } from '../../release/command-line.js';
+import { run } from '../../command-line.js';
 import {
   copyProject,
-  editFile,
   eighthSymfonyRelease,
   evidenceFile,
   fifthSymfonyRelease,
@@ -21,7 +20,6 @@ import {
   ninthSymfonyRelease,
   tenthSymfonyRelease,
   eleventhSymfonyRelease,
-  query,
   readCutOver,
   restoreDatabase,
   seventhSymfonyRelease,
@@ -30,6 +28,8 @@ import {
   symfonyReleases,
   thirdSymfonyRelease,
 } from '../../release/fixture.js';
+import { editFile } from '../../files.js';
+import { query } from '../../query.js';
 import { repetitions, skipRerun, withoutRerun } from '../../repetitions.js';
 import { SymfonyApp } from '../../symfony/symfony-app.js';
 import { eventually } from '../relay/relay-kit.js';

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { temporaryProject } from '../../project.js';
-import { runOk } from '../../release/command-line.js';
-import { query } from '../../release/fixture.js';
+import { runOk } from '../../command-line.js';
+import { query } from '../../query.js';
 import { repetitions } from '../../repetitions.js';
 import { freshDatabase, service } from '../service.js';
 

@@ -10,7 +10,7 @@ import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { callBus } from '../../../packages/runtime/src/brokers/call/bus.js';
 import { project, script } from '../../rewrite/typescript/publish-kit.js';
-import { query } from '../../release/fixture.js';
+import { query } from '../../query.js';
 import { freshDatabase, service } from '../service.js';
 
 const [database, redis] = [await freshDatabase(), await service('redis')];

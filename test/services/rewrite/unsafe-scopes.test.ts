@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { outboxify } from '../../cli/in-process.js';
 import { createDatabase } from '../../drivers/server.js';
 import { temporaryProject } from '../../project.js';
-import { editFile, readText } from '../../release/fixture.js';
+import { editFile, readText } from '../../files.js';
 import { repetitions } from '../../repetitions.js';
 import { service } from '../service.js';
 

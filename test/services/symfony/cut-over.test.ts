@@ -3,7 +3,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { query } from '../../release/fixture.js';
+import { query } from '../../query.js';
 import { effectsIn } from '../../symfony/hotel.js';
 import { SymfonyApp, type Server } from '../../symfony/symfony-app.js';
 import { eventually, freePort } from '../relay/relay-kit.js';

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import amqp from 'amqplib';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { freePort } from '../../../scripts/services/system.mjs';
-import { runOk } from '../../release/command-line.js';
+import { runOk } from '../../command-line.js';
 import { repetitions, withoutRerun } from '../../repetitions.js';
 import { onMariadb } from '../../symfony/accounts.js';
 import { flushListener, LOOP_SIZE, shapes, tillFiles } from '../../symfony/explicit-shapes.js';

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { temporaryProject } from '../../project.js';
-import { editFile } from '../../release/fixture.js';
+import { editFile } from '../../files.js';
 import { SymfonyApp } from '../../symfony/symfony-app.js';
 import { eventually } from '../relay/relay-kit.js';
 import { service } from '../service.js';

@@ -1,7 +1,7 @@
 // What happens between a `store` and its dispatch, and at a send that others hear of.
 import { writeFileSync } from 'node:fs';
 import { beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
-import { editFile } from '../../release/fixture.js';
+import { editFile } from '../../files.js';
 import { isHere } from '../target.js';
 import { php, Shop } from './runtime/shop.js';
 

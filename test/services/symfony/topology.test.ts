@@ -3,7 +3,7 @@ import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } fr
 import path from 'node:path';
 import { beforeAll, beforeEach, describe, expect, inject, it, vi } from 'vitest';
 import { createRandom } from '../../oracle/grammar.js';
-import { editFile } from '../../release/fixture.js';
+import { editFile } from '../../files.js';
 import { repetitions } from '../../repetitions.js';
 import { phpString } from '../../symfony/vendor.js';
 import { php, Shop } from './runtime/shop.js';

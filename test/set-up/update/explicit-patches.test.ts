@@ -2,18 +2,17 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { run, runOk } from '../../release/command-line.js';
+import { run, runOk } from '../../command-line.js';
 import {
   copyProject,
-  editFile,
   eleventhCopyRelease,
   eleventhPackageRelease,
   eleventhRelease,
   readOriginals,
-  readText,
   withoutTarball,
 } from '../../release/fixture.js';
-import { compile, linkPackages } from '../../release/updated-project.js';
+import { editFile, readText } from '../../files.js';
+import { compile, linkPackages } from '../../compile.js';
 import { queue, setUp } from '../../rewrite/typescript/explicit/kit.js';
 
 const readSetting = (project: string) =>

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { project, script } from '../../rewrite/typescript/publish-kit.js';
-import { editFile } from '../../release/fixture.js';
+import { editFile } from '../../files.js';
 
 it('lets recovery purge a new inbox, and never one that exists', async () => {
   const head = "const Queue = require('bull');\nconst queue = new Queue('chores');";

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { runOk } from '../../release/command-line.js';
-import { copyProject, editFile, ninthPackageRelease, readText, withoutTarball } from '../../release/fixture.js';
+import { runOk } from '../../command-line.js';
+import { copyProject, ninthPackageRelease, withoutTarball } from '../../release/fixture.js';
+import { editFile, readText } from '../../files.js';
 
 const file = 'src/orders.js';
 const insert = "await pool.query('INSERT INTO orders (id) VALUES ($1)', [id]);";

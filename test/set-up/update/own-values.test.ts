@@ -4,8 +4,9 @@ import { completeConfig, readConfig } from '../../../src/workspace/config.js';
 import { openWorkspace } from '../../../src/workspace/disk.js';
 import { readGenerated, writeGenerated } from '../../../src/workspace/generated.js';
 import { diskSink } from '../../../src/workspace/sink.js';
-import { runOk } from '../../release/command-line.js';
-import { copyProject, editFile, fifthRelease, fifthSymfonyRelease, readText } from '../../release/fixture.js';
+import { runOk } from '../../command-line.js';
+import { copyProject, fifthRelease, fifthSymfonyRelease } from '../../release/fixture.js';
+import { editFile, readText } from '../../files.js';
 
 it.each([
   ['src/outbox/routes.ts', fifthRelease, 'satisfies', 'as', "'parcel.shipped': {"],

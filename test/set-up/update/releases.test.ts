@@ -1,17 +1,16 @@
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { runOk } from '../../release/command-line.js';
+import { runOk } from '../../command-line.js';
 import {
   answersFolder,
   copyProject,
-  editFile,
-  readText,
   releases,
   symfonyReleases,
   tenthRelease,
   userEdit,
 } from '../../release/fixture.js';
+import { editFile, readText } from '../../files.js';
 
 it.each([
   ...releases.map((release) => ['Node', release.version, release] as const),

@@ -9,9 +9,10 @@ import { orderProject, subscriberSource } from '../../cli/project.js';
 import { readTree } from '../../codemods/harness.js';
 import { kafka, project, script } from '../../rewrite/typescript/publish-kit.js';
 import { temporaryProject } from '../../project.js';
-import { run, runOk, upgradeFor } from '../../release/command-line.js';
-import { copyProject, editFile, readText, secondRelease as release } from '../../release/fixture.js';
-import { compile, linkPackages } from '../../release/updated-project.js';
+import { run, runOk, upgradeFor } from '../../command-line.js';
+import { copyProject, secondRelease as release } from '../../release/fixture.js';
+import { editFile, readText } from '../../files.js';
+import { compile, linkPackages } from '../../compile.js';
 import { inRelease } from '../../release/archives.js';
 
 const handlers = { lend: "await tell('loan.made', { id });", renew: "await tell('loan.renewed', { id });" };

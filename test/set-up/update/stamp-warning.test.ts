@@ -3,14 +3,9 @@ import { createRepository } from '../../cli/repository.js';
 import { outboxify } from '../../cli/in-process.js';
 import { readTree } from '../../codemods/harness.js';
 import { temporaryProject } from '../../project.js';
-import { runOk } from '../../release/command-line.js';
-import {
-  copyProject,
-  editFile,
-  eighthSymfonyRelease,
-  readText,
-  symfonyRelease as release,
-} from '../../release/fixture.js';
+import { runOk } from '../../command-line.js';
+import { copyProject, eighthSymfonyRelease, symfonyRelease as release } from '../../release/fixture.js';
+import { editFile, readText } from '../../files.js';
 
 const STAMP = 'src/Outbox/EventIdStamp.php';
 const warning = /A\s+worker\s+that\s+cannot\s+load\s+that\s+class\s+rejects\s+the\s+message/;

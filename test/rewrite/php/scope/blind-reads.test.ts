@@ -1,6 +1,6 @@
 // A read that decides something by the rows of other processes has to follow the commit of the handler's own write.
 import { expect, it } from 'vitest';
-import { run } from '../../../release/command-line.js';
+import { run } from '../../../command-line.js';
 import { entity } from '../../../symfony/accounts.js';
 import { anyForm } from '../../../symfony/rewrites.js';
 import { FLUSH, open, outcomeOf, SEND } from '../../../symfony/rules.js';

@@ -5,8 +5,9 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it, vi } from 'vitest';
 import { temporaryProject } from '../../../project.js';
-import { run, runOk } from '../../../release/command-line.js';
-import { query, readText } from '../../../release/fixture.js';
+import { run, runOk } from '../../../command-line.js';
+import { query } from '../../../query.js';
+import { readText } from '../../../files.js';
 import { freshDatabase } from '../../../services/service.js';
 
 const database = await freshDatabase();

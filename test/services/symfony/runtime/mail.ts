@@ -1,7 +1,7 @@
 // Adds Symfony's Mailer and Twig to the shop, and a service that sends a mail after its flush.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { editFile } from '../../../release/fixture.js';
+import { editFile } from '../../../files.js';
 
 const RECEIPTS = String.raw`<?php
 

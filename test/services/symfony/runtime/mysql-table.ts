@@ -1,7 +1,7 @@
 // Runs each kind of statement of the PHP runtime on Oracle's MySQL, which rejects some that MariaDB takes.
 import { rmSync, writeFileSync } from 'node:fs';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { editFile } from '../../../release/fixture.js';
+import { editFile } from '../../../files.js';
 import type { Service } from '../../service.js';
 import { php, Shop } from './shop.js';
 

@@ -10,7 +10,7 @@ import { installStack, phpString } from '../../../symfony/vendor.js';
 import { service } from '../../service.js';
 import { target, type Dialect, type Target } from '../../target.js';
 import { planBundleOptions, type BundleOptions } from '../../../../src/outbox-code/common/bundle-config.js';
-import { editFile } from '../../../release/fixture.js';
+import { editFile } from '../../../files.js';
 
 export const php = await service('php');
 

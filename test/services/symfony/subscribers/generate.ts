@@ -2,7 +2,7 @@
 import { appendFileSync, cpSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { createRandom } from '../../../oracle/grammar.js';
-import { editFile } from '../../../release/fixture.js';
+import { editFile } from '../../../files.js';
 
 const lateFlush = String.raw`Acme\Shop\Subscribers\LateFlush`;
 const buses = {

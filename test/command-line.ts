@@ -1,10 +1,10 @@
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { vi } from 'vitest';
-import type * as Main from '../../src/cli/main.js';
-import { analysingOnce } from '../analyse-once.js';
-import '../parse-once.js';
-import { withoutOrigin } from '../cli/run.js';
+import type * as Main from '../src/cli/main.js';
+import { analysingOnce } from './analyse-once.js';
+import './parse-once.js';
+import { withoutOrigin } from './cli/run.js';
 
 /** Loads a file of the built package with Node's own loader, as a user's program does. */
 export function loadBuilt<Module>(file: string): Module {
