@@ -1,4 +1,3 @@
-import { groupBy } from '../core/group.js';
 import { oncePerText } from '../core/memo.js';
 import type {
   ArgumentPath,
@@ -164,7 +163,7 @@ function anyLists(
 /** Builds the index. */
 export function buildCatalog(adapters: readonly StackAdapter[]): Catalog {
   const aliases = new Map<string, ExternalName>(adapters.flatMap((a) => Object.entries(a.aliases ?? {})));
-  const implementations = groupBy(
+  const implementations = Map.groupBy(
     adapters.flatMap((a) => Object.entries(a.implementations ?? {})),
     ([name]) => name,
   );

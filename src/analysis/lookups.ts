@@ -1,5 +1,4 @@
 import type { FunctionRef, ResolvedCall } from '../core/finding.js';
-import { groupBy } from '../core/group.js';
 import { oncePerText } from '../core/memo.js';
 import type { Span } from '../core/place.js';
 import { parseScript } from '../frontends/typescript/parse.js';
@@ -13,7 +12,7 @@ import type { Program } from './symbols/program.js';
 export function indexCalls(calls: readonly ResolvedCall[]): (span: Span) => readonly ResolvedCall[] {
   let byFile: ReadonlyMap<string, readonly ResolvedCall[]> | undefined;
   const sortedIn = oncePerText((file) => {
-    byFile ??= groupBy(calls, ({ span }) => span.file);
+    byFile ??= Map.groupBy(calls, ({ span }) => span.file);
     return (byFile.get(file) ?? []).toSorted((a, b) => a.span.start - b.span.start || b.span.end - a.span.end);
   });
   return ({ file, start, end }) => sortedIn(file).filter(({ span }) => span.start >= start && span.end <= end);

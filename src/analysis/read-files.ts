@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { getOrMake } from '../core/memo.js';
 import type { SkippedFile } from '../core/report.js';
 import { startParsing, workersFor, type Language, type ParsePool } from '../frontends/parse-pool.js';
 import type { FileFacts } from '../ir/facts.js';
@@ -28,7 +27,8 @@ export function fileReader(read: Workspace['read'], cache: Cache | undefined, fr
   const knownKeys = new Set<string>();
   let pool: ParsePool | undefined;
   const keys = new Map<string, string>();
-  const keyFor = (file: string, text: string): string => getOrMake(keys, file, () => keyOf(frontend, file, text));
+  const keyFor = (file: string, text: string): string =>
+    keys.getOrInsertComputed(file, () => keyOf(frontend, file, text));
   const readingOf = (file: string, text: string): Reading => {
     const known = cache?.get(keyFor(file, text)) ?? null;
     const ready = known ?? pool?.take(file) ?? null;

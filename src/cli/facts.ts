@@ -1,5 +1,5 @@
 import type { Analysis } from '../analysis/analysis.js';
-import { getOrMake, oncePerObject } from '../core/memo.js';
+import { oncePerObject } from '../core/memo.js';
 import { factsOf, type ProjectFacts } from '../plan/facts.js';
 import type { Figures } from '../ops/figures.js';
 import { readEvidence } from '../workspace/evidence.js';
@@ -45,7 +45,7 @@ export function projectFacts(
     subscriberFiles,
     now: Date.now(),
     migrationFlags: (service) =>
-      getOrMake(flagsByService(analysis), service.name, () =>
+      flagsByService(analysis).getOrInsertComputed(service.name, () =>
         neededFlags({ workspace, config, service, role: 'outbox', tool: null, database: null })
           .map((word) => ` ${word}`)
           .join(''),

@@ -1,6 +1,6 @@
 import type { Analysis } from '../analysis/analysis.js';
 import type { Finding, Subscriber } from '../core/finding.js';
-import { getOrMake, oncePerObject } from '../core/memo.js';
+import { oncePerObject } from '../core/memo.js';
 import { phaseCounter } from '../core/progress.js';
 import type { RewriteVerdict } from '../plan/checklist.js';
 import type { CommandContext } from './context.js';
@@ -19,7 +19,7 @@ const known = new WeakMap<Analysis, Promise<Previews>>();
 /** Returns the previews of the project that `analysis` was made of. */
 export async function previewsOf(context: CommandContext, analysis: Analysis): Promise<Previews> {
   // Previews assume generated code that may be missing. With a copy, a real rewrite shares none of their memos.
-  const { rewriteOf, inboxOf } = await getOrMake(known, analysis, () => create(context, { ...analysis }));
+  const { rewriteOf, inboxOf } = await known.getOrInsertComputed(analysis, () => create(context, { ...analysis }));
   const findReasons = readFailedRewrites(context.workspace);
   const findRefusal = oncePerObject((subject: Finding | Subscriber): Preview | null => {
     const reasons = findReasons(subject);

@@ -1,5 +1,4 @@
 /** The words for a record's messages that the terminal, the commit and the checklist share. */
-import { groupBy } from './group.js';
 import { listSubjects } from './note.js';
 import { CRASH_LEAVES } from './protection.js';
 import type { MessageRecord, RewriteRecord } from './rewrite-record.js';
@@ -38,7 +37,7 @@ export function describeOtherProtections(
   { protection, messages }: Pick<RewriteRecord, 'protection' | 'messages'>,
   quote: Quote,
 ): readonly string[] {
-  return [...groupBy(messages, (each) => each.protection)]
+  return [...Map.groupBy(messages, (each) => each.protection)]
     .filter(([own]) => own !== protection)
     .map(([own, group]) => `Protection of ${listMessages(group, quote, messages)}: ${own}, so ${CRASH_LEAVES[own]}.`);
 }

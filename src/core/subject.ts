@@ -1,4 +1,3 @@
-import { groupBy } from './group.js';
 import { oncePerObject } from './memo.js';
 import type { Handler, Subscriber } from './finding.js';
 import type { Place, Span } from './place.js';
@@ -42,8 +41,8 @@ function wordFor(named: Named, all: readonly Named[]): string | null {
 
 /** A report names each of a list. */
 const indexOf = oncePerObject((all: readonly Named[]) => ({
-  byName: groupBy(all, ({ name }) => name),
-  byFullName: groupBy(all, fullNameOf),
+  byName: Map.groupBy(all, ({ name }) => name),
+  byFullName: Map.groupBy(all, fullNameOf),
 }));
 
 function fullNameOf({ file, name }: Named): string {

@@ -2,7 +2,6 @@
 import type { ts } from '../core/typescript.js';
 import { foldersUp, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
-import { groupBy } from '../core/group.js';
 import { eslintSetup } from '../workspace/style-tools.js';
 
 const CONFIGS = [
@@ -24,7 +23,7 @@ export function sortsImports(workspace: Pick<Workspace, 'read'>, file: string): 
 /** Whether some imports share their first segment, and all that do are in order. */
 function hasSortedImports(text: string): boolean {
   const specifiers = [...text.matchAll(/^(?:import .*|\}) from ['"](.+?)['"]/gm)].map(([, each = '']) => each);
-  const groups = [...groupBy(specifiers, (each) => each.split('/')[0]).values()].filter(({ length }) => length > 1);
+  const groups = [...Map.groupBy(specifiers, (each) => each.split('/')[0]).values()].filter(({ length }) => length > 1);
   const isSorted = (group: readonly string[]): boolean =>
     group.every((each, at) => compareSpecifiers(group[at - 1] ?? each, each) <= 0);
   return groups.length > 0 && groups.every(isSorted);

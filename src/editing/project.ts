@@ -1,4 +1,4 @@
-import { getOrMake, oncePerText } from '../core/memo.js';
+import { oncePerText } from '../core/memo.js';
 import { ts } from '../core/typescript.js';
 import { moduleResolver } from '../frontends/typescript/resolve-modules.js';
 import { isBuilt } from '../frontends/typescript/sources.js';
@@ -127,7 +127,7 @@ export class Project {
 
   /** Source files below a folder whose text contains a string. */
   filesMentioning(text: string, root = '.'): readonly string[] {
-    return getOrMake(this.mentions, `${root}\0${text}`, () => {
+    return this.mentions.getOrInsertComputed(`${root}\0${text}`, () => {
       const listed = (this.listed ??= new Set(this.workspace.files()));
       const isWritten = (file: string): boolean => isSource(file) && !isBuilt(file, listed);
       return filesIn(this.workspace, root || '.').filter((file) => isWritten(file) && this.text(file)?.includes(text));

@@ -1,4 +1,3 @@
-import { groupBy } from '../core/group.js';
 import { ts } from '../core/typescript.js';
 import { refuseEdit } from './refusal.js';
 import type { EditSet, NeededImport } from './edits.js';
@@ -13,7 +12,7 @@ export function isCommonJs(source: ts.SourceFile): boolean {
 /** Adds `const { … } = require(…)` after the requires at the top of a file, or extends the one that it has. Names that it has already are left alone. */
 export function addRequires(edits: EditSet, file: string, needed: readonly NeededImport[]): void {
   const { source, style } = edits.open(file);
-  const lines = [...groupBy(needed, ({ module }) => module)].flatMap(([module, imports]) => {
+  const lines = [...Map.groupBy(needed, ({ module }) => module)].flatMap(([module, imports]) => {
     const same = source.statements.filter((statement) => requiredBy(statement)?.replace(/\.js$/, '') === module);
     const names = [...new Set(imports.map(({ name }) => name))].filter(
       (name) => !same.flatMap(declaredNames).includes(name),

@@ -1,4 +1,3 @@
-import { groupBy } from '../core/group.js';
 import type { Binding } from '../check/schema/connection.js';
 import { closedByService, cutOverMark, droppedMark } from './figures.js';
 import { databaseNow, fromUuid, placeholders, toIso, toUuid, type OperatedTable } from './table.js';
@@ -122,11 +121,11 @@ export async function readSightings(
 
 /** Compares what was stored with what arrived, by type and consumer. */
 export function compareParity(events: readonly StoredEvent[], sightings: readonly Sighting[]): readonly TypeParity[] {
-  const byId = groupBy(sightings, ({ id }) => id);
-  const types = [...groupBy(events, ({ type }) => type)].sort(([a], [b]) => (a < b ? -1 : 1));
+  const byId = Map.groupBy(sightings, ({ id }) => id);
+  const types = [...Map.groupBy(events, ({ type }) => type)].sort(([a], [b]) => (a < b ? -1 : 1));
   return types.map(([type, stored]) => {
     const count = (status: string): number => stored.filter((event) => event.status === status).length;
-    const consumers = groupBy(
+    const consumers = Map.groupBy(
       stored.flatMap(({ id }) => byId.get(id) ?? []),
       ({ consumer }) => consumer,
     );

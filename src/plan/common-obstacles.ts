@@ -1,7 +1,6 @@
 /** Finds the one obstacle that keeps most handlers of a service from being rewritten or protected. */
 import type { ServiceConfig } from '../core/config.js';
 import type { Finding } from '../core/finding.js';
-import { groupBy } from '../core/group.js';
 import { serviceOf } from '../workspace/services.js';
 import type { RewriteVerdict } from './checklist.js';
 
@@ -15,8 +14,8 @@ export function groupOpenHandlers(
   findings: readonly Finding[],
 ): readonly (readonly [string, readonly Handler[]])[] {
   const open = findings.filter((each) => each.stage === 'legacy' && each.publish.transport !== 'in-process');
-  const handlers = [...groupBy(open, ({ handler }) => `${handler.file}:${handler.span.start}`).values()];
-  const byService = groupBy(handlers, ([first]) => serviceOf(services, first?.handler.file ?? '')?.name ?? '');
+  const handlers = [...Map.groupBy(open, ({ handler }) => `${handler.file}:${handler.span.start}`).values()];
+  const byService = Map.groupBy(handlers, ([first]) => serviceOf(services, first?.handler.file ?? '')?.name ?? '');
   return [...byService].filter(([name, own]) => name !== '' && own.length >= MIN_HANDLERS);
 }
 
@@ -42,11 +41,14 @@ function readObstacles({ reasons, questions = [] }: RewriteVerdict): readonly st
   const causes = questions
     .filter(({ id }) => id.startsWith('gap:'))
     .map(({ text }) => text.replace(/ Keep that gap\?$/, " 'outboxify explain gap' shows the ways to close that gap."));
-  return [...groupBy(refusals.length > 0 ? refusals : causes, toKey).values()].flatMap((same) => same.slice(0, 1));
+  return [...Map.groupBy(refusals.length > 0 ? refusals : causes, toKey).values()].flatMap((same) => same.slice(0, 1));
 }
 
 function findMostCommon(obstacles: readonly string[]): readonly string[] {
-  return [...groupBy(obstacles, toKey).values()].reduce((most, each) => (each.length > most.length ? each : most), []);
+  return [...Map.groupBy(obstacles, toKey).values()].reduce(
+    (most, each) => (each.length > most.length ? each : most),
+    [],
+  );
 }
 
 /** Two messages name one obstacle if they differ only in their places, or in the table that a handler writes. */

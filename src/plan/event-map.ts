@@ -1,5 +1,4 @@
 import { bearsCopies, type Subscriber } from '../core/finding.js';
-import { getOrMake } from '../core/memo.js';
 import type { EventMap, MapEvent, MapNode } from '../core/overview.js';
 import type { ProjectFacts } from './facts.js';
 import { eventOf, goesToExchange, type HandlerState } from './handlers.js';
@@ -36,7 +35,7 @@ export function eventMapOf(facts: ProjectFacts, limit: number): EventMap {
     limit,
   );
   const ids = new Map<Subscriber, string>();
-  const idOf = (subscriber: Subscriber): string => getOrMake(ids, subscriber, () => `s${ids.size}`);
+  const idOf = (subscriber: Subscriber): string => ids.getOrInsertComputed(subscriber, () => `s${ids.size}`);
   const mapped = events.map(({ event, job, label }, index): MapEvent => ({
     node: { id: `e${index}`, label, detail: '', state: 'event' },
     publishers: chosen.flatMap((handler, at) =>

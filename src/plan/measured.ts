@@ -1,5 +1,4 @@
 // Assigns the rows' commit notes to the handlers, and says what share of each one's events committed with a write.
-import { groupBy } from '../core/group.js';
 import { oncePerObject } from '../core/memo.js';
 import type { Protection } from '../core/outcome.js';
 import { weakestOf } from '../core/protection.js';
@@ -32,7 +31,7 @@ export const measureProtection = oncePerObject((facts: ProjectFacts): Measuremen
     const own = handlers.filter((handler) => isRewritten(handler) && (service === '' || handler.service === service));
     for (const each of commits) owners.set(each, findHandler(each, own));
   }
-  const groups = [...groupBy([...owners.keys()], (each) => owners.get(each) ?? each.scope)];
+  const groups = [...Map.groupBy([...owners.keys()], (each) => owners.get(each) ?? each.scope)];
   return {
     byHandler: new Map(groups.flatMap(([key, counts]) => (typeof key === 'string' ? [] : [[key, sumUp(counts)]]))),
     unassigned: groups.flatMap(([key, counts]) => (typeof key === 'string' ? { scope: key, ...sumUp(counts) } : [])),
@@ -100,9 +99,9 @@ function countCommonParts(one: string, other: string): number {
 function sumUp(counts: readonly CommitCount[]): Measured {
   const total = (some: readonly CommitCount[]): number => some.reduce((sum, { count }) => sum + count, 0);
   const early = counts.filter(({ reason }) => reason !== null && reason !== 'no-write');
-  const earlyCommits = [...groupBy(early, ({ reason }) => reason ?? '')]
+  const earlyCommits = [...Map.groupBy(early, ({ reason }) => reason ?? '')]
     .flatMap(([reason, same]) =>
-      [...groupBy(same, ({ at }) => at)].map(([at, own]) => ({ reason, at, rows: total(own) })),
+      [...Map.groupBy(same, ({ at }) => at)].map(([at, own]) => ({ reason, at, rows: total(own) })),
     )
     .sort((one, other) => other.rows - one.rows || Number(one.at === null) - Number(other.at === null));
   const [rows, withWrite] = [total(counts), total(counts.filter(({ reason }) => reason === null))];

@@ -1,5 +1,4 @@
 import { bearsCopies, type FindingKind, type Stage, type Subscriber } from '../core/finding.js';
-import { groupBy } from '../core/group.js';
 import { invocation, shellWord } from '../core/invocation.js';
 import type { Protection } from '../core/outcome.js';
 import type { NextCommand, Overview, ServiceRow } from '../core/overview.js';
@@ -53,7 +52,7 @@ function rowsOf({ services, handlers, externalSubscribers }: ProjectFacts): read
     handlers.filter(({ service }) => service === ''),
     [],
   );
-  const external = [...groupBy(externalSubscribers, ({ scanFile = '' }) => scanFile)].map(([file, subscribers]) =>
+  const external = [...Map.groupBy(externalSubscribers, ({ scanFile = '' }) => scanFile)].map(([file, subscribers]) =>
     toRow(`${file} (external)`, null, subscribers),
   );
   return [...[...own, homeless].sort((a, b) => (b.stages?.legacy ?? 0) - (a.stages?.legacy ?? 0)), ...external].filter(

@@ -1,5 +1,4 @@
 // Finds the routes of a driver that an installation does not use. No trial can ever send a row of theirs.
-import { groupBy } from '../core/group.js';
 import type { OutboxFigures } from '../ops/figures.js';
 import type { RouteEntry } from '../outbox-code/node/routes.js';
 import { hasRelayed, listRecordedTypes, serviceFacts, type ProjectFacts } from './facts.js';
@@ -20,7 +19,7 @@ export function findUnusedRoutes(
   facts: ProjectFacts,
 ): readonly RouteEntry[] {
   const countBuses = (some: typeof findings): number => new Set(some.map(({ publish }) => publish.bus)).size;
-  const calls = [...groupBy(findings, ({ publish }) => (publish.path[0] ?? publish).span.start).values()];
+  const calls = [...Map.groupBy(findings, ({ publish }) => (publish.path[0] ?? publish).span.start).values()];
   if (calls.length === 0 || calls.some((each) => countBuses(each) < countBuses(findings))) return [];
   const live = facts.figures.get(service)?.outbox;
   const stored = [...(live == null ? [] : listStoredTypes(live)), ...listRecordedTypes(facts, service, 'storedTypes')];

@@ -1,4 +1,3 @@
-import { getOrMake } from '../core/memo.js';
 import { isWithheld, type TraceRecord, type TracedMessage } from './record.js';
 
 /** Something that a handler did more often in one pass than in the other. */
@@ -46,7 +45,7 @@ export function compareCalls(first: readonly TraceRecord[], second: readonly Tra
 function tally(records: readonly TraceRecord[]): ReadonlyMap<string, Tally> {
   const tallies = new Map<string, Tally>();
   const add = (rank: number, what: string, step: Counted = {}): void => {
-    const found = getOrMake(tallies, what, () => ({ all: 0, withheld: 0, inTime: 0, site: '', rank }));
+    const found = tallies.getOrInsertComputed(what, () => ({ all: 0, withheld: 0, inTime: 0, site: '', rank }));
     found.all += 1;
     found.withheld += step.isWithheld === true ? 1 : 0;
     found.inTime += step.isLate === true || step.isWithheld === true ? 0 : 1;

@@ -1,6 +1,5 @@
 import path from 'node:path';
 import { ToolError } from '../core/errors.js';
-import { groupBy } from '../core/group.js';
 import { runCommand, type CommandResult } from '../workspace/run-command.js';
 import { createSubfolder, withFreshFile } from '../workspace/scratch.js';
 import { compareCalls } from './compare.js';
@@ -77,7 +76,7 @@ function hasRunWrapper({ stubs }: TraceRecord): boolean {
 }
 
 function differ(first: readonly TraceRecord[], second: readonly TraceRecord[]): boolean {
-  const [ones, others] = [groupBy(first, ({ site }) => site), groupBy(second, ({ site }) => site)];
+  const [ones, others] = [Map.groupBy(first, ({ site }) => site), Map.groupBy(second, ({ site }) => site)];
   const sites = new Set([...ones.keys(), ...others.keys()]);
   return [...sites].some((site) => compareCalls(ones.get(site) ?? [], others.get(site) ?? []).length > 0);
 }

@@ -2,7 +2,6 @@
 import path from 'node:path';
 import type { Analysis } from '../analysis/analysis.js';
 import type { FunctionRef, ResolvedCall } from '../core/finding.js';
-import { groupBy } from '../core/group.js';
 import type { Place } from '../core/place.js';
 import { ts } from '../core/typescript.js';
 import { callsIn, enclosingClass, findCall, unwrap } from '../editing/ast.js';
@@ -60,7 +59,7 @@ export function findWrappers(
     .filter(({ callee }) => !callee.file.endsWith('.php'));
   const publishing = new Set(edges.map((edge) => nameOf(analysis, edge)));
   const keyOf = (edge: Edge): string => `${edge.callee.file} ${edge.callee.span.start} ${nameOf(analysis, edge)}`;
-  return [...groupBy(edges, keyOf).values()].flatMap((group): Wrapper[] => {
+  return [...Map.groupBy(edges, keyOf).values()].flatMap((group): Wrapper[] => {
     const [first] = group;
     const fn = first === undefined ? null : nodeOf(analysis, first.callee);
     if (first === undefined || fn?.body === undefined) return [];

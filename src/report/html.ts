@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { getOrMake } from '../core/memo.js';
 import { listNotRead, notReadSentence } from '../core/not-read.js';
 import type { Overview } from '../core/overview.js';
 import type { ScanResult } from '../core/report.js';
@@ -64,8 +63,7 @@ function noticesHtml(result: ScanResult): Markup | null {
 function linesReader(read: HtmlOptions['read']): LinesOf {
   const cache = new Map<string, readonly string[] | null>();
   return (file) =>
-    getOrMake(
-      cache,
+    cache.getOrInsertComputed(
       file,
       () =>
         read(file)

@@ -1,6 +1,5 @@
 import { formatCause, type Cause } from '../core/causes.js';
 import { busLabel, isForOutbox, type Finding, type Handler, type Write } from '../core/finding.js';
-import { groupBy } from '../core/group.js';
 import { describeMessage } from '../core/jobs.js';
 import { shellWord } from '../core/invocation.js';
 import { listNotRead, notReadSentence } from '../core/not-read.js';
@@ -85,7 +84,7 @@ function fileBlock(file: string, findings: readonly Finding[], layout: Layout): 
   const [first] = findings;
   const title = layout.style.underline(printable(file));
   const linked = layout.urlOf && first ? link(title, layout.urlOf({ file, line: first.handler.line })) : title;
-  const handlers = groupBy(findings, ({ handler }) => `${handler.span.start} ${handler.name}`);
+  const handlers = Map.groupBy(findings, ({ handler }) => `${handler.span.start} ${handler.name}`);
   return `${linked}\n${[...handlers.values()].map((own) => handlerBlock(own, layout)).join('\n\n')}`;
 }
 

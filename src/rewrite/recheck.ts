@@ -3,7 +3,6 @@
  * rewrite, and a later edit to the handler or to anything that it calls can change that.
  */
 import { listAllFindings } from '../core/finding.js';
-import { groupBy } from '../core/group.js';
 import { readCodeFile } from '../outbox-code/common/language.js';
 import { insertsAtCommit } from '../outbox-code/node/settings.js';
 import type { Workspace } from '../workspace/workspace.js';
@@ -39,7 +38,7 @@ export async function findScopeFaults(input: RewriteInput): Promise<readonly Sco
     faults.push(...findMisusedStores(input));
   }
   // A chain such as `(await fetch(url)).text()` has several calls, and the first stands for its line.
-  const byLine = groupBy(faults, ({ cause, handler, culprit }) =>
+  const byLine = Map.groupBy(faults, ({ cause, handler, culprit }) =>
     [cause, handler.file, handler.span.start, culprit.file, culprit.line].join('\0'),
   );
   return [...byLine.values()].flatMap((same) => same.slice(0, 1)).filter((fault) => !isFromUpgrade(workspace, fault));

@@ -1,7 +1,6 @@
 /** `--all --undo`: takes back the last rewrite of every handler or subscriber, and verifies the result once. */
 import type { Config } from '../core/config.js';
 import { ToolError, UsageError } from '../core/errors.js';
-import { groupBy } from '../core/group.js';
 import { chain, withChanges } from '../workspace/changes.js';
 import type { Change } from '../workspace/sink.js';
 import { readingOnce, type Workspace } from '../workspace/workspace.js';
@@ -55,7 +54,7 @@ export function prepareUndoOfAll(project: Workspace, config: Config, selection: 
 function findLastRecords(workspace: Workspace, { stages, includesFile }: Selection): readonly UndoRecord[] {
   const all = undoRecords(workspace).filter(({ file }) => includesFile(file));
   const ordered = stages.flatMap((wanted) => all.filter(({ stage }) => stage === wanted));
-  const bySubject = groupBy(ordered, ({ file, name, destination, id }) =>
+  const bySubject = Map.groupBy(ordered, ({ file, name, destination, id }) =>
     JSON.stringify([file, name, destination, id]),
   );
   return [...bySubject.values()].flatMap(([last]) => last ?? []);

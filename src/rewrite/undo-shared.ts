@@ -2,7 +2,6 @@
  * The undo record of the edits that several handlers share. They stay whole until the last handler is undone, since a
  * branch that is not merged yet may rely on any of them. That undo takes them back like a remainder.
  */
-import { groupBy } from '../core/group.js';
 import { chain, withChanges } from '../workspace/changes.js';
 import type { Change } from '../workspace/sink.js';
 import type { Workspace } from '../workspace/workspace.js';
@@ -21,7 +20,7 @@ import {
 
 /** Returns a record for each language. */
 export function recordSharedEdits(workspace: Workspace, changes: readonly Change[]): readonly Change[] {
-  return [...groupBy(changes, ({ file }) => isPhp(file)).values()].map((own) => {
+  return [...Map.groupBy(changes, ({ file }) => isPhp(file)).values()].map((own) => {
     const id = hash(JSON.stringify(own)).slice(0, 8);
     return recordUndo(
       workspace,

@@ -2,7 +2,6 @@ import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { groupBy } from '../core/group.js';
 import type { LintRequest } from './eslint-process.js';
 import { parseLooseJson, toObject } from './json.js';
 import { findRuntimeAround } from './shipped.js';
@@ -18,7 +17,7 @@ export function withLintFixes(workspace: Workspace, changes: readonly Change[]):
     ({ file, before, after }) => after !== null && after !== before && isLinted(settings, file),
   );
   const fixed = new Map<Change, string>();
-  for (const [folder, group] of groupBy(sources, ({ file }) => findEslintFolder(workspace, file))) {
+  for (const [folder, group] of Map.groupBy(sources, ({ file }) => findEslintFolder(workspace, file))) {
     const results = folder === null ? [] : runEslint(workspace, folder, group);
     for (const [index, change] of group.entries()) {
       const { text, error } = toObject(results[index]);

@@ -3,7 +3,6 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { ToolError, UsageError } from '../core/errors.js';
-import { getOrMake } from '../core/memo.js';
 import { decode } from './decode.js';
 
 const run = promisify(execFile);
@@ -32,7 +31,7 @@ export function openCommit(cwd: string, base?: string): (file: string) => string
       base === undefined ? 'HEAD' : queryGit(cwd, ['merge-base', '--end-of-options', base, 'HEAD']) || 'HEAD';
     return queryGit(cwd, ['cat-file', 'blob', `${revision}:./${file}`]) || null;
   };
-  return (file) => getOrMake(texts, file, () => read(file));
+  return (file) => texts.getOrInsertComputed(file, () => read(file));
 }
 
 /** Returns the path from the top of the repository to `cwd`. Empty at the top, and outside a repository. */

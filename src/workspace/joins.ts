@@ -1,5 +1,5 @@
 import type { ServiceConfig } from '../core/config.js';
-import { getOrMake, oncePerObject, oncePerPair } from '../core/memo.js';
+import { oncePerObject, oncePerPair } from '../core/memo.js';
 import { lineIn, type Place } from '../core/place.js';
 import { isExported } from './entry.js';
 import { SCOPE_CALL, type PoolCall } from '../core/scope-names.js';
@@ -28,8 +28,7 @@ const knownOf = oncePerObject((_: Workspace) => new Map<string, boolean>());
 
 /** Whether a service has the generated `joinPool`, and its own code uses that, or its entry lets `registerDatabase` do so. */
 export function isJoined(workspace: Workspace, service: Service): boolean {
-  return getOrMake(
-    knownOf(workspace),
+  return knownOf(workspace).getOrInsertComputed(
     `${service.root} ${service.outbox}`,
     () =>
       hasJoinCode(workspace, service) &&
@@ -40,8 +39,7 @@ export function isJoined(workspace: Workspace, service: Service): boolean {
 
 /** Whether a service passes its pool to the generated `registerDatabase`. Its first scope then adds the join. */
 export function isRegistered(workspace: Workspace, service: Service): boolean {
-  return getOrMake(
-    knownOf(workspace),
+  return knownOf(workspace).getOrInsertComputed(
     `registered ${service.root} ${service.outbox}`,
     () => isExported(workspace, service, 'registerDatabase') && callsRegistration(workspace, service),
   );

@@ -74,16 +74,16 @@ function readYarn(_file: string, text: string, { name, range }: Dependency): str
 
 /** Reads by indentation, since parsing the whole of a large file takes seconds. */
 function readPnpm(_file: string, text: string, { name, range, importer }: Dependency): string | undefined {
-  const escape = (word: string): string => word.replace(/[^\w/@-]/g, '\\$&');
   const lines = text.replaceAll('\r', '');
-  if (range === null) return new RegExp(String.raw`^  '?/?${escape(name)}[@/](\d+\.\d+\.\d+)`, 'm').exec(lines)?.[1];
+  if (range === null)
+    return new RegExp(String.raw`^  '?/?${RegExp.escape(name)}[@/](\d+\.\d+\.\d+)`, 'm').exec(lines)?.[1];
   const section = /^importers:/m.test(lines)
-    ? String.raw`^  '?${escape(importer)}'?:\n(?:(?:   .*)?\n)*`
+    ? String.raw`^  '?${RegExp.escape(importer)}'?:\n(?:(?:   .*)?\n)*`
     : '^[^]*?(?=^packages:|$(?![^]))';
   const own = new RegExp(section, 'm').exec(lines)?.[0] ?? '';
   // Before version 6 of the format, `specifiers` precedes the versions and looks like them.
   const entry = new RegExp(
-    String.raw`^ +'?${escape(name)}'?:(?:\n +specifier:.*\n +version:)? '?(\d+\.\d+\.\d+)`,
+    String.raw`^ +'?${RegExp.escape(name)}'?:(?:\n +specifier:.*\n +version:)? '?(\d+\.\d+\.\d+)`,
     'gm',
   );
   return [...own.matchAll(entry)].at(-1)?.[1];

@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { SourceMap, type SourceMapPayload } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { getOrMake } from '../core/memo.js';
 import type { Place } from '../core/place.js';
 
 /** Turns `file:line:column` of a stack trace into a place in the project's source. `loaded` is the file that ran. */
@@ -14,7 +13,7 @@ export function createLocator(root: string): Locate {
   return (site) => {
     const [, name = '', line = '0', column = '1'] = /^(.*?):(\d+)(?::(\d+))?$/.exec(site) ?? [];
     const file = toPath(name, root, root);
-    const { map } = getOrMake(maps, file, () => ({ map: readSourceMap(file) }));
+    const { map } = maps.getOrInsertComputed(file, () => ({ map: readSourceMap(file) }));
     const entry = map?.findEntry(Number(line) - 1, Number(column) - 1);
     const place =
       entry !== undefined && 'originalSource' in entry

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { getOrMake } from '../../src/core/memo.js';
 import { isLong, repetitions, skipRerun } from '../repetitions.js';
 import { service } from '../services/service.js';
 import { programsFrom, ruleOf, runBatch, subscribersFrom, type Batch } from './campaign.js';
@@ -93,7 +92,7 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
     skipRerun();
     const explicit = by === 'tool' ? ({ isJoined: true, form: 'explicit' } as const) : {};
     const batch = { ...onPostgres, ...explicit, by, orm: 'typeorm', programs: [program] } as const;
-    expect((await getOrMake(intactRuns, JSON.stringify(batch), () => runBatch(batch))).failures).toEqual([]);
+    expect((await intactRuns.getOrInsertComputed(JSON.stringify(batch), () => runBatch(batch))).failures).toEqual([]);
     const { failures } = await runBatch({ ...batch, sabotage: (text) => text.replace(guard, replacement) });
     // A send that does not wait for the commit may be caught by either of two rules.
     expect(failures.map(ruleOf)).toEqual([

@@ -1,4 +1,3 @@
-import { groupBy } from '../../core/group.js';
 import { oncePerText } from '../../core/memo.js';
 
 /** Whoever listens for an event by its name, or by a pattern; null: the code does not tell for which. */
@@ -8,7 +7,7 @@ interface Listening {
 
 /** Finds those who listen for an event of a name, in the order given. */
 export function listenerFinder<T extends Listening>(listeners: readonly T[]): (name: string) => readonly T[] {
-  const byDestination = groupBy(listeners.keys(), (index) => (listeners[index] as T).destination);
+  const byDestination = Map.groupBy(listeners.keys(), (index) => (listeners[index] as T).destination);
   const patterns = [...byDestination.keys()].filter(
     (destination): destination is string => destination?.includes('*') === true,
   );
@@ -29,6 +28,6 @@ export function covers(pattern: string, name: string): boolean {
 const toRegExp = oncePerText((pattern) => {
   const parts = pattern
     .split('.')
-    .map((part) => (part === '**' ? '.+' : part.replace(/[\\^$+?()[\]{}|]/g, '\\$&').replaceAll('*', '[^.]*')));
+    .map((part) => (part === '**' ? '.+' : part.split('*').map(RegExp.escape).join('[^.]*')));
   return new RegExp(`^${parts.join('\\.')}$`);
 });

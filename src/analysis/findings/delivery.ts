@@ -1,4 +1,4 @@
-import { getOrMake, oncePerObject } from '../../core/memo.js';
+import { oncePerObject } from '../../core/memo.js';
 import { listenerFinder } from '../domain/destinations.js';
 import type { CallNode, PublishEffect } from '../domain/effects.js';
 import { functionRef, type InterpreterState, type Summary } from '../interpreter/state.js';
@@ -39,7 +39,7 @@ function recordDelivery(
   { span, destination }: PublishEffect,
   listeners: readonly Listener[],
 ): void {
-  const deliveries = getOrMake(busState(state).deliveries, spanKey(span), () => []);
+  const deliveries = busState(state).deliveries.getOrInsertComputed(spanKey(span), () => []);
   if (deliveries.some((each) => each.destination === destination)) return;
   deliveries.push({
     destination,

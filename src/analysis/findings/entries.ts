@@ -1,5 +1,4 @@
 import type { Entry, FunctionRef } from '../../core/finding.js';
-import { groupBy } from '../../core/group.js';
 import { oncePerObject } from '../../core/memo.js';
 import { phaseCounter, type OnProgress } from '../../core/progress.js';
 import type { FileFacts, FunctionFact, Step } from '../../ir/facts.js';
@@ -272,7 +271,7 @@ function isSeenWhole(state: InterpreterState, { file, id }: FunctionValue): bool
 }
 
 function aroundOf(state: InterpreterState, candidates: readonly Candidate[]): Around {
-  const runsOf = groupBy(candidates, ({ fact }) => fact);
+  const runsOf = Map.groupBy(candidates, ({ fact }) => fact);
   const isInDoubt = oncePerObject(
     ({ leftOut, may }: DoubtEffect) =>
       leftOut?.some((fact) => runsOf.get(fact)?.some(({ summary }) => hasKind(kindsIn(summary.nodes), may))) ?? true,

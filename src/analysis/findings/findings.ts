@@ -10,7 +10,6 @@ import type {
   Transport,
   Write,
 } from '../../core/finding.js';
-import { groupBy } from '../../core/group.js';
 import type { DisabledHeuristics } from '../../core/heuristic.js';
 import { mergeJobs, UNNAMED_JOB } from '../../core/jobs.js';
 import { isWithin, type CallSite, type Span } from '../../core/place.js';
@@ -89,7 +88,7 @@ export function findingGroups(
   return {
     listWays: ({ id }) => (groupsById.get(id) ?? []).flatMap(({ ways }) => [...ways.values()]),
     add(entry, pairs) {
-      const pairsOf = groupBy(pairs, ({ publish }) => publish);
+      const pairsOf = Map.groupBy(pairs, ({ publish }) => publish);
       for (const publish of entry.walk.publishes) {
         if (publish.effect.isRequest || !pairsOf.has(publish)) continue;
         for (const found of whereWritten(publish, (pairsOf.get(publish) ?? []).filter(isOneOperation))) {
@@ -151,7 +150,7 @@ export function findingGroups(
       );
       const toCallKey = ({ publish: { stack, effect }, depth }: Group): string =>
         `${spanKey((stack[depth] ?? effect).span)}#${effect.bus}`;
-      const dropped = groupBy(
+      const dropped = Map.groupBy(
         open.filter((group) => !kept.has(group)),
         toCallKey,
       );

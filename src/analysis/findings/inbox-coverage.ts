@@ -1,4 +1,3 @@
-import { getOrMake } from '../../core/memo.js';
 import { isWithin, type Span } from '../../core/place.js';
 import type { AnswerUse, Signal } from '../../ir/frontend.js';
 import {
@@ -62,7 +61,7 @@ export function findUnguardedWrites(
     const scope = { ...outer, isProtected: isProtected(span, outer) };
     const ids = [state.open, state.asked].map((set) => [...set].map((transaction) => transaction?.id));
     const key = JSON.stringify([ids, scope.ambient?.transaction.id, scope.isProtected]);
-    const ends = getOrMake(visited, body, () => new Map<string, State>());
+    const ends = visited.getOrInsertComputed(body, () => new Map<string, State>());
     const start = { ...state, passes: null };
     // Set first, which ends a recursion through a command bus.
     if (!ends.has(key)) ends.set(key, start).set(key, visitAll(body, start, scope));

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../core/memo.js';
 import { isWithin, type Span } from '../../core/place.js';
 import { childrenOf, type Node, type Transaction, type WriteEffect } from '../domain/effects.js';
 import type { ScopeCalls } from '../models/libraries/scope-calls.js';
@@ -50,7 +49,7 @@ export function findScopedWrites(
     );
 
   const visitAll = (body: readonly Node[], isScoped: boolean): void => {
-    const seen = getOrMake(visited, body, () => new Set<boolean>());
+    const seen = visited.getOrInsertComputed(body, () => new Set<boolean>());
     if (seen.has(isScoped)) return;
     seen.add(isScoped);
     for (const node of body) visit(node, isScoped);

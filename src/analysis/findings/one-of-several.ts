@@ -1,4 +1,3 @@
-import { getOrMake } from '../../core/memo.js';
 import { isSameSpan, type Span } from '../../core/place.js';
 import { childrenOf, type CallNode, type Node, type PublishEffect } from '../domain/effects.js';
 import { spanKey } from '../symbols/keys.js';
@@ -158,15 +157,15 @@ const returning = new WeakMap<readonly Node[], Map<string, boolean>>();
 /** Whether a function may be done without an effect behind these calls, or in itself: the way there is in a branch, or behind one that returns. */
 export function mayReturnBefore(nodes: readonly Node[], calls: readonly CallNode[], effect: Span): boolean {
   const place = calls[0]?.span ?? effect;
-  const known = getOrMake(returning, nodes, () => new Map<string, boolean>());
+  const known = returning.getOrInsertComputed(nodes, () => new Map<string, boolean>());
   const key = `${place.file}:${place.start}:${place.end}`;
-  if (!getOrMake(known, key, () => isPassedOver(nodes, (node) => holds(node, place), place))) return false;
+  if (!known.getOrInsertComputed(key, () => isPassedOver(nodes, (node) => holds(node, place), place))) return false;
   // `if (isOpen) return work(); return open(() => work());` does the work either way.
   const callees = calls.map(({ callee }) => callee.span);
   const last = callees.at(-1);
   return (
     last === undefined ||
-    getOrMake(known, `${key}>${last.file}:${last.start}`, () =>
+    known.getOrInsertComputed(`${key}>${last.file}:${last.start}`, () =>
       isPassedOver(nodes, (node) => holds(node, place) || callees.some((callee) => callsIt(node, callee)), place),
     )
   );

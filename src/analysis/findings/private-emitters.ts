@@ -1,5 +1,4 @@
 import type { FunctionRef } from '../../core/finding.js';
-import { getOrMake } from '../../core/memo.js';
 import type { Expression, FunctionFact, Range, Step } from '../../ir/facts.js';
 import { allSteps, expressionsBelow, expressionsOf, partsOf, visitSteps } from '../../ir/visit.js';
 import type { PublishEffect } from '../domain/effects.js';
@@ -149,8 +148,7 @@ function isHandedOn(body: readonly Step[], name: string): boolean {
 const imported = new WeakMap<Program, ReadonlySet<string>>();
 
 function isImported(program: Program, file: string): boolean {
-  const files = getOrMake(
-    imported,
+  const files = imported.getOrInsertComputed(
     program,
     () => new Set([...program.files.keys()].flatMap((each) => program.importsOf(each))),
   );

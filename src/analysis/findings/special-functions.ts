@@ -1,6 +1,5 @@
 import { posix } from 'node:path';
 import type { Config, WrapperConfig } from '../../core/config.js';
-import { getOrMake } from '../../core/memo.js';
 import { packageName } from '../../ir/modules.js';
 import { listModulePaths, toModuleName } from '../../workspace/runtime-modules.js';
 import { functionRef, type InterpreterState, type SpecialFunction } from '../interpreter/state.js';
@@ -63,7 +62,7 @@ export function specialFunctions({
   isDependency,
 }: Project): Pick<InterpreterState, 'special' | 'specialExternal' | 'isScopeRuntime'> {
   const byFile = new Map<string, Map<string, SpecialFunction>>();
-  const inFile = (file: string): Map<string, SpecialFunction> => getOrMake(byFile, file, () => new Map());
+  const inFile = (file: string): Map<string, SpecialFunction> => byFile.getOrInsertComputed(file, () => new Map());
   for (const outbox of outboxes) {
     for (const { file, name, kind } of GENERATED)
       for (const each of listModulePaths(file).flatMap(inBothLanguages))

@@ -1,5 +1,5 @@
 // Infers the values of untyped parameters from the arguments at `new C(…)` and `f(…)` throughout the project.
-import { getOrMake, oncePerObject } from '../../core/memo.js';
+import { oncePerObject } from '../../core/memo.js';
 import type { Expression, FileFacts, FunctionFact, Step } from '../../ir/facts.js';
 import { allSteps, dotted, visitExpression, visitSteps } from '../../ir/visit.js';
 import { apart } from '../domain/lists.js';
@@ -110,7 +110,7 @@ const constructed = new WeakMap<Program, Map<string, readonly Site[]>>();
 
 /** Returns the allocation sites of a class and of its subclasses without a constructor. Memoized, since there may be thousands. */
 function constructedAt(program: Program, ref: ClassRef): readonly Site[] {
-  const sites = getOrMake(constructed, program, () => new Map<string, readonly Site[]>());
+  const sites = constructed.getOrInsertComputed(program, () => new Map<string, readonly Site[]>());
   const key = symbolKey({ kind: 'class', ...ref });
   let found = sites.get(key);
   if (found === undefined) {

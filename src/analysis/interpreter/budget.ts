@@ -1,6 +1,5 @@
 // Limits the interpreter's steps for each entry (a function run with no caller). The limit shrinks as a service uses up steps.
 import type { FunctionRef } from '../../core/finding.js';
-import { getOrMake } from '../../core/memo.js';
 import { nextEntry } from '../domain/lists.js';
 import { moduleRef } from '../symbols/keys.js';
 import type { AsyncContextState } from './async-context.js';
@@ -57,7 +56,7 @@ export function withOwnBudget<T>(state: InterpreterState, steps: number, work: (
 export function guarded<T>(state: InterpreterState, subject: string | FunctionRef, work: () => T, fallback: T): T {
   const file = typeof subject === 'string' ? subject : subject.file;
   state.account.spent += state.initialBudget - state.budget; // the previous entry's initial budget, less its remainder
-  state.account = getOrMake(state.accounts, state.serviceOf(file), emptyAccount);
+  state.account = state.accounts.getOrInsertComputed(state.serviceOf(file), emptyAccount);
   state.budget = state.initialBudget = budgetOf(state.account);
   state.closureSummaries.clear();
   state.asyncContext.values = EMPTY_ASYNC_CONTEXT;

@@ -1,5 +1,4 @@
 // A syntactic index of the project's method calls, to ask whether a call occurs anywhere.
-import { getOrMake } from '../../core/memo.js';
 import type { CallFact } from '../../ir/facts.js';
 import { dotted, visitFile } from '../../ir/visit.js';
 import { symbolKey } from '../symbols/program.js';
@@ -23,7 +22,7 @@ const callIndexes = new WeakMap<InterpreterState['program'], ReadonlySet<string>
  * or a key from `thisCallKey` or `instanceArgumentKey`.
  */
 export function isCalledAnywhere(state: InterpreterState, name: string): boolean {
-  return getOrMake(callIndexes, state.program, () => indexCalls(state)).has(name);
+  return callIndexes.getOrInsertComputed(state.program, () => indexCalls(state)).has(name);
 }
 
 function indexCalls(state: InterpreterState): Set<string> {

@@ -1,5 +1,4 @@
 // Creates closures, and records those that have not run or have escaped, so that they can be analysed later as entries.
-import { getOrMake } from '../../core/memo.js';
 import { shortened } from '../domain/keys.js';
 import type { FunctionValue, Scope, Value } from '../domain/values.js';
 import { classKey, functionKey, MODULE } from '../symbols/keys.js';
@@ -93,7 +92,7 @@ function ownKey({ file, id, self }: FunctionValue): string {
 /** Lists the functions in a scope. Hundreds of closures may share one, so it is listed once, and a long list is hashed. */
 function scopeKey(scope: Scope | null, known: Map<Scope, string>, keyOf: (value: FunctionValue) => string): string {
   if (scope === null) return '';
-  return getOrMake(known, scope, () => {
+  return known.getOrInsertComputed(scope, () => {
     let key = '';
     const add = (value: Value): void => {
       if (value.kind === 'function') key += `,${keyOf(value)}`;

@@ -1,5 +1,5 @@
 // Resolves CommonJS exports. `EXPORTED` is the local name `exports`; the export `*default` is the value of `module.exports = …`.
-import { getOrMake, oncePerObject } from '../../core/memo.js';
+import { oncePerObject } from '../../core/memo.js';
 import { ANY_FIELD, EXPORTED, type Expression, type FileFacts, type Step } from '../../ir/facts.js';
 import { UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
 import { fillersOf, SOME_EXPORT } from '../symbols/assignments.js';
@@ -41,7 +41,10 @@ const exported = new WeakMap<FileFacts, ReadonlySet<number>>();
 export function selfOf(state: InterpreterState, { file, id, self }: FunctionValue): Value {
   if (self.kind !== 'unknown') return self;
   const facts = state.program.facts(file);
-  const ids = getOrMake(exported, facts, () => new Set(facts.top.flatMap((step) => methodsExported(facts, step))));
+  const ids = exported.getOrInsertComputed(
+    facts,
+    () => new Set(facts.top.flatMap((step) => methodsExported(facts, step))),
+  );
   return ids.has(id) ? ownExports(state, file) : self;
 }
 

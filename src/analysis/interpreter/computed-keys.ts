@@ -1,5 +1,4 @@
 // Tracks members of instances whose key is a module constant, such as a symbol: `context[MANAGER]`.
-import { getOrMake } from '../../core/memo.js';
 import type { Expression, FunctionFact } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import { alternatives, union, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
@@ -55,7 +54,7 @@ function settersOf(
   state: InterpreterState,
   key: string,
 ): readonly { readonly file: string; readonly fact: FunctionFact }[] {
-  return getOrMake(indexes, state.program, () => makeIndex(state)).get(key) ?? [];
+  return indexes.getOrInsertComputed(state.program, () => makeIndex(state)).get(key) ?? [];
 }
 
 /** Maps each constant key to the top-level functions and methods that assign under it, directly or in a closure. */

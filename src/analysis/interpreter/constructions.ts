@@ -1,6 +1,5 @@
 // Interprets `new C(…)` and `super(…)`: constructors and field initializers.
 import type { FunctionRef } from '../../core/finding.js';
-import { getOrMake } from '../../core/memo.js';
 import type { CallFact, ClassFact, Expression, FunctionFact } from '../../ir/facts.js';
 import { hasPart, visitSteps } from '../../ir/visit.js';
 import { kindsIn, NO_KINDS, type Node } from '../domain/effects.js';
@@ -173,9 +172,9 @@ const mayHaveEffectsCache = new WeakMap<Program, Map<string, boolean>>();
 
 /** True if the constructors or field initializers contain a call or `new`, and so may have effects. */
 function mayHaveEffects(state: InterpreterState, ref: ClassRef): boolean {
-  const known = getOrMake(mayHaveEffectsCache, state.program, () => new Map<string, boolean>());
+  const known = mayHaveEffectsCache.getOrInsertComputed(state.program, () => new Map<string, boolean>());
   const key = classKey(ref);
-  return getOrMake(known, key, () =>
+  return known.getOrInsertComputed(key, () =>
     chainOf(state, ref).some((each) =>
       callsWhenConstructed(state.program.classFact(each), (id) => state.program.functionFact(each.file, id)),
     ),

@@ -1,5 +1,4 @@
 // Evaluates expressions. `NOTHING` is a value that is certainly absent or false; `THERE` is one that is certainly present or true.
-import { getOrMake } from '../../core/memo.js';
 import { ANY_FIELD, EXPORTED, type Expression, type Range } from '../../ir/facts.js';
 import { besides, concatenated, either, statementOf } from '../domain/strings.js';
 import {
@@ -220,7 +219,11 @@ const objectIds = new WeakMap<Expression, string>();
 /** Evaluates an object literal. If it spreads a library client, `{ ...db, pool }`, returns that client with the other fields as `extra`. */
 function objectValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'object' }>): Value {
   const fields = new Map<string, Value>();
-  const object: Value = { kind: 'object', fields, id: getOrMake(objectIds, e, () => `${frame.file}:${e.start}`) };
+  const object: Value = {
+    kind: 'object',
+    fields,
+    id: objectIds.getOrInsertComputed(e, () => `${frame.file}:${e.start}`),
+  };
   let client: ExternalValue | null = null;
   for (const property of e.properties) {
     const key = property.key === undefined ? null : evaluate(state, frame, property.key);

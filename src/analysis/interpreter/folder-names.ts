@@ -1,5 +1,4 @@
 import { posix } from 'node:path';
-import { getOrMake } from '../../core/memo.js';
 import { externalOf, UNKNOWN, type Value } from '../domain/values.js';
 import type { Program } from '../symbols/program.js';
 import { valueOfSymbol } from './modules.js';
@@ -12,7 +11,7 @@ const indexes = new WeakMap<Program, Index>();
 
 /** Resolves an undeclared name that a framework makes global from a folder: in Sails, `Order` is `api/models/Order.js`. */
 export function namedByFolder(state: InterpreterState, from: string, name: string): Value {
-  const index = getOrMake(indexes, state.program, () => indexOf(state));
+  const index = indexes.getOrInsertComputed(state.program, () => indexOf(state));
   // Each application has its own folder: take the one whose root contains the file `from`.
   const found = index
     .get(name)

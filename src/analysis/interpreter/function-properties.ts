@@ -1,5 +1,4 @@
 // Properties of functions. A closure keeps them in its scope; those of a top-level function are read from the module's assignments.
-import { getOrMake } from '../../core/memo.js';
 import type { FileFacts } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import { UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
@@ -48,7 +47,7 @@ const functionNames = new WeakMap<FileFacts, ReadonlyMap<number, string>>();
 
 /** Returns the name of a top-level function, or of the variable that holds it; null for other functions. */
 function nameOfFunction(facts: FileFacts, id: number): string | null {
-  const names = getOrMake(functionNames, facts, () => {
+  const names = functionNames.getOrInsertComputed(facts, () => {
     const held = facts.top.flatMap((step) =>
       step.kind === 'declare' && step.binding.kind === 'name' && step.value?.kind === 'function'
         ? [[step.value.id, step.binding.name] as const]

@@ -1,6 +1,5 @@
 // Records the methods that a project adds to ORM models, so that their calls can be followed. A model's `extra` is its method table.
 import type { TypeShape } from '../../adapters/type-shape.js';
-import { getOrMake } from '../../core/memo.js';
 import type { Expression } from '../../ir/facts.js';
 import { externalOf, UNKNOWN, type ExternalValue, type Value } from '../domain/values.js';
 import { functionKey } from '../symbols/keys.js';
@@ -100,8 +99,7 @@ export function noteClientExtension(
 ): void {
   const models = given?.kind === 'object' ? given.fields.get(extendsMembers?.property ?? '') : undefined;
   for (const [model, own] of models?.kind === 'object' ? models.fields : []) {
-    const methods = getOrMake(
-      modelMethods,
+    const methods = modelMethods.getOrInsertComputed(
       `${anyMember}#${model === extendsMembers?.all ? EVERY : model}`,
       () => new Map<string, Value>(),
     );

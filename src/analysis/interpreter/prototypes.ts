@@ -1,5 +1,4 @@
 // Works out `this` and bound arguments for functions that are not declared as methods.
-import { getOrMake } from '../../core/memo.js';
 import { dotted, visitExpression } from '../../ir/visit.js';
 import type { FunctionValue, Value } from '../domain/values.js';
 import { functionKey } from '../symbols/keys.js';
@@ -10,7 +9,7 @@ const indexes = new WeakMap<Program, ReadonlyMap<string, readonly ClassRef[]>>()
 
 /** Returns the classes that use a plain function as a method: `Order.prototype.place = place`, or the field `place = wrap(async (request) => …)`. */
 export function classesUsingAsMethod({ program }: InterpreterState, file: string, id: number): readonly ClassRef[] {
-  return getOrMake(indexes, program, buildIndex).get(functionKey(file, id)) ?? [];
+  return indexes.getOrInsertComputed(program, buildIndex).get(functionKey(file, id)) ?? [];
 }
 
 /** Maps each function's key to the classes that have it in an instance field. Prototype assignments count as fields. */

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../core/memo.js';
 import { visitSteps } from '../../ir/visit.js';
 import type { InstanceValue, Value } from '../domain/values.js';
 import { TABLE_FIELD } from '../heuristics/databases.js';
@@ -19,9 +18,9 @@ export function tableArgument(
   ref: ClassRef,
   args: readonly Value[],
 ): InstanceValue['table'] | null {
-  const classes = getOrMake(known, program, () => new Map<string, TableParameter | null>());
+  const classes = known.getOrInsertComputed(program, () => new Map<string, TableParameter | null>());
   const key = `${ref.file}#${ref.id}`;
-  const parameter = getOrMake(classes, key, () => findTableParameter(program, ref));
+  const parameter = classes.getOrInsertComputed(key, () => findTableParameter(program, ref));
   const given = parameter === null ? undefined : args[parameter.index];
   return parameter !== null && given?.kind === 'string' && given.value !== ''
     ? { field: parameter.field, name: given.value }

@@ -1,5 +1,4 @@
 // Turns declared types into abstract values: `Pool` gives a library object, and an interface gives the project's implementations.
-import { getOrMake } from '../../core/memo.js';
 import { ANY_FIELD, type FileFacts, type MemberFact, type TypeFact } from '../../ir/facts.js';
 import {
   alternatives,
@@ -279,7 +278,7 @@ function memoizedType(
   const known = state.shapes.get(depth)?.get(key);
   if (known !== undefined) return known;
   const value = valueAt(state, symbol, depth);
-  getOrMake(state.shapes, depth, () => new Map<string, Value>()).set(key, value);
+  state.shapes.getOrInsertComputed(depth, () => new Map<string, Value>()).set(key, value);
   return value;
 }
 

@@ -1,6 +1,5 @@
 // Guesses from names what a "foreign" package, one without an adapter, does.
 import { harmless } from '../../adapters/harmless.js';
-import { getOrMake } from '../../core/memo.js';
 import { visitSteps } from '../../ir/visit.js';
 import { externalOf, UNKNOWN, type Value } from '../domain/values.js';
 import {
@@ -106,9 +105,9 @@ const usedAsAggregate = new WeakMap<Program, Map<string, boolean>>();
 function isUsedAsAggregate(state: InterpreterState, module: string, name: string): boolean {
   const { program } = state;
   if (!isCalledAnywhere(state, '.mergeObjectContext')) return false;
-  const known = getOrMake(usedAsAggregate, program, () => new Map<string, boolean>());
+  const known = usedAsAggregate.getOrInsertComputed(program, () => new Map<string, boolean>());
   const key = `${module}:${name}`;
-  return getOrMake(known, key, () =>
+  return known.getOrInsertComputed(key, () =>
     program.concreteClasses({ kind: 'external', module, name }).some((ref) => appliesEvents(program, ref)),
   );
 }

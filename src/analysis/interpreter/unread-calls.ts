@@ -1,5 +1,4 @@
 // Handles calls into "unread" modules: imports that cannot be resolved or parsed. Such a call becomes a `doubt`, a possible write.
-import { getOrMake } from '../../core/memo.js';
 import { isUnread, specifierOf } from '../../ir/modules.js';
 import type { Gap } from '../domain/effects.js';
 import type { Value } from '../domain/values.js';
@@ -32,7 +31,7 @@ export function importGap(specifier: string): Gap {
 /** Records the name of a function called on an unread module: the import may be an alias for a function of the project with that name. */
 export function recordUnreadCall(state: InterpreterState, { module, name }: Callee): void {
   const specifier = unreadSpecifier(state, module);
-  if (specifier !== undefined) getOrMake(state.unreadCalls, name, () => new Set<string>()).add(specifier);
+  if (specifier !== undefined) state.unreadCalls.getOrInsertComputed(name, () => new Set<string>()).add(specifier);
 }
 
 /** Records a possible write for a call into an unread module. Returns false if the module was read, or the call works on plain data: `order.lines.map(…)`. */

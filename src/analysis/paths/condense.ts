@@ -1,4 +1,4 @@
-import { getOrMake, oncePerObject } from '../../core/memo.js';
+import { oncePerObject } from '../../core/memo.js';
 import { childrenOf, DOUBTS_ONLY, kindsIn, type DoubtEffect, type Node } from '../domain/effects.js';
 import type { Around } from './around.js';
 import { nearestWrites, onlyWrites } from './nearest-writes.js';
@@ -20,7 +20,7 @@ const publishing = new WeakMap<readonly Node[], boolean>();
 
 /** Whether some path publishes or stores, or makes a call that may publish. */
 export function mayPublish(nodes: readonly Node[], isInDoubt: Around['isInDoubt']): boolean {
-  return getOrMake(publishing, nodes, () =>
+  return publishing.getOrInsertComputed(nodes, () =>
     nodes.some((node) =>
       node.kind === 'doubt'
         ? node.may === 'publish' && isInDoubt(node)

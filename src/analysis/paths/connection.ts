@@ -1,5 +1,4 @@
 // One connection with nested transactions, as Doctrine DBAL has it, and the generated scopes that capture what is sent in them.
-import { groupBy } from '../../core/group.js';
 import type { Capture, Node, PublishEffect, StoreEffect, Transaction } from '../domain/effects.js';
 import type { Commit, Occurrence, Pair } from '../domain/occurrences.js';
 import type { State } from './path-state.js';
@@ -112,7 +111,7 @@ export function withoutStored({
   publishes,
   onlyStored,
 }: Walked & { readonly onlyStored: ReadonlySet<Occurrence<PublishEffect>> }): Walked {
-  const pairsOf = groupBy(pairs, ({ publish }) => publish);
+  const pairsOf = Map.groupBy(pairs, ({ publish }) => publish);
   const isKept = (publish: Occurrence<PublishEffect>): boolean =>
     !onlyStored.has(publish) || pairsOf.get(publish)?.every(({ isStored }) => isStored !== true) === true;
   const kept = new Set(publishes.filter(isKept));

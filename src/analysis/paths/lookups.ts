@@ -1,4 +1,4 @@
-import { getOrMake, oncePerText } from '../../core/memo.js';
+import { oncePerText } from '../../core/memo.js';
 import { hasKind, kindsOfCall, type CallNode, type Node } from '../domain/effects.js';
 import { BACKFILLING_LOOKUP } from '../heuristics/bookkeeping.js';
 import { outermostTransaction } from './connection.js';
@@ -31,7 +31,7 @@ export function followingLookupsOnce(): BodyToFollow {
       flushes,
       captures.at(-1)?.end.span.start,
     ].join();
-    const known = getOrMake(seen, body, () => new Set<string>());
+    const known = seen.getOrInsertComputed(body, () => new Set<string>());
     if (known.has(situation)) return withoutPublishes(body);
     known.add(situation);
     return body;

@@ -1,4 +1,3 @@
-import { groupBy } from '../../core/group.js';
 import { oncePerObject } from '../../core/memo.js';
 import { isSameSpan, type Span } from '../../core/place.js';
 import { childrenOf, type CallNode, type Node } from '../domain/effects.js';
@@ -72,7 +71,7 @@ function getsTo(body: readonly Node[], way: Pair['write' | 'publish'], depth: nu
 const placesIn = oncePerObject((body: readonly Node[]) => {
   const own = (node: Node): readonly Node[] =>
     node.kind === 'call' ? [node] : [node, ...childrenOf(node).flat().flatMap(own)];
-  return groupBy(
+  return Map.groupBy(
     body
       .flatMap(own)
       .filter((node): node is Node & { readonly span: Span } => 'span' in node && node.span !== undefined),

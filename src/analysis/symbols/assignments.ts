@@ -1,4 +1,3 @@
-import { getOrMake } from '../../core/memo.js';
 import { EXPORTED, type Expression, type FileFacts, type FunctionFact, type Step } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import { declarationOf } from './declarations.js';
@@ -7,7 +6,7 @@ const known = new WeakMap<FileFacts, ReadonlyMap<string, readonly FunctionFact[]
 
 /** Functions of a file that assign to a variable of the module (`name`), to a field (`this.name`) or to a static (`Class.name`), closures counted to the function around them. */
 export function assignersOf(facts: FileFacts, target: string): readonly FunctionFact[] {
-  return getOrMake(known, facts, indexOf).get(target) ?? [];
+  return known.getOrInsertComputed(facts, indexOf).get(target) ?? [];
 }
 
 /** Whether a function gives a variable of the module (`name`), a field (`this.name`) or a static (`Class.name`) another value; `queue.push(order)` does not. */
@@ -27,7 +26,7 @@ const TAKES = new Set(['splice', 'shift', 'pop']);
 
 /** Whether functions take everything out of a list that a variable of the module (`name`) or a field (`this.name`) holds: `name = []`, `name.length = 0`, `name.splice(0)`. */
 export function isEmptied(facts: FileFacts, target: string): boolean {
-  const index = getOrMake(emptied, facts, () => {
+  const index = emptied.getOrInsertComputed(facts, () => {
     const names = new Set<string | null>();
     for (const { name, body } of facts.functions) {
       visitSteps(body, (e) => {
@@ -67,7 +66,7 @@ const fillers = new WeakMap<FileFacts, ReadonlyMap<string, readonly Step[]>>();
 
 /** Statements at the top of a module, closures in them included, that put members into an object of the module: `models[name] = …`. */
 export function fillersOf(facts: FileFacts, name: string): readonly Step[] {
-  return getOrMake(fillers, facts, fillerIndex).get(name) ?? [];
+  return fillers.getOrInsertComputed(facts, fillerIndex).get(name) ?? [];
 }
 
 /** Statements at the top of a module, closures in them included, that give a variable of the module its value: `if (url) client = connect(url)`. */

@@ -1,4 +1,4 @@
-import { getOrMake, oncePerObject } from '../../core/memo.js';
+import { oncePerObject } from '../../core/memo.js';
 import type { Expression } from '../../ir/facts.js';
 import { dotted, visitFile } from '../../ir/visit.js';
 import type { Program } from './program.js';
@@ -17,7 +17,8 @@ const indexConstructions = oncePerObject((program: Program): ReadonlyMap<string,
       if (e.kind !== 'new') return;
       const name = dotted(e.callee);
       const symbol = name === null ? null : program.lookup(facts.file, name);
-      if (symbol?.kind === 'external') getOrMake(found, `${symbol.module}:${symbol.name}`, () => []).push(e.args);
+      if (symbol?.kind === 'external')
+        found.getOrInsertComputed(`${symbol.module}:${symbol.name}`, () => []).push(e.args);
     });
   return found;
 });

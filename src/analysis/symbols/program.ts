@@ -1,5 +1,4 @@
-import { groupBy } from '../../core/group.js';
-import { getOrMake, oncePerObject } from '../../core/memo.js';
+import { oncePerObject } from '../../core/memo.js';
 import type { Span } from '../../core/place.js';
 import {
   EXPORTED,
@@ -75,7 +74,7 @@ export class Program {
   functionAt({ file, start, end }: Span): FunctionFact | undefined {
     let places = this.places.get(file);
     if (places === undefined)
-      this.places.set(file, (places = groupBy(this.facts(file).functions, (fact) => fact.start)));
+      this.places.set(file, (places = Map.groupBy(this.facts(file).functions, (fact) => fact.start)));
     return places.get(start)?.findLast((fact) => fact.end === end);
   }
 
@@ -113,7 +112,7 @@ export class Program {
 
   /** A type that is declared for every file of a package: of several packages, by the one that is nearest. */
   declaredType(file: string, name: string): Symbol | null {
-    const all = getOrMake(this.declaredByName, name, () =>
+    const all = this.declaredByName.getOrInsertComputed(name, () =>
       this.declared.flatMap(({ file: at, interfaces, aliases }): Symbol[] => {
         if (interfaces.some((fact) => fact.name === name)) return [{ kind: 'interface', file: at, name }];
         return aliases.some((fact) => fact.name === name) ? [{ kind: 'alias', file: at, name }] : [];
@@ -315,7 +314,7 @@ export class Program {
   }
 
   private recordHeritage(file: string, cls: ClassFact): void {
-    if (cls.name !== null) getOrMake(this.classesByName, cls.name, () => []).push({ file, id: cls.id });
+    if (cls.name !== null) this.classesByName.getOrInsertComputed(cls.name, () => []).push({ file, id: cls.id });
     const above = [
       ...cls.interfaces.map((type) => this.lookup(file, type.name)),
       cls.base === null ? null : this.classBehind(file, cls.base),
@@ -362,7 +361,7 @@ export class Program {
 }
 
 /** Generated files declare thousands. */
-const groupInterfaces = oncePerObject(({ interfaces }: FileFacts) => groupBy(interfaces, ({ name }) => name));
+const groupInterfaces = oncePerObject(({ interfaces }: FileFacts) => Map.groupBy(interfaces, ({ name }) => name));
 
 /** `aws-sdk:SNS` → the export of that name. */
 function externalSymbol(name: string): Symbol {

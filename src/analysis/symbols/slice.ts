@@ -1,4 +1,3 @@
-import { getOrMake } from '../../core/memo.js';
 import type { Expression, FunctionFact } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import type { Program } from './program.js';
@@ -19,7 +18,7 @@ export function functionsReaching(program: Program, methods: readonly string[]):
       while (fact.parent !== null) fact = program.functionFact(file, fact.parent);
       const names = new Set<string>();
       visitSteps(inner.body, (e) => addName(names, e));
-      for (const name of names) getOrMake(users, name, () => []).push(fact);
+      for (const name of names) users.getOrInsertComputed(name, () => []).push(fact);
     }
   const found = new Set<FunctionFact>();
   const names = new Set([...methods, ANY_NAME]);

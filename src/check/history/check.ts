@@ -70,7 +70,7 @@ export function migrationReader(
   return (names) => {
     // An index is dropped by its name alone, and a table may have had another one.
     const named = new RegExp(
-      String.raw`(?<![a-z\d])(?:${[...names].map((name) => name.replace(/[^\w]/g, '\\$&')).join('|')})(?![a-z\d])|\bdrop_?\s*schema`,
+      String.raw`(?<![a-z\d])(?:${[...names].map(RegExp.escape).join('|')})(?![a-z\d])|\bdrop_?\s*schema`,
       'i',
     );
     return ordered

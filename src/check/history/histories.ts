@@ -1,5 +1,4 @@
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
-import { groupBy } from '../../core/group.js';
 import type { Dialect } from '../../sql/tables.js';
 import type { MigrationFile } from '../../tables/sources.js';
 import { isInFolder } from '../../workspace/paths.js';
@@ -64,7 +63,7 @@ export function historiesOf(
         .map(folderOf),
     ]),
   ].sort((a, b) => b.length - a.length);
-  const owners = groupBy(files, (file) => roots.find((root) => isInFolder(file, root)) ?? '.');
+  const owners = Map.groupBy(files, (file) => roots.find((root) => isInFolder(file, root)) ?? '.');
   const makers = [maker(tables.outbox), maker(tables.inbox)];
   return [...owners].flatMap(([root, own]) => {
     const all = own.map((file): MigrationFile => ({ file, text: workspace.read(file) ?? '' }));
@@ -83,7 +82,7 @@ export function historiesOf(
 
 /** By folder, where one of the tables is made in several. A folder that makes none belongs to the nearest that does. */
 function split(files: readonly MigrationFile[], makers: readonly RegExp[]): readonly (readonly MigrationFile[])[] {
-  const folders = groupBy(files, ({ file }) => folderOf(file));
+  const folders = Map.groupBy(files, ({ file }) => folderOf(file));
   const making = makers.map((made) =>
     [...folders].filter(([, own]) => own.some(({ text }) => made.test(text))).map(([folder]) => folder),
   );
@@ -92,7 +91,7 @@ function split(files: readonly MigrationFile[], makers: readonly RegExp[]): read
   const nearest = (folder: string): string =>
     heads.reduce((best, head) => (inCommon(head, folder) > inCommon(best, folder) ? head : best));
   return [
-    ...groupBy(files, ({ file }) =>
+    ...Map.groupBy(files, ({ file }) =>
       heads.includes(folderOf(file)) ? folderOf(file) : nearest(folderOf(file)),
     ).values(),
   ];

@@ -1,4 +1,3 @@
-import { groupBy } from '../../core/group.js';
 import type { DeclaredTable } from './shapes.js';
 import { isAttempts, isDelay, isPayload, isState, isType, type Statement } from './statement.js';
 
@@ -28,7 +27,10 @@ export const isConsumer = (column: string): boolean =>
 
 /** The outboxes and inboxes among what the code names, by their names and columns. */
 export function recognise(statements: readonly Statement[], declared: readonly DeclaredTable[]): readonly HandMade[] {
-  const [statementsOn, declaredAs] = [groupBy(statements, ({ table }) => table), groupBy(declared, ({ name }) => name)];
+  const [statementsOn, declaredAs] = [
+    Map.groupBy(statements, ({ table }) => table),
+    Map.groupBy(declared, ({ name }) => name),
+  ];
   const names = new Set([...statementsOn.keys(), ...declaredAs.keys()]);
   return [...names].flatMap((name): HandMade[] => {
     const own = declaredAs.get(name) ?? [];

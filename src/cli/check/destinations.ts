@@ -1,6 +1,5 @@
 import { missingClient, missingRoute } from '../../check/code-rules.js';
 import { listAllFindings } from '../../core/finding.js';
-import { groupBy } from '../../core/group.js';
 import type { KeyedProblem } from '../../plan/ratchet.js';
 import { contextFor, type RewriteInput } from '../../rewrite/engine/context.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
@@ -13,7 +12,7 @@ export async function findDestinationProblems(input: RewriteInput): Promise<read
   );
   if (stored.length === 0) return [];
   const { findLostDestinations } = await import('../../rewrite/typescript/lost-destinations.js');
-  const byHandler = groupBy(stored, ({ handler }) => `${handler.file}:${handler.span.start}`);
+  const byHandler = Map.groupBy(stored, ({ handler }) => `${handler.file}:${handler.span.start}`);
   const problems = [...byHandler.values()].flatMap(([first, ...rest]) => {
     if (first === undefined) return [];
     try {

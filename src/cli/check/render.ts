@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { groupBy } from '../../core/group.js';
 import { invocation } from '../../core/invocation.js';
 import { notReadSentence } from '../../core/not-read.js';
 import type { Problem } from '../../core/problem.js';
@@ -114,7 +113,7 @@ const MAX_MESSAGES = 3;
 /** Makes one warning of those that a single command fixes. A fix in words is an edit at each place. */
 function mergeWarnings(problems: readonly Problem[]): readonly (Problem & { readonly others: readonly string[] })[] {
   const isCommand = (fix: string): boolean => fix.startsWith(invocation) || fix.startsWith("Run '");
-  const groups = groupBy(problems, (each) =>
+  const groups = Map.groupBy(problems, (each) =>
     each.severity === 'warning' && isCommand(each.fix) ? `${each.rule} ${each.fix}` : each,
   );
   return [...groups.values()].flatMap((group) => {

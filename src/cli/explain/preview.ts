@@ -2,7 +2,7 @@ import { adviseCommand } from '../../core/advice.js';
 import type { Analysis } from '../../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
 import { brokerFindingOf, isForOutbox, type Finding, type Subscriber } from '../../core/finding.js';
-import { getOrMake, oncePerObject } from '../../core/memo.js';
+import { oncePerObject } from '../../core/memo.js';
 import { canLoseEvent } from '../../core/protection.js';
 import type { RewriteVerdict } from '../../plan/checklist.js';
 import { hasSymfonyCode } from '../../outbox-code/common/php-application.js';
@@ -130,7 +130,7 @@ export async function createPreview(
     const isShared = isPhp(finding.handler.file) || brokerFindingOf(analysis.result.findings, finding) !== undefined;
     const key = isShared ? keyOf(finding) : finding.id;
     const own = selectFinding(
-      getOrMake(known, key, () => previewOf(finding)),
+      known.getOrInsertComputed(key, () => previewOf(finding)),
       finding,
     );
     return finding.protection === undefined ? own : { ...own, causes: statedCausesOf(finding) };

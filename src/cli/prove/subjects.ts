@@ -1,7 +1,6 @@
 import { UsageError } from '../../core/errors.js';
 import { listAllFindings } from '../../core/finding.js';
 import { invocation } from '../../core/invocation.js';
-import { getOrMake } from '../../core/memo.js';
 import type { Protection } from '../../core/outcome.js';
 import { lineIn } from '../../core/place.js';
 import { OUTBOX_SCOPE_NAMES } from '../../core/scope-names.js';
@@ -90,7 +89,7 @@ export function createMatcher(
   const known = new Map<string, Subject>();
   const sources = new Set(workspace.files());
   return (record) =>
-    getOrMake(known, `${record.site} ${record.caller}`, () => {
+    known.getOrInsertComputed(`${record.site} ${record.caller}`, () => {
       const place = locate(record.site);
       const name = `the scope at ${place.file}:${place.line}`;
       const other = {
@@ -104,6 +103,6 @@ export function createMatcher(
         hasEvent: false,
       };
       const isSource = sources.has(place.file) && !/(?:^|\/)(?:dist|build|out)\//.test(place.file);
-      return matchRecord(all, record, place, isSource) ?? getOrMake(known, name, () => other);
+      return matchRecord(all, record, place, isSource) ?? known.getOrInsertComputed(name, () => other);
     });
 }

@@ -1,8 +1,6 @@
 /** What stands below the table of `--all`: each warning, refusal, question and risk once, however many rows have it. */
 import { mergeNotes, textsOf, type Note } from '../../core/note.js';
-import { groupBy } from '../../core/group.js';
 import { shellWord } from '../../core/invocation.js';
-import { getOrMake } from '../../core/memo.js';
 import type { Question, Reason } from '../../core/outcome.js';
 import { kindOf, questionKinds } from '../../rewrite/engine/questions/kinds.js';
 import { formatSourceLines } from '../../report/source-lines.js';
@@ -37,13 +35,13 @@ export function collectRemarks(rows: readonly Source[]): readonly Remark[] {
   const asked = rows
     .flatMap((row) => (row.questions ?? []).map((question) => ({ row, text: question.text, question })))
     .toSorted((a, b) => kinds.indexOf(kindOf(a.question.id)) - kinds.indexOf(kindOf(b.question.id)));
-  const byChoices = [...groupBy(asked, ({ question }) => choicesKey(question)).values()].flat();
+  const byChoices = [...Map.groupBy(asked, ({ question }) => choicesKey(question)).values()].flat();
   const limits = rows.flatMap((row) => textsOf(row.notes ?? [], 'limit').map((text) => ({ row, text })));
   const warned = rows.flatMap((row) =>
     (row.notes ?? []).filter(({ kind }) => kind === 'warning' || kind === 'guess').map((each) => ({ ...each, row })),
   );
-  const warnings = [...groupBy(warned, ({ about, text }) => about?.around.join() ?? text).values()].flatMap((same) =>
-    same.map(({ row }) => ({ row, text: mergeNotes(same) })),
+  const warnings = [...Map.groupBy(warned, ({ about, text }) => about?.around.join() ?? text).values()].flatMap(
+    (same) => same.map(({ row }) => ({ row, text: mergeNotes(same) })),
   );
   const refusals = rows.flatMap((row) => {
     const [first, ...more] = row.reasons ?? [];
@@ -67,8 +65,8 @@ export function collectRemarks(rows: readonly Source[]): readonly Remark[] {
 
 function numbered(noun: string, entries: readonly Entry[]): readonly Remark[] {
   // One id has one answer, although its text may quote another call for each handler.
-  const byId = groupBy(entries, ({ question }) => question?.id);
-  const alike = groupBy(entries, ({ text, question }) => {
+  const byId = Map.groupBy(entries, ({ question }) => question?.id);
+  const alike = Map.groupBy(entries, ({ text, question }) => {
     if (question === undefined) return text;
     const shared = byId.get(question.id)?.[0]?.text ?? text;
     return (isGap(question) ? '' : isAboutPublisher(question) ? shared : text) + choicesKey(question);
@@ -103,7 +101,7 @@ export function remarkLines(remarks: readonly Remark[]): readonly string[] {
   for (const remark of remarks) {
     const [question] = remark.questions;
     const key = question === undefined ? remark.noun : choicesKey(question);
-    getOrMake(paragraphs, key, (): Remark[] => []).push(remark);
+    paragraphs.getOrInsertComputed(key, (): Remark[] => []).push(remark);
   }
   const withCode = remarks.filter(({ questions }) => questions[0]?.lines !== undefined);
   const showsCode = withCode.length <= MAX_WITH_CODE;
@@ -142,7 +140,7 @@ function gapLines({ number, rows, questions }: Remark): readonly string[] {
     const cause = oneLine(text).replace(/, which others can observe| Keep that gap\?$/g, '');
     return `${remedies.length === 0 ? '' : ` [${remedies.join(', ')}]`}: ${cause}`;
   };
-  const causes = groupBy([...rows], (row) => (row.questions ?? []).filter(isGap).map(describe).join(''));
+  const causes = Map.groupBy([...rows], (row) => (row.questions ?? []).filter(isGap).map(describe).join(''));
   const choices = new Map(questions.flatMap((each) => each.choices.map(({ value, text }) => [value, text] as const)));
   const remedies = Object.entries(GAP_REMEDIES).filter(([value]) => choices.has(value));
   const general = [...choices].filter(([value]) => !(value in GAP_REMEDIES));

@@ -1,6 +1,5 @@
 import { formatCause, listCauses } from '../../core/causes.js';
 import { listSubjects, mergeNotes, textsOf, toSentence, type Note, type NoteKind } from '../../core/note.js';
-import { groupBy } from '../../core/group.js';
 import { invocation } from '../../core/invocation.js';
 import type { Protection, Question, Reason, RiskList } from '../../core/outcome.js';
 import { CRASH_LEAVES } from '../../core/protection.js';
@@ -129,7 +128,7 @@ function causeLines(rows: readonly Row[]): readonly string[] {
     const [cause] = listCauses(record?.messages.filter((each) => each.protection === protection) ?? []);
     return cause === undefined ? [] : { label, text: `(${protection ?? ''}): ${formatCause(cause)}` };
   });
-  const lines = [...groupBy(entries, ({ text }) => text)].map(([text, own]) =>
+  const lines = [...Map.groupBy(entries, ({ text }) => text)].map(([text, own]) =>
     oneLine(`${listSubjects(own.map(({ label }) => label))} ${text}`),
   );
   return lines.length === 0 ? [] : ['', ...lines, ...(rows.length > 1 ? [AFTER_EARLIER_CHANGES] : [])];
@@ -157,7 +156,7 @@ function listSharedNotes(rows: readonly Row[], kinds: readonly NoteKind[]): read
       notes.filter((each) => each.kind === kind).map((each) => ({ ...each, name: oneLine(label ?? name) })),
     ),
   );
-  const lines = [...groupBy(entries, ({ about, text }) => about?.around.join() ?? text).values()].map(
+  const lines = [...Map.groupBy(entries, ({ about, text }) => about?.around.join() ?? text).values()].map(
     (own) => `${listSubjects([...new Set(own.map(({ name }) => name))])}: ${mergeNotes(own)}`,
   );
   if (lines.some((line) => /\.\w+:\d/.test(line))) lines.push('The line numbers here are from before each change.');
@@ -171,7 +170,7 @@ function describeProtection({ record, protection }: Row): string | undefined {
 function details(row: Row, remarks: readonly Remark[]): string {
   const { status, branch, stackedOn, url, risks, notes = [] } = row;
   const own = remarks.filter(({ rows }) => rows.has(row));
-  const numbers = [...groupBy(own, ({ noun }) => noun)].map(
+  const numbers = [...Map.groupBy(own, ({ noun }) => noun)].map(
     ([noun, each]) => `${noun}${each.length > 1 ? 's' : ''} ${each.map(({ number }) => number).join(' ')}`,
   );
   const parts = [

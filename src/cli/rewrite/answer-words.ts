@@ -1,5 +1,4 @@
 /** Says the answers of a rewrite in words, for a reviewer who has seen neither the questions nor their ids. */
-import { groupBy } from '../../core/group.js';
 import { isHarmless } from '../../rewrite/engine/questions/protection.js';
 import type { Prepared } from '../../rewrite/execute.js';
 
@@ -15,7 +14,7 @@ export function describeAnswers({ answers = {}, followUps }: Prepared): readonly
   const others = Object.entries(answers).filter(
     ([id, value]) => value !== 'as-is' && !noted.some((each) => each.id === id),
   );
-  const lines = [...groupBy(noted, ({ choice }) => choice)].flatMap(([choice, group]) =>
+  const lines = [...Map.groupBy(noted, ({ choice }) => choice)].flatMap(([choice, group]) =>
     group.map(({ question }, at) => `${question} ${at === 0 || choice.length < SAME.length ? choice : SAME}`.trim()),
   );
   return [...new Set([...others.flatMap(([id, value]) => describeWithoutNote(id, value)), ...lines])];

@@ -1,6 +1,5 @@
 /** Renders a rewrite's record for its commit. It names code without line numbers, which the patch makes stale. */
 import type { CitedCode } from '../../core/cited-code.js';
-import { groupBy } from '../../core/group.js';
 import { listMessages } from '../../core/record-words.js';
 import type { MessageRecord, RecordedOption, RewriteRecord } from '../../core/rewrite-record.js';
 import { listSubjects } from '../../core/note.js';
@@ -8,7 +7,9 @@ import { quoteMarkup, type Quote } from '../git/description.js';
 
 /** Returns one line for all messages that fare alike. */
 export function describeMessages({ messages }: RewriteRecord, quote: Quote): readonly string[] {
-  const alike = groupBy(messages, ({ protection, sender, storedBy }) => [protection, sender, storedBy?.name].join());
+  const alike = Map.groupBy(messages, ({ protection, sender, storedBy }) =>
+    [protection, sender, storedBy?.name].join(),
+  );
   return [...alike.values()].flatMap((group) => {
     const [first] = group;
     if (first === undefined) return [];

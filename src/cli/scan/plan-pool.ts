@@ -3,7 +3,6 @@ import { totalmem } from 'node:os';
 import { MessageChannel, receiveMessageOnPort, Worker, type MessagePort } from 'node:worker_threads';
 import type { Config } from '../../core/config.js';
 import type { Finding } from '../../core/finding.js';
-import { groupBy } from '../../core/group.js';
 import { countSpareCores } from '../../frontends/parse-pool.js';
 import type { RewriteVerdict } from '../../plan/checklist.js';
 import { readKeptAnswers } from '../../workspace/answers.js';
@@ -61,7 +60,7 @@ export function plannersFor({ caches }: Workspace, handlers: number): number {
 
 /** One plan covers all findings of a handler. */
 export function groupByHandler(findings: readonly Finding[]): Handlers {
-  return [...groupBy(findings, ({ handler }) => `${handler.file}:${handler.span.start}`).values()];
+  return [...Map.groupBy(findings, ({ handler }) => `${handler.file}:${handler.span.start}`).values()];
 }
 
 export function toVerdicts(findings: readonly Finding[], previewOf: PreviewOf): Verdicts {

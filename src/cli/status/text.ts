@@ -1,6 +1,5 @@
 import { distinctRoutes } from '../../plan/missing-routes.js';
 import { bearsCopies, usesInbox, type Subscriber } from '../../core/finding.js';
-import { groupBy } from '../../core/group.js';
 import { CRASH_LEAVES } from '../../core/protection.js';
 import type { Figures } from '../../ops/figures.js';
 import {
@@ -207,7 +206,7 @@ function coverageLines({ name, file, line: at, unread, inboxJobs }: Subscriber):
 /** The subscribers of other repositories that can receive an event of this one, by scan file. */
 function externalLines({ externalSubscribers, handlers }: ProjectFacts, style: TextStyle): readonly string[] {
   const affected = new Set(handlers.flatMap(({ subscribers }) => subscribers));
-  return [...groupBy(externalSubscribers, ({ scanFile = '' }) => scanFile)].flatMap(([file, all]) => {
+  return [...Map.groupBy(externalSubscribers, ({ scanFile = '' }) => scanFile)].flatMap(([file, all]) => {
     const own = all.filter((subscriber) => affected.has(subscriber));
     const note = uncountedNote(own);
     return [

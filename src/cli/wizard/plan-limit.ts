@@ -1,6 +1,5 @@
 /** Lets the wizard list the handlers and subscribers of a large project before all of them are planned. */
 import type { Subscriber } from '../../core/finding.js';
-import { getOrMake } from '../../core/memo.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import type { Progress } from '../../plan/next.js';
 
@@ -23,7 +22,7 @@ export function limitPlanning(progress: Progress, limit: number): LimitedProgres
         unplanned.add(subject);
         return true;
       }
-      return getOrMake(results, subject, isPossible);
+      return results.getOrInsertComputed(subject, isPossible);
     };
   };
   return { ...progress, unplanned, canRewrite: limited(progress.canRewrite), canInbox: limited(progress.canInbox) };

@@ -3,7 +3,6 @@ import type { SkippedFile } from '../../core/report.js';
 import type { FileFacts } from '../../ir/facts.js';
 import type { Frontend, Reading } from '../../ir/frontend.js';
 import { commonFolders, type ModuleLinks } from '../../ir/modules.js';
-import { groupBy } from '../../core/group.js';
 import { skipIfTooLarge } from '../../ir/readings.js';
 import { buildOf } from '../../workspace/package.js';
 import { readFacts } from './facts.js';
@@ -59,7 +58,7 @@ function syntaxError(file: string, line: number): SkippedFile {
 
 /** Resolves a class or function to the file that declares it. Of several, the nearest wins: each application has its own `App\Kernel`. */
 export function linkDeclarations(files: Iterable<FileFacts>): ModuleLinks {
-  const declared = groupBy(
+  const declared = Map.groupBy(
     [...files].flatMap(({ file, exports }) => exports.map(({ name }) => ({ name, file }))),
     ({ name }) => name,
   );

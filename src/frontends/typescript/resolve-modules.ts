@@ -1,6 +1,6 @@
 import { isBuiltin } from 'node:module';
 import { posix } from 'node:path';
-import { getOrMake, oncePerText } from '../../core/memo.js';
+import { oncePerText } from '../../core/memo.js';
 import { ts } from '../../core/typescript.js';
 import { AT_RUN_TIME, isPath, LAYER, packageName, type ModuleLinks, type ModuleResolver } from '../../ir/modules.js';
 import { isObject, parseLooseJson, readObject, toObject } from '../../workspace/json.js';
@@ -72,18 +72,16 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
       const path = posix.join(directory, specifier);
       // Of the package's inner modules, the analysis needs only the one that defines `transaction`.
       if (path === `${packagePlace.runtime}/scope/explicit/transaction.js`) return path.replace(/js$/, 'ts');
-      return getOrMake(relative, path, () => findFile(find, path));
+      return relative.getOrInsertComputed(path, () => findFile(find, path));
     }
     if (LAYER.test(specifier)) return endingWith(specifier.replace(LAYER, '${}/'), directory);
     const config = configOf(directory);
-    const found = getOrMake(
-      getOrMake(named, config, () => new Map<string, string | null>()),
-      specifier,
-      () => resolveName(specifier, config),
-    );
+    const found = named
+      .getOrInsertComputed(config, () => new Map<string, string | null>())
+      .getOrInsertComputed(specifier, () => resolveName(specifier, config));
     const own = found === null && !isBuiltin(specifier) ? packageAround(directory) : null;
     if (own === null) return found;
-    return getOrMake(aliased, `${own.directory}\0${specifier}`, () =>
+    return aliased.getOrInsertComputed(`${own.directory}\0${specifier}`, () =>
       firstFile(find, specifier.startsWith('#') ? pathsOfImports(own, specifier) : pathsOfAlias(own, specifier)),
     );
   };
@@ -91,14 +89,13 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
   const ofFile = oncePerText((file) => ofFolder(posix.dirname(file)));
   const resolve: ModuleResolver = (specifier, from) =>
     specifier.startsWith(AT_RUN_TIME)
-      ? getOrMake(relative, `${specifier}\0${posix.dirname(from)}`, () => endingWith(specifier, from))
+      ? relative.getOrInsertComputed(`${specifier}\0${posix.dirname(from)}`, () => endingWith(specifier, from))
       : ofFile(from)(specifier);
   const beyond = posix.join(top, '..');
   const isOut = (path: string): boolean => path === beyond || path.startsWith(`${beyond}/`);
   /** Whether a tsconfig of the project inherits from one that is out of reach: a name that no manifest declares may be one of its `paths`. */
   const inheritsFromOutside = (directory: string): boolean =>
-    getOrMake(
-      inheriting,
+    inheriting.getOrInsertComputed(
       directory,
       () =>
         basesOf(workspace, directory).some(isOut) ||

@@ -1,5 +1,4 @@
 import type { WitnessStep } from '../../core/finding.js';
-import { groupBy } from '../../core/group.js';
 import { cut } from '../text.js';
 import { markup, type Markup } from './markup.js';
 
@@ -10,7 +9,7 @@ const [linesBefore, linesAfter, longestLine] = [1, 2, 200];
 
 /** The code around the steps of a witness, file by file, with each step's number in the margin. */
 export function witnessCode(witness: readonly WitnessStep[], linesOf: LinesOf): readonly Markup[] {
-  return [...groupBy(witness, ({ file }) => file)].flatMap(([file, steps]) => {
+  return [...Map.groupBy(witness, ({ file }) => file)].flatMap(([file, steps]) => {
     const lines = linesOf(file);
     return lines === null ? [] : excerpt(file, lines, steps);
   });

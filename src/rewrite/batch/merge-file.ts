@@ -1,5 +1,4 @@
 /** Merges what several rewrites, all planned from the same text, do to one file. */
-import { groupBy } from '../../core/group.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { Span } from '../../core/place.js';
 import { callsIn } from '../../editing/ast.js';
@@ -73,7 +72,7 @@ function applyAll(file: string, before: string, changes: readonly Change[]): str
 
 function listDistinctHunks(changes: readonly Change[]): readonly Hunk[] {
   const all = new Map(changes.flatMap((change) => listHunks(change)).map((hunk) => [hunk.key, hunk]));
-  const alike = groupBy([...all.values()], ({ start, from, to }) =>
+  const alike = Map.groupBy([...all.values()], ({ start, from, to }) =>
     JSON.stringify([start, from, to.filter((line) => !isOffer(line))]),
   );
   return [...alike.values()].map((hunks: readonly Hunk[]) => hunks.reduce(joinOffers));

@@ -2,7 +2,6 @@
  * Takes from several planned rewrites what can be merged ahead of them: the generated files, the offers to recovery, and
  * the wrappers in code that the handlers call. None of that stores a message until a scope runs it.
  */
-import { groupBy } from '../../core/group.js';
 import type { Span } from '../../core/place.js';
 import { REWRITE_CALL } from '../../core/scope-names.js';
 import type { ts } from '../../core/typescript.js';
@@ -48,7 +47,7 @@ export async function findSharedEdits(
     const own = takeShared(rewrite).filter(
       ({ file, after }) => !taken.some((each) => each.file === file && each.after === after),
     );
-    const byFile = groupBy(taken, ({ file }) => file);
+    const byFile = Map.groupBy(taken, ({ file }) => file);
     const results = own.flatMap((change) => mergeFile(change, byFile.get(change.file) ?? []) ?? []);
     if (results.length < own.length) {
       isComplete = false;
@@ -95,7 +94,7 @@ function createFilter(
       if (!isSource(file)) return [];
       if (folders.some((folder) => isInFolder(file, folder))) return change;
       const functions = listOutermostFunctions(projectOf(workspace).source(file));
-      const byFunction = groupBy(
+      const byFunction = Map.groupBy(
         listHunks(change),
         (hunk) => functions.find((fn) => overlaps(rangeOf(fn), hunk.span)) ?? hunk,
       );

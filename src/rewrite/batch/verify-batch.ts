@@ -1,7 +1,6 @@
 /** Verifies many rewrites at the price of one. Only a failure makes it look for those at fault. */
 import type { Analysis } from '../../analysis/analysis.js';
 import { analyseState } from '../../analysis/recent.js';
-import { groupBy } from '../../core/group.js';
 import { lintChanges } from '../../editing/format.js';
 import { checkTypes } from '../../editing/types-check.js';
 import { chainAll, withChanges } from '../../workspace/changes.js';
@@ -91,7 +90,7 @@ export function checkSeriesTypes({ workspace, config, onProgress }: RewriteInput
   const services = resolveServices(workspace, config);
   const [failing, checked] = [new Set<string>(), new Set<string>()];
   const all = chainAll(series);
-  for (const [root, own] of groupBy(all, ({ file }) => serviceOf(services, file)?.root ?? '.')) {
+  for (const [root, own] of Map.groupBy(all, ({ file }) => serviceOf(services, file)?.root ?? '.')) {
     onProgress?.({ phase: 'types', count: 1, total: 1, file: own[0]?.file ?? root });
     const types = checkTypes(workspace, own, root, all);
     if (types === null) continue;

@@ -5,7 +5,7 @@
 import type { Analysis } from '../../analysis/analysis.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { isForOutbox } from '../../core/finding.js';
-import { getOrMake, oncePerObject } from '../../core/memo.js';
+import { oncePerObject } from '../../core/memo.js';
 import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
 import { serviceAt, serviceIn, serviceOf } from '../../workspace/services.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
@@ -26,7 +26,7 @@ export function withHandlerPackages(
   given: Services,
   { result }: Pick<Analysis, 'result'>,
 ): Services {
-  return getOrMake(getCache(result), given, () => {
+  return getCache(result).getOrInsertComputed(given, () => {
     const { findings, subscribers } = result;
     const places = [
       ...findings.filter(isForOutbox).map(({ handler }) => handler),

@@ -4,7 +4,7 @@
  */
 import type { Edit } from '../../core/edit.js';
 import { isStorable } from '../../core/finding.js';
-import { getOrMake, oncePerObject } from '../../core/memo.js';
+import { oncePerObject } from '../../core/memo.js';
 import type { CodemodResult, Question } from '../../core/outcome.js';
 import { keepAssumedJoin } from '../../workspace/joins.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -45,7 +45,7 @@ export function planAfterEdits(
   plan: (findings: HandlerFindings, context: CodemodContext) => Planned,
 ): Planned | null {
   const [{ handler }] = findings;
-  const { workspace, analysis } = getOrMake(editedStates(context.workspace), JSON.stringify(edits), () => {
+  const { workspace, analysis } = editedStates(context.workspace).getOrInsertComputed(JSON.stringify(edits), () => {
     const edited = changed(context.workspace, toChanges(context.workspace, edits));
     return { workspace: edited, analysis: context.analyse(edited) };
   });

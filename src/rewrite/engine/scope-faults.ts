@@ -1,6 +1,5 @@
 /** What `check` finds when it plans a rewritten handler again, in either language. */
 import type { Finding, Handler } from '../../core/finding.js';
-import { groupBy } from '../../core/group.js';
 import { invocation, shellWord } from '../../core/invocation.js';
 import type { Protection } from '../../core/outcome.js';
 import type { Place } from '../../core/place.js';
@@ -95,7 +94,7 @@ export function recheckEach(
   findings: readonly Finding[],
   recheck: (findings: HandlerFindings, context: CodemodContext) => readonly ScopeFault[],
 ): readonly ScopeFault[] {
-  const byHandler = groupBy(findings, ({ handler }) => `${handler.file}:${handler.span.start}`);
+  const byHandler = Map.groupBy(findings, ({ handler }) => `${handler.file}:${handler.span.start}`);
   return [...byHandler.values()].flatMap(([first, ...rest]): readonly ScopeFault[] => {
     if (first === undefined) return [];
     const { handler } = first;

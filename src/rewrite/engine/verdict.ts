@@ -5,7 +5,6 @@
  */
 import type { Advice } from '../../core/advice.js';
 import { adviseAnswer, note, noteAbout, toNote, type GivenNote, type Note } from '../../core/note.js';
-import { getOrMake } from '../../core/memo.js';
 import type { Choice, Question, Reason } from '../../core/outcome.js';
 import { kindOf } from './questions/kinds.js';
 import type { RefusalCode } from './reasons.js';
@@ -22,7 +21,7 @@ class Notes {
 
   /** Adds one note for all subjects of which the same is said. `say` is given their list. */
   addAbout(subject: string, say: (subjects: string) => GivenNote): void {
-    const subjects = getOrMake(this.subjects, toNote(say('')).text, () => new Set<string>());
+    const subjects = this.subjects.getOrInsertComputed(toNote(say('')).text, () => new Set<string>());
     if (subjects.size === 0) this.add(() => noteAbout([...subjects], say));
     subjects.add(subject);
   }
@@ -135,7 +134,7 @@ export class Verdict {
 
   /** Only the first question that gets a choice spells out what it means. */
   private noteAnswer({ id, text }: Question, given: Choice): void {
-    const first = getOrMake(this.explained, given.text, () => ({ id, text }));
+    const first = this.explained.getOrInsertComputed(given.text, () => ({ id, text }));
     const meaning = first.id === id && first.text === text ? given.text : 'As above.';
     const words = /^(?:yes|no)$/.test(given.value)
       ? { choice: `Answer: ${given.value}.`, meaning: given.text }

@@ -74,11 +74,7 @@ function bodyOf({ body }: FunctionNode): readonly ts.Node[] {
 
 /** A pattern that is null is computed. */
 function allows(patterns: readonly (string | null)[], destination: string): boolean {
-  const toSource = (pattern: string): string =>
-    pattern
-      .split(ANY_STRING)
-      .map((part) => part.replace(/\W/g, '\\$&'))
-      .join('[^]*');
+  const toSource = (pattern: string): string => pattern.split(ANY_STRING).map(RegExp.escape).join('[^]*');
   return patterns.some((pattern) => pattern === null || new RegExp(`^${toSource(pattern)}$`).test(destination));
 }
 

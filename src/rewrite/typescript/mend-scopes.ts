@@ -1,7 +1,6 @@
 /** Turns the mends of a service's scopes (see scope/mends.ts) into changes of its code and of its undo records. */
 import type { ServiceConfig } from '../../core/config.js';
 import type { Finding } from '../../core/finding.js';
-import { groupBy } from '../../core/group.js';
 import type { Reason } from '../../core/outcome.js';
 import { ts } from '../../core/typescript.js';
 import { lineOf } from '../../editing/ast.js';
@@ -52,7 +51,7 @@ export async function mendScopes(
     return error === undefined ? mend : { ...mend, ...withoutHold(mend.call, `Its edit would not compile: ${error}`) };
   });
   let undoRecords: readonly Change[] = [];
-  for (const own of groupBy(withoutSharedEdits(mends), ({ findings }) => findings[0]).values()) {
+  for (const own of Map.groupBy(withoutSharedEdits(mends), ({ findings }) => findings[0]).values()) {
     const recorded = recordMend(withChanges(workspace, undoRecords), own[0]?.findings ?? [], await render(code, own));
     undoRecords = chain(undoRecords, recorded);
   }

@@ -1,7 +1,6 @@
 import { type PoolCall } from '../../core/scope-names.js';
 import type { Analysis } from '../../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
-import { groupBy } from '../../core/group.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
 import { contextFor } from '../../rewrite/engine/context.js';
 import { guarded } from '../../rewrite/engine/refusal.js';
@@ -104,7 +103,7 @@ function chooseSites(code: Code): readonly Site[] | string {
 /** A test that cannot be edited stays as it is, and does not keep the service from being joined. */
 function joinTests(code: Code, joined: readonly Site[], call: PoolCall): readonly Change[] {
   const needed = withoutCovered(code, findTestSites(code), joined);
-  return [...groupBy(needed, ({ node }) => fileOf(node)).values()].flatMap((sites) => {
+  return [...Map.groupBy(needed, ({ node }) => fileOf(node)).values()].flatMap((sites) => {
     const verdict = new Verdict({});
     const edits = new ScopeEdits(code, verdict);
     const result = guarded(() => {

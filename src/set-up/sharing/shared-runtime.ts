@@ -1,6 +1,5 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
-import { groupBy } from '../../core/group.js';
 import { projectOf } from '../../editing/project.js';
 import { runtimeKind } from '../../outbox-code/node/runtime-kind.js';
 import { hasCodeFor } from '../../outbox-code/node/variants.js';
@@ -35,7 +34,7 @@ export function shareRuntimes(
   const open = given.filter(
     (each) => canShare(workspace, each) && (wish === undefined ? !hasCode(each) && !sharesRuntime(each) : true),
   );
-  const groups = [...groupBy(open, (service) => runtimeKind(workspace, service)).values()]
+  const groups = [...Map.groupBy(open, (service) => runtimeKind(workspace, service)).values()]
     .flatMap(([first, ...rest]): Group[] => (first === undefined || rest.length === 0 ? [] : [[first, ...rest]]))
     .sort((a, b) => b.length - a.length);
   if (wish !== undefined && groups.length === 0)

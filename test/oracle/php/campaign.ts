@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../src/core/memo.js';
 import { loadPhpParser } from '../../../src/frontends/php/parse.js';
 import { breakRules } from './compare-default-scope.js';
 import { faultsOf, findBrokenRule, type Rule, type Runs } from './compare.js';
@@ -106,7 +105,7 @@ async function check(host: Host, batch: Batch): Promise<Report> {
   const { hasOutages = false, sabotage = (text) => text } = batch;
   const { files, rewrites, baseline, oldBreaks } = await (batch.sabotage === undefined
     ? prepare(host, batch)
-    : getOrMake(sabotaged, JSON.stringify(batch), () => prepare(host, batch)));
+    : sabotaged.getOrInsertComputed(JSON.stringify(batch), () => prepare(host, batch)));
   let comparisons = 2 * baseline.length;
   const failures = new Map<Program, Failure>();
   for (const stage of ['dual-publish', 'outbox-only'] satisfies RewriteStage[]) {

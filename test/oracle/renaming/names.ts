@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import ts from 'typescript';
-import { getOrMake } from '../../../src/core/memo.js';
 import { createRandom } from '../grammar.js';
 
 export type Language = 'typescript' | 'php';
@@ -66,7 +65,7 @@ const forms: readonly ((word: string) => string)[] = [
 
 /** No two names get the same new one, even in another case. `isTaken` rules out those that would change what the code does. */
 export function createNamer(language: Language, seed: number, isTaken: (name: string) => boolean): Namer {
-  const lists = getOrMake(harvested, language, () => readLists(language));
+  const lists = harvested.getOrInsertComputed(language, () => readLists(language));
   const random = createRandom(seed + 0.03125);
   const pick = <T>(choices: readonly T[]): T => choices[Math.floor(random() * choices.length)];
   const names = new Map<string, string>();
@@ -77,5 +76,5 @@ export function createNamer(language: Language, seed: number, isTaken: (name: st
     drawn.add(name.toLowerCase());
     return name;
   };
-  return (name) => getOrMake(names, name, draw);
+  return (name) => names.getOrInsertComputed(name, draw);
 }

@@ -1,7 +1,6 @@
 /** Renames the variables, fields, functions and classes of a generated project. Every statement keeps its line. */
 import path from 'node:path';
 import ts from 'typescript';
-import { getOrMake } from '../../../src/core/memo.js';
 import type { Files } from '../render.js';
 import { createNamer, type Namer } from './names.js';
 
@@ -111,7 +110,9 @@ export function renameProject(files: Files, seed: number, isHook: (name: string)
   const entries = sources.map(({ source, renamed }) => {
     const own = /case-(\d+)/.exec(source.fileName)?.[1];
     const draw =
-      own === undefined ? drawShared : getOrMake(namers, own, () => createNamer('typescript', Number(own), isTaken));
+      own === undefined
+        ? drawShared
+        : namers.getOrInsertComputed(own, () => createNamer('typescript', Number(own), isTaken));
     const text = renamed.reduceRight((rest, node) => {
       const key = keepsKey(node) ? `${node.text}: ` : '';
       return rest.slice(0, node.getStart()) + key + (shared.get(node.text) ?? draw(node.text)) + rest.slice(node.end);

@@ -2,7 +2,6 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { getOrMake } from '../../../src/core/memo.js';
 import { createRepository, valueOf } from '../../cli/repository.js';
 import { outboxify } from '../../cli/in-process.js';
 import { writeReleasedPatches } from '../../cli/released-patch.js';
@@ -58,7 +57,7 @@ async function prepared(files, ...more) {
       expect(await outboxify(args, { cwd: root })).toMatchObject({ code: 0 });
     return root;
   };
-  return committed(copyOfProject(await getOrMake(setUps, JSON.stringify([files, more]), setUp)));
+  return committed(copyOfProject(await setUps.getOrInsertComputed(JSON.stringify([files, more]), setUp)));
 }
 
 const appModule = "import { Module } from '@nestjs/common';\n\n@Module({})\nexport class AppModule {}\n";

@@ -1,5 +1,4 @@
 // Models aggregates that record events and publish them on `commit()`. `heir` is the project's class that extends the library's aggregate.
-import { getOrMake } from '../../../core/memo.js';
 import type { FileFacts } from '../../../ir/facts.js';
 import { keepList, lookAt, ownItems, putInto, replaceList } from '../../domain/lists.js';
 import { UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
@@ -35,8 +34,8 @@ const known = new WeakMap<Program, Map<string, boolean>>();
 export function mayRecordEvents(state: InterpreterState, { heir, module, type }: ExternalValue): boolean {
   const names = state.catalog.type(`${module}:${type}`)?.notes; // the methods that record an event, such as `apply`
   if (heir === undefined || names === undefined) return true;
-  const ofProgram = getOrMake(known, state.program, () => new Map<string, boolean>());
-  const may = getOrMake(ofProgram, classKey(heir), () =>
+  const ofProgram = known.getOrInsertComputed(state.program, () => new Map<string, boolean>());
+  const may = ofProgram.getOrInsertComputed(classKey(heir), () =>
     names.some((name) => isRecordedAnywhere(state, { heir, of: `${module}:${type}` }, name)),
   );
   return may || ownItems(state.lists, listOf(state, heir)).length > 0;

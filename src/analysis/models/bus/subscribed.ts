@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../core/memo.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import { functionKey } from '../../symbols/keys.js';
 import { busState, type CallbackSubscriber } from './state.js';
@@ -7,7 +6,9 @@ import { busState, type CallbackSubscriber } from './state.js';
 export function setSubscriber(state: InterpreterState, key: string, subscriber: CallbackSubscriber): void {
   const { subscribers, subscribed } = busState(state);
   subscribers.set(key, subscriber);
-  getOrMake(subscribed, functionKey(subscriber.value.file, subscriber.value.id), () => new Set<string>()).add(key);
+  subscribed
+    .getOrInsertComputed(functionKey(subscriber.value.file, subscriber.value.id), () => new Set<string>())
+    .add(key);
 }
 
 /** Whether a function is recorded as a subscriber. Its old keys may since have been deleted or reused. */

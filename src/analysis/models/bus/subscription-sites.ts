@@ -1,6 +1,5 @@
 // Keeps every place that subscribes to a broker, so that one whose function is never found can still be listed.
 import type { ArgumentPath } from '../../../adapters/adapter.js';
-import { getOrMake } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import { alternatives } from '../../domain/values.js';
 import { argument, isArgumentPresent } from '../../interpreter/arguments.js';
@@ -24,7 +23,7 @@ const sitesOf = modelState(() => new Map<string, Map<string | null, Subscription
 
 /** A call runs in several contexts, and is read if any of them knows its function. */
 export function noteSite(state: InterpreterState, site: SubscriptionSite): void {
-  const runs = getOrMake(sitesOf(state), spanKey(site.span), () => new Map<string | null, SubscriptionSite>());
+  const runs = sitesOf(state).getOrInsertComputed(spanKey(site.span), () => new Map<string | null, SubscriptionSite>());
   const destination = site.destination?.includes('${}') === true ? null : site.destination;
   if (runs.get(destination)?.unread !== null) runs.set(destination, { ...site, destination });
 }

@@ -2,7 +2,6 @@
 import type { ExternalName } from '../../../adapters/adapter.js';
 import type { Catalog } from '../../../adapters/catalog.js';
 import type { ContextMatcher } from '../../../adapters/wiring.js';
-import { getOrMake } from '../../../core/memo.js';
 import type { Expression, FileFacts, FunctionFact, TypeFact } from '../../../ir/facts.js';
 import { dotted, visitExpression, visitSteps } from '../../../ir/visit.js';
 import { alternatives, externalOf, union, UNKNOWN, type Value } from '../../domain/values.js';
@@ -173,7 +172,7 @@ function contextMember(state: InterpreterState, type: string, name: string): Val
 }
 
 function evaluateDefinition(state: InterpreterState, made: ContextDefinition): Value {
-  const values = getOrMake(definitionValues, state, () => new Map<ContextDefinition, Value>());
+  const values = definitionValues.getOrInsertComputed(state, () => new Map<ContextDefinition, Value>());
   const before = values.get(made);
   if (before !== undefined) return before;
   values.set(made, UNKNOWN); // a cycle ends here

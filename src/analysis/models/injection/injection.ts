@@ -1,7 +1,6 @@
 /** Resolves the values that dependency injection provides. Tokens are looked up by `tokenKey`; a string token's key starts with `"`. */
 import type { ExternalName } from '../../../adapters/adapter.js';
 import type { ContainerMatcher } from '../../../adapters/wiring.js';
-import { getOrMake } from '../../../core/memo.js';
 import type { DecoratorFact, Expression, FunctionFact, TypeFact } from '../../../ir/facts.js';
 import { commonFolders } from '../../../ir/modules.js';
 import { dotted } from '../../../ir/visit.js';
@@ -178,7 +177,7 @@ function factoryArguments(
   const length =
     parameters.at(-1)?.rest === true ? Math.max(...providers.map(({ tokens }) => tokens.length)) : parameters.length;
   return Array.from({ length }, (_, index) =>
-    getOrMake(state.variables, `${functionKey(file, id)}:inject:${index}`, (key) => {
+    state.variables.getOrInsertComputed(`${functionKey(file, id)}:inject:${index}`, (key) => {
       state.variables.set(key, UNKNOWN); // a cycle ends here
       if (isService(state, file, parameters[index]?.type ?? null)) return UNKNOWN;
       return union(

@@ -1,5 +1,4 @@
 import type { Catalog } from '../../../adapters/catalog.js';
-import { getOrMake } from '../../../core/memo.js';
 import type { CallFact, Expression } from '../../../ir/facts.js';
 import { dotted, visitFile } from '../../../ir/visit.js';
 import { functionKey } from '../../symbols/keys.js';
@@ -31,7 +30,7 @@ export function collectProviders(program: Program, catalog: Catalog): Bindings &
       if (token === null) return;
       const [factory, inject] = [keyOfFunction(program, facts.file, property('useFactory')), property('inject')];
       if (factory !== null && inject?.kind === 'array')
-        getOrMake(factories, factory, () => []).push({ file: facts.file, tokens: inject.items });
+        factories.getOrInsertComputed(factory, () => []).push({ file: facts.file, tokens: inject.items });
       for (const [name, use] of USES) {
         const value = property(name);
         if (value !== undefined)

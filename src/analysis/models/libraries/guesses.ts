@@ -2,7 +2,6 @@
 import { isBuiltin } from 'node:module';
 import { harmless } from '../../../adapters/harmless.js';
 import { applies } from '../../../core/heuristic.js';
-import { getOrMake } from '../../../core/memo.js';
 import type { Expression } from '../../../ir/facts.js';
 import { specifierOf } from '../../../ir/modules.js';
 import { changesRows, isStatement, tableOf } from '../../../sql/statements.js';
@@ -226,8 +225,7 @@ const methods = new WeakMap<Program, ReadonlySet<string>>();
 
 /** Whether any class of the project has a method of this name, whose body then shows its effects. */
 function isProjectMethod(state: InterpreterState, name: string): boolean {
-  const names = getOrMake(
-    methods,
+  const names = methods.getOrInsertComputed(
     state.program,
     () =>
       new Set(

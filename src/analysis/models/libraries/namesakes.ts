@@ -1,4 +1,3 @@
-import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import type { FunctionFact } from '../../../ir/facts.js';
@@ -10,7 +9,7 @@ import { isScopeDecorator } from '../../symbols/scope-decorator.js';
 const MAX_NAMESAKES = 3;
 
 const functionsByName = oncePerObject((state: InterpreterState) =>
-  groupBy(
+  Map.groupBy(
     listOwnFiles(state).flatMap(({ file, functions }) =>
       functions
         // Decorated functions are skipped, unless the decorator is our own `@WithOutbox`.

@@ -1,5 +1,4 @@
 /** Finds the writes that fire an ORM hook, to decide whether the hook runs inside a transaction. */
-import { getOrMake } from '../../../core/memo.js';
 import type { WriteEffect } from '../../domain/effects.js';
 import type { Occurrence } from '../../domain/occurrences.js';
 import type { InterpreterState } from '../../interpreter/state.js';
@@ -23,7 +22,10 @@ export function recordWrites(seen: SeenWrites, writes: readonly Occurrence<Write
   for (const write of writes) {
     const [{ effect }, enclosure] = [write, enclosureOf(write)];
     const { file, start, end } = effect.span;
-    getOrMake(seen, `${file}:${start}:${end}:${effect.target ?? ''}:${enclosure}`, () => ({ effect, enclosure }));
+    seen.getOrInsertComputed(`${file}:${start}:${end}:${effect.target ?? ''}:${enclosure}`, () => ({
+      effect,
+      enclosure,
+    }));
   }
 }
 

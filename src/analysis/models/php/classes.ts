@@ -1,5 +1,5 @@
 /** Looks up PHP classes, their ancestors, constants and attributes. Attributes are stored as decorators in the facts. */
-import { getOrMake, oncePerObject } from '../../../core/memo.js';
+import { oncePerObject } from '../../../core/memo.js';
 import type { ClassFact, DecoratorFact, Expression, FieldFact } from '../../../ir/facts.js';
 import { instanceOf } from '../../interpreter/instances.js';
 import type { InstanceValue } from '../../domain/values.js';
@@ -44,7 +44,7 @@ const ancestries = oncePerObject((_program: Program) => new Map<ClassFact, Reado
 /** Returns a class and its base classes, traits and interfaces, by name, nearest first. */
 export function ancestorsOf({ program }: InterpreterState, ref: ClassRef): ReadonlyMap<string, Ancestor> {
   const fact = program.classFact(ref);
-  return getOrMake(ancestries(program), fact, () => {
+  return ancestries(program).getOrInsertComputed(fact, () => {
     const found = new Map<string, Ancestor>();
     const declaration = { file: ref.file, attributes: fact.decorators, constants: fact.fields };
     found.set(fact.qualifiedName ?? '', { name: fact.qualifiedName ?? '', declaration });
@@ -57,7 +57,7 @@ const descendants = oncePerObject((_program: Program) => new Map<string, readonl
 
 /** Returns the concrete classes that extend, implement or use a class, interface or trait. */
 export function findDescendants(state: InterpreterState, name: string): readonly ClassRef[] {
-  return getOrMake(descendants(state.program), name, () =>
+  return descendants(state.program).getOrInsertComputed(name, () =>
     concreteClassesOf(state.program).filter((ref) => nameOf(state, ref) !== name && ancestorsOf(state, ref).has(name)),
   );
 }

@@ -1,5 +1,5 @@
 /** Resolves the services that Symfony's container injects, from the configuration, attributes and autowiring. */
-import { getOrMake, oncePerObject } from '../../../core/memo.js';
+import { oncePerObject } from '../../../core/memo.js';
 import type { ServiceArgument, ServiceDefinition, SymfonySettings } from '../../../ir/symfony-settings.js';
 import type { FunctionFact, ParameterFact } from '../../../ir/facts.js';
 import { external, union, UNKNOWN, type Value } from '../../domain/values.js';
@@ -107,7 +107,7 @@ const injected = modelState(() => new Map<FunctionFact, readonly Value[]>());
 export function injectArguments(state: InterpreterState, file: string, fact: FunctionFact): readonly Value[] | null {
   const { classId } = fact;
   if (classId === null) return null;
-  return getOrMake(injected(state), fact, () => {
+  return injected(state).getOrInsertComputed(fact, () => {
     const className = nameOf(state, { file, id: classId });
     const { services } = settingsOf(state, file);
     const definition = services.get(className) ?? [...services.values()].find((each) => each.className === className);

@@ -1,4 +1,3 @@
-import { getOrMake } from '../../../core/memo.js';
 import type { Node } from '../../domain/effects.js';
 import type { Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
@@ -37,7 +36,7 @@ export function deliver(
   const nodes = collect(frame, () => {
     for (const { value } of listeners) refs.push(invoke(state, frame, value, listenerCall, isGuess).ref);
   });
-  const known = getOrMake(busState(state).deliveries, spanKey(spanOf(frame.file, call.fact)), () => []);
+  const known = busState(state).deliveries.getOrInsertComputed(spanKey(spanOf(frame.file, call.fact)), () => []);
   const destination = shortName(subject);
   const earlier = known.find((each) => each.destination === destination);
   if (earlier === undefined) known.push({ destination, listeners: refs, isTransactional });

@@ -1,5 +1,4 @@
 /** Records whether each Symfony Messenger `$bus->dispatch(…)` sends its message to a transport or handles it in the process. */
-import { getOrMake } from '../../../core/memo.js';
 import type { CallFact, Expression, FileFacts, FunctionFact } from '../../../ir/facts.js';
 import { expressionsBelow } from '../../../ir/visit.js';
 import type { Node } from '../../domain/effects.js';
@@ -25,7 +24,9 @@ export function outcomeOf(nodes: readonly Node[]): Outcome {
 
 /** Records the outcome of a dispatch in one calling context. */
 export function noteDispatch(state: InterpreterState, { file }: Frame, { fact }: Call, outcome: Outcome): void {
-  getOrMake(outcomesByCall(state), fact, () => ({ file, outcomes: new Set<Outcome>() })).outcomes.add(outcome);
+  outcomesByCall(state)
+    .getOrInsertComputed(fact, () => ({ file, outcomes: new Set<Outcome>() }))
+    .outcomes.add(outcome);
 }
 
 /** Returns every Messenger dispatch, with the outcome `not-run` if the interpreter never reached it. */

@@ -1,7 +1,6 @@
 /** Models how Symfony, Doctrine and bundles call entry points, with the flushes and transactions around them. */
 import { apiPlatform, flushOf } from '../../../adapters/symfony-bundles.js';
 import type { Entry } from '../../../core/finding.js';
-import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import type { FunctionFact } from '../../../ir/facts.js';
@@ -40,7 +39,7 @@ const LIFECYCLE: ReadonlyMap<string, 'before' | 'inside' | 'after'> = new Map([
 ]);
 
 const byFunction = (listeners: ReadonlyMap<string, readonly Listener[]>): ReadonlyMap<string, readonly Listener[]> =>
-  groupBy([...listeners.values()].flat(), ({ value }) => functionKey(value.file, value.id));
+  Map.groupBy([...listeners.values()].flat(), ({ value }) => functionKey(value.file, value.id));
 const handlersByFunction = oncePerObject((state: InterpreterState) => byFunction(messageHandlersOf(state)));
 const listenersByFunction = oncePerObject((state: InterpreterState) => byFunction(eventListenersOf(state)));
 

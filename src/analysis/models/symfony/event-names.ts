@@ -34,7 +34,7 @@ export function isSpecific(name: string): boolean {
 
 /** True if a name, with its holes as wildcards, matches `subject`, the event name that a listener is registered for. */
 export function matchesPartialName(name: string, subject: string): boolean {
-  const pieces = name.split(HOLE).map((piece) => piece.replace(/[^\w]/g, '\\$&'));
+  const pieces = name.split(HOLE).map(RegExp.escape);
   return new RegExp(`^${pieces.join('.*')}$`).test(subject);
 }
 

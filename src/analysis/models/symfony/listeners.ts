@@ -1,5 +1,4 @@
 /** Finds Symfony's message handlers and event listeners from their service tags, which come from configuration, attributes or interfaces. */
-import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import type { ServiceTag } from '../../../ir/symfony-settings.js';
 import type { Expression, FunctionFact, TypeFact } from '../../../ir/facts.js';
@@ -45,7 +44,7 @@ function findListeners(
     return ofClass.filter((each, index) => !ofClass.some((other, at) => at > index && isSame(each, other)));
   });
   // Priority orders the listeners of one subject only: those of a message's class run before those of its interfaces.
-  return groupBy(
+  return Map.groupBy(
     all.toSorted((a, b) => priorityOf(b) - priorityOf(a)),
     ({ subject }) => subject,
   );

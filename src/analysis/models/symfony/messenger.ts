@@ -1,6 +1,4 @@
 /** Models Symfony Messenger: a dispatched message is handled at once (`sync`), or sent to a transport, which is a publish. */
-import { groupBy } from '../../../core/group.js';
-import { getOrMake } from '../../../core/memo.js';
 import { DEFAULT_STAMPS_PROVIDER, shortName } from '../../../ir/php.js';
 import type { SymfonySettings } from '../../../ir/symfony-settings.js';
 import type { Node, PublishEffect } from '../../domain/effects.js';
@@ -119,7 +117,7 @@ function routedArms(dispatch: Dispatch, classes: readonly MessageClass[]): reado
   });
   const possible = widened.flat().filter((each, at, all) => all.findIndex(({ name }) => name === each.name) === at);
   // Classes guessed from a declared type share one publish per destination.
-  const groups = groupBy(possible, (each) => (each.isGuess ? destinationsFor(each).join() : each.name));
+  const groups = Map.groupBy(possible, (each) => (each.isGuess ? destinationsFor(each).join() : each.name));
   const arms = [...groups.values()].map((group) =>
     destinationsFor(group[0] as MessageClass).flatMap((destination) =>
       destination === 'sync' ? handleOneOf(dispatch, group) : send(dispatch, group, destination),
@@ -205,13 +203,13 @@ function send(
   const { state, frame, call, bus, envelope } = dispatch;
   const { parts, queued } = messengerState(state);
   for (const handler of classes.flatMap((each) => handlersFor(dispatch, each)))
-    getOrMake(queued, handler, () => new Set<string>()).add(bus);
+    queued.getOrInsertComputed(handler, () => new Set<string>()).add(bus);
   const soleClass = classes.length === 1 ? classes[0]?.name : undefined;
   return toPublish(frame, call, {
     bus: MESSENGER,
     transport,
     destination: soleClass === undefined ? null : shortName(soleClass),
-    part: soleClass === undefined ? 0 : getOrMake(parts, soleClass, () => parts.size + 1),
+    part: soleClass === undefined ? 0 : parts.getOrInsertComputed(soleClass, () => parts.size + 1),
     messageClasses: classes.map(({ name, ancestors }) => ({ name, ancestors: [...ancestors.keys()] })),
     route: { ...NO_ROUTE, client: bus },
     event: envelope.event,

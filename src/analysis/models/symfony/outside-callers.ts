@@ -1,6 +1,5 @@
 /** Finds PHP methods that a library, a template or configuration may call, so that not all their callers are known. */
 import type { FunctionRef } from '../../../core/finding.js';
-import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import type { DecoratorFact, FunctionFact } from '../../../ir/facts.js';
 import { shortName } from '../../../ir/php.js';
@@ -28,7 +27,7 @@ const KNOWN_ATTRIBUTE =
 const ENTRY_ATTRIBUTE = /\\(?:Route|AsCronTask|AsPeriodicTask|AsCommand)$/;
 
 const byFunction = (listeners: ReadonlyMap<string, readonly Listener[]>): ReadonlyMap<string, readonly Listener[]> =>
-  groupBy([...listeners.values()].flat(), ({ value }) => functionKey(value.file, value.id));
+  Map.groupBy([...listeners.values()].flat(), ({ value }) => functionKey(value.file, value.id));
 const handlersIn = oncePerObject((state: InterpreterState) => byFunction(messageHandlersOf(state)));
 const listenersIn = oncePerObject((state: InterpreterState) => byFunction(eventListenersOf(state)));
 

@@ -1,5 +1,4 @@
 /** Records the message classes passed at each call site, such as `OrderPlaced` in `$port->publish(new OrderPlaced())`. */
-import { getOrMake } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import { union } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
@@ -21,8 +20,7 @@ export function enableClassRecording(state: InterpreterState): void {
 
 export function notePassedClasses(state: InterpreterState, frame: Frame, call: Call): void {
   if (!passedClasses(state).isNeeded || call.args.length === 0) return;
-  const known = getOrMake(
-    passedClasses(state).classes,
+  const known = passedClasses(state).classes.getOrInsertComputed(
     spanKey(spanOf(frame.file, call.fact)),
     () => new Set<string>(),
   );

@@ -1,6 +1,5 @@
 /** Computes the Symfony service tags of a class, which register it as a handler or listener. */
 import { isCoveredBy } from '../../../core/glob.js';
-import { getOrMake } from '../../../core/memo.js';
 import type { ServiceTag } from '../../../ir/symfony-settings.js';
 import type { DecoratorFact, Expression } from '../../../ir/facts.js';
 import { modelState } from '../../interpreter/model-state.js';
@@ -45,7 +44,10 @@ const tagCache = modelState(() => new Map<string, readonly ServiceTag[]>());
 
 /** Returns the tags that a class has as a service: from the configuration, its attributes and its interfaces. */
 export function tagsOf(state: InterpreterState, ref: ClassRef): readonly ServiceTag[] {
-  return getOrMake(tagCache(state), classKey(ref), () => [...configuredTags(state, ref), ...attributeTags(state, ref)]);
+  return tagCache(state).getOrInsertComputed(classKey(ref), () => [
+    ...configuredTags(state, ref),
+    ...attributeTags(state, ref),
+  ]);
 }
 
 /** Returns the tags from service definitions, `resource:` and `_instanceof` entries, `#[AutoconfigureTag]` and known interfaces. */

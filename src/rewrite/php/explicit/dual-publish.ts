@@ -5,7 +5,6 @@
  *   $bus->dispatch($placed);
  */
 import { transactionsOf } from '../../../core/finding.js';
-import { groupBy } from '../../../core/group.js';
 import { note } from '../../../core/note.js';
 import type { CodemodResult, Protection } from '../../../core/outcome.js';
 import { weakestOf } from '../../../core/protection.js';
@@ -69,7 +68,7 @@ export function planExplicit(state: Plan, findings: HandlerFindings, keepsWork =
       'publish-not-found',
       `The write and the publish of ${describeSubject(state)} are not statements of one method.`,
     );
-  const dispatches = [...groupBy(findings, ({ publish }) => anchorOf(code, handler, publish) ?? handler.node)]
+  const dispatches = [...Map.groupBy(findings, ({ publish }) => anchorOf(code, handler, publish) ?? handler.node)]
     .map(([call, own]) => readDispatch(plan, call, own))
     .toSorted((a, b) => a.call.start - b.call.start);
   guardTransactions(plan, handler, dispatches);

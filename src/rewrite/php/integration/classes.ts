@@ -4,7 +4,6 @@
  * consumers need not know the application's classes. `OrderPlacedMapping` converts between the two.
  */
 import { createHash } from 'node:crypto';
-import { getOrMake } from '../../../core/memo.js';
 import type { NewFile } from '../../../core/outcome.js';
 import { shortName } from '../../../ir/php.js';
 import { joinPath } from '../../../workspace/paths.js';
@@ -25,7 +24,7 @@ export function renderIntegrationEvent(code: PhpCode, message: string): readonly
       .map((type) => [shortName(type), type]),
   );
   const nameFor = (type: string): string => {
-    if (getOrMake(imports, shortName(type), () => type) === type) return shortName(type);
+    if (imports.getOrInsertComputed(shortName(type), () => type) === type) return shortName(type);
     return `\\${type}`;
   };
   const messageName = nameFor(message);

@@ -5,7 +5,6 @@
  */
 import type { Analysis } from '../../../analysis/analysis.js';
 import { transactionsOf, type ResolvedCall, type TransactionSite } from '../../../core/finding.js';
-import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import { isSameSpan } from '../../../core/place.js';
 import { sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
@@ -31,7 +30,7 @@ import { describeSubject, type Plan, type ScopePlan } from './plan-state.js';
 
 /** The call graph reversed: the calls of each function, keyed by its file and end offset. */
 const callsByCallee = oncePerObject((analysis: Analysis) =>
-  groupBy(
+  Map.groupBy(
     [...analysis.calls()].flatMap((call) =>
       [
         ...(call.callee.kind === 'project' ? call.callee.functions : []),

@@ -3,7 +3,6 @@
  * barrier is a step before which it has to commit, because others could notice the open transaction: the request in
  * `$em->flush(); $http->request(…); $bus->dispatch(…);`.
  */
-import { groupBy } from '../../../core/group.js';
 import { sourceOf } from '../../../frontends/php/syntax.js';
 import { findBlindReads } from '../rules/blind-reads.js';
 import { needsOwnTransaction } from '../rules/connection.js';
@@ -203,7 +202,7 @@ function findHiddenReleases(plan: ScopePlan): readonly TraceStep[] {
   const inMiddleware = findMiddlewareRelease(plan);
   const locks = steps.filter(({ kind, frame }) => kind === 'lock' && frame.caller !== null);
   if (locks.length === 0 && inMiddleware === undefined) return [];
-  const locksByRoot = groupBy(locks, (lock) => rootOf(lock).node);
+  const locksByRoot = Map.groupBy(locks, (lock) => rootOf(lock).node);
   const lastByRoot = new Map(steps.map((step) => [rootOf(step).node, step]));
   return steps.filter(isWrite).flatMap((write) => {
     const root = rootOf(write);

@@ -3,7 +3,6 @@
  * holds its last write uncommitted until the message is stored.
  */
 import { MAILER, type Finding, type Write } from '../../../core/finding.js';
-import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import { isSameSpan } from '../../../core/place.js';
 import type { PhpNode } from '../../../frontends/php/syntax.js';
@@ -308,7 +307,7 @@ function findHeldWrites(
   const isUnstored = position === 'between' && !isToOwnDatabase(plan, publish);
   if (isUnstored || pairing.isApart === true) return [];
   const candidates = earlier.filter((write) => write === earlier.at(-1) || isPaired(write));
-  const byRoot = new Map(groupBy(candidates, (write) => rootOf(write).node));
+  const byRoot = new Map(Map.groupBy(candidates, (write) => rootOf(write).node));
   // The scope includes the call of the publish in any case.
   byRoot.delete(rootOf(publish).node);
   if (byRoot.size === 0) return [];

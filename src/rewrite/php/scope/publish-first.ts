@@ -4,7 +4,6 @@
  * The publish goes before the first statement with such a call, so that it passes as little as it can. Publishes keep
  * their order. The scope is then planned on the moved code (see ../../engine/publish-first.ts).
  */
-import { groupBy } from '../../../core/group.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { moveLinesUp, type PlacedStatement } from '../../engine/moved-lines.js';
 import { CANNOT_MOVE, type PublishMove } from '../../engine/questions/protection.js';
@@ -36,7 +35,7 @@ export function planPublishFirst(plan: ScopePlan, messages: readonly MessageProt
     const previous = listSiblings(node).findLast(({ end }) => end <= node.start);
     return { previousEnd: previous?.end ?? (node.parent?.start ?? 0) + 1, start: node.start, end: node.end };
   };
-  const edits = [...groupBy(moves, ({ target }) => target)].map(([target, own]) => {
+  const edits = [...Map.groupBy(moves, ({ target }) => target)].map(([target, own]) => {
     const publishes = own.map(({ publish }) => publish).toSorted((one, other) => one.start - other.start);
     return moveLinesUp(file.path, file.text, toPlaced(target), publishes.map(toPlaced));
   });

@@ -4,7 +4,6 @@
  * (`commitSoFar()`), or wait for the final one (`afterCommit()`). The user decides, unless the call only reads.
  */
 import { createHash } from 'node:crypto';
-import { groupBy } from '../../../core/group.js';
 import type { Choice } from '../../../core/outcome.js';
 import { sourceOf } from '../../../frontends/php/syntax.js';
 import { PHP_COMMIT_BEFORE, PHP_INSIDE, phpAfterChoice, phpExternalText } from '../../engine/questions/calls.js';
@@ -29,7 +28,7 @@ export function checkExternalCalls(plan: ScopePlan): void {
   const calls = plan.steps.filter(
     (each) => (each.kind === 'external' || each.kind === 'lock') && catchAround(each) === undefined,
   );
-  const groups = groupBy(calls, (step) => callName(rootOf(step)));
+  const groups = Map.groupBy(calls, (step) => callName(rootOf(step)));
   // The calls after an uncommitted write before which no commit can go.
   const withoutCommitPoint = new Map<string, readonly TraceStep[]>();
   for (const [name, group] of groups) {

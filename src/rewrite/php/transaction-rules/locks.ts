@@ -3,7 +3,6 @@
  * write would commit only after the release, and the next holder of the lock would not see it. A lock is also released
  * when its object is destroyed, so the second half of this file follows the variable that holds it.
  */
-import { getOrMake } from '../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { findMiddlewareRelease } from '../rules/lock-middleware.js';
 import type { ScopePlan } from '../rules/plan-state.js';
@@ -33,7 +32,7 @@ export function checkLocks(plan: ScopePlan): void {
   const markers = new Map<PhpNode, boolean>();
   const isRelease = (step: TraceStep): boolean =>
     step.kind === 'unlock' ||
-    (step.kind === 'external' && getOrMake(markers, step.node, () => removesMarker(plan, step)));
+    (step.kind === 'external' && markers.getOrInsertComputed(step.node, () => removesMarker(plan, step)));
   const release =
     steps.find((step) => isRelease(step) && followsCommit(steps, step) && !holdsNoWrite(steps, step)) ??
     findMiddlewareRelease(plan);

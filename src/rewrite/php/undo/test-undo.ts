@@ -3,7 +3,6 @@
  * `new OrderService($em, new InMemoryOutbox())` becomes `new OrderService($em)` again.
  */
 import { applyEdits, type Edit } from '../../../core/edit.js';
-import { groupBy } from '../../../core/group.js';
 import { sourceOf } from '../../../frontends/php/syntax.js';
 import { generatedClassName } from '../../../outbox-code/common/php-application.js';
 import { classFile, type Placed } from '../../../outbox-code/common/php-layout.js';
@@ -41,7 +40,7 @@ export function removeDoubles(
     const index = parametersOf(findMethod(owner, '__construct') ?? owner.node).findIndex(
       (each) => nameOf(owner.file, each) === `$${name}`,
     );
-    for (const [path, sites] of groupBy(findConstructions(project, owner), (site) => site.file.path)) {
+    for (const [path, sites] of Map.groupBy(findConstructions(project, owner), (site) => site.file.path)) {
       const edits = sites.flatMap((site) =>
         index < 0 ? removeSetterCall(site, name) : removeArgument(site, name, index),
       );

@@ -3,7 +3,7 @@
  * may never call the callback that gets the `store`, while the original publish stood behind it.
  */
 import { findSpecifiers } from '../../../core/import-specifiers.js';
-import { getOrMake, oncePerObject } from '../../../core/memo.js';
+import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isSource, isTestFile, type Project } from '../../../editing/project.js';
 import type { Code } from '../reading/code/code.js';
@@ -30,7 +30,7 @@ export function findMockingTest(code: Code, file: string, calls: readonly ts.Cal
 function mocksCall(code: Code, test: string, call: ts.CallExpression): boolean {
   const { project } = code;
   const text = project.text(test) ?? '';
-  const name = (methodOf(call) || call.expression.getText()).replace(/\W/g, '\\$&');
+  const name = RegExp.escape(methodOf(call) || call.expression.getText());
   const member = String.raw`(?<![\w$])${name}`;
   const mocksMember = new RegExp(
     [
@@ -96,7 +96,7 @@ const mapImporters = oncePerObject((project: Project): ReadonlyMap<string, reado
       ([, specifier = '']) => project.resolve(specifier, file) ?? [],
     );
     for (const target of [...importsOf(project, { file, text }), ...replaced]) {
-      getOrMake(importers, target, () => []).push(file);
+      importers.getOrInsertComputed(target, () => []).push(file);
       loaded.add(target);
     }
   }

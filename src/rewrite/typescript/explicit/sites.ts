@@ -2,7 +2,6 @@
  * Divides a handler's publishes into sites. A site becomes one `outboxEvent`: its messages are stored in one
  * transaction, and one `send` follows that commit.
  */
-import { getOrMake } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isAsync, isInside, statementOf } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
@@ -48,7 +47,7 @@ export function listSites(state: FormState, sends: readonly Send[]): readonly Si
   for (const send of sends) {
     const head = findHead(state, send);
     if (head === null) continue;
-    const site = getOrMake(sites, head.head, () => ({ ...head, sends: [] }));
+    const site = sites.getOrInsertComputed(head.head, () => ({ ...head, sends: [] }));
     if (site.frame !== head.frame || (site.around === null) !== (head.around === null))
       refuse('several-publishes', `The publishes around ${describe(head.head)} cannot share one 'send'.`);
     site.sends.push(send);

@@ -7,7 +7,6 @@
  * Once a scope delays the commit, the eviction comes before it, and another request could cache the old row again. A
  * filler is a function that loads rows into such a cache.
  */
-import { getOrMake } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isAssignment, type FunctionNode, enclosingFunction, findIn, isFunctionNode } from '../../../editing/ast.js';
 import { outlineOf, assignmentsOf } from '../../../editing/outline.js';
@@ -103,7 +102,7 @@ function createSearch(code: Code, skipped: readonly ts.Node[]): Search {
   const wrappersByCall = new Map<ts.Node, Set<ts.Node>>();
   const isFirstVisit = (call: ts.Node, fn: ts.Node): boolean => {
     const passesCallback = ts.isCallExpression(call) && call.arguments.some(isFunctionNode);
-    const visited = passesCallback ? getOrMake(wrappersByCall, call, () => new Set<ts.Node>()) : seen;
+    const visited = passesCallback ? wrappersByCall.getOrInsertComputed(call, () => new Set<ts.Node>()) : seen;
     if (visited.has(fn)) return false;
     visited.add(fn);
     return true;

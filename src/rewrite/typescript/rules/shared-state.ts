@@ -8,7 +8,6 @@
  * The search lists writes and accesses to shared state as events, in execution order and through calls. It then
  * classifies each access after a write by the accesses before that write.
  */
-import { groupBy } from '../../../core/group.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, type FunctionNode } from '../../../editing/ast.js';
 import type { Code } from '../reading/code/code.js';
@@ -161,7 +160,7 @@ class EventReader {
  * something else, and state that it both reads and fills is a cache.
  */
 function eventsForCaller(events: readonly Event[]): readonly Event[] {
-  const byState = groupBy(
+  const byState = Map.groupBy(
     events.filter((event) => event.kind === 'access'),
     ({ access }) => access.state,
   );

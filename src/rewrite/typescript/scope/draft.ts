@@ -6,7 +6,7 @@
  * cached per handler. A scope holds a write if it keeps it uncommitted until the message is stored.
  */
 import { transactionsOf, type Finding, type Write } from '../../../core/finding.js';
-import { getOrMake, oncePerPair } from '../../../core/memo.js';
+import { oncePerPair } from '../../../core/memo.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { isAsync, isInside, type FunctionNode } from '../../../editing/ast.js';
@@ -286,7 +286,7 @@ function toDraft(reading: TracedRegion, findings: HandlerFindings): Draft {
   const hasWrites = holdsWrites(findings);
   const moveVerdict = new Verdict(fullState.code.context.answers);
   if ('list' in region) checkMovable(region, moveVerdict, isThenCallback(region.fn));
-  const plan = getOrMake(plans, hasWrites, () => {
+  const plan = plans.getOrInsertComputed(hasWrites, () => {
     try {
       return planSteps(fullState, chooseSends(reading, hasWrites), hasWrites);
     } catch (error) {

@@ -8,7 +8,6 @@
  * part with a gap, an outside call between the last write and the publish, may be split again (split-at-gap.ts).
  */
 import type { Finding } from '../../../core/finding.js';
-import { groupBy } from '../../../core/group.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import type { Code } from '../reading/code/code.js';
@@ -37,7 +36,7 @@ export function chooseParts(code: Code, fn: FunctionNode, findings: HandlerFindi
 function divide(code: Code, fn: FunctionNode, findings: HandlerFindings): readonly Part[] | null {
   // A publish that follows no write gets a negative key, by its own position.
   const nearestWrite = (finding: Finding): number => startsOf(code, fn, [finding])[0] ?? -1 - endOf(fn, finding);
-  const groups = [...groupBy([...findings], nearestWrite).values()].flatMap(toList);
+  const groups = [...Map.groupBy([...findings], nearestWrite).values()].flatMap(toList);
   const followWrites = findings.every((each) => nearestWrite(each) >= 0);
   const whole = groups.length > 1 && followWrites ? tryWhole(code, fn, findings) : null;
   if (whole !== null) return [whole];

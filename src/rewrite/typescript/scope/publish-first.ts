@@ -8,7 +8,6 @@
  * The publish goes before the first statement with such a call, so that it passes as little as it can. Publishes keep
  * their order. The scope is then planned on the moved code (see ../../planner.ts).
  */
-import { groupBy } from '../../../core/group.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside, isStatementList, statementOf, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { declaredNames, referencedNames } from '../../../editing/scope.js';
@@ -61,7 +60,7 @@ export function planPublishFirst(handler: FunctionNode, gaps: readonly Gap[]): P
     (each) => each !== null,
   );
   if (objection !== undefined) return objection;
-  const edits = [...groupBy(moves, ({ target }) => target)].map(([target, own]) => {
+  const edits = [...Map.groupBy(moves, ({ target }) => target)].map(([target, own]) => {
     const publishes = own.map(({ publish }) => publish).toSorted((one, other) => one.pos - other.pos);
     // Without semicolons, a line that begins with a bracket continues the one before.
     if (/^[([`]/.test(target.getText()) && !publishes.every((each) => /[;}]$/.test(each.getText()))) return null;

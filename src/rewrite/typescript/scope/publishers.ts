@@ -2,7 +2,7 @@
  * Reads a publisher: a function that leads to a send. Its call can be stored in place of the message, and recovery then
  * calls the function again. The live call is the original, so what is read here only informs the owner and the runtime.
  */
-import { getOrMake, oncePerObject } from '../../../core/memo.js';
+import { oncePerObject } from '../../../core/memo.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import {
@@ -96,13 +96,13 @@ export const findPublisher = oncePerView((code, call: ts.CallExpression): Publis
   if (!isPromised && !(functions.length === 0 ? kind === 'returned' : functions.every(returnsPromise))) return null;
   if (functions.length === 0 && resolved.deliveries !== undefined) return null;
   const key = JSON.stringify(functions.map(rangeOf));
-  return getOrMake(knownPublishers(code.view), key, () => readPublisher(code, functions));
+  return knownPublishers(code.view).getOrInsertComputed(key, () => readPublisher(code, functions));
 });
 
 /** True for a listener that does more than send, and whose call recovery could repeat with the arguments of an emit. */
 export function canStoreListener(code: Code, fn: FunctionNode, emit: ts.CallExpression): boolean {
   if ([...listGivenValues(code, emit), ...fn.parameters].some((each) => isUnstorable(code, each))) return false;
-  const publisher = getOrMake(knownPublishers(code.view), JSON.stringify([rangeOf(fn)]), () =>
+  const publisher = knownPublishers(code.view).getOrInsertComputed(JSON.stringify([rangeOf(fn)]), () =>
     readPublisher(code, [fn]),
   );
   return (

@@ -7,7 +7,6 @@
  *
  * A part is one planned scope.
  */
-import { groupBy } from '../../../core/group.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
@@ -38,7 +37,7 @@ export function splitAtGap(code: Code, fn: FunctionNode, part: Part): readonly P
   // Only a scope around the write stores the messages of its hooks.
   if (listHookSends(part.draft.state).length > 0) return null;
   const ordered = part.findings.toSorted((one, other) => endOf(fn, one) - endOf(fn, other));
-  const publishes = [...groupBy(ordered, (finding) => endOf(fn, finding)).values()].flatMap(toList);
+  const publishes = [...Map.groupBy(ordered, (finding) => endOf(fn, finding)).values()].flatMap(toList);
   const head = findProtectedHead(code, fn, publishes.slice(0, countCandidates(fn, part, publishes)));
   const withGap = part.draft.coverage.messages.filter(({ send }) => part.protections.get(send.step) === 'gap');
   const protectedCount = part.protections.size - withGap.length;

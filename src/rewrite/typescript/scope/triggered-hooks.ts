@@ -1,5 +1,5 @@
 /** Lists the ORM hooks that a query runs. A hook belongs to its model; where either model is unknown, it may run. */
-import { getOrMake, oncePerObject, oncePerPair } from '../../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, lineOf, walk, type FunctionNode } from '../../../editing/ast.js';
 import { mayGuess } from '../../engine/guesses.js';
@@ -134,7 +134,7 @@ export function listReadHooks(code: Code, read: QueryStep): readonly FunctionNod
   return hooks.filter((hook) => {
     const reach = reachOf(code, read, hook);
     if (reach !== 'unknown') return reach !== 'none';
-    return !getOrMake(knownOtherModels(code, hook), read.node, () => namesOtherModel(code, hook, read));
+    return !knownOtherModels(code, hook).getOrInsertComputed(read.node, () => namesOtherModel(code, hook, read));
   });
 }
 

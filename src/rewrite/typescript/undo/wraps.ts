@@ -40,12 +40,11 @@ function withWraps(hunk: Hunk, sources: readonly Hunk[]): Hunk {
   for (const [wrap, inner = '', next = ''] of wraps.values()) {
     const wordEnd = /\w$/.test(next) ? String.raw`(?![\w$])` : '';
     // The wrapped expression in the old lines, where the same member or bracket follows it.
-    const plain = new RegExp(String.raw`(?<![\w$.])${escape(inner)}(?=\s*${escape(next)}${wordEnd})`, 'g');
+    const plain = new RegExp(
+      String.raw`(?<![\w$.])${RegExp.escape(inner)}(?=\s*${RegExp.escape(next)}${wordEnd})`,
+      'g',
+    );
     to = to.replace(plain, () => wrap);
   }
   return to === original ? hunk : { ...hunk, to: to.split('\n') };
-}
-
-function escape(text: string): string {
-  return text.replace(/[^\w\s]/g, String.raw`\$&`);
 }

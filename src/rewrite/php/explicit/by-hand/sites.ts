@@ -1,6 +1,5 @@
 /** Pairs the dispatches of a handler with their writes, for its task. */
 import type { Finding } from '../../../../core/finding.js';
-import { groupBy } from '../../../../core/group.js';
 import { isSameSpan } from '../../../../core/place.js';
 import type { PhpNode } from '../../../../frontends/php/syntax.js';
 import type { Quote } from '../../../engine/hand-task.js';
@@ -55,7 +54,7 @@ export function readSites(plan: ScopePlan, handler: Located): readonly TaskSite[
   const publishes = dispatches.map(({ publish }) => publish);
   const barriers = findBarriers(plan, publishes).filter(({ index }) => Number.isInteger(index));
   const sorted = dispatches.toSorted((a, b) => a.publish.index - b.publish.index);
-  return [...groupBy(sorted, findWrite)].map(([write, own]) => {
+  return [...Map.groupBy(sorted, findWrite)].map(([write, own]) => {
     const isBetween = (step: TraceStep): boolean =>
       write !== undefined && leadsTo(write, step) && own.some(({ publish }) => leadsTo(step, publish));
     return { write, dispatches: own, work: barriers.filter(isBetween) };

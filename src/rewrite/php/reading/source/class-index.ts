@@ -1,5 +1,4 @@
 /** Narrows down, from their text alone, which files have to be parsed to find a class or its children. */
-import { getOrMake } from '../../../../core/memo.js';
 
 /** Each list is in the order of the files, and may name too many. */
 export interface ClassIndex {
@@ -48,6 +47,6 @@ function matchAt(pattern: RegExp, text: string, index: number): RegExpExecArray 
 }
 
 function add(index: Map<string, string[]>, name: string, path: string): void {
-  const paths = getOrMake(index, name, (): string[] => []);
+  const paths = index.getOrInsertComputed(name, (): string[] => []);
   if (paths.at(-1) !== path) paths.push(path);
 }

@@ -4,7 +4,6 @@
  * variable goes in and comes out, and writes the edits.
  */
 import type { Edit } from '../../../../core/edit.js';
-import { groupBy } from '../../../../core/group.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import type { Range } from '../../../../ir/facts.js';
 import type { Verdict } from '../../../engine/verdict.js';
@@ -61,7 +60,7 @@ export function planCaptures(
 ): Captures {
   const { file, fn } = region;
   const mentions = mentionsIn(file, fn, takesReference);
-  const byName = groupBy(mentions, ({ name }) => name);
+  const byName = Map.groupBy(mentions, ({ name }) => name);
   const names = new Set(mentions.filter(({ node }) => contains(region, node)).map(({ name }) => name));
   const crossings = [...names].map((name) =>
     crossingOf(region, new Variable(file, fn, name, byName.get(name) ?? []), verdict),

@@ -2,7 +2,6 @@
  * Finds the functions that take a parameter by reference, as `function add(array &$lines)` and `sort($lines)` do. A
  * call of one may change its argument, so a closure around that call has to capture the variable with `&`.
  */
-import { groupBy } from '../../../../core/group.js';
 import { oncePerObject } from '../../../../core/memo.js';
 import { findAll, isFunction, nameOf, parametersOf, type PhpFile } from './nodes.js';
 import { isTestFile, type PhpProject } from './project.js';
@@ -35,7 +34,7 @@ export const referenceTakers = oncePerObject((project: PhpProject): TakesReferen
     .filesMentioning('&')
     .filter((path) => !isTestFile(path) && mayTake(project.text(path)))
     .flatMap((path) => project.file(path) ?? []);
-  const own = groupBy(marked.flatMap(takersIn), ([name]) => name);
+  const own = Map.groupBy(marked.flatMap(takersIn), ([name]) => name);
   return (name, { position, isOfFunction }) => {
     // A closure has no name, and neither has a call through a variable.
     const names = name === '' ? ['', '__invoke'] : [name.toLowerCase()];

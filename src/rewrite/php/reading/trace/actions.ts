@@ -6,7 +6,6 @@
  */
 import { findBundleWrite, QUERY_SETTER } from '../../../../adapters/symfony-bundles.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
-import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { opensDefaultScope } from '../../../../ir/php.js';
 import { mayGuess } from '../../../engine/guesses.js';
@@ -92,7 +91,7 @@ export function actionsIn(
       .reverse();
     return { node, effects, runners, guard: around.find(isGuard), isInLoop: around.some(isLoop) };
   };
-  return getOrMake(actions(code), statements, () =>
+  return actions(code).getOrInsertComputed(statements, () =>
     findAll(statements, mayBeAction, ({ type }) => type === 'declaration_list')
       .toSorted((a, b) => a.end - b.end || b.start - a.start)
       .flatMap(toAction),

@@ -4,7 +4,7 @@
  * frame.
  */
 import type { FunctionRef, ResolvedCall } from '../../../../core/finding.js';
-import { getOrMake, oncePerObject } from '../../../../core/memo.js';
+import { oncePerObject } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
 import {
@@ -33,8 +33,8 @@ const callees = new WeakMap<PhpNode, Map<string | null, readonly Located[]>>();
 
 /** Returns the functions that a call of the project's code may run. */
 export function calleesOf(code: PhpCode, caller: Level): readonly Located[] {
-  const known = getOrMake(callees, caller.node, () => new Map<string | null, readonly Located[]>());
-  return getOrMake(known, isOnThis(caller) ? caller.frame.self : null, () => {
+  const known = callees.getOrInsertComputed(caller.node, () => new Map<string | null, readonly Located[]>());
+  return known.getOrInsertComputed(isOnThis(caller) ? caller.frame.self : null, () => {
     const callee = code.resolved(caller)?.callee;
     return locateAll(code, caller, callee?.kind === 'project' ? callee.functions : []);
   });

@@ -8,8 +8,7 @@ import {
   type Finding,
   type ResolvedCall,
 } from '../../../../core/finding.js';
-import { groupBy } from '../../../../core/group.js';
-import { getOrMake, oncePerObject, oncePerPair, oncePerText } from '../../../../core/memo.js';
+import { oncePerObject, oncePerPair, oncePerText } from '../../../../core/memo.js';
 import type { Span } from '../../../../core/place.js';
 import { readSymfonySettings } from '../../../../frontends/symfony/read-settings.js';
 import type { SymfonySettings } from '../../../../ir/symfony-settings.js';
@@ -29,13 +28,13 @@ const sharedBy = oncePerObject((analysis: Analysis) => {
   const unpaired = otherPublishes(analysis.result).filter(
     (each) => !isNotification(each) && (each.reason === 'no-write' || each.reason === 'exclusive-branches'),
   );
-  const byFile = groupBy([...analysis.calls()], ({ span }) => span.file);
+  const byFile = Map.groupBy([...analysis.calls()], ({ span }) => span.file);
   return {
     calls: oncePerText(
       (file) => new Map(byFile.get(file)?.map((call) => [`${call.span.start}:${call.span.end}`, call])),
     ),
     buses: new Map([...publishes, ...unpaired].map(({ span, bus }) => [spanKey(span), bus])),
-    findings: groupBy(findings, ({ publish }) => spanKey(publish.span)),
+    findings: Map.groupBy(findings, ({ publish }) => spanKey(publish.span)),
     messages: new Set(publishes.flatMap(({ messageClasses = [] }) => messageClasses)),
     services: new Map<string, { readonly project: PhpProject; readonly settings: SymfonySettings }>(),
   };
@@ -48,7 +47,7 @@ export class PhpCode {
 
   constructor(readonly context: CodemodContext) {
     const { analysis, workspace, service } = context;
-    const shared = getOrMake(sharedBy(analysis).services, service.root, (root) => ({
+    const shared = sharedBy(analysis).services.getOrInsertComputed(service.root, (root) => ({
       project: new PhpProject(workspace, root, analysis.facts),
       settings: readSymfonySettings(workspace, root),
     }));
@@ -102,7 +101,7 @@ export class PhpCode {
 export function oncePerService<V>(make: (code: PhpCode) => V): (code: PhpCode) => V {
   const known = oncePerPair((_: PhpProject, _guesses: string) => new WeakMap<Workspace, V>());
   return (code) =>
-    getOrMake(known(code.project, code.context.disabledGuesses?.join() ?? ''), code.context.workspace, () =>
+    known(code.project, code.context.disabledGuesses?.join() ?? '').getOrInsertComputed(code.context.workspace, () =>
       make(code),
     );
 }

@@ -1,5 +1,4 @@
 /** Tells Doctrine's entities from other classes. */
-import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
 import type { PhpClass } from '../source/project.js';
@@ -7,7 +6,7 @@ import type { PhpCode } from './code.js';
 
 /** Whether Doctrine maps a class: by an attribute, an annotation or a mapping file. */
 export function isEntity(code: PhpCode, owner: PhpClass): boolean {
-  return getOrMake(answers, owner.node, () => isMapped(code, owner));
+  return answers.getOrInsertComputed(owner.node, () => isMapped(code, owner));
 }
 
 const answers = new WeakMap<PhpNode, boolean>();

@@ -3,7 +3,6 @@
  * `save($order, flush: false)`, the flush in `if ($flush) { $em->flush(); }` does not count. A frame's `flags` are the
  * parameters that are known to be true or false in it.
  */
-import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import {
   ancestorsOf,
@@ -20,9 +19,9 @@ import type { TraceFrame } from './steps.js';
 
 /** Returns the parameters that a call fixes to `true` or `false`, as in `save($order, flush: false)`. */
 export function flagsOf(callee: Located, call: Located, outer: TraceFrame['flags']): TraceFrame['flags'] {
-  const known = getOrMake(passed, call.node, () => new Map<PhpNode, readonly Passed[]>());
+  const known = passed.getOrInsertComputed(call.node, () => new Map<PhpNode, readonly Passed[]>());
   let flags: Map<string, boolean> | undefined;
-  for (const [name, given] of getOrMake(known, callee.node, () => readPassed(callee, call))) {
+  for (const [name, given] of known.getOrInsertComputed(callee.node, () => readPassed(callee, call))) {
     const value = typeof given === 'string' ? outer.get(given) : given;
     if (value !== undefined && !changedVariables(callee).has(name)) (flags ??= new Map()).set(name, value);
   }

@@ -2,7 +2,6 @@
  * Infers the class of the message that a call such as `$bus->dispatch($message)` sends. If `$message` is a parameter,
  * the class comes from the caller, so one helper can send a different class in each of its runs.
  */
-import { getOrMake } from '../../../../core/memo.js';
 import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { SEND_EMAIL_MESSAGE } from '../../../../ir/php.js';
 import { argumentValues, parameterNames, type Located } from '../source/nodes.js';
@@ -27,7 +26,7 @@ const sources = new WeakMap<PhpNode, (readonly Source[])[]>();
  */
 export function messageClass(code: PhpCode, level: Level, index: number): string | null {
   const { frame, file, node } = level;
-  const known = getOrMake(sources, node, (): (readonly Source[])[] => []);
+  const known = sources.getOrInsertComputed(node, (): (readonly Source[])[] => []);
   const classes = (known[index] ??= readSources(code, level, index)).map(({ variable, type }) => {
     if (variable === null || frame.caller === null) return type;
     const position = parameterNames({ file, node: frame.fn }).indexOf(variable);

@@ -1,5 +1,4 @@
 /** Finds the project's code that runs around or after a handler: Messenger middleware, and listeners of its end. */
-import { getOrMake } from '../../../../core/memo.js';
 import { findAll, nameOf, type Located } from '../source/nodes.js';
 import { classesIn, findMethod, namesIn, type PhpClass } from '../source/project.js';
 import { oncePerService, type PhpCode } from './code.js';
@@ -65,7 +64,7 @@ const LATER_EVENTS = {
 
 /** Returns the methods of the classes that listen to the end of a message's handling, or of a request. */
 export function listenersAfter(code: PhpCode, what: keyof typeof LATER_EVENTS): readonly Located[] {
-  return getOrMake(laterListeners(code), what, () => findListeners(code, LATER_EVENTS[what]));
+  return laterListeners(code).getOrInsertComputed(what, () => findListeners(code, LATER_EVENTS[what]));
 }
 
 const laterListeners = oncePerService(() => new Map<string, readonly Located[]>());

@@ -7,8 +7,7 @@
  *
  * The result is followed through variables, helpers and operators, up to the tests and loops that it reaches.
  */
-import { groupBy } from '../../../../core/group.js';
-import { getOrMake, oncePerObject } from '../../../../core/memo.js';
+import { oncePerObject } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { isJump } from '../source/flow.js';
 import {
@@ -51,10 +50,10 @@ const actionsByFrame = oncePerObject((steps: Steps) => {
   const ways = actions.flatMap((step) =>
     levelsOf(step).map((level, depth, all) => ({ step, level, callee: all[depth + 1]?.frame })),
   );
-  return groupBy(ways, ({ level }) => level.frame);
+  return Map.groupBy(ways, ({ level }) => level.frame);
 });
 
-const stepsByNode = oncePerObject((steps: Steps) => groupBy(steps, ({ node }) => node));
+const stepsByNode = oncePerObject((steps: Steps) => Map.groupBy(steps, ({ node }) => node));
 
 const variablesIn = oncePerObject((node: PhpNode) => findAll([node], isVariable));
 
@@ -67,7 +66,7 @@ export function decidesSomething(steps: Steps, read: TraceStep, isLookUp: boolea
   const seen = new Map<PhpNode, Set<Use['meaning']>>();
   const ends = new Set<Next>();
   for (const use of uses) {
-    const meanings = getOrMake(seen, use.node, () => new Set());
+    const meanings = seen.getOrInsertComputed(use.node, () => new Set());
     if (meanings.has(use.meaning)) continue;
     meanings.add(use.meaning);
     if (seen.size > MAX_USES) return true;

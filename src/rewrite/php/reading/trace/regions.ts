@@ -6,7 +6,7 @@ import {
   type TransactionSite,
   type Write,
 } from '../../../../core/finding.js';
-import { oncePerObject, getOrMake } from '../../../../core/memo.js';
+import { oncePerObject } from '../../../../core/memo.js';
 import { isSameSpan, isWithin, type Span } from '../../../../core/place.js';
 import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { isExclusive } from '../source/flow.js';
@@ -174,7 +174,7 @@ const groupOpenings = oncePerObject((survey: readonly TraceStep[]) => {
   for (const step of survey) {
     const [outermost] = step.transactions;
     if (outermost !== undefined)
-      getOrMake(openings, rootOf(step).node, () => new Set<PhpNode>()).add(rootOf(outermost).node);
+      openings.getOrInsertComputed(rootOf(step).node, () => new Set<PhpNode>()).add(rootOf(outermost).node);
   }
   return openings;
 });

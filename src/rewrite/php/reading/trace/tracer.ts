@@ -4,7 +4,6 @@
  * are the calls, such as `wrapInTransaction`, that run it in a transaction.
  */
 import type { Finding } from '../../../../core/finding.js';
-import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { refuse } from '../../../engine/refusal.js';
 import { ancestorsOf, bodyOf, describe, nameOf, type Located } from '../source/nodes.js';
@@ -293,7 +292,7 @@ class Tracer {
   }
 
   private runsOf(fn: PhpNode, situation: Situation): Runs {
-    const all = getOrMake(this.traced, fn, (): Runs[] => []);
+    const all = this.traced.getOrInsertComputed(fn, (): Runs[] => []);
     let runs = all.find((each) => isSame(each.situation, situation));
     if (runs === undefined) all.push((runs = { situation, count: 0, left: [] }));
     return runs;

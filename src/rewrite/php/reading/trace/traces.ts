@@ -2,7 +2,7 @@
  * The entry points for tracing, with a cache and a budget. Surveys are cached across handlers. The rewrite of each
  * handler has its own `PhpCode`, and is refused when its traces cost too much.
  */
-import { getOrMake, oncePerObject } from '../../../../core/memo.js';
+import { oncePerObject } from '../../../../core/memo.js';
 import { Refusal } from '../../../../editing/refusal.js';
 import type { PhpNode } from '../../../../frontends/php/syntax.js';
 import { bodyOf, type Located } from '../source/nodes.js';
@@ -28,7 +28,7 @@ export function traceRegion(code: PhpCode, region: Region): readonly TraceStep[]
 
 /** What the whole body of a function does, or that of a `catch` or `finally`. */
 export function traceBody(code: PhpCode, fn: Located): readonly TraceStep[] {
-  return getOrMake(usedBy(code).surveys, fn.node, () => charge(code, fn, sharedSurvey(code, fn)));
+  return usedBy(code).surveys.getOrInsertComputed(fn.node, () => charge(code, fn, sharedSurvey(code, fn)));
 }
 
 /**

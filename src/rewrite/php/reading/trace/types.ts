@@ -1,6 +1,4 @@
 /** Infers the class of an expression from the declarations and assignments near it. */
-import { groupBy } from '../../../../core/group.js';
-import { getOrMake } from '../../../../core/memo.js';
 import { classNameOf } from '../../../../frontends/php/names.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import {
@@ -26,7 +24,7 @@ export const ENVELOPE = 'Symfony\\Component\\Messenger\\Envelope';
 
 /** Returns the class of an expression where a declaration or a `new` nearby shows it, else null. */
 export function classOf(project: PhpProject, place: Located): string | null {
-  return getOrMake(known, place.node, () => findClassOf(project, place));
+  return known.getOrInsertComputed(place.node, () => findClassOf(project, place));
 }
 
 const known = new WeakMap<PhpNode, string | null>();
@@ -116,7 +114,7 @@ export const listContents = oncePerNode(({ file, node }): readonly PhpNode[] => 
 });
 
 const assignmentsIn = oncePerNode(({ file, node }) =>
-  groupBy(
+  Map.groupBy(
     findAll([node], ({ type }) => type === 'assignment_expression'),
     (each) => sourceOf(file, fieldOf(each, 'left')),
   ),

@@ -3,7 +3,6 @@
  * call may be in another class than the handler, which then gets the outbox injected too.
  */
 import type { Edit } from '../../../../core/edit.js';
-import { groupBy } from '../../../../core/group.js';
 import { fieldOf } from '../../../../frontends/php/syntax.js';
 import { clientRouteClass } from '../../../../outbox-code/symfony/client-route.js';
 import { Injector } from '../edits/injection.js';
@@ -28,7 +27,7 @@ interface Home {
  */
 export function rewriteClientCalls(plan: Plan, all: readonly ClientCall[], home: Home): readonly Edit[] {
   const calls = [...new Map(all.filter(({ route }) => route !== null).map((call) => [call.node, call])).values()];
-  return [...groupBy(calls, (call) => classAround(call)?.name)].flatMap(([name, group]) => {
+  return [...Map.groupBy(calls, (call) => classAround(call)?.name)].flatMap(([name, group]) => {
     const first = group[0] as ClientCall;
     if (name === home.name) return group.flatMap((call) => rewriteCall(plan, call, home));
     const otherClass = {

@@ -5,7 +5,6 @@
  */
 import type { Edit } from '../../../../core/edit.js';
 import { isOnMessenger, type Finding } from '../../../../core/finding.js';
-import { groupBy } from '../../../../core/group.js';
 import { note } from '../../../../core/note.js';
 import { isSameSpan } from '../../../../core/place.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
@@ -69,7 +68,7 @@ export function findStoredCalls(plan: ScopePlan): StoredCalls {
   const bus = publishes[0]?.bus ?? '';
   if (publishes.length > 0 && steps.length === 0) refuseClient(plan, `The call of '${bus}' was not found`);
   const [portCalls, clientCalls]: [PortCall[], ClientCall[]] = [[], []];
-  for (const group of groupBy(steps, (step) => rootOf(step).node).values()) {
+  for (const group of Map.groupBy(steps, (step) => rootOf(step).node).values()) {
     const root = rootOf(group[0] as TraceStep);
     // Try the call as a port on a scratch verdict, so that its refusals count only if the port is chosen.
     const trial = new Verdict({});

@@ -3,7 +3,6 @@
  * `new OrderService($em, new InMemoryOutbox())`, or is followed by a setter call if the class got a setter.
  */
 import type { Edit } from '../../../../core/edit.js';
-import { getOrMake } from '../../../../core/memo.js';
 import type { NewFile } from '../../../../core/outcome.js';
 import { nameScopeAt } from '../../../../frontends/php/names.js';
 import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
@@ -49,8 +48,7 @@ export function passDoubles(plan: Plan, sites: readonly Construction[], injectio
     const tried = editWith((type) => type);
     if (tried === null) uneditable.push(site);
     if (tried === null || tried.length === 0) return [];
-    const own = getOrMake(
-      imports,
+    const own = imports.getOrInsertComputed(
       `${file.path}:${nameScopeAt(file, node.start).start}`,
       () => new Imports(file, node.start),
     );

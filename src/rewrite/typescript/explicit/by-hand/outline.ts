@@ -1,7 +1,6 @@
 /** Reads the writes and publishes that a task is about, from the findings and the syntax alone, so for any handler. */
 import type { CitedCode } from '../../../../core/cited-code.js';
 import type { Finding, Write } from '../../../../core/finding.js';
-import { groupBy } from '../../../../core/group.js';
 import { isSameSpan, isWithin, type Span } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { callsIn, findIn, findNode, isFunctionNode, isInside, isStatementList } from '../../../../editing/ast.js';
@@ -62,7 +61,7 @@ export function readSites(code: Code, findings: readonly Finding[]): readonly Ta
   const announcing = pairs.filter(
     ({ publish, way, write }) => !isOnlyAfterError(publish, way) && !isBeforeRollback(publish, write),
   );
-  const byWrite = groupBy(announcing.length > 0 ? announcing : pairs, ({ writeCall }) => writeCall);
+  const byWrite = Map.groupBy(announcing.length > 0 ? announcing : pairs, ({ writeCall }) => writeCall);
   return [...byWrite.values()].flatMap((all) =>
     all.slice(0, 1).map(({ write, way, writeCall }) => ({
       write,

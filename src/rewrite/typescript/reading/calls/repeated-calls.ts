@@ -10,7 +10,7 @@
  * that still has it.
  */
 import { isForOutbox, type Publish } from '../../../../core/finding.js';
-import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { isSameSpan } from '../../../../core/place.js';
 import type { ScanResult } from '../../../../core/report.js';
 import { ts } from '../../../../core/typescript.js';
@@ -72,7 +72,7 @@ function clientTypeOf(code: Code, call: ts.CallExpression): string {
  * cannot be captured.
  */
 export function findPublishWrapper(code: Code, call: ts.CallExpression, trace: TraceApart): Repeated | null {
-  return getOrMake(knownWrappers(code.view), call, () => readWrapper(code, call, trace));
+  return knownWrappers(code.view).getOrInsertComputed(call, () => readWrapper(code, call, trace));
 }
 
 const knownWrappers = oncePerObject((_: Code['view']) => new Map<ts.Node, Repeated | null>());

@@ -9,7 +9,6 @@
  * `StandIn.kind` says what is returned: an imitation of a 'job', a truthy 'success', an 'invented' value that the real
  * answer need not have, or 'nothing' (`undefined`).
  */
-import { getOrMake } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, enclosingFunction, isDiscarded, isFunctionNode } from '../../../../editing/ast.js';
 import { isTestFile } from '../../../../editing/project.js';
@@ -95,7 +94,7 @@ export class ResultWalk {
    */
   follow(node: ts.Node, at: TraceFrame, position: ResultPosition): void {
     const { parent } = node;
-    const seen = getOrMake(this.seen, node, () => new Set<string>());
+    const seen = this.seen.getOrInsertComputed(node, () => new Set<string>());
     const key = `${position.as} ${position.lists} ${position.isField === true} ${at.site?.end ?? ''}`;
     if (seen.has(key) || isDiscarded(node)) return;
     seen.add(key);

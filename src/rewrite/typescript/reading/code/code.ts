@@ -7,8 +7,7 @@
  */
 import type { Analysis } from '../../../../analysis/analysis.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
-import { groupBy } from '../../../../core/group.js';
-import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import type { Span } from '../../../../core/place.js';
 import type { ts } from '../../../../core/typescript.js';
 import { findCall, findFunction, type FunctionNode } from '../../../../editing/ast.js';
@@ -41,17 +40,17 @@ const API_MODULES = [
   'explicit/transaction',
 ];
 
-const callsByFile = oncePerObject((analysis: Analysis) => groupBy([...analysis.calls()], ({ span }) => span.file));
+const callsByFile = oncePerObject((analysis: Analysis) => Map.groupBy([...analysis.calls()], ({ span }) => span.file));
 
 const callsByEnd = oncePerPair((analysis: Analysis, file: string) =>
-  groupBy(callsByFile(analysis).get(file) ?? [], ({ span }) => span.end),
+  Map.groupBy(callsByFile(analysis).get(file) ?? [], ({ span }) => span.end),
 );
 
 const callersByCallee = oncePerObject((analysis: Analysis) => {
   const edges = [...analysis.calls()].flatMap((call) =>
     call.callee.kind === 'project' ? call.callee.functions.map(({ span }) => ({ call, callee: span })) : [],
   );
-  return groupBy(edges, ({ callee }) => callee.file);
+  return Map.groupBy(edges, ({ callee }) => callee.file);
 });
 
 /** Returns a memoized function from a call node to the analysis's record of it, or null if there is none. */
@@ -84,7 +83,7 @@ const viewsOf = oncePerObject((_: Project) => oncePerPair((_analysis: Analysis, 
  */
 export function oncePerView<Key, Fact>(find: (code: Code, key: Key) => Fact): (code: Code, key: Key) => Fact {
   const factsOf = oncePerObject((_: object) => new Map<Key, Fact>());
-  return (code, key) => getOrMake(factsOf(code.view), key, () => find(code, key));
+  return (code, key) => factsOf(code.view).getOrInsertComputed(key, () => find(code, key));
 }
 
 /** The project's syntax trees, joined with what the analysis knows about their calls. */

@@ -74,7 +74,7 @@ export interface Compared<Value> {
   readonly comparisons: number;
 }
 
-/** Like `getOrMake`, for work that compares steps. Each reuse counts them again, so that the cache decides no refusal. */
+/** Like `getOrInsertComputed`, for work that compares steps. Each reuse counts them again, so that the cache decides no refusal. */
 export function getOrCompare<Key, Value>(
   table: Map<Key, Compared<Value>>,
   key: Key,

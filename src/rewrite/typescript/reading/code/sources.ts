@@ -1,6 +1,6 @@
 /** Lists and searches a service's production source files: no tests, tooling or generated code. */
 import { findSpecifiers } from '../../../../core/import-specifiers.js';
-import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import type { ts } from '../../../../core/typescript.js';
 import { walk } from '../../../../editing/ast.js';
 import { isSource, isTestFile, type Project } from '../../../../editing/project.js';
@@ -33,7 +33,7 @@ const knownImports = oncePerObject((_: Project) => new Map<string, readonly stri
 
 /** Returns the files of the project that a source loads at run time. */
 export function importsOf(project: Project, { file, text }: Source): readonly string[] {
-  return getOrMake(knownImports(project), file, () =>
+  return knownImports(project).getOrInsertComputed(file, () =>
     findSpecifiers(text.replace(/^(?:im|ex)port type [^'"=;]*['"].*/gm, '')).flatMap(
       (specifier) => project.resolve(specifier, file) ?? [],
     ),
@@ -71,7 +71,7 @@ const matchesOf = oncePerObject((_: readonly Source[]) => new Map<string, readon
 /** Returns the sources whose text has a string or matches a pattern. */
 export function sourcesWith(code: Code, mention: RegExp | string): readonly Source[] {
   const sources = sourcesOf(code);
-  return getOrMake(matchesOf(sources), `${typeof mention} ${String(mention)}`, () =>
+  return matchesOf(sources).getOrInsertComputed(`${typeof mention} ${String(mention)}`, () =>
     sources.filter(({ text }) => (typeof mention === 'string' ? text.includes(mention) : text.search(mention) >= 0)),
   );
 }
@@ -138,8 +138,8 @@ export function oncePerService<Key, Fact>(find: (code: Code, key: Key) => Fact):
   const factsOf = oncePerObject((_: Project) => new Map<string, Map<Key, Fact>>());
   return (code, key) => {
     const name = `${code.context.service.name} ${String(code.hasLibraries)}`;
-    const facts = getOrMake(factsOf(code.project), name, () => new Map<Key, Fact>());
-    return getOrMake(facts, key, () => find(code, key));
+    const facts = factsOf(code.project).getOrInsertComputed(name, () => new Map<Key, Fact>());
+    return facts.getOrInsertComputed(key, () => find(code, key));
   };
 }
 

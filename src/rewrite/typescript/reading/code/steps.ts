@@ -6,7 +6,7 @@
  * parents is the call stack that leads to the step.
  */
 import { citeCode, formatCode, type CitedCode } from '../../../../core/cited-code.js';
-import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import type { Span } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { isInside, lineOf, statementOf, unwrap, type FunctionNode } from '../../../../editing/ast.js';
@@ -176,7 +176,7 @@ export function callerOf({ frame: { parent, site } }: Level): Level | null {
 /** Returns the nodes around a level's node, innermost first, up to its function or the region. */
 export function ancestorsOf({ frame: { fn, statements }, node }: Level): readonly ts.Node[] {
   if (statements === undefined) return ancestorsInFunction(fn, node);
-  return getOrMake(ancestorsInRegion(statements), node, () => listAncestors(fn, node, statements));
+  return ancestorsInRegion(statements).getOrInsertComputed(node, () => listAncestors(fn, node, statements));
 }
 
 const ancestorsInFunction = oncePerPair((fn: ts.Node, node: ts.Node) => listAncestors(fn, node, []));

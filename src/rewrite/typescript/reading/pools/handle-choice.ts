@@ -1,6 +1,5 @@
 /** Chooses the object that set-up registers as the database, if the service makes no pool that can be wrapped. */
 import type { ResolvedCall } from '../../../../core/finding.js';
-import { groupBy } from '../../../../core/group.js';
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { findNode } from '../../../../editing/ast.js';
@@ -57,7 +56,7 @@ export function suggestPool(code: Code): string | null {
 
 /** Returns the uses of each object, first those of the one with the most dual writes. */
 const rankUses = oncePerService((code, _: null): readonly (readonly Use[])[] =>
-  [...groupBy(listUses(code), ({ key }) => key).values()].sort(
+  [...Map.groupBy(listUses(code), ({ key }) => key).values()].sort(
     (one, other) => countWrites(other) - countWrites(one) || other.length - one.length,
   ),
 );
@@ -67,7 +66,7 @@ function countWrites(uses: readonly Use[]): number {
 }
 
 function onePerPlace(sources: readonly HandleSource[], path: string): readonly HandleSource[] {
-  const byPlace = groupBy(sources, ({ kind, holder }) => (kind === 'imported' ? holder.getSourceFile() : holder));
+  const byPlace = Map.groupBy(sources, ({ kind, holder }) => (kind === 'imported' ? holder.getSourceFile() : holder));
   return [...byPlace.values()].flatMap(([source]) => (source === undefined ? [] : { ...source, path }));
 }
 

@@ -121,7 +121,7 @@ function toAssignedSource(value: ts.Node): HandleSource | null {
 
 /** Returns the variables that hold what a package's functions and classes make. */
 const listResultsOf = oncePerService((code, module: string): readonly HandleSource[] =>
-  findInSources(code, new RegExp(module.replace(/\W/g, '\\$&')), ts.isCallOrNewExpression)
+  findInSources(code, new RegExp(RegExp.escape(module)), ts.isCallOrNewExpression)
     .filter(
       (call) => packageExportOf(code, call.expression)?.module === module && !call.getText().startsWith('require'),
     )

@@ -4,7 +4,6 @@
  *     @InjectEntityManager('reports') manager
  *     @Inject(MANAGER) manager   // { provide: MANAGER, useExisting: getEntityManagerToken('reports') }
  */
-import { getOrMake } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn } from '../../../../editing/ast.js';
 import { oncePerView, type Code } from '../code/code.js';
@@ -19,7 +18,9 @@ const TOKEN_GETTER = /\bget(\w+)Token\b/;
 
 /** Returns 'default', the source text of a name, or undefined if no injection shows the connection of a query's root. */
 export function findInjectedConnection(code: Code, orm: OrmRewriter, root: ts.Node): string | undefined {
-  return getOrMake(knownConnections(code, orm), root, () => readConnection(code, orm, root) ?? null) ?? undefined;
+  return (
+    knownConnections(code, orm).getOrInsertComputed(root, () => readConnection(code, orm, root) ?? null) ?? undefined
+  );
 }
 
 const knownConnections = oncePerView((_code, _orm: OrmRewriter) => new Map<ts.Node, string | null>());

@@ -8,7 +8,6 @@
  * root has to be wrapped: `enlist(db)`.
  */
 import { CALLBACK_PARAMETER } from '../../../../analysis/heuristics/control-flow.js';
-import { getOrMake } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, findNode, isFunctionNode, isInside, unwrap } from '../../../../editing/ast.js';
 import { findVariable, isReference } from '../../../../editing/scope.js';
@@ -49,7 +48,7 @@ export function readQuery(code: Code, chain: Chain, frame: TraceFrame, verdict: 
   const type = links[0].type ?? '';
   const isSession =
     orm.tasks === undefined ? orm.sessions?.test(type) === true : mayBeTaskConnection(code, receiver, frame);
-  const query = getOrMake(knownQueries(code, isSession), chain, () => classifyQuery(code, chain, isSession));
+  const query = knownQueries(code, isSession).getOrInsertComputed(chain, () => classifyQuery(code, chain, isSession));
   if (query === 'unsupported') {
     refuseUnsupported(verdict, node, findUnsupportedLink(code, chain));
     return null;

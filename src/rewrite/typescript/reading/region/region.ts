@@ -8,7 +8,7 @@
  * breaking anything, such as an early exit, a connection that is released later, or a type narrowing.
  */
 import { transactionsOf, type Finding, type ResolvedCall, type Write } from '../../../../core/finding.js';
-import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { isWithin, type Span } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import {
@@ -210,7 +210,9 @@ const findEntry = oncePerPair((handler: FunctionNode, effect: Write | Finding['p
  */
 function findInBody(handler: FunctionNode, span: Span): ts.Node | null {
   if (!isWithin(span, rangeOfBody(handler))) return null;
-  return getOrMake(knownNodes(handler), `${span.start}:${span.end}`, () => findNode(handler.getSourceFile(), span));
+  return knownNodes(handler).getOrInsertComputed(`${span.start}:${span.end}`, () =>
+    findNode(handler.getSourceFile(), span),
+  );
 }
 
 const knownNodes = oncePerObject((_handler: FunctionNode) => new Map<string, ts.Node | null>());

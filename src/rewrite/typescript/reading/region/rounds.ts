@@ -7,7 +7,6 @@
  * loop.
  */
 import { transactionsOf, type Finding, type Publish, type Write } from '../../../../core/finding.js';
-import { groupBy } from '../../../../core/group.js';
 import { isWithin, sideOf } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findNode, isAsync, isInside, type FunctionNode } from '../../../../editing/ast.js';
@@ -40,7 +39,7 @@ export function findRounds(fn: FunctionNode, findings: readonly Finding[]): Roun
     writes: finding.writes.filter((write) => sectionOf(write) === sectionOf(finding.publish)),
   }));
   if (!divided.every((finding) => alwaysFollowsWrite(fn, finding, fn))) return null;
-  return { bodies, parts: [...groupBy(divided, ({ publish }) => sectionOf(publish)).values()] };
+  return { bodies, parts: [...Map.groupBy(divided, ({ publish }) => sectionOf(publish)).values()] };
 }
 
 /** Returns the call in the handler that leads to a write or a publish, or the handler itself if there is none. */

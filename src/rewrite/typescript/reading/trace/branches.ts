@@ -5,7 +5,7 @@
  *     if (isDraft) return drafts.insert(order);
  *     await queue.add('placed', order);          // never follows that insert
  */
-import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
 import { countComparisons } from '../code/limits.js';
@@ -61,7 +61,7 @@ export function cannotFollowInRound(first: Level, second: Level): boolean {
   const meeting = commonFrameOf(first, second);
   if (meeting === null) return false;
   const [one, other] = meeting;
-  if (getOrMake(knownExclusions(one.frame, one.node), other.node, () => excludes(one, other))) return true;
+  if (knownExclusions(one.frame, one.node).getOrInsertComputed(other.node, () => excludes(one, other))) return true;
   if (one.node === other.node) return false;
   const fails = listFailingCallers(first.frame, first.node).has(one.frame);
   return (fails || returnsRejectedResult(first, one.frame, other)) && !isCaught(one, other);

@@ -4,7 +4,7 @@
  *
  *     indexOf(steps).writes.before(publish)
  */
-import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import type { ts } from '../../../../core/typescript.js';
 import { isPublish, isQuery, isUnder, isWrite, type TraceFrame, type Level, type TraceStep } from '../code/steps.js';
 
@@ -76,7 +76,7 @@ export const indexOf = oncePerObject((steps: readonly TraceStep[]) => {
 
 /** Returns the steps that run inside a node of a frame, directly or through calls, in their order. */
 export function stepsUnder(steps: readonly TraceStep[], level: Level): readonly TraceStep[] {
-  return getOrMake(knownUnder(steps, level.frame), level.node, () =>
+  return knownUnder(steps, level.frame).getOrInsertComputed(level.node, () =>
     (stepsByFrame(steps).get(level.frame) ?? []).filter((step) => isUnder(step, level)),
   );
 }
@@ -89,7 +89,7 @@ const stepsByFrame = oncePerObject((steps: readonly TraceStep[]): ReadonlyMap<Tr
   const byFrame = new Map<TraceFrame, TraceStep[]>();
   for (const step of steps)
     for (let frame: TraceFrame | null = step.frame; frame !== null; frame = frame.parent)
-      getOrMake(byFrame, frame, () => []).push(step);
+      byFrame.getOrInsertComputed(frame, () => []).push(step);
   return byFrame;
 });
 

@@ -7,7 +7,7 @@
  * constants.ts resolves an expression to one value. This file adds branches, concatenation, `let` variables and more
  * ways to define a constant.
  */
-import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, unwrap } from '../../../../editing/ast.js';
 import { assignedTo } from '../../../../editing/outline.js';
@@ -29,7 +29,9 @@ const MAX_ALTERNATIVES = 12;
 export function toPatterns(code: Code, bound: Bound | null, depth = 0): readonly string[] {
   if (bound === null || depth > MAX_DEPTH) return ['*'];
   // Memoized, because repeated `topic = topic + suffix` would otherwise take exponential time.
-  return getOrMake(knownPatterns(code)(bound.node, bound.frame), depth, () => findPatterns(code, bound, depth));
+  return knownPatterns(code)(bound.node, bound.frame).getOrInsertComputed(depth, () =>
+    findPatterns(code, bound, depth),
+  );
 }
 
 const knownPatterns = oncePerObject((_: Code) =>

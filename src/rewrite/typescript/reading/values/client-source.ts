@@ -9,7 +9,7 @@
  * `importOf`, which tells where a top-level name comes from, is used by other resolvers too.
  */
 import { applyEdits } from '../../../../core/edit.js';
-import { getOrMake, oncePerPair } from '../../../../core/memo.js';
+import { oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, findIn, isAssignment, isFunctionNode, unwrap, walk } from '../../../../editing/ast.js';
 import { isRequire } from '../../../../editing/requires.js';
@@ -196,7 +196,7 @@ export function tokenOf(member: ts.ParameterDeclaration | ts.PropertyDeclaration
  * Returns the import that another file needs to use the top-level `name` of `source`, or null if it cannot be imported.
  */
 export function importOf(code: Code, source: ts.SourceFile, name: string): RouteImport | null {
-  return getOrMake(knownImports(code.project, source), name, () => findImport(code, source, name));
+  return knownImports(code.project, source).getOrInsertComputed(name, () => findImport(code, source, name));
 }
 
 const knownImports = oncePerPair(

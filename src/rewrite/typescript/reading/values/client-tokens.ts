@@ -25,7 +25,7 @@ const findDerivedClasses = oncePerService((code: Code, _key: null): readonly Cla
 );
 
 const findClassesNamed = oncePerService((code: Code, name: string): readonly Class[] => {
-  const heading = new RegExp(String.raw`\bclass\s+${name.replace(/\W/g, '\\$&')}`);
+  const heading = new RegExp(String.raw`\bclass\s+${RegExp.escape(name)}`);
   return findInSources(code, heading, ts.isClassDeclaration).filter((each) => each.name?.text === name);
 });
 

@@ -10,7 +10,6 @@
  * - `originOf(db)` collects all that the value depends on, and so also has `config` and its definition.
  */
 import { isPoolCall } from '../../../../core/scope-names.js';
-import { getOrMake } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode, isInside, unwrap, walk } from '../../../../editing/ast.js';
 import { assignedTo } from '../../../../editing/outline.js';
@@ -43,7 +42,7 @@ export function valuesOf(code: Code, node: ts.Node, depth = 0): readonly ts.Node
 
 /** Returns the values of a property in the object literals that a node stands for. */
 export function propertiesOf(code: Code, object: ts.Node, name: string, depth = 0): readonly ts.Node[] {
-  return getOrMake(knownValues(code, object), `${depth}.${name}`, () =>
+  return knownValues(code, object).getOrInsertComputed(`${depth}.${name}`, () =>
     dedupeIfLong(findProperties(code, object, name, depth)),
   );
 }
@@ -64,7 +63,7 @@ function findProperties(code: Code, object: ts.Node, name: string, depth: number
 /** Applies `valuesOf` until nothing resolves further. A node that does not resolve at all is its own end. */
 export function endsOf(code: Code, start: ts.Node, depth = 0): readonly ts.Node[] {
   if (depth > MAX_DEPTH) return [];
-  return getOrMake(knownValues(code, start), depth, () => {
+  return knownValues(code, start).getOrInsertComputed(depth, () => {
     const node = bare(start);
     const values = valuesOf(code, node, depth);
     return values.length === 0 ? [node] : dedupeIfLong(values.flatMap((each) => endsOf(code, each, depth + 1)));

@@ -1,5 +1,5 @@
 /** Finds where a top-level constant or enum is declared, across the project's files. */
-import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
+import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import type { Project } from '../../../../editing/project.js';
 import type { Code } from '../code/code.js';
@@ -25,7 +25,7 @@ export function resolveTopLevel(
   if (depth > MAX_DEPTH) return null;
   // An index file re-exports hundreds of files. Skip those whose text lacks the name, without parsing them or caching the miss.
   if (depth > 1 && !mayHideNames(project, file) && project.text(file)?.includes(name) !== true) return null;
-  return getOrMake(cacheFor(project, file), `${depth} ${name}`, () => search(project, file, name, depth));
+  return cacheFor(project, file).getOrInsertComputed(`${depth} ${name}`, () => search(project, file, name, depth));
 }
 
 function search(project: Project, file: string, name: string, depth: number): Declaration | null {

@@ -6,7 +6,6 @@
  *
  * The service treats such a value as a secret, whatever its name.
  */
-import { getOrMake } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isFunctionNode, listReturned, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
@@ -41,7 +40,7 @@ function findSources(code: Code, roots: readonly ts.Node[]): readonly Variable[]
 
   const visit = (expression: ts.Node, path: Path, depth: number): void => {
     const node = ts.isExpression(expression) ? unwrap(expression) : expression;
-    const paths = getOrMake(visited, node, () => new Set<string>());
+    const paths = visited.getOrInsertComputed(node, () => new Set<string>());
     if (paths.has(path.join()) || path.length > MAX_DEPTH) return;
     paths.add(path.join());
     if (ts.isCallExpression(node)) visitCall(node, path, depth);

@@ -2,9 +2,8 @@
  * Groups the publishes of a scope into routes, and gives each route a type and a file, or reuses one of an earlier
  * rewrite.
  */
-import { groupBy } from '../../../../core/group.js';
 import { findSpecifiers } from '../../../../core/import-specifiers.js';
-import { getOrMake, oncePerObject } from '../../../../core/memo.js';
+import { oncePerObject } from '../../../../core/memo.js';
 import { note } from '../../../../core/note.js';
 import type { NewFile } from '../../../../core/outcome.js';
 import { quoted, type TextStyle } from '../../../../editing/style.js';
@@ -41,13 +40,13 @@ export function planEvents(state: PlanState, modes: ReadonlyMap<PublishStep, Sen
 
 /** Returns one route for each event name, transport and client of a scope's publishes. */
 export function planRoutes(state: PlanState, steps: readonly PublishStep[]): readonly RoutedPublishes[] {
-  return getOrMake(routesByScope, state.steps, () => {
+  return routesByScope.getOrInsertComputed(state.steps, () => {
     const events = steps.flatMap((step) => {
       checkSnsStructure(state, step);
       const client = clientOf(state, step);
       return eventsOf(state, step).map((event) => ({ ...event, client, transport: step.bus.transport }));
     });
-    const groups = groupBy(events, ({ type, transport, client }) =>
+    const groups = Map.groupBy(events, ({ type, transport, client }) =>
       JSON.stringify([type, transport, toClientKey(client)]),
     );
     const taken = new Set<string>();

@@ -9,7 +9,6 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../../../core/config.js';
 import type { Edit } from '../../../../core/edit.js';
-import { getOrMake } from '../../../../core/memo.js';
 import { note } from '../../../../core/note.js';
 import type { NewFile } from '../../../../core/outcome.js';
 import { SCOPE_NAMES } from '../../../../core/scope-names.js';
@@ -374,7 +373,10 @@ export class ScopeEdits implements RegionEdits {
   /** Adds files of the runtime that a route imports. */
   needTemplates(names: readonly string[]): void {
     const { service } = this.code.context;
-    const { stems } = getOrMake(this.used, service.outbox, () => ({ owner: service, stems: new Set<string>() }));
+    const { stems } = this.used.getOrInsertComputed(service.outbox, () => ({
+      owner: service,
+      stems: new Set<string>(),
+    }));
     for (const name of names) stems.add(name.replace(/\.ts$/, ''));
   }
 
@@ -441,17 +443,21 @@ export class ScopeEdits implements RegionEdits {
     // The file has a scope, so it imports the entry, and that loads all that it exports.
     if (layoutOf(service).hasEntry) {
       if (name === 'join-shared') return;
-      getOrMake(this.used, service.outbox, () => ({ owner: service, stems: new Set<string>() })).stems.add(stem);
+      this.used
+        .getOrInsertComputed(service.outbox, () => ({ owner: service, stems: new Set<string>() }))
+        .stems.add(stem);
       this.exported.push({ stem, names: [name] });
       return;
     }
-    getOrMake(this.loads, fileOf(at), () => new Set()).add(this.specifier(at, this.code.context.service, stem));
+    this.loads
+      .getOrInsertComputed(fileOf(at), () => new Set())
+      .add(this.specifier(at, this.code.context.service, stem));
   }
 
   /** Makes the file of a node load a file of the project. */
   loadFile(at: ts.Node, target: string): void {
     const specifier = specifierOf(this.code.project, fileOf(at), target, at.getSourceFile());
-    getOrMake(this.loads, fileOf(at), () => new Set()).add(specifier.replace(/\.js\.js$/, '.js'));
+    this.loads.getOrInsertComputed(fileOf(at), () => new Set()).add(specifier.replace(/\.js\.js$/, '.js'));
   }
 
   private missingLoads(file: string): readonly string[] {

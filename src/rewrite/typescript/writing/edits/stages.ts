@@ -1,5 +1,4 @@
 /** Finds where a handler's scopes state their stage, and changes it to outbox-only. */
-import { groupBy } from '../../../../core/group.js';
 import type { CodemodResult } from '../../../../core/outcome.js';
 import { isWithin } from '../../../../core/place.js';
 import { findImpliedStage, OUTBOX_SCOPE_NAMES } from '../../../../core/scope-names.js';
@@ -74,7 +73,7 @@ export function toOutboxOnly(
   const callees = stages.filter(
     (each) => !ts.isStringLiteralLike(each) && findImpliedStage(each.getText()) !== 'outbox-only',
   );
-  for (const uses of groupBy(callees, (each) => `${fileOf(each)} ${each.getText()}`).values()) {
+  for (const uses of Map.groupBy(callees, (each) => `${fileOf(each)} ${each.getText()}`).values()) {
     const name = uses.some(({ parent }) => ts.isDecorator(parent.parent)) ? 'StoreOnly' : 'storeOnly';
     for (const callee of uses) {
       edits.set.replace(fileOf(callee), rangeOf(callee), name);

@@ -106,7 +106,7 @@ function cluesOf(findings: HandlerFindings, { analysis }: CodemodContext): Clues
     });
   const events = findings.flatMap(({ publish }) => [findEventName(publish) ?? '', publish.destination ?? '']);
   return {
-    call: new RegExp(String.raw`(?<![\w$])${name.replace(/\W/g, String.raw`\$&`)}\(`),
+    call: new RegExp(String.raw`(?<![\w$])${RegExp.escape(name)}\(`),
     methods,
     events: events.filter((event) => event !== ''),
   };

@@ -65,9 +65,9 @@ export function clientName({ transport, connection, client, findClient, heldClie
 /** A row does not name the queue of a Nest client. So a name that is cut short, or a token that is registered twice, could lead to another's. */
 export function mayShareName(code: Code, { transport, client, findClient }: Address): boolean {
   if (transport !== 'nest') return false;
-  const token = client?.text.replace(/\W/g, '\\$&');
-  if (token === undefined) return wordsOf(findClient?.text ?? '').length > MAX_WORDS;
-  const registration = new RegExp(String.raw`\b(?:name|provide)\s*:\s*${token.replace(/\\['"]/g, `['"]`)}\s*[,}]`, 'g');
+  if (client?.text === undefined) return wordsOf(findClient?.text ?? '').length > MAX_WORDS;
+  const token = client.text.split(/['"]/).map(RegExp.escape).join(`['"]`);
+  const registration = new RegExp(String.raw`\b(?:name|provide)\s*:\s*${token}\s*[,}]`, 'g');
   return sourcesWith(code, registration).flatMap(({ text }) => text.match(registration) ?? []).length > 1;
 }
 
