@@ -19,12 +19,7 @@ import type { Dependency } from '../../set-up/sharing/runtime-dependency.js';
 import { serviceNamed } from '../service.js';
 import { findDeploySteps, withDeploySteps } from './deploy-steps.js';
 import { withJoin, withRegistration } from './join.js';
-import { findWaitingHandlers } from '../../set-up/update/held-output.js';
 import { generatedLibraries } from '../../set-up/update/libraries.js';
-import { nameLossyInboxes } from '../../set-up/update/lossy-inboxes.js';
-import { nameUnfitPatches } from '../../set-up/update/explicit-patches.js';
-import { mendPatches } from '../../set-up/update/mend-patches.js';
-import { findUnsafeSymfonyPatches } from '../../set-up/update/symfony-patches.js';
 import { findMove, offerMove, planMove } from './move.js';
 import { planUpdate } from '../../set-up/update/plan.js';
 import { followCreatedFiles } from '../../set-up/update/undo-records.js';
@@ -53,11 +48,7 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
     });
   const moved = movedRecords(context);
   const plans = [];
-  const mended = await mendPatches(
-    context,
-    services.map(({ service }) => service),
-  );
-  let planned: readonly Change[] = [...mended.changes, ...(options.write === true ? mended.undoRecords : [])];
+  let planned: readonly Change[] = [];
   let { config } = context;
   for (const { service: given, generated } of services) {
     // Services may share a runtime or the pool of a library, so each sees what the earlier ones did.
@@ -110,29 +101,10 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       ? plans.map(({ service, generated }): Change => writeGenerated(workspace, service, generated))
       : [];
   const all = await withExemptions({ ...context, config }, chain(planned, records));
-  const steps = [
-    ...plans.flatMap((plan) => [
-      ...findDeploySteps(workspace, plan.service, plan.changes),
-      ...(upgraded.includes(plan) ? [] : findPackageUpgrade(plan.changes)),
-    ]),
-    ...mended.reasons,
-    ...(await nameUnfitPatches(
-      context,
-      services.map(({ service }) => service),
-    )),
-    ...(await nameLossyInboxes(
-      context,
-      services.map(({ service }) => service),
-    )),
-    ...(await findUnsafeSymfonyPatches(
-      context,
-      services.map(({ service }) => service),
-    )),
-    ...(await findWaitingHandlers(
-      context,
-      services.map(({ service }) => service),
-    )),
-  ];
+  const steps = plans.flatMap((plan) => [
+    ...findDeploySteps(workspace, plan.service, plan.changes),
+    ...(upgraded.includes(plan) ? [] : findPackageUpgrade(plan.changes)),
+  ]);
   const saved = await saveWithPackage(
     context,
     { ...options, isLinted: true },

@@ -1,14 +1,9 @@
 import type { Reason } from '../../core/outcome.js';
 import { hasScope } from '../../outbox-code/node/delivery.js';
-import { sharersOf } from '../../outbox-code/node/runtime-kind.js';
 import { API_LEVEL, readGenerated, type GeneratedCode } from '../../workspace/generated.js';
 import type { Change } from '../../workspace/sink.js';
 import { chain, withChanges } from '../../workspace/changes.js';
-import type { Project } from '../project.js';
-import { findWaitingHandlers } from '../update/held-output.js';
-import { nameUnfitPatches } from '../update/explicit-patches.js';
-import { mendPatches } from '../update/mend-patches.js';
-import { planUpdate, type UpdatePlan } from '../update/plan.js';
+import { planUpdate } from '../update/plan.js';
 import type { MigrationRequest } from './plan.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
@@ -39,7 +34,7 @@ export async function withExistingCode(
   const update =
     readGenerated(workspace, service) === null
       ? { changes: [], generated, reasons: [] }
-      : await planMendedUpdate({ workspace: changed, config }, service, generated);
+      : await planUpdate({ workspace: changed, config }, service, generated);
   const updated = withChanges(changed, update.changes);
   const older = update.generated.apiLevel === undefined ? findFilesBelow(updated, service, 2) : [];
   const refusals = older.map((file) => ({
@@ -52,26 +47,7 @@ export async function withExistingCode(
       code: 'older-code',
       message: `'${scopes}' is too old for the new classes. Run 'outboxify update --write', then this again.`,
     });
-  const reasons = [...update.reasons, ...(await findWaitingHandlers({ workspace, config }, [service]))];
-  return { changes: chain(changes, update.changes), generated: update.generated, refusals, reasons };
-}
-
-/** The services that share the runtime get the new one too, so their scopes are mended as well. */
-async function planMendedUpdate(
-  { workspace, config }: Project,
-  service: ServiceConfig,
-  generated: GeneratedCode,
-): Promise<UpdatePlan> {
-  const sharers = sharersOf(workspace, config.services, service);
-  const mended = await mendPatches({ workspace, config }, [service, ...sharers]);
-  const unfit = await nameUnfitPatches({ workspace, config }, [service, ...sharers]);
-  const first = [...mended.changes, ...mended.undoRecords];
-  const update = await planUpdate({ workspace: withChanges(workspace, first), config }, service, generated);
-  return {
-    ...update,
-    changes: chain(first, update.changes),
-    reasons: [...update.reasons, ...mended.reasons, ...unfit],
-  };
+  return { changes: chain(changes, update.changes), generated: update.generated, refusals, reasons: update.reasons };
 }
 
 /** True if a new file would use names that the files beside it lack, because they are below today's API level. */

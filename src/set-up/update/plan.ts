@@ -21,11 +21,10 @@ import { toLintedText } from '../../workspace/eslint.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { Project } from '../project.js';
-import { keepEarlyInserts } from './explicit-patches.js';
 import { withOwnValues } from './own-values.js';
 import { renderAgain } from './render.js';
 import { sharersOf } from '../../outbox-code/node/runtime-kind.js';
-import { withSettings } from '../../outbox-code/node/settings.js';
+import { insertsAtCommit, withoutInsertsAtCommit, withSettings } from '../../outbox-code/node/settings.js';
 import { findInlineDatabase, withoutInlineDatabase } from '../../outbox-code/older-layouts/inline-settings.js';
 import { planSymfonyWiring } from './symfony-wiring.js';
 
@@ -86,7 +85,6 @@ export async function planUpdate(
     { readonly file: string; readonly note: FileUpdate['note'] }[],
   ] = [[], new Map(), []];
   const conflicts: Reason[] = [];
-  const earlyInserts: Reason[] = [];
   const sharers = sharersOf(workspace, context.config.services, service).map((other) => ({
     other,
     record: readGenerated(workspace, other),
@@ -117,11 +115,9 @@ export async function planUpdate(
       database !== undefined && isSettingsFile(file)
         ? withSettings(step.after ?? states.yours ?? '', { database })
         : step.after;
-    if (isSettingsFile(file) && after != null) {
-      const kept = await keepEarlyInserts(context, { file, before: before ?? '', after });
-      after = kept.text;
-      earlyInserts.push(...kept.reasons);
-    }
+    // A patch by hand may read its rows before the commit, so an update does not turn this on.
+    if (isSettingsFile(file) && after != null && before !== null && !insertsAtCommit(before))
+      after = withoutInsertsAtCommit(after);
     if (after !== undefined)
       changes.push({ file, before, after: after === null ? null : withLineEndsOf(before, after) });
     if (base !== undefined) files.set(path.posix.relative(service.outbox, file), base);
@@ -153,7 +149,6 @@ export async function planUpdate(
     reasons: [
       ...conflicts,
       ...toReasons(notes),
-      ...earlyInserts,
       ...wiring.problems,
       ...missingPublishers(workspace, service),
       ...olderPackage(workspace, service),
