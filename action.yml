@@ -25,21 +25,37 @@ outputs:
 runs:
   using: composite
   steps:
-    - name: Build outboxify
+    - id: before
+      shell: bash
+      run: |
+        # On Windows, the runner needs the path in that system's notation.
+        if [ "$RUNNER_OS" = Windows ]; then path="$(cygpath -wp "$PATH")"; else path="$PATH"; fi
+        echo "path=$path" >> "$GITHUB_OUTPUT"
+    - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
+      with:
+        node-version: '26'
+    - id: build
+      name: Build outboxify
       shell: bash
       working-directory: ${{ github.action_path }}
+      env:
+        PATH_BEFORE: ${{ steps.before.outputs.path }}
       run: |
-        npm ci --omit=dev --ignore-scripts
-        node scripts/build.mjs --transpile-only
+        # setup-node has put Node 26 first on the job's path. This gives later steps the job's own Node back.
+        echo "$PATH_BEFORE" >> "$GITHUB_PATH"
+        echo "node=$(command -v node)" >> "$GITHUB_OUTPUT"
+        npm ci --include=dev --ignore-scripts
+        node scripts/build.mjs
     - id: check
       shell: bash
       working-directory: ${{ inputs.working-directory }}
       env:
         ACTION_PATH: ${{ github.action_path }}
+        TOOL_NODE: ${{ steps.build.outputs.node }}
         BASE: ${{ inputs.base }}
         DATABASE: ${{ inputs.database-url }}
       run: |
-        check() { node "$ACTION_PATH/bin/outboxify.js" check ${BASE:+--base "$BASE"} ${DATABASE:+--db "$DATABASE"} "$@"; }
+        check() { "$TOOL_NODE" "$ACTION_PATH/bin/outboxify.js" check ${BASE:+--base "$BASE"} ${DATABASE:+--db "$DATABASE"} "$@"; }
         sarif="$RUNNER_TEMP/outboxify.sarif"
         echo "sarif=$sarif" >> "$GITHUB_OUTPUT"
         code=0

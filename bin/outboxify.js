@@ -1,14 +1,11 @@
 #!/usr/bin/env node
-const [major, minor] = process.versions.node.split('.').map(Number);
-// CI jobs that earlier releases wrote may name Node 20 or 22, and have to keep working.
-if (major < 20 || (major === 20 && minor < 19)) {
+if (Number.parseInt(process.versions.node) < 26) {
   console.error(`outboxify needs Node 26 or newer; this is ${process.version}. Install a newer Node and run it again.`);
   process.exit(2);
 }
 const { existsSync } = await import('node:fs');
-// A build without dev dependencies has no bundle.
-const entry = ['../dist/cli/main.js', '../dist/src/cli/main.js'].find((file) => existsSync(new URL(file, import.meta.url)));
-if (entry === undefined) {
+const entry = new URL('../dist/cli/main.js', import.meta.url);
+if (!existsSync(entry)) {
   const { fileURLToPath } = await import('node:url');
   console.error(
     `outboxify is not built: '${fileURLToPath(new URL('../dist', import.meta.url))}' is missing or incomplete. ` +
@@ -19,7 +16,7 @@ if (entry === undefined) {
 }
 // Node keeps what it has compiled: the next command starts in half the time.
 const { enableCompileCache } = await import('node:module');
-enableCompileCache?.();
+enableCompileCache();
 // Where memory is plenty, V8 lets the heap grow to four times of what is in use before it collects.
 const { setFlagsFromString } = await import('node:v8');
 const checksTypes = ['rewrite', 'inbox'].includes(process.argv[2]);

@@ -247,35 +247,45 @@ describe.skipIf(!canRun)('the GitLab job', () => {
 });
 
 describe.skipIf(!canRun)('the action', () => {
-  test('runs its own checkout: passes a clean branch and fails a regression', { timeout: slow }, async () => {
-    const cwd = checkOut(await repositoryWith('github', null));
-    const actionPath = copyOfWorkTree();
-    const action = parse(read(actionPath, 'action.yml')) as { runs: { steps: Step[] } };
-    const watch = watchSecrets();
-    const runAction = (steps: readonly Step[], url: string): Promise<JobResult> =>
-      runSteps(steps, {
-        cwd,
-        env: watch.env,
-        context: {
-          'github.action_path': actionPath,
-          'inputs.version': '0.1.0',
-          'inputs.working-directory': '.',
-          'inputs.base': 'origin/main',
-          'inputs.database-url': url,
-        },
-      });
-    const check = action.runs.steps.filter(({ id }) => id === 'check');
+  test(
+    'runs its own checkout on its own Node: passes a clean branch and fails a regression',
+    { timeout: slow },
+    async () => {
+      const cwd = checkOut(await repositoryWith('github', null));
+      const actionPath = copyOfWorkTree();
+      const action = parse(read(actionPath, 'action.yml')) as { runs: { steps: Step[] } };
+      const watch = watchSecrets();
+      const jobTools = temporaryProject({ node: '#!/bin/sh\necho "the Node of the job"; exit 9' });
+      chmodSync(path.join(jobTools, 'node'), 0o755);
+      const PATH = `${jobTools}${path.delimiter}${userEnvironment['PATH']}`;
+      const runAction = (steps: readonly Step[], url: string): Promise<JobResult> =>
+        runSteps(steps, {
+          cwd,
+          env: { ...watch.env, PATH, SET_UP_NODE: path.dirname(process.execPath) },
+          context: {
+            'steps.build.outputs.node': process.execPath,
+            'github.action_path': actionPath,
+            'inputs.version': '0.1.0',
+            'inputs.working-directory': '.',
+            'inputs.base': 'origin/main',
+            'inputs.database-url': url,
+          },
+        });
+      const check = action.runs.steps.filter(({ id }) => id === 'check');
 
-    expectExit(await runAction(action.runs.steps, databaseUrl), 2);
-    expect(watch.programs()).toEqual(['outboxify']);
-    expect(existsSync(path.join(cwd, 'node_modules'))).toBe(false);
-    expectExit(await runAction(check, ''), 0);
+      const first = await runAction([...action.runs.steps, { if: '!cancelled()', run: 'node' }], databaseUrl);
+      expectExit(first, 2);
+      expect(first.log).toMatch(/the Node of the job\n$/);
+      expect(watch.programs()).toEqual(['outboxify']);
+      expect(existsSync(path.join(cwd, 'node_modules'))).toBe(false);
+      expectExit(await runAction(check, ''), 0);
 
-    await addRegression(cwd);
-    const regression = await runAction(check, '');
-    expectExit(regression, 1);
-    expect(sarifResults(regression.outputs['steps.check.outputs.sarif'])).toHaveLength(1);
-  });
+      await addRegression(cwd);
+      const regression = await runAction(check, '');
+      expectExit(regression, 1);
+      expect(sarifResults(regression.outputs['steps.check.outputs.sarif'])).toHaveLength(1);
+    },
+  );
 });
 
 describe.skipIf(!canLint)('actionlint accepts the workflow', () => {

@@ -55,7 +55,7 @@ export function buildLines({ url, commit }: Checkout, folder: string): readonly 
     `git init --quiet "${folder}"`,
     `git -C "${folder}" fetch --quiet --depth 1 ${shellWord(url)} ${commit}`,
     `git -C "${folder}" checkout --quiet FETCH_HEAD`,
-    `(cd "${folder}" && npm ci --omit=dev --ignore-scripts)`,
-    `node "${folder}/scripts/build.mjs" --transpile-only`,
+    `(cd "${folder}" && npm ci --include=dev --ignore-scripts)`,
+    `node "${folder}/scripts/build.mjs"`,
   ];
 }

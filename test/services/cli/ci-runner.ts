@@ -1,6 +1,6 @@
 // Runs the scripts of a GitHub or GitLab job in a shell, as far as the generated jobs use the two formats.
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parse } from 'yaml';
@@ -66,7 +66,10 @@ function shouldRun(condition: string | undefined, context: Context, hasFailed: b
     });
 }
 
-/** Runs GitHub steps. The SARIF upload fails, as in a private repository without code scanning; other actions do nothing. */
+/**
+ * Runs GitHub steps. The SARIF upload fails, as in a private repository without code scanning. setup-node puts the folder
+ * in `SET_UP_NODE` on the path. Other actions do nothing.
+ */
 export async function runSteps(
   steps: readonly Step[],
   { cwd, env, context }: Runner & { readonly context: Context },
@@ -75,6 +78,13 @@ export async function runSteps(
   const outputs: Record<string, string> = {};
   let [code, log] = [0, ''];
   let uploaded: string | undefined;
+  const addedPaths = path.join(temporaryProject({ paths: '' }), 'paths');
+  // As on a runner, the line that was added last comes first.
+  const currentPath = (): string =>
+    [
+      ...readFileSync(addedPaths, 'utf8').split('\n').filter(Boolean).reverse(),
+      env['PATH'] ?? userEnvironment['PATH'],
+    ].join(path.delimiter);
   for (const step of steps) {
     const known = { ...context, ...outputs, 'runner.temp': temp };
     if (!shouldRun(step.if, known, code !== 0)) continue;
@@ -90,6 +100,8 @@ export async function runSteps(
           CI: 'true',
           RUNNER_TEMP: temp,
           GITHUB_OUTPUT: output,
+          GITHUB_PATH: addedPaths,
+          PATH: currentPath(),
           ...Object.fromEntries(own),
         },
       });
@@ -97,6 +109,8 @@ export async function runSteps(
       log += result.stdout + result.stderr;
       for (const [, name, value = ''] of readFileSync(output, 'utf8').matchAll(/^(\w+)=(.*)$/gm))
         outputs[`steps.${step.id}.outputs.${name}`] = value;
+    } else if (step.uses?.includes('setup-node') === true && env['SET_UP_NODE'] !== undefined) {
+      appendFileSync(addedPaths, `${env['SET_UP_NODE']}\n`);
     } else if (step.uses?.includes('upload-sarif') === true) {
       uploaded = path.resolve(cwd, expand(step.with?.['sarif_file'] ?? '', known));
       stepCode = 1;
