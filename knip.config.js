@@ -6,7 +6,6 @@ const modules = Object.keys(sources).filter((name) => name in entryPoints || /\.
 export default {
   entry: [
     'src/{index,cli/main,cli/scan/plan-worker,frontends/parse-worker,workspace/eslint-process}.ts!',
-    'src/**/*.d.ts!',
     'codemods/*/index.ts!',
     'templates/**/*.ts!',
     'packages/preload/index.cjs!',

@@ -1,10 +1,9 @@
 // Compiles src/ and codemods/ into dist/, unless dist/ is exactly what the present sources gave last time.
 // npm runs this as `prepare`: on `npm ci`, on `npm pack` and on an install from a git URL. It writes nothing to
 // standard output, which belongs to `npm pack --json`, and never empties dist/, which running tests may be reading.
-// `--transpile-only`, for action.yml, needs no dev dependencies: it checks no types, and writes no declarations and no bundle.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { compiler } from './compiler.mjs';
@@ -44,20 +43,13 @@ function removeStaleOutput() {
   }
 }
 
-/** Compiles file by file with the TypeScript inside ts-morph, which is a runtime dependency. */
-async function transpile() {
-  const { ts } = await import('@ts-morph/common');
-  const { config } = ts.parseConfigFileTextToJson('tsconfig.json', readFileSync('tsconfig.json', 'utf8'));
-  const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, '.');
-  removeStaleOutput();
-  for (const file of sources.filter((name) => /(?<!\.d|\.test)\.ts$/.test(name))) {
-    // transpileModule does not read package.json; the extension tells it that the file is an ES module.
-    const fileName = file.replace(/\.ts$/, '.mts');
-    const { outputText } = ts.transpileModule(readFileSync(file, 'utf8'), { compilerOptions: options, fileName });
-    const output = path.join('dist', file.replace(/\.ts$/, '.js'));
-    mkdirSync(path.dirname(output), { recursive: true });
-    writeFileSync(output, outputText);
-  }
+/**
+ * Ships the grammar of PHP. Its package is no dependency, since that has an install script for a native binding, which
+ * the tool does not use and at which pnpm stops.
+ */
+function copyPhpGrammar() {
+  for (const file of ['tree-sitter-php.wasm', 'LICENSE'])
+    cpSync(path.join('node_modules/tree-sitter-php', file), path.join('dist/php-grammar', file));
 }
 
 async function compile() {
@@ -71,6 +63,7 @@ async function compile() {
   const state = () => `${inputs} ${digest(filesBelow('dist'))}\n`;
   if (existsSync(stamp) && readFileSync(stamp, 'utf8') === state()) return;
   removeStaleOutput();
+  copyPhpGrammar();
   const { status } = spawnSync(process.execPath, [compiler, '-p', 'tsconfig.build.json'], {
     stdio: ['ignore', 2, 2],
   });
@@ -83,5 +76,4 @@ async function compile() {
 
 const sources = [...filesBelow('src'), ...filesBelow('codemods')];
 
-if (process.argv.includes('--transpile-only')) await transpile();
-else await compile();
+await compile();

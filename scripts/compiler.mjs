@@ -6,5 +6,5 @@ const locate = (name) => fileURLToPath(new URL(`../node_modules/${name}`, import
 
 const hasNativeBinary = existsSync(locate(`@typescript/typescript-${process.platform}-${process.arch}`));
 
-/** The script of `tsc`. The package `typescript` is 5.9, whose API ESLint and the tests need. It compiles where 7 has no binary. */
+/** The script of `tsc`. The package `typescript` is 6.0, whose API the tool and ESLint need. It compiles where 7 has no binary. */
 export const compiler = locate(`${hasNativeBinary ? 'typescript-7' : 'typescript'}/bin/tsc`);

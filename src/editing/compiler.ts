@@ -1,6 +1,4 @@
-import { createRequire } from 'node:module';
 import path from 'node:path';
-import type * as Common from '@ts-morph/common';
 import { oncePerText } from '../core/memo.js';
 import { ts } from '../core/typescript.js';
 import { globalTypePackages } from './global-types.js';
@@ -23,25 +21,17 @@ const parsed = new Map<string, ts.SourceFile>();
 
 /** A program of these texts, by their absolute paths, and of what they import from disk. */
 export function programOf(texts: ReadonlyMap<string, string>, options: ts.CompilerOptions): ts.Program {
-  // Loaded on first use: only the verification of a rewrite needs the typings of the language.
-  const { getLibFiles, libFolderInMemoryPath } = createRequire(import.meta.url)('@ts-morph/common') as typeof Common;
-  const inMemory = new Map([
-    ...getLibFiles().map(({ fileName, text }) => [path.resolve(libFolderInMemoryPath, fileName), text] as const),
-    ...texts,
-  ]);
-  const readFile = (file: string): string | undefined => inMemory.get(path.resolve(file)) ?? ts.sys.readFile(file);
+  const readFile = (file: string): string | undefined => texts.get(path.resolve(file)) ?? ts.sys.readFile(file);
   const settings = ts.createDocumentRegistry().getKeyForCompilationSettings({ ...options, pathsBasePath: undefined });
   const host: ts.CompilerHost = {
     ...ts.createCompilerHost(options),
     readFile,
     jsDocParsingMode: ts.JSDocParsingMode.ParseForTypeErrors,
-    fileExists: (file) => inMemory.has(path.resolve(file)) || ts.sys.fileExists(file),
+    fileExists: (file) => texts.has(path.resolve(file)) || ts.sys.fileExists(file),
     directoryExists: oncePerText((folder) => {
       const prefix = path.resolve(folder) + path.sep;
       return ts.sys.directoryExists(folder) || [...texts.keys()].some((file) => file.startsWith(prefix));
     }),
-    getDefaultLibLocation: () => libFolderInMemoryPath,
-    getDefaultLibFileName: () => `${libFolderInMemoryPath}/${ts.getDefaultLibFileName(options)}`,
     getSourceFile(file, how) {
       const [text, key] = [readFile(file), `${settings}|${file}`];
       if (text === undefined) return undefined;

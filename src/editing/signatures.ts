@@ -1,5 +1,4 @@
-import { createRequire } from 'node:module';
-import type * as Common from '@ts-morph/common';
+import path from 'node:path';
 import { oncePerObject, oncePerText } from '../core/memo.js';
 import { ts } from '../core/typescript.js';
 import { findCall } from './ast.js';
@@ -9,10 +8,9 @@ import type { Declared, Project } from './project.js';
 /** Has `Promise`, `Pick` and their like, through which a type of the project may be named. */
 const LIBRARY = 'lib.es5.d.ts';
 
-const librarySource = oncePerText((name) => {
-  const { getLibFiles } = createRequire(import.meta.url)('@ts-morph/common') as typeof Common;
-  return parse(name, getLibFiles().find(({ fileName }) => fileName === name)?.text ?? '');
-});
+const librarySource = oncePerText((name) =>
+  parse(name, ts.sys.readFile(path.join(ts.getDefaultLibFilePath({}), '..', name)) ?? ''),
+);
 
 /** The types of a file and of what it imports of the project. Packages are left out, so nothing has to be installed. */
 const programsOf = oncePerObject((project: Project) =>

@@ -34,7 +34,7 @@ export function version(): string {
 }
 
 /** Packages whose version decides what is read from a file. */
-const parsers = ['@ts-morph/common', 'flow-remove-types'];
+const parsers = ['typescript', 'flow-remove-types'];
 
 /** Returns the version of a dependency without loading its code. */
 function versionOf(name: string): string {

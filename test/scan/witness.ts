@@ -1,4 +1,4 @@
-import { ts } from 'ts-morph';
+import ts from 'typescript';
 import type { Finding, WitnessStep } from '../../src/core/finding.js';
 
 /** Steps of a witness that the source does not bear out. Empty when a reviewer can follow every one. */

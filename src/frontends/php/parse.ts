@@ -1,8 +1,9 @@
-import { createRequire } from 'node:module';
+import path from 'node:path';
 import type { Language, Parser, TreeCursor } from 'web-tree-sitter';
 import type { Range } from '../../ir/facts.js';
 import { findPromotedParameters, maskPromotedParameters, restorePromotedParameters } from './promoted-parameters.js';
 import type { PhpNode, PhpTree } from './syntax.js';
+import { packageRoot } from '../../workspace/package.js';
 
 interface Grammar {
   readonly parser: Parser;
@@ -45,9 +46,7 @@ export function isPhpParserLoaded(): boolean {
 async function load(): Promise<void> {
   const treeSitter = await import('web-tree-sitter');
   await treeSitter.Parser.init();
-  const language = await treeSitter.Language.load(
-    createRequire(import.meta.url).resolve('tree-sitter-php/tree-sitter-php.wasm'),
-  );
+  const language = await treeSitter.Language.load(path.join(packageRoot(), 'dist/php-grammar/tree-sitter-php.wasm'));
   const treatments = Array.from({ length: language.nodeTypeCount }, (_, id): Treatment => {
     const type = language.types[id] ?? '';
     if (!language.nodeTypeIsNamed(id)) return 'token';

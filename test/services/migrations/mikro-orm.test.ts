@@ -100,6 +100,7 @@ function compile(root: string, isEsm: boolean): void {
         ...options,
         module: isEsm ? ts.ModuleKind.ESNext : ts.ModuleKind.CommonJS,
         moduleResolution: ts.ModuleResolutionKind.Node10,
+        ignoreDeprecations: '6.0',
       },
     });
     mkdirSync(path.join(root, 'dist', path.dirname(file)), { recursive: true });

@@ -215,6 +215,7 @@ function projectFiles({ schema, outbox, inbox, design, isSchemaOfOrm = false }: 
         lib: ['ES2022'],
         module: 'CommonJS',
         moduleResolution: 'Node',
+        ignoreDeprecations: '6.0',
         ignoreDeprecations: '5.0',
         outDir: 'dist',
         rootDir: 'src',

@@ -105,6 +105,7 @@ function projectFiles({ typeorm, dialect, language }: Variant): Record<string, s
               target: 'ES2022',
               module: 'CommonJS',
               moduleResolution: 'Node',
+              ignoreDeprecations: '6.0',
               ignoreDeprecations: '5.0',
               outDir: 'dist',
               rootDir: 'src',

@@ -22,7 +22,13 @@ mkdirSync(cache, { recursive: true });
 const directory = mkdtempSync(path.join(cache, 'outboxify-compile-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-const nestStarter = { ...strict, target: 'ES2021', module: 'commonjs', moduleResolution: 'node10' };
+const nestStarter = {
+  ...strict,
+  target: 'ES2021',
+  module: 'commonjs',
+  moduleResolution: 'node10',
+  ignoreDeprecations: '6.0',
+};
 const nodeEsm = {
   ...strict,
   target: 'ES2022',

@@ -603,7 +603,10 @@ for (const stack of stacks) {
       onTestFinished(() => channel.deleteQueue(name).then(() => connection.close()));
 
       const all = [...packages, 'amqplib', '@types/amqplib', '@types/node'];
-      const modules = type === 'module' ? { module: 'nodenext' } : { module: 'commonjs', moduleResolution: 'node10' };
+      const modules =
+        type === 'module'
+          ? { module: 'nodenext' }
+          : { module: 'commonjs', moduleResolution: 'node10', ignoreDeprecations: '6.0' };
       const options = { target: 'es2022', strict: true, esModuleInterop: true, skipLibCheck: true, outDir: 'dist' };
       const root = temporaryProject({
         'package.json': JSON.stringify({
