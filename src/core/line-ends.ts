@@ -8,9 +8,8 @@ interface Line {
 
 /** Returns the terminator that most lines of a text have; LF if it has none. */
 export function usualLineEnd(text: string): string {
-  const ends = text.match(/\r\n?|\n/g) ?? [];
-  const count = (end: string): number => ends.filter((other) => other === end).length;
-  return ['\n', '\r\n', '\r'].reduce((best, end) => (count(end) > count(best) ? end : best));
+  const count = (end: RegExp): number => text.match(end)?.length ?? 0;
+  return count(/\r\n/g) * 2 > count(/\n/g) ? '\r\n' : '\n';
 }
 
 /**
@@ -19,18 +18,11 @@ export function usualLineEnd(text: string): string {
  */
 export function withLineEndsOf(before: string | null, after: string): string {
   if (before === null) return after;
-  return alignLineEnds(before, after)
-    .map(({ content, inherited }) => content + inherited)
-    .join('');
-}
-
-/** Returns the lines of `after`, each with the terminator that it inherits from `before`. */
-export function alignLineEnds(before: string, after: string): readonly (Line & { readonly inherited: string })[] {
   const [oldLines, newLines] = [linesOf(before), linesOf(after)];
   const isMixed = new Set(oldLines.map(({ end }) => end).filter((end) => end !== '')).size > 1;
   const kept = isMixed ? keptEnds(oldLines, newLines) : [];
   const usual = usualLineEnd(before);
-  return newLines.map((line, index) => ({ ...line, inherited: line.end === '' ? '' : kept[index] || usual }));
+  return newLines.map(({ content, end }, index) => (end === '' ? content : content + (kept[index] || usual))).join('');
 }
 
 /** Returns the old terminator of each new line, or an empty string for a line that was added. */

@@ -1,32 +1,34 @@
-import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 
-export type Encoding = 'utf8' | 'utf16le' | 'utf16be' | 'latin1';
-
-/** UTF-16 needs a byte order mark. Whatever else is not UTF-8 is taken as Latin-1, which keeps every byte. */
-export function encodingOf(bytes: Buffer): Encoding {
-  if (isUtf8(bytes)) return 'utf8';
-  const mark = bytes.length % 2 === 0 ? bytes.readUInt16BE(0) : null;
-  if (mark === 0xfffe) return 'utf16le';
-  return mark === 0xfeff ? 'utf16be' : 'latin1';
+/** By the byte order mark, as TypeScript's compiler tells it. PowerShell saves files in UTF-16. */
+function findEncoding(bytes: Buffer): 'UTF-8' | 'UTF-16LE' | 'UTF-16BE' {
+  const mark = bytes.toString('hex', 0, 2);
+  if (mark === 'fffe') return 'UTF-16LE';
+  return mark === 'feff' ? 'UTF-16BE' : 'UTF-8';
 }
 
-/** Returns exactly the characters of a file, with its byte order mark and its line ends. */
-export function decodeExactly(bytes: Buffer): string {
-  const encoding = encodingOf(bytes);
-  return encoding === 'utf16be' ? Buffer.from(bytes).swap16().toString('utf16le') : bytes.toString(encoding);
-}
-
-/** Returns the text that the tool works on. A lone CR becomes LF, which leaves offsets and line numbers as they are. */
+/**
+ * Returns the text that the tool works on, with its byte order mark. As in Node, a byte that is not UTF-8 becomes U+FFFD.
+ * A lone CR becomes LF, which leaves offsets and line numbers as they are.
+ */
 export function decode(bytes: Buffer): string {
-  return decodeExactly(bytes).replace(/\r(?!\n)/g, '\n');
+  return new TextDecoder(findEncoding(bytes), { ignoreBOM: true }).decode(bytes).replace(/\r(?!\n)/g, '\n');
 }
 
-export function isBinary(bytes: Buffer): boolean {
-  return !isUtf8(bytes) && decodeExactly(bytes).includes('\0');
+/** Says why the decoded text of a file, written as UTF-8, would not have the file's bytes. Returns null if it would. */
+export function explainLostBytes(file: string, bytes: Buffer): string | null {
+  const text = decode(bytes);
+  if (bytes.equals(Buffer.from(text))) return null;
+  const encoding = findEncoding(bytes);
+  if (encoding !== 'UTF-8') return `'${file}' is in ${encoding}, and outboxify writes only UTF-8.`;
+  if (text.includes('\uFFFD'))
+    return `'${file}' is in Latin-1 or another legacy encoding, and outboxify writes only UTF-8.`;
+  return `'${file}' has lines that end with a CR alone, and outboxify writes only LF and CRLF.`;
 }
 
-/** Reads a text file in any supported encoding. Throws what `readFileSync` throws. */
+export const ENCODING_HINT = 'Save the file as UTF-8, with LF or CRLF, and run the command again.';
+
+/** Reads a text file. Throws what `readFileSync` throws. */
 export function readTextFile(absolute: string): string {
   return decode(readFileSync(absolute));
 }

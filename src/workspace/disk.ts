@@ -5,7 +5,7 @@ import type { Config } from '../core/config.js';
 import { UsageError } from '../core/errors.js';
 import type { SkippedFile } from '../core/report.js';
 import { openCache } from './cache.js';
-import { decode, isBinary } from './decode.js';
+import { decode } from './decode.js';
 import { listFiles, type Listing } from './listing.js';
 import { isLockFile } from './lock-files.js';
 import { findMonorepo } from './monorepo.js';
@@ -137,8 +137,9 @@ function textReader({
       // Node reads UTF-8 in one native call. Other encodings leave replacement characters.
       const text = readFileSync(absolute, 'utf8');
       if (!text.includes('\uFFFD') && !text.includes('\r')) return text;
-      const bytes = readFileSync(absolute);
-      return isBinary(bytes) ? { file, reason: 'not-utf8', message: 'not a text file' } : decode(bytes);
+      const decoded = decode(readFileSync(absolute));
+      const isBinary = decoded.includes('\uFFFD') && decoded.includes('\0');
+      return isBinary ? { file, reason: 'not-utf8', message: 'not a text file' } : decoded;
     } catch (error) {
       if (errorCode(error) === 'ENOTDIR') return null; // below a file there is none
       return { file, reason: 'unreadable', message: errorCode(error) };

@@ -2,8 +2,7 @@ import { accessSync, constants, readFileSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import { ToolError } from '../core/errors.js';
 import type { ChangeOutcome } from '../core/outcome.js';
-import { decode } from './decode.js';
-import { encodeLike } from './encode.js';
+import { decode, ENCODING_HINT, explainLostBytes } from './decode.js';
 import { isInside } from './paths.js';
 import { readBytes } from './folder.js';
 import { toPatch } from './patch.js';
@@ -82,7 +81,10 @@ function place(root: string, changes: readonly Change[]): Checked[] {
       const { file } = change;
       const absolute = resolveInside(realRoot, file);
       const before = readAsBefore(change, absolute);
-      const after = change.after === null ? null : encodeLike(before ?? Buffer.alloc(0), change.after, file);
+      const after = change.after === null ? null : Buffer.from(change.after);
+      const loss = before === null ? null : explainLostBytes(file, before);
+      if (loss !== null)
+        throw new ToolError(`${loss} No file was changed.`, { code: 'file-encoding', hint: ENCODING_HINT, file });
       const bytes = { file, absolute, before, after };
       assertWritable(bytes);
       return { ...change, bytes };

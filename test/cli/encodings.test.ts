@@ -2,6 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { encodingProblems } from '../../src/editing/encoding.js';
+import { openWorkspace } from '../../src/workspace/disk.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 import { connectedProject, orderProject } from './project.js';
@@ -21,14 +23,21 @@ const mixed =
       ),
     );
 
-const formats: Record<string, (text: string) => Buffer> = {
+type Formats = Record<string, (text: string) => Buffer>;
+
+/** By what the refusal says of each. */
+const refused: Formats = {
   'Latin-1': (text) => Buffer.from(text, 'latin1'),
-  'UTF-16LE with CRLF': (text) => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
+  'UTF-16LE': (text) => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
   'UTF-16BE': (text) => Buffer.from(`\uFEFF${text}`, 'utf16le').swap16(),
-  'CR only': (text) => Buffer.from(text.replaceAll('\n', '\r')),
+  'a CR alone': (text) => Buffer.from(text.replaceAll('\n', '\r')),
+  'lines that end with a CR': mixed('\r', '\n', 'Repository'),
+};
+
+const formats: Formats = {
+  'UTF-8 with a byte order mark': (text) => Buffer.from(`\uFEFF${text}`),
   'some LF among CRLF': mixed('\n', '\r\n'),
   'some CRLF among LF': mixed('\r\n', '\n'),
-  'some CR among LF': mixed('\r', '\n', 'Repository'),
 };
 
 async function projectWith(bytes: Buffer) {
@@ -66,16 +75,28 @@ describe.each(Object.entries(formats))('a source file in %s', (_, save) => {
   });
 });
 
-test('a destination with a Latin-1 letter is not copied into the routes, where Node would read it differently', async () => {
-  const bytes = Buffer.from(source.replace('order.placed', 'bestellung.bestätigt'), 'latin1');
-  const { cwd, read } = await projectWith(bytes);
-  const { code, stdout } = await outboxify([...rewrite, '--event', 'order.confirmed', '--write'], { cwd });
-  expect({ code, stdout }).toEqual({ code: 1, stdout: expect.stringContaining('Refused (file-encoding)') });
-  expect(read()).toEqual(bytes);
+test.each(Object.entries(refused))(
+  'a file with %s is scanned like a clean one, and not rewritten',
+  async (name, save) => {
+    const { cwd, read } = await projectWith(save(source));
+    expect(await scanOf(cwd)).toBe(cleanScan);
+    const { code, stdout } = await outboxify([...rewrite, '--write'], { cwd });
+    expect({ code, stdout }).toEqual({ code: 1, stdout: expect.stringContaining('Refused (file-encoding)') });
+    expect(stdout).toMatch(new RegExp(`'${file}' .*${name}.* Save the file as UTF-8`));
+    expect(read()).toEqual(save(source));
+  },
+);
+
+test('a destination is not copied from a Latin-1 file into the routes', () => {
+  const cwd = temporaryProject({ 'names.php': Buffer.from("<?php const NAME = 'bestätigt';", 'latin1') });
+  const workspace = openWorkspace(cwd, { exclude: [] });
+  const copy = { file: 'routes.php', before: null, after: workspace.read('names.php') };
+  expect(encodingProblems(workspace, ['names.php'], [copy])).toMatchObject([{ code: 'file-encoding' }]);
+  expect(encodingProblems(workspace, ['names.php'], [{ ...copy, after: "<?php 'bestätigt';" }])).toEqual([]);
 });
 
 test('the configuration and .gitignore are read in UTF-16, as PowerShell saves them', async () => {
-  const utf16 = formats['UTF-16LE with CRLF']!;
+  const utf16 = refused['UTF-16LE']!;
   const cwd = temporaryProject({ ...orderProject, 'src/copy.ts': source, '.gitignore': utf16('copy.ts\n') });
   writeFileSync(path.join(cwd, 'outboxify.json'), utf16(`{ "schemaVersion": 1, "exclude": ["${file}"] }\n`));
   expect(await outboxify(['scan'], { cwd })).toMatchObject({ code: 0 });

@@ -69,7 +69,7 @@ describe('plan', () => {
     await run(root, rewrite, 1);
     writeFileSync(path.join(root, 'src/other.ts'), 'export {};\n');
     expect(await listOffers()).toEqual(['OrderService.pay']);
-    expect(read(root, 'OUTBOX-MIGRATION.md')).toMatch(/The last attempt was refused\..* is not UTF-8/);
+    expect(read(root, 'OUTBOX-MIGRATION.md')).toMatch(/The last attempt was refused\..* is in Latin-1/);
     // The same text in other bytes.
     writeFileSync(path.join(root, file), source);
     await run(root, rewrite);

@@ -145,7 +145,7 @@ export const refusalReasons = {
   'name-taken': 'A name that the rewrite needs means something else in the file.',
   'syntax-error': 'The file has a syntax error, or the result would have one.',
   'call-lost': 'The rewritten code would lack a call that the code makes today.',
-  'file-encoding': 'A character outside ASCII would be copied between a Latin-1 file and a UTF-8 file.',
+  'file-encoding': 'A file is not UTF-8, or ends lines with a CR alone, so an edit could not keep its bytes.',
   'type-errors':
     'The result would have type errors that were not there before. From `migration`, it is a warning: your compiler rejects the generated code.',
   'still-used': 'Another rewrite uses an import, a property, a parameter or a route that the undo would take away.',
