@@ -23,8 +23,8 @@ export function byWords<Id extends string>(
 
 /**
  * The rules that can hide a finding or lower it to a warning, each with what it assumes. `disabledHeuristics` in outboxify.json turns them off.
- * Define a new one in `analysis/heuristics/` or a frontend's `heuristics.ts`, test names with `applies`, and add its id here,
- * to `schemas/config.schema.json` and to `test/scan/heuristics.test.ts`.
+ * Define a new one in `analysis/heuristics/` or a frontend's `heuristics.ts`, test names with `applies`, and add its id here
+ * and to `test/scan/heuristics.test.ts`.
  */
 export const assumptions = {
   'cache-table': "A table such as 'cache_entries' is a cache, and no event announces its changes.",

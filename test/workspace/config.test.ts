@@ -2,12 +2,18 @@ import { readFileSync } from 'node:fs';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, test } from 'vitest';
 import { ConfigError } from '../../src/core/errors.js';
+import { configSchema } from '../../src/workspace/config-schema.js';
 import { completeConfig, defaultConfig, parseConfig, readConfig } from '../../src/workspace/config.js';
 import { detectServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { temporaryProject } from '../project.js';
 
-const validate = new Ajv2020().compile(JSON.parse(readFileSync('schemas/config.schema.json', 'utf8')));
+const published = JSON.parse(readFileSync('schemas/config.schema.json', 'utf8'));
+const validate = new Ajv2020().compile(published);
+
+test("the published schema is the reader's; 'npm run docs' writes it", () => {
+  expect(published).toEqual(configSchema.toJSONSchema({ io: 'input' }));
+});
 
 describe('a configuration that is taken', () => {
   test.each([
@@ -94,6 +100,17 @@ describe('a configuration that is refused', () => {
       text: '{"tables": {"outbox": "a;drop table b"}}',
       code: 'config-invalid',
       says: 'expected a name of letters, digits and _',
+    },
+    {
+      text: '{"tables": {"storage": {"inbox": {"fillfactor": 9}}}}',
+      code: 'config-invalid',
+      says: 'expected a number from 10 to 100, found 9',
+    },
+    { text: '{"tables": {"twoColumns": 1}}', code: 'config-invalid', says: 'expected true or false, found 1' },
+    {
+      text: '{"services": [{"name": "a", "rot": "."}]}',
+      code: 'config-unknown-field',
+      says: "'services[0].rot' in 'outboxify.json' is no field of the configuration; 'root' is meant",
     },
     { text: '{"tables": {"schema": "a\\"b"}}', code: 'config-invalid', says: "'tables.schema'" },
     {

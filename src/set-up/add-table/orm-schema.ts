@@ -4,7 +4,7 @@ import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
 import { ts } from '../../core/typescript.js';
 import { walk } from '../../editing/ast.js';
-import { isSchemaName } from '../../workspace/config-check.js';
+import { isSchemaName } from '../../workspace/config-schema.js';
 import { readDataSourceTexts, readSharedDataSourceTexts } from '../../workspace/data-source.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { isOfTests } from '../../workspace/paths.js';
