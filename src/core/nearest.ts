@@ -1,3 +1,5 @@
+import { distance as editDistance } from 'fastest-levenshtein';
+
 /** At most three of the names that a misspelt one was likely meant to be, the nearest first. */
 export function nearestNames(wanted: string, names: readonly string[]): readonly string[] {
   const target = wanted.toLowerCase();
@@ -20,18 +22,4 @@ function nameDistance(target: string, name: string): number {
   if (!target.includes('.') && name.includes('.'))
     distances.push(...name.split('.').map((part) => editDistance(target, part) + 0.5));
   return Math.min(...distances);
-}
-
-/** Insertions, deletions and substitutions between two texts. */
-function editDistance(a: string, b: string): number {
-  let previous = Array.from({ length: b.length + 1 }, (_, index) => index);
-  for (let row = 1; row <= a.length; row++) {
-    const current = [row];
-    for (let column = 1; column <= b.length; column++) {
-      const substitution = (previous[column - 1] ?? 0) + (a[row - 1] === b[column - 1] ? 0 : 1);
-      current.push(Math.min(substitution, (previous[column] ?? 0) + 1, (current[column - 1] ?? 0) + 1));
-    }
-    previous = current;
-  }
-  return previous[b.length] ?? 0;
 }
