@@ -28,12 +28,12 @@ export const endToEnd = [
 
 /**
  * The service tests that every change has to pass: each ORM, database and broker, Symfony, the oracles, the packed tool and
- * the promises to users of earlier releases. `.ci/run --all` runs the others too.
+ * the stored data of earlier releases. `.ci/run --all` runs the others too.
  */
 export const everyChange = [
   'test/oracle/{holds,oracle}.test.ts',
   'test/pack/pack.test.ts',
-  'test/release/{commands,json-output,stored-files,stored-rows}.test.ts',
+  'test/release/{stored-files,stored-rows}.test.ts',
   'test/runtime/delivery/simulation.test.ts',
   'test/services/brokers/captured-{amqp,aws,kafka,nats,pubsub,redis,service-bus}.test.ts',
   'test/services/brokers/publisher-{bullmq,http}.test.ts',

@@ -1,13 +1,10 @@
-import { mkdirSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { globSync } from 'tinyglobby';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Problem } from '../../src/core/problem.js';
 import { plannedProject, project, saveAnswers } from '../rewrite/typescript/publish-kit.js';
 import { toCommonJs } from '../drivers/runtime.js';
 import { copyOfProject } from '../project.js';
-import { copyProject, fifthPackageRelease, releases } from '../release/fixture.js';
-import { editFile } from '../files.js';
 import { FLUSH, HTTP, open, SEND } from '../symfony/rules.js';
 import { outboxify } from './in-process.js';
 
@@ -278,33 +275,4 @@ describe('check after an edit to a rewritten handler on Symfony', () => {
     );
     expect(listRules((await check(cwd)).problems)).toBe(rules);
   });
-});
-
-// Default scopes came with 0.5.0.
-const released = releases
-  .slice(4)
-  .flatMap(({ version, folder: cwd }) =>
-    globSync('{,*/}project', { cwd, onlyDirectories: true, expandDirectories: false }).map((name) => [
-      version,
-      name,
-      path.join(cwd, name),
-    ]),
-  );
-
-it.each(released.sort())('check finds nothing wrong with the scopes of %s in %s', async (_version, _name, folder) => {
-  const cwd = copyOfProject(folder);
-  expect((await check(cwd)).problems).toEqual([]);
-  const further = path.join(folder, '../rewritten');
-  if (!existsSync(further)) return;
-  cpSync(further, cwd, { recursive: true });
-  expect((await check(cwd)).problems).toEqual([]);
-});
-
-it('check passes after the upgrade of a scope of 0.5.0 that has several writes', async () => {
-  const cwd = copyProject({ release: fifthPackageRelease });
-  await outboxify(['update', '--write'], { cwd });
-  editFile(cwd, 'package.json', (text) => text.replace('0.5.0', '0.6.0'));
-  await outboxify(['rewrite', 'placeOrder', '--to', 'dual-publish', '--write'], { cwd });
-  expect(readFileSync(path.join(cwd, 'src/orders.js'), 'utf8')).toContain('recover: true');
-  expect((await check(cwd)).problems).toEqual([]);
 });

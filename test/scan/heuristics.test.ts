@@ -18,7 +18,8 @@ import { defaultConfig, parseConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { loweringHeuristics, unlistedHeuristics } from '../../src/cli/explain/rules.js';
-import { copyProject } from '../release/fixture.js';
+import { runOk } from '../command-line.js';
+import { copyApplication } from '../release/fixture.js';
 
 /** A folder in `fixtures/scan`, or the files of a project. */
 type Project = string | Readonly<Record<string, string>>;
@@ -169,10 +170,13 @@ describe('a heuristic that can hide a finding', () => {
     expect(reported(scan(project, ['cache-table', 'rate-limit-table']))).toEqual(['src/orders.ts:6']);
   });
 
-  test('is not what keeps the generated relay safe', () => {
-    const { safe, findings } = scan(copyProject(), heuristicIds);
-    expect(safe.filter(({ reason }) => reason === 'relay')).not.toEqual([]);
-    expect(findings.filter(({ publish }) => publish.file.startsWith('src/outbox/relay/'))).toEqual([]);
+  test('is not what keeps the generated relay safe', async () => {
+    const project = copyApplication('parcels');
+    for (const command of ['migration outbox', 'rewrite ParcelsService.pack --to dual-publish', 'relay'])
+      await runOk(project, [...command.split(' '), '--write']);
+    const { findings } = scan(project, heuristicIds);
+    expect(findings).not.toEqual([]);
+    expect(findings.filter(({ publish }) => publish.file.startsWith('src/outbox/'))).toEqual([]);
   });
 
   test('has a case here, a row in the docs and a place in the schema', () => {

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 import { otherPublishes } from '../../src/core/finding.js';
@@ -7,7 +6,6 @@ import { handlersOf } from '../../src/plan/handlers.js';
 import { notReadProblems } from '../../src/plan/not-read.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
-import { inRelease } from '../release/archives.js';
 
 await loadPhpParser();
 
@@ -377,13 +375,11 @@ it('lists each event that one scope stores at outbox-only', () => {
   const result = scan({
     'config/packages/messenger.yaml': `${routing}            Ferry\\Paid: crossings\n`,
     'src/Paid.php': '<?php namespace Ferry; final class Paid {}',
-    'src/Outbox/OutboxInterface.php': readFileSync(
-      inRelease('0.5.0', 'symfony/project/src/Outbox/OutboxInterface.php'),
-      'utf8',
-    ).replace('App\\Outbox', 'Ferry\\Outbox'),
+    'src/Outbox/EventIdStamp.php':
+      '<?php namespace Ferry\\Outbox; use Outboxify\\Bundle\\EventId; final class EventIdStamp {}',
     'src/Desk.php': desk(
-      `$this->outbox->quiet()->storeOnly([Booked::class, Paid::class], function () { ${work} });`,
-    ).replace('Tickets $tickets', 'Outbox\\OutboxInterface $outbox'),
+      `$this->outbox->scope()->storeOnly([Booked::class, Paid::class], function () { ${work} });`,
+    ).replace('Tickets $tickets', '\\Outboxify\\Bundle\\OutboxInterface $outbox'),
   });
   expect(handlersOf(result, [])).toMatchObject([{ stage: 'outbox-only', events: ['Booked', 'Paid'] }]);
 });

@@ -241,7 +241,6 @@ describe.skipIf(!kafka.available)('on Kafka', () => {
         ...common,
         client,
         receive,
-        hasSerializer,
         bus: ['kafka/rdkafka-bus', 'rdkafkaBus'],
         call(draw) {
           const { partition = null, key = null, headers = {}, timestamp: time } = drawMessage(draw);
@@ -400,7 +399,6 @@ describe.skipIf(!redis.available)('on Redis', () => {
       client,
       receive,
       bus: ['redis/graphql-subscriptions-bus', 'graphqlRedisBus'],
-      hasSerializer: true,
       call,
     });
   });

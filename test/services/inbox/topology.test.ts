@@ -2,17 +2,15 @@
 import { fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import path from 'node:path';
 import amqp from 'amqplib';
 import { connect, headers } from 'nats';
-import { globSync } from 'tinyglobby';
 import { expect, it, onTestFinished } from 'vitest';
-import { createFolder, placeRuntime, toCommonJs } from '../../drivers/runtime.js';
+import { placeRuntime } from '../../drivers/runtime.js';
 import { createDatabase } from '../../drivers/server.js';
 import { createRandom } from '../../oracle/grammar.js';
 import { service } from '../service.js';
-import { inRelease } from '../../release/archives.js';
 import { repetitions } from '../../repetitions.js';
 
 const [postgresql, mariadb, rabbitmq, nats] = await Promise.all(
@@ -20,22 +18,21 @@ const [postgresql, mariadb, rabbitmq, nats] = await Promise.all(
 );
 const isAvailable = [postgresql, mariadb, rabbitmq, nats].every((each) => each.available);
 
-/** With `isPlain`, no two deliveries that both have to run share an id and a consumer. Release 0.8.0 needs that. */
-function drawTopology(seed, isPlain) {
+function drawTopology(seed) {
   const random = createRandom(seed);
   const pick = (...list) => list[Math.floor(random() * list.length)];
-  const queues = Array.from({ length: isPlain ? 1 : pick(1, 2, 3) }, (_, at) => {
+  const queues = Array.from({ length: pick(1, 2, 3) }, (_, at) => {
     const options = {
       consumers: pick(['Mail.send'], ['Mail.send', 'Mail.count']),
       failsOnce: pick(false, false, true),
     };
-    if (isPlain || pick(true, false)) return [{ ...options, queue: `shared${at}`, isShared: true, replicas: [0, 1] }];
+    if (pick(true, false)) return [{ ...options, queue: `shared${at}`, isShared: true, replicas: [0, 1] }];
     return [0, 1].map((replica) => ({ ...options, queue: `own${at}-${replica}`, replicas: [replica] }));
   }).flat();
   const messages = [0, 1, 2].flatMap((event) => {
     const first = { event, key: 'placed', text: `order ${event}`, copies: pick(0, 1, 2) };
     const followUps = [{ text: `part 1 of ${event}` }, { text: `part 2 of ${event}` }, { key: 'forwarded' }];
-    return [first, ...followUps.filter(() => !isPlain && pick(true, false)).map((each) => ({ ...first, ...each }))];
+    return [first, ...followUps.filter(() => pick(true, false)).map((each) => ({ ...first, ...each }))];
   });
   return {
     broker: pick('amqp', 'nats'),
@@ -46,20 +43,7 @@ function drawTopology(seed, isPlain) {
   };
 }
 
-function placeReleasedRuntime() {
-  const [source, folder] = [inRelease('0.8.0', 'project/src/outbox'), createFolder()];
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  for (const file of globSync(['runtime/**/*.ts', 'runtime-settings.ts'], { cwd: source })) {
-    mkdirSync(path.join(folder, file, '..'), { recursive: true });
-    writeFileSync(
-      path.join(folder, file.replace(/ts$/, 'js')),
-      toCommonJs(readFileSync(path.join(source, file), 'utf8')),
-    );
-  }
-  return path.join(folder, 'runtime');
-}
-
-async function startReplicas(engine, hasReleased) {
+async function startReplicas(engine) {
   const { folder } = placeRuntime('typeorm', engine);
   const database = await createDatabase(engine, { postgresql, mariadb }[engine].url);
   const urls = JSON.stringify({ database: database.url, amqp: rabbitmq.url, nats: nats.url });
@@ -67,9 +51,7 @@ async function startReplicas(engine, hasReleased) {
     path.join(import.meta.dirname, 'topology-replica.cjs'),
     ['ignore', 'ignore', 'inherit', 'ipc'],
   ];
-  const replicas = [folder, hasReleased ? placeReleasedRuntime() : folder].map((each) =>
-    fork(script, [each, urls], { stdio }),
-  );
+  const replicas = [folder, folder].map((each) => fork(script, [each, urls], { stdio }));
   onTestFinished(async () => {
     for (const each of replicas) each.kill('SIGKILL');
     await database.drop();
@@ -114,19 +96,12 @@ async function run(replicas, senders, { broker, kind, isInBody, queues, messages
   return reports.flatMap(({ done }) => done ?? []).sort();
 }
 
-it
-  .skipIf(!isAvailable)
-  .each([
-    { engine: 'postgresql', second: 'this release', from: 0 },
-    ...repetitions({ engine: 'mariadb', second: 'this release', from: 100 }),
-    { engine: 'postgresql', second: '0.8.0', from: 200 },
-  ])(
-  'an inbox skips the copies and nothing else: $engine, with a replica of $second',
-  async ({ engine, second, from }) => {
-    const hasReleased = second === '0.8.0';
-    const [replicas, senders] = [await startReplicas(engine, hasReleased), await connectSenders()];
+it.skipIf(!isAvailable).each([{ engine: 'postgresql', from: 0 }, ...repetitions({ engine: 'mariadb', from: 100 })])(
+  'an inbox skips the copies and nothing else: $engine',
+  async ({ engine, from }) => {
+    const [replicas, senders] = [await startReplicas(engine), await connectSenders()];
     for (let seed = from; seed < from + 10; seed++) {
-      const topology = drawTopology(seed, hasReleased);
+      const topology = drawTopology(seed);
       const expected = await run(replicas, senders, { ...topology, kind: 'none' }, false);
       for (const hasCopies of [false, true])
         expect(

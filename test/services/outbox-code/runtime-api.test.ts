@@ -7,84 +7,22 @@ import ts from 'typescript';
 import { beforeAll, expect, test } from 'vitest';
 import { tarball } from '../../cli/tarball.js';
 import { temporaryProject } from '../../project.js';
-import { exportedNames } from '../../release/exported-names.js';
-import {
-  eighthPackageRelease,
-  eleventhPackageRelease,
-  ninthPackageRelease,
-  tenthPackageRelease,
-  seventhPackageRelease,
-  sixthPackageRelease,
-} from '../../release/fixture.js';
-import { readJson } from '../../files.js';
-import { isRemoved } from '../../release/removed-exports.js';
 import { copyPackedRuntime } from './packed-runtime.js';
-import { oncePerText } from '../../../src/core/memo.js';
-import { repetitions } from '../../repetitions.js';
 
-const releases = [
-  sixthPackageRelease,
-  ...repetitions(seventhPackageRelease, eighthPackageRelease, ninthPackageRelease, tenthPackageRelease),
-  eleventhPackageRelease,
-];
 const root = temporaryProject({});
-const installed = (name) => path.join(root, name, 'node_modules/@outboxify/runtime');
-
-const listNames = oncePerText(exportedNames);
+const installed = path.join(root, 'current/node_modules/@outboxify/runtime');
 
 beforeAll(async () => {
   await copyPackedRuntime(root);
   symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
-  const released = releases.map(({ version, folder }) => [
-    version,
-    path.join(folder, `project/outboxify-runtime-${version}.tgz`),
-  ]);
-  for (const [name, file] of [...released, ['current', path.join(root, tarball)]]) {
-    mkdirSync(installed(name), { recursive: true });
-    execFileSync('tar', ['-xzf', file, '--strip-components=1', '-C', installed(name)]);
-  }
-});
-
-/** Imports each module as an ES module does, and prints the values that it has. A module whose peer is missing has none. */
-const listValues = `
-  import { configure } from '@outboxify/runtime';
-  import { dataLayer } from '@outboxify/runtime/data-layers/knex';
-  import { dialect } from '@outboxify/runtime/dialects/postgresql';
-  configure({ dataLayer, dialect, outbox: 'outbox', inbox: 'inbox', schema: '', columns: {} });
-  const found = [];
-  for (const module of process.argv.slice(1))
-    for (const [name, value] of Object.entries(await import('@outboxify/runtime/' + module).catch(() => ({}))))
-      if (value !== undefined && !/^(?:default|__esModule|module.exports)$/.test(name)) found.push([module, name, typeof value]);
-  process.stdout.write(JSON.stringify(found), () => process.exit());`;
-
-test.each(releases)('the package has the paths, values and types of $version', ({ version }) => {
-  const { exports } = readJson(installed(version), 'package.json');
-  const hidden = Object.keys(exports)
-    .filter((key) => exports[key] === null)
-    .map((key) => `${key.slice(2)}*`);
-  const modules = globSync('**/*.js', {
-    cwd: path.join(installed(version), 'dist'),
-    ignore: ['check/main.js', ...hidden],
-  }).map((file) => file.slice(0, -3));
-  const [released, current] = [version, 'current'].map((name) => [
-    ...JSON.parse(
-      execFileSync(process.execPath, ['--input-type=module', '-e', listValues, ...modules], {
-        cwd: path.join(root, name),
-      }),
-    ),
-    ...modules.flatMap((module) =>
-      listNames(path.join(installed(name), `dist/${module}.d.ts`)).map((each) => [module, each]),
-    ),
-  ]);
-  const kept = new Set(current.map(String));
-  expect(released.filter(([, , type]) => type !== undefined).length).toBeGreaterThan(700);
-  expect(released.filter((each) => !kept.has(String(each)) && !isRemoved(...each))).toEqual([]);
+  mkdirSync(installed, { recursive: true });
+  execFileSync('tar', ['-xzf', path.join(root, tarball), '--strip-components=1', '-C', installed]);
 });
 
 test('the package has no text that Vitest 2 takes for an ES module, and so loads a second time', () => {
   const looksLikeModule =
     /(?:^|[\s;])(?:import[\s\w*,{}]*from|import\s*["'*{]|export\s*(?:[*{]|default|class|type|function|const|var|let))/m;
-  const files = globSync('dist/**/*.js', { cwd: installed('current'), absolute: true });
+  const files = globSync('dist/**/*.js', { cwd: installed, absolute: true });
 
   expect(files.length).toBeGreaterThan(100);
   expect(files.filter((file) => looksLikeModule.test(readFileSync(file, 'utf8')))).toEqual([]);

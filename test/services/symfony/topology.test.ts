@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, beforeEach, describe, expect, inject, it, vi } from 'vitest';
 import { createRandom } from '../../oracle/grammar.js';
@@ -8,7 +8,6 @@ import { repetitions } from '../../repetitions.js';
 import { phpString } from '../../symfony/vendor.js';
 import { php, Shop } from './runtime/shop.js';
 import { isHere } from '../target.js';
-import { inRelease } from '../../release/archives.js';
 
 interface Message {
   readonly host: string;
@@ -21,7 +20,6 @@ interface Message {
 
 const serializers = ['php', 'json', 'custom', 'dated'];
 const kinds = ['claim', 'transaction'];
-const earlierHosts = ['old', 'ninth'];
 
 /** The serializer `dated` adds the time of each send. If the constructor adds one too, no two copies are alike. */
 const forms = [
@@ -36,10 +34,6 @@ const forms = [
   ['dated', 'nothing'],
 ] as const;
 
-/**
- * The host `old` runs release 0.8.0, and `ninth` 0.9.0. `old` is the first to get a message only where an id alone
- * identifies the work, and `ninth` gets only messages whose copies are equal once decoded.
- */
 function drawTopology(seed: number) {
   const random = createRandom(seed);
   const pick = <T>(...choices: T[]): T => choices[Math.floor(random() * choices.length)];
@@ -65,17 +59,10 @@ function drawTopology(seed: number) {
       sets: 'nothing',
       job: { name: `${kind} on ${host} in ${serializer}${name}`, kind, services: ['a'] },
     });
-    for (const serializer of ['php', 'json'])
-      messages.push(plain('old', serializer, randomUUID()), plain('ninth', serializer, ids[0]));
     // These differ only in a header.
     messages.push(plain('one', 'custom', ids[1]), plain('one', 'custom', ids[1], ' again'));
   }
-  const copies = messages.flatMap((each) => {
-    if (each.transport.startsWith('own')) return each;
-    const isStable = each.sets === 'nothing' || each.transport.endsWith('php');
-    const earlier = [...(each.sets === 'id without a stamp' ? [] : ['old']), ...(isStable ? ['ninth'] : [])];
-    return [pick(...hosts), ...earlier].map((host) => ({ ...each, host }));
-  });
+  const copies = messages.map((each) => (each.transport.startsWith('own') ? each : { ...each, host: pick(...hosts) }));
   const entries = kinds.flatMap((kind) =>
     [false, true].flatMap((isRedispatched) =>
       [null, randomUUID()].map((id) => {
@@ -89,27 +76,10 @@ function drawTopology(seed: number) {
 
 const withoutInbox = <T extends Pick<Message, 'job'>>(each: T): T => ({ ...each, job: { ...each.job, kind: 'none' } });
 
-function installOldRuntime(root: string): void {
-  const released = inRelease('0.8.0', 'symfony/project');
-  for (const name of ['src/Outbox', 'config/packages/outbox.yaml'])
-    cpSync(path.join(released, name), path.join(root, name), {
-      recursive: true,
-      filter: (file) => !file.endsWith('Routes'),
-    });
-  const toCopy = (text: string) =>
-    text
-      .replace(/App\\Outbox|Outboxify\\Bundle(?=\\\w+boxInterface)/g, 'Acme\\Shop\\Outbox')
-      .replaceAll('Outboxify\\Bundle', 'Acme\\Shop\\Outbox\\Runtime');
-  for (const file of readdirSync(root, { recursive: true, encoding: 'utf8' }))
-    if (/^(?:src\/.*\.php|config\/.*\.yaml)$/.test(file)) editFile(root, file, toCopy);
-}
-
 describe.each(['postgresql', ...repetitions('mariadb')] as const)('replicas of a Symfony inbox on %s', (dialect) => {
-  describe.skipIf(!php.available || !isHere[dialect])('beside those of 0.8.0 and 0.9.0', () => {
+  describe.skipIf(!php.available || !isHere[dialect])('with and without a stamp', () => {
     let shop: Shop;
-    let old: Shop;
-    let ninth: Shop;
-    /** Was set up by today's release, and so sends no stamp of its own. */
+    /** Sends no stamp of its own, while `shop` does. */
     let fresh: Shop;
     beforeAll(async () => {
       shop = await Shop.create(dialect, {
@@ -121,19 +91,12 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('replicas of a
       });
       fresh = shop.replicate();
       editFile(shop.root, 'src/Outbox/EventIdStamp.php', (text) => text.replaceAll('NonSendableStamp', 'Stamp'));
-      old = shop.replicate();
-      installOldRuntime(old.root);
-      ninth = shop.replicate();
-      for (const each of [old, ninth]) each.isReleased = true;
-      const bundle = path.join(ninth.root, 'outboxify-bundle');
-      rmSync(bundle, { recursive: true });
-      cpSync(inRelease('0.9.0', 'symfony/updated/outboxify-bundle'), bundle, { recursive: true });
     });
-    beforeEach(() => Promise.all([shop.reset(), old.reset()]));
+    beforeEach(() => shop.reset());
 
     /** Runs `Replica::run()` on a host, after the statements of `prelude`. */
     async function consume(host: string, plan: readonly unknown[], prelude = ''): Promise<string[]> {
-      const done = await ({ old, ninth }[host] ?? (host.startsWith('fresh') ? fresh : shop)).run(
+      const done = await (host.startsWith('fresh') ? fresh : shop).run(
         `$container = $this->getApplication()->getKernel()->getContainer(); ${prelude}
         return $container->get('replica')->run(...json_decode(getenv('PLAN'), true));`,
         { REPLICA: host, PLAN: JSON.stringify(plan) },
@@ -145,7 +108,7 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('replicas of a
     async function deliver(hosts: readonly string[], messages: readonly Message[]): Promise<string[]> {
       const journal: string[] = [];
       const queues = serializers.flatMap((serializer) => [`shared_${serializer}`, `own_${serializer}`]);
-      for (const host of [...earlierHosts, ...hosts]) {
+      for (const host of hosts) {
         const transports = [...queues, ...(host === hosts.at(-1) ? ['failed'] : [])];
         journal.push(...(await consume(host, [messages.filter((each) => each.host === host), transports])));
       }
@@ -160,15 +123,14 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('replicas of a
       expect(await deliver(hosts, messages)).toEqual(expected);
       expect(await deliver(hosts, copies)).toEqual([]);
       await shop.reset();
-      const early = copies.filter(({ host }) => !earlierHosts.includes(host));
-      expect(await deliver(hosts, [...messages, ...early])).toEqual(expected);
+      expect(await deliver(hosts, [...messages, ...copies])).toEqual(expected);
     });
 
     it.each([1, ...repetitions(2, 3, 4)])('do so for the topology %i without a stamp of their own', async (seed) => {
       const drawn = drawTopology(seed);
       const hosts = drawn.hosts.map((host) => `fresh${host}`);
       const [messages, copies] = [drawn.messages, drawn.copies].map((list) =>
-        list.map((each) => ({ ...each, host: earlierHosts.includes(each.host) ? hosts[0] : `fresh${each.host}` })),
+        list.map((each) => ({ ...each, host: `fresh${each.host}` })),
       );
       const expected = await deliver(hosts, messages.map(withoutInbox));
       expect(await deliver(hosts, messages)).toEqual(expected);
@@ -191,49 +153,47 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('replicas of a
     it('use up no retry while they wait for a claim', async () => {
       const id = randomUUID();
       const holding =
-        old.run(`$this->attempt(fn () => $this->inbox->skipDuplicates('work', new OrderPlaced(1, '${id}'), function () {
+        shop.run(`$this->attempt(fn () => $this->inbox->skipDuplicates('work', new OrderPlaced(1, '${id}'), function () {
         touch(getenv('WORK_DIR').'/claimed');
         while (!file_exists(getenv('WORK_DIR').'/end')) usleep(5000);
         throw new RuntimeException('The first attempt fails.');
       }));`);
       const job = { name: 'late', kind: 'claim', services: ['a'], failures: 1 };
       try {
-        await vi.waitUntil(() => existsSync(old.file('claimed')), 60_000);
+        await vi.waitUntil(() => existsSync(shop.file('claimed')), 60_000);
         const done = await consume(
           'one',
           [[{ transport: 'shared_php', id, sets: 'nothing', job }], ['shared_php']],
           String.raw`(fn () => (fn () => $this->claimWaitSeconds = 0)->call($this->claims))->call($this->inbox);
           $container->get('event_dispatcher')->addListener(
             Symfony\Component\Messenger\Event\WorkerMessageFailedEvent::class,
-            function () { static $waits = 0; if (++$waits === 3) touch(${phpString(old.file('end'))}); },
+            function () { static $waits = 0; if (++$waits === 3) touch(${phpString(shop.file('end'))}); },
           );`,
         );
         expect(done).toEqual(['late by a']);
       } finally {
-        writeFileSync(old.file('end'), '');
+        writeFileSync(shop.file('end'), '');
         await holding;
       }
     });
 
     it.each([
-      ['old', 'new', 1, expect.stringContaining('put off')],
-      ['new', 'old', 1, expect.stringContaining('put off')],
-      ['new', 'new', 2, null],
-    ])('wait only for a copy: %s claims order 1, and %s gets order %i', async (first, second, order, error) => {
-      const [holder, other] = [first, second].map((name) => (name === 'old' ? old : shop));
+      [1, expect.stringContaining('put off')],
+      [2, null],
+    ])('wait only for a copy: one claims order 1, and another gets order %i', async (order, error) => {
       const id = randomUUID();
-      const holding = holder.run(`$this->inbox->skipDuplicates('a', new OrderPlaced(1, '${id}'), function () {
+      const holding = shop.run(`$this->inbox->skipDuplicates('a', new OrderPlaced(1, '${id}'), function () {
         touch(getenv('WORK_DIR').'/claimed');
         while (!file_exists(getenv('WORK_DIR').'/end')) usleep(5000);
       });`);
       try {
-        await vi.waitUntil(() => existsSync(holder.file('claimed')), 60_000);
-        const outcome = await other.run(`
+        await vi.waitUntil(() => existsSync(shop.file('claimed')), 60_000);
+        const outcome = await shop.run(`
           (fn () => (fn () => $this->claimWaitSeconds = 0)->call($this->claims))->call($this->inbox);
           return $this->attempt(fn () => $this->inbox->skipDuplicates('a', new OrderPlaced(${order}, '${id}'), fn () => 1));`);
         expect(outcome).toEqual(error);
       } finally {
-        writeFileSync(holder.file('end'), '');
+        writeFileSync(shop.file('end'), '');
         await holding;
       }
     });

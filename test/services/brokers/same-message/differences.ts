@@ -57,11 +57,6 @@ export function withoutIds(value: unknown): unknown {
   return Object.fromEntries(kept.map(([name, field]) => [name, withoutIds(field)]));
 }
 
-export function withParsedBody({ body }): object {
-  const parse = (text: string): unknown => JSON.parse(text, (_, each) => (isJson(each) ? parse(each) : each));
-  return { body: isJson(body) ? parse(Buffer.from(body, 'latin1').toString()) : body };
-}
-
 function isJson(value: unknown): boolean {
   return typeof value === 'string' && value.startsWith('{');
 }

@@ -1,17 +1,13 @@
 // Sends drawn calls without an outbox, directly from a scope, through recovery and through the relay, and compares what
-// a consumer gets. Release 0.7.0 sends the same rows, and stores rows for today's code to send.
+// a consumer gets.
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import path from 'node:path';
 import { context, propagation, ROOT_CONTEXT, trace } from '@opentelemetry/api';
 import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
 import pg from 'pg';
 import { afterAll, expect, onTestFinished } from 'vitest';
 import { systemClock } from '../../../../packages/runtime/src/common/clock.js';
-import { settings } from '../../../../packages/runtime/src/common/settings.js';
 import { findDestinations } from '../../../../packages/runtime/src/dispatch/engine/destinations.js';
 import { ClientPublisher } from '../../../../packages/runtime/src/dispatch/recovery/clients.js';
 import { recoverWith } from '../../../../packages/runtime/src/dispatch/recovery/recover-with.js';
@@ -20,9 +16,8 @@ import '../../../../packages/runtime/src/core/capture/capture.js';
 import { readRows } from '../../../../packages/runtime/src/core/capture/read-rows.js';
 import { insertCompleted } from '../../../../packages/runtime/src/core/state/incomplete-rows.js';
 import { freshDatabase } from '../../service.js';
-import { allow, toComparable, withoutIds, withParsedBody, type Difference } from './differences.js';
+import { allow, toComparable, withoutIds, type Difference } from './differences.js';
 import { createDraw, type Draw } from './draw.js';
-import { inRelease } from '../../../release/archives.js';
 
 /** A module below `brokers/`, its export, and the arguments with which to create the part. */
 type Part = readonly [module: string, name: string, ...args: unknown[]];
@@ -36,8 +31,6 @@ export interface Subject {
   readonly differences?: readonly Difference[];
   /** Whether a consumer of a copy can read the request's trace. */
   readonly carriesTrace?: boolean;
-  /** Release 0.7.0 runs it on JSON. */
-  readonly hasSerializer?: boolean;
   /** Returns a method and its arguments. */
   call(draw: Draw): [string, ...unknown[]];
   /** Waits for this many messages, and leaves the destination empty. */
@@ -53,24 +46,11 @@ const pool = new pg.Pool({ connectionString: database.url, max: 1 });
 await pool.query(`CREATE UNLOGGED TABLE outbox (place serial, id uuid, aggregate_type text, aggregate_id text, last_error text,
   message_type text, delivery jsonb, payload jsonb, occurred_at timestamptz, available_at timestamptz, status text)`);
 
-mkdirSync('node_modules/.cache', { recursive: true });
-const release = mkdtempSync(path.resolve('node_modules/.cache/outboxify-0.7.0-'));
-execFileSync('tar', ['xzf', inRelease('0.7.0', 'package/project/outboxify-runtime-0.7.0.tgz'), '-C', release]);
-afterAll(async () => {
-  rmSync(release, { recursive: true });
-  await pool.end();
-});
+afterAll(() => pool.end());
 
-const loadCurrent = (module: string) => import(path.resolve('packages/runtime/src', `${module}.ts`));
-const loadRelease = (module: string) => createRequire(import.meta.url)(path.join(release, 'package/dist', module));
+const load = (module: string) => import(path.resolve('packages/runtime/src', `${module}.ts`));
 
-loadRelease('index').configure({
-  ...settings,
-  dataLayer: loadRelease('data-layers/knex').dataLayer,
-  dialect: loadRelease('dialects/postgresql').dialect,
-});
-
-async function loadParts({ bus, resender, publisher }: Subject, load: typeof loadRelease) {
+async function loadParts({ bus, resender, publisher }: Subject) {
   const create = async ([module, name, ...args]: Part) => {
     const part = (await load(`brokers/${module}`))[name];
     if (typeof part !== 'function') return part;
@@ -103,7 +83,7 @@ export async function store(rows) {
 
 export async function compareCopies(subject: Subject, seeds: readonly number[]): Promise<void> {
   const { client, receive, differences = [] } = subject;
-  const [current, old] = [await loadParts(subject, loadCurrent), await loadParts(subject, loadRelease)];
+  const current = await loadParts(subject);
   const type = randomBytes(6).toString('hex');
   const { transport } = current.bus;
   const route = {
@@ -115,17 +95,16 @@ export async function compareCopies(subject: Subject, seeds: readonly number[]):
   recoverWith(type, (send) => send(client));
   const recoveryOf = ({ resender }) =>
     new ClientPublisher(new Map([[type, { route, way: { client: type, resender } }]]), systemClock, type);
-  const senderOf = (find, publisher) => {
-    const { deliver } = find({}, [publisher], [route]).get(type);
+  const senderOf = (publisher) => {
+    const { deliver } = findDestinations({}, [publisher], [route]).get(type);
     return async (rows) => {
       for (const row of rows) await deliver(row);
       return (await receive(rows.length)).map(toComparable);
     };
   };
-  const findOld = loadRelease('dispatch/engine/destinations').findDestinations;
   const ways = [
-    ['recovery', senderOf(findDestinations, recoveryOf(current)), senderOf(findOld, recoveryOf(old))],
-    ['relay', senderOf(findDestinations, current.publisher), senderOf(findOld, old.publisher)],
+    ['recovery', senderOf(recoveryOf(current))],
+    ['relay', senderOf(current.publisher)],
   ] as const;
 
   for (const seed of seeds) {
@@ -154,7 +133,7 @@ export async function compareCopies(subject: Subject, seeds: readonly number[]):
     };
     expectSame('direct', direct.map(withoutIds), plain.map(withoutIds));
 
-    for (const [way, sendRows, sendWithRelease] of ways) {
+    for (const [way, sendRows] of ways) {
       if (way === 'recovery' && subject.resender === undefined) continue;
       // Another request may have started the send.
       const copies = await inRequest('f'.repeat(32), () => tenant.run('south', () => sendRows(rows)));
@@ -164,18 +143,6 @@ export async function compareCopies(subject: Subject, seeds: readonly number[]):
         if (traceId === null || subject.carriesTrace !== true) continue;
         for (const part of [traceId, 'plan=gold']) expect(copy, `seed ${seed}, ${way}`).toContain(part);
       }
-      if (seed % 4 !== 0) continue;
-      // 0.7.0 sends its own rows with the same JSON values. It must do no worse with new rows, nor today's code with its rows.
-      const oldRows = await store((await inRequest(null, () => read(old.bus))).rows);
-      const bodies = (all) =>
-        all
-          .map(withParsedBody)
-          .map(withoutIds)
-          .map(({ body }) => body);
-      const before = bodies(await sendWithRelease(oldRows));
-      if (subject.hasSerializer !== true) expect(before, `seed ${seed}, 0.7.0`).toEqual(bodies(direct));
-      expect(bodies(await sendWithRelease(rows)), `seed ${seed}, ${way} of 0.7.0`).toBeOneOf([before, bodies(direct)]);
-      expect(bodies(await sendRows(oldRows)), `seed ${seed}, ${way} of a row of 0.7.0`).toEqual(before);
     }
   }
 }

@@ -22,7 +22,6 @@ export function throughNest(client, options: { serializer?: object }): Omit<Subj
     bus: ['nest/bus', 'nestBus'],
     resender: ['nest/resend', 'nestResender'],
     publisher: ['nest/publisher', 'NestPublisher', () => client],
-    hasSerializer: options.serializer !== undefined,
   };
 }
 

@@ -76,8 +76,6 @@ const imports = [
 export class Shop {
   readonly root = temporaryProject({});
   private scenarios = 0;
-  /** It runs an earlier release, which raises deprecations that today's code does not. */
-  isReleased = false;
 
   private constructor(readonly database: Target) {}
 
@@ -249,7 +247,6 @@ export class Shop {
       AMQP_DSN: 'file://rabbit',
       WORK_DIR: this.file('.'),
       COLUMNS: '500',
-      ...(this.isReleased && { OUTBOXIFY_TEST_DEPRECATIONS: '' }),
       ...variables,
     };
     const child = spawn(program, [script, ...args], { cwd: this.root, env });
