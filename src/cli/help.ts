@@ -1,5 +1,6 @@
 import type { Command, Option } from 'commander';
 import { invocation } from '../core/invocation.js';
+import { wrap } from '../report/text.js';
 
 /** `outboxify --help`: written by hand, by what people look for. */
 export function programHelp(): string {
@@ -226,13 +227,14 @@ export function commandHelp(command: Command): string {
   const text = commandTexts[command.name()];
   if (!text) throw new Error(`no help for the command ${command.name()}`);
   const width = Math.max(...command.options.map(({ flags }) => flags.length));
-  const line = (option: Option): string => `  ${option.flags.padEnd(width)}  ${wrap(describeFlag(option), width + 4)}`;
+  const line = (option: Option): string =>
+    `  ${option.flags.padEnd(width)}  ${wrapFrom(describeFlag(option), width + 4)}`;
   const section = (title: string, lines: readonly string[]): readonly string[] =>
     lines.length === 0 ? [] : [[title, ...lines].join('\n')];
   const { usual, git, common, advanced } = flagGroups(command);
   const parts = [
     `Usage: outboxify ${text.usage}`,
-    wrap(text.about, 0),
+    wrapFrom(text.about, 0),
     ...section('Flags', [...usual, ...git].map(line)),
     ...section(
       'Examples',
@@ -245,7 +247,9 @@ export function commandHelp(command: Command): string {
 }
 
 /** Breaks a text that starts in column `indent` into lines that end by column 110. */
-function wrap(text: string, indent: number): string {
-  const lines = text.match(new RegExp(`\\S.{0,${109 - indent}}(?=\\s|$)|\\S+`, 'g')) ?? [];
-  return lines.join(`\n${' '.repeat(indent)}`);
+function wrapFrom(text: string, indent: number): string {
+  return text
+    .split('\n')
+    .flatMap((line) => wrap(line, 110 - indent))
+    .join(`\n${' '.repeat(indent)}`);
 }

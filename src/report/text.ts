@@ -1,3 +1,4 @@
+import { stripVTControlCharacters } from 'node:util';
 import { Chalk, type ChalkInstance } from 'chalk';
 
 export type TextStyle = ChalkInstance;
@@ -35,7 +36,7 @@ export function pad(text: string, width: number): string {
 
 /** Returns the columns that a text takes, without its colours and links. */
 export function widthOf(text: string): number {
-  return [...text.replace(/\x1b(?:\[[\d;]*m|\]8;;[^\x1b]*\x1b\\)/g, '')].length;
+  return [...stripVTControlCharacters(text)].length;
 }
 
 /** Breaks a text into lines at its spaces. A word that is longer than the width stays whole. */
