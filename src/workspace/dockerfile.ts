@@ -1,3 +1,5 @@
+import { createRequire } from 'node:module';
+import type * as DockerfileAst from 'dockerfile-ast';
 import { foldersUp, isInFolder, joinPath } from './paths.js';
 import { listRepositoryFiles } from './repository-files.js';
 import { isBeside, type Workspace } from './workspace.js';
@@ -43,24 +45,24 @@ export function findDockerfile(workspace: Pick<Workspace, 'read'>, root: string)
   return null;
 }
 
-/** Continued lines may have comments and empty lines between them, and the last may open a here-document. */
-const INSTRUCTION =
-  /^[ \t\uFEFF]*([a-z]+)[ \t]+((?:.*\\[ \t]*\r?\n(?:[ \t]*(?:#.*)?\r?\n)*)*(?:.*<<-?["']?(\w+)\b[^]*?^\t*\3$|.*))/gim;
-
 export function parseStages(text: string): Dockerfile['stages'] {
+  // Loaded on first use, since many runs meet no Dockerfile.
+  const { DockerfileParser } = createRequire(import.meta.url)('dockerfile-ast') as typeof DockerfileAst;
+  const lineStarts = [0, ...text.matchAll(/\n/g).map(({ index }) => index + 1)];
   const stages: Instruction[][] = [];
   const defaults = new Map<string, string>();
-  for (const match of text.matchAll(INSTRUCTION)) {
-    const keyword = (match[1] ?? '').toUpperCase();
-    const rest = (match[2] ?? '')
-      .replace(/(?<=\n)[ \t]*(?:#.*)?\r?\n/g, '')
-      .replace(/\\[ \t]*\r?\n/g, ' ')
+  for (const instruction of DockerfileParser.parse(text).getInstructions()) {
+    const keyword = instruction.getKeyword();
+    const flags = (instruction as Partial<DockerfileAst.ModifiableInstruction>).getFlags?.() ?? [];
+    // The parser's own expansion leaves out flags, and the variables that a stage inherits.
+    const rest = [...flags, ...instruction.getArguments().map((word) => word.getValue())]
+      .join(' ')
       .replace(/\$\{?(\w+)\}?/g, (variable, name: string) => defaults.get(name) ?? variable)
       .trim();
     const [, name, value] = (['ARG', 'ENV'].includes(keyword) ? /^(\w+)[= ]["']?([^"'\s]*)/.exec(rest) : null) ?? [];
     if (name !== undefined && value !== undefined) defaults.set(name, value);
     if (keyword === 'FROM') stages.push([]);
-    stages.at(-1)?.push({ keyword, rest, start: match.index });
+    stages.at(-1)?.push({ keyword, rest, start: lineStarts[instruction.getRange().start.line] ?? 0 });
   }
   return stages;
 }
