@@ -5,7 +5,7 @@ import path from 'node:path';
 import { build } from 'rolldown';
 
 /** Nearly every command uses a small part of these, and loading their many files would slow its start. */
-const INLINED = /^zod(?:\/|$)/;
+const INLINED = /^(?:semver|zod)(?:\/|$)/;
 
 /** @type {(id: string, importer: string | undefined) => boolean} */
 function isExternal(id, importer) {

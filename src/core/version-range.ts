@@ -1,3 +1,8 @@
+import type { Comparator } from 'semver';
+import Range from 'semver/classes/range.js';
+import minVersion from 'semver/ranges/min-version.js';
+import validRange from 'semver/ranges/valid.js';
+
 /** Major, minor and patch. What is left out counts as 0. */
 export type Version = readonly [major: number, minor: number, patch?: number];
 
@@ -16,51 +21,22 @@ export function formatVersion(version: Version): string {
   return version.filter(Number.isFinite).join('.');
 }
 
-const everything: VersionRange = { lowest: [0, 0], highest: [Infinity, Infinity, Infinity] };
+const UNBOUNDED: Version = [Infinity, Infinity, Infinity];
 
 /** Returns the bounds of a version or a range of npm. Returns null for a tag, a path, an address or `*`. */
 export function parseRange(text: string): VersionRange | null {
-  const alternatives = text
-    .replace(/^npm:.+@/, '')
-    .split('||')
-    .map(parseAlternative);
-  if (!alternatives.every((each) => each !== null)) return null;
-  return alternatives.reduce((one, other) => ({
-    lowest: isBefore(one.lowest, other.lowest) ? one.lowest : other.lowest,
-    highest: isBefore(one.highest, other.highest) ? other.highest : one.highest,
-  }));
+  const range = validRange(text.replace(/^npm:.+@/, ''));
+  const lowest = range === null || range === '*' ? null : minVersion(range);
+  if (range === null || lowest === null) return null;
+  const highest = new Range(range).set
+    .map((comparators) => comparators.map(findHighest).reduce((one, other) => (isBefore(one, other) ? one : other)))
+    .reduce((one, other) => (isBefore(one, other) ? other : one));
+  return { lowest: [lowest.major, lowest.minor, lowest.patch], highest };
 }
 
-function parseAlternative(text: string): VersionRange | null {
-  const comparators = text
-    .replace(/(\S+)\s+-\s+(\S+)/, '>=$1 <=$2')
-    .replace(/([<>=^~])\s+/g, '$1')
-    .trim()
-    .split(/\s+/)
-    .map(parseComparator);
-  if (!comparators.every((each) => each !== null)) return null;
-  return comparators.reduce((one, other) => ({
-    lowest: isBefore(one.lowest, other.lowest) ? other.lowest : one.lowest,
-    highest: isBefore(one.highest, other.highest) ? one.highest : other.highest,
-  }));
-}
-
-function parseComparator(text: string): VersionRange | null {
-  const [, operator = '', numbers] = /^([<>]=?|[=^~]|)v?(\d+(?:\.\d+){0,2})(?:[.+-]|$)/.exec(text) ?? [];
-  if (numbers === undefined) return null;
-  const parts = numbers.split('.').map(Number);
-  const lowest = fill(parts, 0);
-  if (operator.startsWith('>')) return { ...everything, lowest };
-  if (operator === '<') {
-    const last = parts.findLastIndex((part) => part > 0);
-    return { ...everything, highest: fill([...parts.slice(0, last), (parts[last] ?? 0) - 1], Infinity) };
-  }
-  if (operator === '<=') return { ...everything, highest: fill(parts, Infinity) };
-  const caretParts = parts[0] === 0 ? 2 : 1;
-  const fixedParts = { '^': caretParts, '~': 2 }[operator];
-  return { lowest, highest: fill(parts.slice(0, fixedParts), Infinity) };
-}
-
-function fill(parts: readonly number[], rest: number): Version {
-  return [parts[0] ?? rest, parts[1] ?? rest, parts[2] ?? rest];
+function findHighest({ operator, semver: { major, minor, patch } }: Comparator): Version {
+  if (operator.startsWith('>')) return UNBOUNDED;
+  if (operator !== '<') return [major, minor, patch];
+  if (patch > 0) return [major, minor, patch - 1];
+  return minor > 0 ? [major, minor - 1, Infinity] : [major - 1, Infinity, Infinity];
 }
