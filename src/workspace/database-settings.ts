@@ -1,4 +1,5 @@
 import type { ServiceConfig } from '../core/config.js';
+import { parseDotenv } from './dotenv.js';
 import { isInFolder, joinPath } from './paths.js';
 import type { Workspace } from './workspace.js';
 
@@ -32,8 +33,9 @@ export function findDatabaseSettings(
   const variables: Record<string, string | undefined> = {};
   let source = service.databaseUrlEnv;
   for (const file of files) {
-    const found = parseEnv(workspace.read(file) ?? '');
-    if (service.orm === 'doctrine') expandLikeSymfony(found, { ...variables, ...found, ...env });
+    // Symfony also fills in the environment and earlier files.
+    const known: Variables = service.orm === 'doctrine' ? { ...variables, ...env } : {};
+    const found = parseDotenv(workspace.read(file) ?? '', { lookUp: (name) => known[name] });
     if (found[service.databaseUrlEnv] !== undefined) source = file;
     Object.assign(variables, found);
   }
@@ -50,30 +52,10 @@ export function findDatabaseSettings(
 
 /** The files that Symfony loads, in its order. */
 function symfonyEnvFiles(workspace: Workspace, root: string, env: Variables): readonly string[] {
-  const inFile = (name: string): string | undefined => parseEnv(workspace.read(joinPath(root, name)) ?? '')['APP_ENV'];
+  const inFile = (name: string): string | undefined =>
+    parseDotenv(workspace.read(joinPath(root, name)) ?? '', { lookUp: () => undefined })['APP_ENV'];
   const name = env['APP_ENV'] ?? inFile('.env.local') ?? inFile('.env') ?? 'dev';
   return ['.env', ...(name === 'test' ? [] : ['.env.local']), `.env.${name}`, `.env.${name}.local`];
-}
-
-/** Symfony also has `${KEY:-default}`, and sees the environment and earlier files. */
-function expandLikeSymfony(found: Record<string, string>, known: Variables): void {
-  for (const [name, value] of Object.entries(found))
-    found[name] = value.replace(
-      /\$\{(\w+)(?::[-=]([^}]*))?\}/g,
-      (whole, other: string, fallback: string | undefined) => known[other] || (fallback ?? known[other] ?? whole),
-    );
-}
-
-/** `KEY=value`, in quotes or not; `${KEY}` stands for another one. */
-function parseEnv(text: string): Record<string, string> {
-  const found: Record<string, string> = {};
-  for (const [, name = '', quoted, single, plain = ''] of text.matchAll(
-    /^\s*(?:export\s+)?([A-Za-z_]\w*)\s*=[ \t]*(?:"([^"\n]*)"|'([^'\n]*)'|([^\n#]*))/gm,
-  )) {
-    found[name] =
-      single ?? (quoted ?? plain.trim()).replace(/\$\{(\w+)\}/g, (whole, other: string) => found[other] ?? whole);
-  }
-  return found;
 }
 
 const protocols: readonly (readonly [string, RegExp])[] = [

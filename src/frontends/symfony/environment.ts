@@ -1,3 +1,5 @@
+import { isScalar, parseDocument, visit } from 'yaml';
+import { expandVariables, parseDotenv, type Expansion } from '../../workspace/dotenv.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { findFiles } from './glob.js';
@@ -48,31 +50,26 @@ export function readEnvironment(workspace: Workspace, folders: readonly string[]
   return { variables, examples };
 }
 
-const ASSIGNMENT = /^[ \t\uFEFF]*(?:export[ \t]+)?([A-Za-z_]\w*)=(?:"((?:[^"\\]|\\[^])*)"|'([^']*)'|(\S*))/gm;
+function toExpansion(variables: ReadonlyMap<string, string>): Expansion {
+  return { lookUp: (name) => variables.get(name), unknown: UNKNOWN_TEXT };
+}
 
 /** Returns the names that it has set. */
 function readDotenv(text: string, variables: Map<string, string>): readonly string[] {
-  return [...text.matchAll(ASSIGNMENT)].map(([, name = '', quoted, literal, plain = '']) => {
-    variables.set(name, literal ?? expand(quoted ?? plain, variables));
-    return name;
-  });
+  const found = parseDotenv(text, toExpansion(variables));
+  for (const [name, value] of Object.entries(found)) variables.set(name, value);
+  return Object.keys(found);
 }
 
-const COMPOSE_VARIABLE = /^[ \t]+(?:-[ \t]+["']?([A-Z_][A-Z\d_]*)=|([A-Z_][A-Z\d_]*):[ \t]+["']?)([^\s"']+)/gm;
-
+/** Takes `NAME: value` and `- NAME=value` wherever they stand, since services often share them through an anchor. */
 function readCompose(text: string, known: ReadonlyMap<string, string>, target: Map<string, string>): void {
-  for (const [, listed, mapped = '', value = ''] of text.matchAll(COMPOSE_VARIABLE)) {
-    const expanded = expand(value, known);
-    if (!expanded.startsWith(UNKNOWN_TEXT)) target.set(listed ?? mapped, expanded);
-  }
-}
-
-/** Replaces `$NAME`, `${NAME}` and `${NAME:-default}`. */
-function expand(text: string, variables: ReadonlyMap<string, string>): string {
-  const reference = /(?<!\\)\$(?:(\w+)|\{(\w+)(?::?[-=]((?:[^{}]|\{[^{}]*\})*)|:?\?[^}]*)?\}|\([^)]*\)?)/g;
-  return text.replace(reference, (_, ...[bare, braced, fallback]: (string | undefined)[]) => {
-    const value = variables.get(bare ?? braced ?? '');
-    if (fallback !== undefined && (value === undefined || value === '')) return expand(fallback, variables);
-    return value ?? UNKNOWN_TEXT;
+  const take = (assignment: string): void => {
+    const [, name, value = ''] = /^([A-Z_][A-Z\d_]*)=(.+)/.exec(assignment) ?? [];
+    const expanded = expandVariables(value, toExpansion(known));
+    if (name !== undefined && !expanded.startsWith(UNKNOWN_TEXT)) target.set(name, expanded);
+  };
+  visit(parseDocument(text, { schema: 'failsafe' }), {
+    Pair: (_, { key, value }) => (isScalar(value) ? take(`${String(key)}=${String(value)}`) : undefined),
+    Scalar: (place, item) => (typeof place === 'number' ? take(String(item)) : undefined),
   });
 }
