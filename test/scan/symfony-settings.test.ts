@@ -392,6 +392,7 @@ describe('problems', () => {
     ['an unknown parameter', MESSENGER, `\n\n${messenger("routing: { M: '%env(QUEUE)%' }")}`, 3],
     ['a missing import', 'config/services.yaml', 'imports:\n  - resource: gone.yaml', 2],
     ['XML', 'config/services.xml', '<container>\n<service id="a"/></container>', 2],
+    ['braces without quotes', 'config/services.yaml', 'parameters:\n  p: [ ^/a/{x}$, b ]\n', 2],
     ['broken PHP', 'config/services.php', '<?php\n\nreturn [;', 3],
     [
       'a computed route',
@@ -405,21 +406,6 @@ describe('problems', () => {
     const settings = read({ [file]: text });
     expect(placesOf(settings)).toEqual([`${file}:${line}`]);
     expect(JSON.stringify(settings.problems)).not.toContain('secret');
-  });
-
-  test.each([
-    ['braces in a list', 'p: [ ^/a/{x}$, b ]', '^/a/{x}$'],
-    ['a colon in a value', 'q: { a: b: c }\n  p: [x]', 'x'],
-    ['a comma too many', 'p: [x,, y]', 'x'],
-    ['lines that are not indented', "p: [ # it's [\n\tx,\ny\n]", 'x'],
-    ['a text whose lines are not indented', "p: ['x\ny']", 'x y'],
-    ['a comment without a space', "p: ['x']# y", 'x'],
-    ['a parameter without quotes', 'q: x\n  r: %q%\n  p: [%r%]', 'x'],
-    ['a value that starts with a bracket', 'q: ]x\n  p: ["%q%"]', ']x'],
-    ['a block of text beside them', "q: |\n    a: [ it's\n  p: [a{b}]", 'a{b}'],
-  ])('YAML that only Symfony accepts is read: %s', (_, parameters, first) => {
-    const settings = read({ [MESSENGER]: `parameters:\n  ${parameters}\n${messenger("routing: { M: '%p%' }")}` });
-    expect([settings.problems, settings.messenger.routing.get('M')?.[0]]).toEqual([[], first]);
   });
 
   test('an error counts only in a section that is read', () => {

@@ -10,12 +10,11 @@ import {
   type ConfigValue,
   type UnknownValue,
 } from './config-value.js';
-import { toStandardYaml } from './lenient-yaml.js';
 
 /** Reads a YAML file of Symfony's configuration. A broken file is reported and says nothing. */
 export function readYamlConfig(source: ConfigSource): readonly ConfigDocument[] {
   const { file, text, report } = source;
-  const { document, lines } = parseLeniently(text);
+  const { document, lines } = parseNeeded(text);
   const [error] = document.errors;
   if (error !== undefined) {
     // The parser's message may quote the file, which may hold a password.
@@ -37,12 +36,10 @@ function parse(text: string): { readonly document: Document; readonly lines: Lin
 /** The top-level keys whose settings are read. */
 const NEEDED = /^['"]?(?:imports|parameters|services|framework|doctrine|when@prod)['"]? *:/;
 
-/** Parses by the standard; failing that as Symfony does, and then without the sections that decide nothing here. */
-function parseLeniently(text: string): ReturnType<typeof parse> {
-  const strict = parse(text);
-  if (strict.document.errors.length === 0) return strict;
-  const lenient = parse(toStandardYaml(text));
-  return lenient.document.errors.length === 0 ? lenient : parse(toStandardYaml(withoutOtherSections(text)));
+/** Symfony accepts more than standard YAML, such as a path pattern without quotes, so an error counts only in a section that is read. */
+function parseNeeded(text: string): ReturnType<typeof parse> {
+  const whole = parse(text);
+  return whole.document.errors.length === 0 ? whole : parse(withoutOtherSections(text));
 }
 
 function withoutOtherSections(text: string): string {
