@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { withLineEndsOf } from '../core/line-ends.js';
 import { toSentence } from '../core/note.js';
+import { takeStyleWarnings } from '../workspace/style-warnings.js';
 import { findOldestVersion, findVersion } from '../workspace/versions.js';
 import { recordName } from '../workspace/generated.js';
 import { editJson, parseLooseJson, toObject, toStrings } from '../workspace/json.js';
@@ -33,9 +34,9 @@ export async function withExemptions(project: Project, given: readonly Change[])
   const changes = await addExemptions(project, given);
   const { workspace, out } = project;
   if (out === undefined || !given.some(({ file }) => /\.(?:[cm]?[jt]sx?|php)$/.test(file))) return changes;
-  const { formatUndoRecords, takeStyleNotes } = await import('../editing/format.js');
+  const { formatUndoRecords } = await import('../editing/format.js');
   const formatted = await formatUndoRecords(workspace, changes);
-  const notes = takeStyleNotes(workspace, given).map(toSentence);
+  const notes = takeStyleWarnings().map(toSentence);
   for (const text of notes) out.note(text);
   return notes.length === 0 ? formatted : formatted.map((change) => ({ ...change, notes }));
 }

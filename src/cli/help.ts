@@ -1,6 +1,6 @@
 import type { Command, Option } from 'commander';
 import { invocation } from '../core/invocation.js';
-import { wrap } from '../report/text.js';
+import { wrap } from '../core/wrap.js';
 
 /** `outboxify --help`: written by hand, by what people look for. */
 export function programHelp(): string {

@@ -1,10 +1,8 @@
-import type { Note } from '../core/note.js';
 import type { NewFile } from '../core/outcome.js';
 import { biomeFormatter } from '../workspace/biome.js';
 import type { Change } from '../workspace/sink.js';
 import { readingOnce, type Workspace } from '../workspace/workspace.js';
-import { takeStyleWarnings, warnOfStyleTool } from '../workspace/style-warnings.js';
-import { fitComments, fitLines, noteLongLines } from './line-length.js';
+import { warnOfStyleTool } from '../workspace/style-warnings.js';
 import { withLintHeader } from './lint-header.js';
 import { prettierFormatter } from './prettier.js';
 import { directoriesUp } from './style.js';
@@ -13,7 +11,7 @@ import { withLintFixes } from '../workspace/eslint.js';
 
 /**
  * Formats changed files with the project's own Prettier or Biome. A file that was not
- * formatted with it before gets only `layOut` and the breaks that its line limit needs:
+ * formatted with it before gets only `layOut`:
  * otherwise lines would change that the rewrite does not touch.
  */
 export async function formatChanges(
@@ -24,19 +22,10 @@ export async function formatChanges(
   const formatted: Change[] = [];
   for (const change of changes) {
     const after = await formatChange(workspace, change);
-    if (after !== null) formatted.push(fitComments(workspace, { ...change, after }));
-    else formatted.push(change.before === null ? change : fitLines(workspace, layOut(change)));
+    if (after !== null) formatted.push({ ...change, after });
+    else formatted.push(change.before === null ? change : layOut(change));
   }
   return formatted;
-}
-
-const noted = new WeakSet<Change>();
-
-/** Returns what the user has not yet been told about the style of these changes: failed tools, and long lines. */
-export function takeStyleNotes(workspace: Workspace, changes: readonly Change[]): readonly Note[] {
-  const fresh = changes.filter((change) => !noted.has(change));
-  for (const change of fresh) noted.add(change);
-  return [...takeStyleWarnings(), ...noteLongLines(readingOnce(workspace), fresh)];
 }
 
 /** Applies the project's ESLint fixes to formatted changes, and formats again what they alter. Returns the same list if there are none. */
@@ -96,13 +85,7 @@ export async function formatNewFiles(project: Workspace, files: readonly NewFile
   const formatted: NewFile[] = [];
   for (const { file, content: plain } of files) {
     const content = withLintHeader(workspace, file, plain);
-    const text = await formatNewText(workspace, file, content);
-    const { after } = (text === null ? fitLines : fitComments)(workspace, {
-      file,
-      before: null,
-      after: text ?? content,
-    });
-    formatted.push({ file, content: after ?? content });
+    formatted.push({ file, content: (await formatNewText(workspace, file, content)) ?? content });
   }
   return formatted;
 }

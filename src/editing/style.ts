@@ -1,4 +1,3 @@
-import { findLineLimit } from '../workspace/line-limit.js';
 import type { Workspace } from '../workspace/workspace.js';
 
 /** How the text of one file is written, so that new lines look like the old ones. */
@@ -56,13 +55,8 @@ function indentOf(lines: readonly string[]): string {
   return ' '.repeat(best?.[0] ?? 2);
 }
 
-/** Returns the width of new lines: Prettier's, unless the project's limit is lower. */
-export function printWidth(workspace: Workspace, file: string): number {
-  return Math.min(prettierWidth(workspace, file), findLineLimit(workspace, file)?.width ?? Infinity);
-}
-
 /** The `printWidth` of the nearest Prettier configuration that is plain JSON; 80 when Prettier says nothing, 100 without Prettier. */
-function prettierWidth(workspace: Workspace, file: string): number {
+export function printWidth(workspace: Workspace, file: string): number {
   for (const directory of directoriesUp(file)) {
     const manifest = parseJson(workspace.read(`${directory}package.json`));
     const configured =

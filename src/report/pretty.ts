@@ -8,11 +8,12 @@ import { canLoseEvent } from '../core/protection.js';
 import type { ScanResult } from '../core/report.js';
 import { handlerSubject } from '../core/subject.js';
 import { describeWarning } from '../core/warning.js';
+import { widthOf, wrap } from '../core/wrap.js';
 import { byFile, count, countFigures, figuresSentence, statsSentence, totalsSentence } from './figures.js';
 import { codeLine } from './excerpt.js';
 import { outboxSentence } from './outboxes.js';
 import { remarksOf } from './remarks.js';
-import { cut, link, pad, printable, widthOf, wrap, type TextStyle } from './text.js';
+import { cut, link, pad, printable, type TextStyle } from './text.js';
 import { ONE_OFF_TITLE, splitOneOffs } from '../core/one-off.js';
 
 export interface PrettyOptions {

@@ -1,5 +1,5 @@
 // A terminal breaks a long line wherever it ends, also inside a word.
-import { widthOf, wrap } from './text.js';
+import { widthOf, wrap } from '../core/wrap.js';
 
 const HUNK = /^(?:\x1b\[\d+m)?@@ /m;
 const ENDS_LIKE_CODE = /[;{(]$/;

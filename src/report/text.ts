@@ -1,4 +1,3 @@
-import { stripVTControlCharacters } from 'node:util';
 import { Chalk, type ChalkInstance } from 'chalk';
 
 export type TextStyle = ChalkInstance;
@@ -32,22 +31,4 @@ export function cut(text: string, width: number): string {
 /** Filled up with blanks to a width. */
 export function pad(text: string, width: number): string {
   return text + ' '.repeat(Math.max(0, width - [...text].length));
-}
-
-/** Returns the columns that a text takes, without its colours and links. */
-export function widthOf(text: string): number {
-  return [...stripVTControlCharacters(text)].length;
-}
-
-/** Breaks a text into lines at its spaces. A word that is longer than the width stays whole. */
-export function wrap(text: string, width: number): readonly string[] {
-  const [first = '', ...words] = text.split(' ');
-  const lines: string[] = [];
-  let line = first;
-  for (const word of words) {
-    const fits = widthOf(`${line} ${word}`) <= width;
-    if (!fits) lines.push(line);
-    line = fits ? `${line} ${word}` : word;
-  }
-  return [...lines, line];
 }

@@ -13,11 +13,11 @@ import { toNote, type Note } from '../core/note.js';
 import type { CodemodResult, Protection, Protections, Question, Reason } from '../core/outcome.js';
 import type { PlannedMessages, RewriteRecord } from '../core/rewrite-record.js';
 import { encodingProblems } from '../editing/encoding.js';
-import { formatChanges, formatNewChanges, lintChanges, takeStyleNotes } from '../editing/format.js';
-import { fitLines } from '../editing/line-length.js';
+import { formatChanges, formatNewChanges, lintChanges } from '../editing/format.js';
 import { warnOfStyleTool } from '../workspace/style-warnings.js';
 import { toPatch } from '../workspace/patch.js';
 import type { Change } from '../workspace/sink.js';
+import { takeStyleWarnings } from '../workspace/style-warnings.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from './engine/codemod.js';
 import { contextFor, type RewriteInput, type RewriteWishes } from './engine/context.js';
@@ -225,7 +225,7 @@ async function formatAndVerify(input: RewriteInput, task: RewriteTask): Promise<
       task.subject.file,
       `its fixes failed the verification. ${first.reasons[0]?.message ?? ''}`,
     );
-  const styleNotes = takeStyleNotes(input.workspace, changes);
+  const styleNotes = takeStyleWarnings();
   if (reasons.length > 0) return { changes: [], reasons, codemod, followUps: [], typesChecked };
   return {
     changes,
@@ -364,7 +364,7 @@ function preview(
   if (result.kind !== 'edits') return { possible: false, reasons: [result.reason], patch: '' };
   try {
     const plain = toChanges(workspace, result.edits, result.newFiles);
-    const changes = (hasPatch ? plain : []).map((each) => fitLines(workspace, breakLongLines(workspace, each)));
+    const changes = (hasPatch ? plain : []).map((each) => breakLongLines(workspace, each));
     return { possible: true, reasons: [], protection: result.protection, patch: toPatch(changes) };
   } catch (error) {
     return { possible: false, reasons: [toRefusal(error, subject)], patch: '' };

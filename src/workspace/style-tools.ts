@@ -71,20 +71,11 @@ export function eslintSetup(workspace: Reader, file: string): 'flat' | 'eslintrc
 
 /** Returns the text of the ESLint configuration that is nearest to a file. */
 export function readEslintConfig(workspace: Reader, file: string): string | null {
-  return readEslintConfigs(workspace, file)[0] ?? null;
-}
-
-/** Returns the texts of the configurations that apply to a file, and of the local ones that they extend, nearest first. */
-export function readEslintConfigs(workspace: Reader, file: string): readonly string[] {
-  const texts: string[] = [];
   for (const folder of foldersUp(joinPath(file, '..'))) {
     const config = findIn(workspace, folder, [...flatConfigs, ...eslintrcs]);
+    if (config !== null) return workspace.read(config);
     const inManifest = manifestIn(workspace, folder)['eslintConfig'];
-    if (config === null && inManifest == null) continue;
-    const text = config === null ? JSON.stringify(inManifest) : (workspace.read(config) ?? '');
-    const extended = [...text.matchAll(/['"](\.\.?\/[\w./-]*eslint[\w./-]*(?:js|json|ts|ya?ml|rc))['"]/g)];
-    texts.push(text, ...extended.flatMap(([, name = '']) => workspace.read(joinPath(folder, name)) ?? []));
-    if (findIn(workspace, folder, flatConfigs) !== null || /\broot['"]?\s*:\s*true/.test(text)) break;
+    if (inManifest != null) return JSON.stringify(inManifest);
   }
-  return texts;
+  return null;
 }

@@ -20,8 +20,8 @@ function open(...args: Parameters<typeof parcelsService>) {
   };
 }
 
-it("the installed tool applies ESLint's fixes, and keeps to max-len without a formatter", async () => {
-  const rules = { 'space-before-function-paren': [2, 'never'], 'max-len': [2, 70] };
+it("the installed tool applies ESLint's fixes", async () => {
+  const rules = { 'space-before-function-paren': [2, 'never'] };
   const { cwd, read } = open({ 'eslint.config.js': `module.exports = ${JSON.stringify([{ rules }])};` }, ['eslint']);
   for (const command of ['migration outbox --write', rewrite])
     expect(await installed(command.split(' '), { cwd })).toMatchObject({ code: 0 });

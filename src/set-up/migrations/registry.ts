@@ -1,4 +1,3 @@
-import { wrapComments } from '../../editing/comment-width.js';
 import { dbMigrateTool } from './db-migrate.js';
 import { doctrineTool } from './doctrine/tool.js';
 import { drizzleTool } from './drizzle/index.js';
@@ -7,7 +6,7 @@ import { kyselyTool } from './kysely.js';
 import { mikroOrmTool } from './mikro-orm/index.js';
 import { nodePgMigrateTool } from './node-pg-migrate.js';
 import { prismaTool } from './prisma/index.js';
-import { WIDTH } from './script.js';
+import { wrapComments } from './script.js';
 import { sequelizeTool } from './sequelize.js';
 import { dbmateTool, flywayTool, gooseTool, numberedTool, pairsTool } from './sql-files.js';
 import type { MigrationTool } from './tool.js';
@@ -39,7 +38,7 @@ function withTidyFiles(tool: MigrationTool): MigrationTool {
     write(migration, found, project) {
       const files = tool
         .write(migration, found, project)
-        .map(({ file, content }) => ({ file, content: wrapComments(file, content, WIDTH) }));
+        .map(({ file, content }) => ({ file, content: /\.[cm]?[jt]s$/.test(file) ? wrapComments(content) : content }));
       return found.files.at(-1)?.text.includes('\r\n') === true
         ? files.map(({ file, content }) => ({ file, content: content.replace(/\r?\n/g, '\r\n') }))
         : files;

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { columns } from '../../editing/comment-width.js';
+import { wrap } from '../../core/wrap.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { FoundTool, MigrationSource, ToolProject } from './tool.js';
@@ -40,9 +40,28 @@ export function scriptStyle(
 }
 
 /** The default of Prettier and of ESLint's max-len. */
-export const WIDTH = 80;
+const WIDTH = 80;
 /** The longest call around a statement: `await queryInterface.sequelize.query();`. */
 const CALL_WIDTH = 39;
+
+/** Returns the width of a line as ESLint counts it. */
+function columns(line: string): number {
+  return line.replaceAll('\t', '    ').length;
+}
+
+/** Breaks the long comments of a generated script, which no formatter does. */
+export function wrapComments(script: string): string {
+  return script.replace(
+    /^([ \t]*)(\/\/ |\* |\/\*\* (?=.*\*\/$))(.*)$/gm,
+    (line, margin: string, mark: string, text: string) => {
+      if (columns(line) <= WIDTH) return line;
+      const isWholeBlock = mark === '/** ';
+      const prefix = margin + (isWholeBlock ? ' * ' : mark);
+      const lines = wrap(text.replace(/ \*\/$/, ''), WIDTH - columns(prefix)).map((words) => prefix + words);
+      return (isWholeBlock ? [`${margin}/**`, ...lines, `${margin} */`] : lines).join('\n');
+    },
+  );
+}
 
 /** A text of SQL as a template literal, indented by `levels`. No formatter breaks its lines, so they are kept to 80 columns. */
 export function sqlLiteral(statement: string, { indent }: Pick<ScriptStyle, 'indent'>, levels: number): string {

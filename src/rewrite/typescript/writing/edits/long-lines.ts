@@ -2,13 +2,11 @@
  * Breaks the lines that a rewrite has made too long, in a file that no formatter takes care of.
  *
  * Only new lines with a generated call or import are touched. One list in such a line (options, an array or arguments)
- * gets a line for each item, and that repeats while a resulting line is too long. `fitLines` then breaks what
- * still passes a limit that the project has set.
+ * gets a line for each item, and that repeats while a resulting line is too long.
  */
 import { ts } from '../../../../core/typescript.js';
 import { walk } from '../../../../editing/ast.js';
 import { parse } from '../../../../editing/edits.js';
-import { isWrap } from '../../../../editing/line-breaks.js';
 import { indentAt, printWidth, styleOf, type TextStyle } from '../../../../editing/style.js';
 import type { Change } from '../../../../workspace/sink.js';
 import type { Workspace } from '../../../../workspace/workspace.js';
@@ -89,6 +87,11 @@ function findList(
   // An object as the last argument opens in the line of its call.
   const last = ts.isCallExpression(longest) ? longest.arguments.at(-1) : undefined;
   return lists.find((list) => list === last && ts.isObjectLiteralExpression(list) && opensInWidth(list)) ?? longest;
+}
+
+/** True for a call that must stay on one line, because an undo finds it by its text. */
+function isWrap(node: ts.Node): boolean {
+  return ts.isCallExpression(node) && /^(?:capture|enlist|import|require)$/.test(node.expression.getText());
 }
 
 function isList(node: ts.Node): node is List {
