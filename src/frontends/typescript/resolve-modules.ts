@@ -1,10 +1,10 @@
 import { isBuiltin } from 'node:module';
 import { posix } from 'node:path';
 import { oncePerText } from '../../core/memo.js';
-import { ts } from '../../core/typescript.js';
 import { AT_RUN_TIME, isPath, LAYER, packageName, type ModuleLinks, type ModuleResolver } from '../../ir/modules.js';
-import { isObject, parseLooseJson, readObject, toObject } from '../../workspace/json.js';
+import { parseLooseJson, readObject, toObject, toStrings } from '../../workspace/json.js';
 import { isDeclaration } from '../../workspace/paths.js';
+import { readTsconfig } from '../../workspace/tsconfig.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
 import {
   packageFinder,
@@ -52,8 +52,8 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
     const known = configs.get(directory);
     if (known !== undefined) return known;
     const own =
-      readPathConfig(workspace, posix.join(directory, 'tsconfig.json'), 0) ??
-      readPathConfig(workspace, posix.join(directory, 'jsconfig.json'), 0) ??
+      readPathConfig(workspace, posix.join(directory, 'tsconfig.json')) ??
+      readPathConfig(workspace, posix.join(directory, 'jsconfig.json')) ??
       nodePathOf(workspace, directory) ??
       findBabelRoot(workspace, directory);
     const result = own ?? (directory === top ? null : configOf(posix.join(directory, '..')));
@@ -93,12 +93,14 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
       : ofFile(from)(specifier);
   const beyond = posix.join(top, '..');
   const isOut = (path: string): boolean => path === beyond || path.startsWith(`${beyond}/`);
+  const isOutsideBase = (path: string): boolean =>
+    isOut(path) && !/(?:^|\/)(?:node_modules\/|package\.json$)/.test(path);
   /** Whether a tsconfig of the project inherits from one that is out of reach: a name that no manifest declares may be one of its `paths`. */
   const inheritsFromOutside = (directory: string): boolean =>
     inheriting.getOrInsertComputed(
       directory,
       () =>
-        basesOf(workspace, directory).some(isOut) ||
+        readTsconfig(workspace, posix.join(directory, 'tsconfig.json')).missing.some(isOutsideBase) ||
         (directory !== '.' && !isBeside(directory) && inheritsFromOutside(posix.dirname(directory))),
     );
   return {
@@ -214,64 +216,11 @@ function findBabelRoot(workspace: Workspace, directory: string): PathConfig | nu
   return folder === undefined ? null : { base: posix.join(directory, folder), hasBaseUrl: true, paths: [] };
 }
 
-interface Tsconfig {
-  readonly extends?: unknown;
-  readonly compilerOptions?: { readonly baseUrl?: unknown; readonly paths?: unknown };
-}
-
-/** The compiler's parser is slower, but recovers from syntax errors. */
-function parseTsconfig(file: string, text: string): Tsconfig | undefined {
-  const parsed = parseLooseJson(text);
-  return isObject(parsed) ? parsed : (ts.parseConfigFileTextToJson(file, text).config as Tsconfig | undefined);
-}
-
-/** What the tsconfig of a folder inherits from, as paths. */
-function basesOf(workspace: Workspace, directory: string): readonly string[] {
-  const file = posix.join(directory, 'tsconfig.json');
-  const text = workspace.read(file);
-  if (text === null) return [];
-  const config = parseTsconfig(file, text);
-  return [config?.extends]
-    .flat()
-    .filter((base): base is string => typeof base === 'string' && base.startsWith('.'))
-    .map((base) => posix.join(directory, base));
-}
-
-function readPathConfig(workspace: Workspace, file: string, depth: number): PathConfig | null {
-  const text = workspace.read(file);
-  if (text === null || depth > 8) return null;
-  const config = parseTsconfig(file, text);
-  const options = config?.compilerOptions ?? {};
-  const directory = posix.dirname(file);
-  const hasBaseUrl = typeof options.baseUrl === 'string';
-  const own =
-    typeof options.paths === 'object' && options.paths !== null
-      ? Object.entries(options.paths as Record<string, unknown>)
-      : [];
-  if (hasBaseUrl || own.length > 0) {
-    const base = hasBaseUrl ? posix.join(directory, options.baseUrl as string) : directory;
-    const paths = own.map(
-      ([pattern, targets]) =>
-        [pattern, Array.isArray(targets) ? targets.filter((t) => typeof t === 'string') : []] as const,
-    );
-    if (paths.length > 0) return { base, hasBaseUrl, paths };
-    const inherited = inheritedConfig(workspace, config?.extends, directory, depth);
-    return { base, hasBaseUrl, paths: inherited?.paths ?? [] };
-  }
-  return (
-    inheritedConfig(workspace, config?.extends, directory, depth) ??
-    (depth === 0 ? { base: directory, hasBaseUrl: false, paths: [] } : null)
-  );
-}
-
-function inheritedConfig(workspace: Workspace, bases: unknown, directory: string, depth: number): PathConfig | null {
-  for (const base of Array.isArray(bases) ? [...(bases as unknown[])].reverse() : [bases]) {
-    if (typeof base !== 'string' || !base.startsWith('.')) continue;
-    const path = posix.join(directory, base);
-    const found = readPathConfig(workspace, path.endsWith('.json') ? path : `${path}.json`, depth + 1);
-    if (found !== null) return found;
-  }
-  return null;
+function readPathConfig(workspace: Workspace, file: string): PathConfig | null {
+  if (workspace.read(file) === null) return null;
+  const { options, pathsBase } = readTsconfig(workspace, file);
+  const paths = Object.entries(options.paths ?? {}).map(([pattern, targets]) => [pattern, toStrings(targets)] as const);
+  return { base: pathsBase, hasBaseUrl: options.baseUrl !== undefined, paths };
 }
 
 function throughPackages(

@@ -5,10 +5,11 @@ import { formatVersion, isBefore, type Version } from '../../core/version-range.
 import { findNodeVersions } from '../../workspace/node-version.js';
 import { findRange } from '../../workspace/ranges.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
+import { findTsconfig } from '../../workspace/tsconfig.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { outboxLanguage } from '../common/language.js';
-import { findOldTarget, findTsconfig } from './compiler-settings.js';
+import { findOldTarget } from './compiler-settings.js';
 import { isOlder } from './floor.js';
 
 const oldestTools: Readonly<Record<string, Version>> = { typescript: [4, 1], '@types/node': [14, 14] };
@@ -32,7 +33,7 @@ export function listCompilerNeeds(workspace: Workspace, service: ServiceConfig):
 /** The service's own code may have no syntax that its Node cannot read, but the runtime has. */
 function listTargetNeeds(workspace: Workspace, root: string): string[] {
   const tsconfig = findTsconfig(workspace, root);
-  const target = /^es(next|202\d)$/i.exec(String(tsconfig?.options['target']))?.[1];
+  const target = /^es(next|202\d)$/i.exec(String(tsconfig?.written['target']))?.[1];
   if (tsconfig === null || target === undefined) return [];
   const oldest: Version = target === '2020' ? [14, 0] : [15, 0];
   const node = findNodeVersions(workspace, root).find(({ highest }) => isBefore(highest, oldest));

@@ -4,9 +4,9 @@ import { isCoveredBy } from '../../core/glob.js';
 import { manifestIn, parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
 import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
 import { findIn } from '../../workspace/style-tools.js';
+import { findTsconfig, readTsconfig, type Tsconfig } from '../../workspace/tsconfig.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
-import { findTsconfig, readTsconfig, type Tsconfig } from './compiler-settings.js';
 import { extensionOf, outboxLanguage } from '../common/language.js';
 
 /** Returns the file that starts the relay, relative to the package that is deployed. */

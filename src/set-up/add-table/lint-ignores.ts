@@ -5,7 +5,6 @@ import { withLineEndsOf } from '../../core/line-ends.js';
 import { ts } from '../../core/typescript.js';
 import { findExportedConfig } from '../../editing/static-config.js';
 import { indentAt, quoted, styleOf } from '../../editing/style.js';
-import { findTsconfig } from '../../outbox-code/node/compiler-settings.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { editJson, manifestIn, readObject, toObject, toStrings } from '../../workspace/json.js';
 import { isSettingsFile } from '../../workspace/layout.js';
@@ -15,6 +14,7 @@ import { packageName } from '../../workspace/runtime-package.js';
 import { findRuntimeAround } from '../../workspace/shipped.js';
 import type { Change } from '../../workspace/sink.js';
 import { dependsOn, findEslintFolder, findIn, flatConfigs, readEslintConfig } from '../../workspace/style-tools.js';
+import { findTsconfig } from '../../workspace/tsconfig.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 
 const knipConfigs = [

@@ -4,7 +4,6 @@ import type { ServiceConfig } from '../../core/config.js';
 import { matchesGlob } from '../../core/glob.js';
 import { findSpecifiers } from '../../core/import-specifiers.js';
 import { projectOf } from '../../editing/project.js';
-import { findTsconfig, readTsconfig } from '../../outbox-code/node/compiler-settings.js';
 import { outboxLanguage } from '../../outbox-code/common/language.js';
 import { manifestIn, readObject, toObject, toStrings } from '../../workspace/json.js';
 import { findLibrary, packageOf } from '../../workspace/libraries.js';
@@ -13,6 +12,7 @@ import { isInFolder, isOfTests, joinPath } from '../../workspace/paths.js';
 import { sourceFolder } from '../../workspace/services.js';
 import type { RuntimePlace } from '../../workspace/shared-runtimes.js';
 import { busPackages, ormPackages } from '../../workspace/stacks.js';
+import { findTsconfig, readTsconfig } from '../../workspace/tsconfig.js';
 import { filesIn, overlay, type Workspace } from '../../workspace/workspace.js';
 
 export type Group = readonly [ServiceConfig, ...ServiceConfig[]];

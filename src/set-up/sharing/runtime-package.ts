@@ -1,7 +1,6 @@
 import path from 'node:path';
 import { UsageError } from '../../core/errors.js';
 import { matchesGlob } from '../../core/glob.js';
-import { findTsconfig } from '../../outbox-code/node/compiler-settings.js';
 import { outboxLanguage } from '../../outbox-code/common/language.js';
 import { editJson, manifestIn, parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
 import { joinPath } from '../../workspace/paths.js';
@@ -9,6 +8,7 @@ import { findRange } from '../../workspace/ranges.js';
 import type { RuntimePlace } from '../../workspace/shared-runtimes.js';
 import type { Change } from '../../workspace/sink.js';
 import { findMainPackage } from '../../workspace/orm.js';
+import { findTsconfig } from '../../workspace/tsconfig.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { Group } from './runtime-library.js';
 
@@ -49,7 +49,7 @@ export function planRuntimePackage(
       'rxjs',
     ]),
   };
-  const options = findTsconfig(workspace, service.root)?.options ?? {};
+  const options = findTsconfig(workspace, service.root)?.written ?? {};
   const compilerOptions = {
     ...Object.fromEntries(INHERITED.map((option) => [option, options[option]])),
     types: ['node'],

@@ -1,9 +1,9 @@
 import { adapt } from '../../../outbox-code/node/place.js';
 import { codeStyleOf } from '../../../outbox-code/node/code-style.js';
-import { findTsconfig } from '../../../outbox-code/node/compiler-settings.js';
 import { isInFolder, joinPath } from '../../../workspace/paths.js';
 import { ormPackages } from '../../../workspace/stacks.js';
 import { detectMigrationDirectory } from '../../../workspace/storage.js';
+import { findTsconfig } from '../../../workspace/tsconfig.js';
 import { addToModel, toNewChanges } from '../add-column.js';
 import { foundIn } from '../script.js';
 import type { MigrationSource, MigrationTool } from '../tool.js';

@@ -10,7 +10,7 @@ import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, hasEffect } from '../../../../editing/ast.js';
 import { type Project, isTestFile } from '../../../../editing/project.js';
 import { moduleNames } from '../../../../editing/scope.js';
-import { findTsconfig } from '../../../../outbox-code/node/compiler-settings.js';
+import { findTsconfig } from '../../../../workspace/tsconfig.js';
 import type { Code } from '../../reading/code/code.js';
 import { isInSources } from '../../reading/code/sources.js';
 import { fileOf } from '../../reading/code/steps.js';
