@@ -1,3 +1,4 @@
+import { platformOf } from '../adapters/orms.js';
 import { isStorable, type Finding } from '../core/finding.js';
 import type { SavingFlag } from '../core/invocation.js';
 import { hasCodemod } from '../rewrite/typescript/reading/stacks/supported.js';
@@ -23,10 +24,10 @@ export async function nextFirstStep(
   const all = resolveServices(workspace, config);
   const services = [...new Set(rewritable.flatMap(({ handler }) => serviceOf(all, handler.file) ?? []))];
   const isSetUp = services.some((each) =>
-    (each.orm === 'doctrine' ? hasSymfonyCode : hasTableCode)(workspace, each, 'outbox'),
+    (platformOf(each) === 'symfony' ? hasSymfonyCode : hasTableCode)(workspace, each, 'outbox'),
   );
   // `rewrite` names the upgrade that an old application needs, and what works without it.
-  const service = services.find((each) => each.orm !== 'doctrine' || findSymfonyObstacle(workspace, each) === null);
+  const service = services.find((each) => platformOf(each) === 'node' || findSymfonyObstacle(workspace, each) === null);
   if (isSetUp || service === undefined)
     return "Next: see which handlers can be rewritten. Run 'outboxify rewrite --all'.";
   return migrationAdvice(

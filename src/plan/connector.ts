@@ -1,3 +1,4 @@
+import { platformOf } from '../adapters/orms.js';
 import type { ServiceConfig } from '../core/config.js';
 import { invocation, shellWord } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
@@ -36,7 +37,7 @@ export function readConnector(
   const text = workspace.read(file);
   if (text === null) return undefined;
   const { headers, problems } = readCapturedNeeds(workspace, service, services);
-  if (service.orm === 'doctrine') return { types: planSymfonyConnector(workspace, service).types, problems };
+  if (platformOf(service) === 'symfony') return { types: planSymfonyConnector(workspace, service).types, problems };
   const routes = [
     ...(readRoutes(readCodeFile(workspace, service, 'routes') ?? '') ?? []),
     ...readRouteFiles(workspace, service).map(toRouteEntry),

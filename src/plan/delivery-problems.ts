@@ -1,3 +1,4 @@
+import { platformOf } from '../adapters/orms.js';
 import { invocation, shellWord } from '../core/invocation.js';
 import { bearsCopies } from '../core/finding.js';
 import { confirmsOff, connectorMismatch, missingClient, missingRoute, writeOutsideInbox } from '../check/code-rules.js';
@@ -24,7 +25,7 @@ export function deliveryProblems({ services, subscribers }: ProjectFacts): reado
       message,
       fix:
         routeFile === undefined
-          ? `Add its route to ${config.outbox}/${config.orm === 'doctrine' ? PHP_ROUTES : `routes${extension}`}.`
+          ? `Add its route to ${config.outbox}/${platformOf(config) === 'symfony' ? PHP_ROUTES : `routes${extension}`}.`
           : `Run '${invocation} relay --service ${shellWord(config.name)} --write'.`,
     })),
   );

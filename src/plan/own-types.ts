@@ -1,3 +1,4 @@
+import { platformOf } from '../adapters/orms.js';
 import type { ServiceConfig } from '../core/config.js';
 import { PhpProject } from '../rewrite/php/reading/source/project.js';
 import { readRouteFiles } from '../outbox-code/node/captured-routes.js';
@@ -8,7 +9,8 @@ import type { Workspace } from '../workspace/workspace.js';
 
 /** Returns the message types that a service has routes for, or null if it computes some. */
 export function readOwnTypes(workspace: Workspace, service: ServiceConfig): readonly string[] | null {
-  const types = service.orm === 'doctrine' ? readSymfonyTypes(workspace, service) : readNodeTypes(workspace, service);
+  const types =
+    platformOf(service) === 'symfony' ? readSymfonyTypes(workspace, service) : readNodeTypes(workspace, service);
   return types === null ? null : [...new Set(types)];
 }
 

@@ -1,4 +1,5 @@
 // Who may get the relay's copy of a message. The gates of `status`, the cut-over and `relay` all go by this rule.
+import { platformOf } from '../adapters/orms.js';
 import type { ServiceConfig } from '../core/config.js';
 import { bearsCopies, type Subscriber } from '../core/finding.js';
 import { mergeJobs, takesJobs, type JobNames } from '../core/jobs.js';
@@ -15,7 +16,7 @@ import { markStoredCalls } from './stored-call-routes.js';
 
 /** Returns the routes of a service in either language. */
 export function readServiceRoutes(workspace: Workspace, service: ServiceConfig): readonly RouteEntry[] {
-  if (service.orm === 'doctrine')
+  if (platformOf(service) === 'symfony')
     return readSymfonyRoutes(workspace, service)
       .filter(({ kind }) => kind === 'message')
       .map(({ type }) => ({ type, transport: 'messenger', destination: shortName(type), address: null }));
@@ -40,7 +41,7 @@ export function readStoredRoutes(
   result: ScanResult,
 ): readonly RouteEntry[] {
   const routes = withJobNames(readServiceRoutes(workspace, service), result);
-  if (service.orm !== 'doctrine') return markStoredCalls(workspace, routes);
+  if (platformOf(service) === 'node') return markStoredCalls(workspace, routes);
   const stored = [...new Set((result.stored ?? []).flatMap(({ type }) => type ?? []))];
   const parents = new Map(stored.map((name) => [name, supertypes(workspace, service, name)]));
   return routes.map((route) => ({

@@ -1,3 +1,4 @@
+import { platformOf } from '../adapters/orms.js';
 import type { ServiceConfig } from '../core/config.js';
 import { parseDotenv } from './dotenv.js';
 import { isInFolder, joinPath } from './paths.js';
@@ -26,7 +27,7 @@ export function findDatabaseSettings(
 ): DatabaseSettings | null {
   const folders = [...new Set(['.', service.root])];
   const names =
-    service.orm === 'doctrine'
+    platformOf(service) === 'symfony'
       ? symfonyEnvFiles(workspace, service.root, env)
       : ['.env', '.env.development', '.env.local'];
   const files = folders.flatMap((folder) => names.map((name) => joinPath(folder, name)));
@@ -34,7 +35,7 @@ export function findDatabaseSettings(
   let source = service.databaseUrlEnv;
   for (const file of files) {
     // Symfony also fills in the environment and earlier files.
-    const known: Variables = service.orm === 'doctrine' ? { ...variables, ...env } : {};
+    const known: Variables = platformOf(service) === 'symfony' ? { ...variables, ...env } : {};
     const found = parseDotenv(workspace.read(file) ?? '', { lookUp: (name) => known[name] });
     if (found[service.databaseUrlEnv] !== undefined) source = file;
     Object.assign(variables, found);

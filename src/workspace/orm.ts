@@ -1,27 +1,14 @@
+import { SQL_DRIVERS } from '../adapters/orm-facts.js';
+import { orms } from '../adapters/orms.js';
 import { ormIds, type OrmId, type ServiceConfig } from '../core/config.js';
 import { findSpecifiers } from '../core/import-specifiers.js';
 import { readObject } from './json.js';
 import { isInFolder, isOfTests, joinPath } from './paths.js';
 import { findRange } from './ranges.js';
-import { ormPackages } from './stacks.js';
 import { filesIn, type Workspace } from './workspace.js';
 import { librariesOf } from './prisma.js';
 
 const MIGRATION = /(?:^|\/)(?:migrat(?:e|ions?)|seed(?:er)?s?|knexfile)[/.]/;
-
-const sqlDrivers: readonly OrmId[] = ['pg', 'mysql2'];
-
-/** The drivers that a project installs for an ORM. */
-const standsOn: Readonly<Partial<Record<OrmId, readonly OrmId[]>>> = {
-  typeorm: [...sqlDrivers, 'mongodb'],
-  'mikro-orm': [...sqlDrivers, 'mongodb', 'knex', 'kysely'],
-  prisma: sqlDrivers,
-  sequelize: sqlDrivers,
-  drizzle: sqlDrivers,
-  kysely: sqlDrivers,
-  knex: sqlDrivers,
-  mongoose: ['mongodb'],
-};
 
 /**
  * Returns the ORM or driver that a service writes through. An ORM comes before its driver. Of several that remain, it is
@@ -59,8 +46,8 @@ export function declaredOrms(dependencies: ReadonlySet<string>): {
   readonly candidates: readonly OrmId[];
   readonly drivers: readonly OrmId[];
 } {
-  const declared = ormIds.filter((id) => ormPackages[id].some((name) => dependencies.has(name)));
-  const candidates = declared.filter((id) => !declared.some((orm) => standsOn[orm]?.includes(id)));
+  const declared = ormIds.filter((id) => orms[id].packages.some((name) => dependencies.has(name)));
+  const candidates = declared.filter((id) => !declared.some((orm) => orms[orm].standsOn?.includes(id)));
   // Knex often only runs the migrations of a service that queries through the driver.
   return { candidates, drivers: candidates.join() === 'knex' ? declared.filter((id) => id !== 'knex') : [] };
 }
@@ -72,21 +59,21 @@ export function findImportedDrivers(
   dependencies: ReadonlySet<string>,
 ): readonly OrmId[] {
   const isImported = (id: OrmId, text: string): boolean =>
-    ormPackages[id].some((name) => text.includes(name)) && importsIn(text).some((name) => isOf(id, name));
+    orms[id].packages.some((name) => text.includes(name)) && importsIn(text).some((name) => isOf(id, name));
   return declaredSqlDrivers(dependencies).filter((id) =>
     readSources(workspace, [root]).some((text) => isImported(id, text)),
   );
 }
 
 function declaredSqlDrivers(dependencies: ReadonlySet<string>): readonly OrmId[] {
-  return sqlDrivers.filter((id) => ormPackages[id].some((name) => dependencies.has(name)));
+  return SQL_DRIVERS.filter((id) => orms[id].packages.some((name) => dependencies.has(name)));
 }
 
 /** Returns the package that the generated code imports. The data layer `mysql2` also works with `mysql` and `mariadb`. */
 export function findMainPackage(workspace: Workspace, root: string, orm: OrmId): string {
-  const [main = orm] = ormPackages[orm];
+  const [main = orm] = orms[orm].packages;
   if (orm !== 'mysql2') return main;
-  const declared = ormPackages.mysql2.filter((name) => findRange(workspace, root, name) !== null);
+  const declared = orms.mysql2.packages.filter((name) => findRange(workspace, root, name) !== null);
   if (declared.length < 2 || !declared.includes('mariadb')) return declared[0] ?? main;
   // Beside mariadb, the other driver may be there only for Knex's migrations.
   const imported = readSources(workspace, [root]).flatMap(importsIn);
@@ -107,8 +94,6 @@ function importsIn(text: string): readonly string[] {
 }
 
 function isOf(id: OrmId, specifier: string): boolean {
-  // Prisma's client may be generated into the project.
-  if (id === 'prisma' && /\bprisma\b/.test(specifier)) return true;
-  if (id === 'knex' && /knex(?!file)|objection|bookshelf/.test(specifier)) return true;
-  return ormPackages[id].some((name) => specifier === name || specifier.startsWith(`${name}/`));
+  if (orms[id].importedAs?.test(specifier) === true) return true;
+  return orms[id].packages.some((name) => specifier === name || specifier.startsWith(`${name}/`));
 }

@@ -1,3 +1,4 @@
+import { factsOf, orms } from '../adapters/orms.js';
 import { OUTER_FOLDERS, type Config, type OrmId, type ServiceConfig } from '../core/config.js';
 import { findSeparateApplications, isNxLibrary, isSetUpIn, isTestProject } from './applications.js';
 import { composerDatabase, composerPackages, findComposerManifests, phpBusPackages } from './composer.js';
@@ -10,7 +11,7 @@ import { foldersUp, isInFolder, isOfTests, joinPath } from './paths.js';
 import { namedDatabase } from './compose.js';
 import { hasPrismaSchema, prismaDatabase } from './prisma.js';
 import { isStandalone } from './standalone.js';
-import { busPackages, ormPackages } from './stacks.js';
+import { busPackages } from './stacks.js';
 import {
   databaseByDrivers,
   detectConnection,
@@ -152,7 +153,7 @@ function inImage(workspace: Workspace, root: string, parent: string): string {
 /** Doctrine is the service's ORM unless a package.json beside it has one. */
 function isDoctrineProject(workspace: Workspace, root: string): boolean {
   const packages = composerPackages(workspace, root, ['require']);
-  if (!ormPackages.doctrine.some((name) => packages.has(name))) return false;
+  if (!orms.doctrine.packages.some((name) => packages.has(name))) return false;
   const { dependencies } = manifestOf(manifestsOf(workspace), root);
   return (
     detectOrm(workspace, { root, outbox: joinPath(sourceFolder(workspace, root), 'outbox') }, dependencies) ===
@@ -301,7 +302,7 @@ function distinctNames(candidates: readonly Candidate[]): Candidate[] {
 }
 
 function isService({ dependencies }: Manifest): boolean {
-  return [...ormPackages.typeorm, ...ormPackages.doctrine, ...Object.values(busPackages).flat()].some((name) =>
+  return [...orms.typeorm.packages, ...orms.doctrine.packages, ...Object.values(busPackages).flat()].some((name) =>
     dependencies.has(name),
   );
 }
@@ -336,7 +337,7 @@ function describe(
   const dependencies = dependenciesOf(workspace, manifest);
   const source = sourceFolder(workspace, root);
   const orm = configured ?? detectOrm(workspace, { root, outbox: outboxOf(workspace, root) }, dependencies);
-  const connection = orm === 'typeorm' ? detectConnection(workspace, root).value : null;
+  const connection = factsOf(orm).hasDataSource === true ? detectConnection(workspace, root).value : null;
   const variables = new Set(
     connection === null || isInInnerPackage(workspace, root, connection.file)
       ? []
@@ -366,7 +367,7 @@ function describe(
 /** A package that names no ORM may get it from its `devDependencies`, if it is bundled, or from a package around it. */
 function dependenciesOf(workspace: Workspace, { root, dependencies }: Manifest): ReadonlySet<string> {
   const hasOrm = (names: Iterable<string>): boolean =>
-    [...names].some((name) => Object.values(ormPackages).flat().includes(name));
+    [...names].some((name) => Object.values(orms).some(({ packages }) => packages.includes(name)));
   if (root === '.' || hasOrm(dependencies)) return dependencies;
   const { devDependencies } = manifestIn(workspace, root);
   const manifests = inheritingManifests(workspace);
@@ -379,7 +380,7 @@ function dependenciesOf(workspace: Workspace, { root, dependencies }: Manifest):
   const buses = Object.values({ ...busPackages, ...phpBusPackages }).flat();
   return new Set([
     ...dependencies,
-    ...[...inherited].filter((name) => !buses.includes(name) && !ormPackages.doctrine.includes(name)),
+    ...[...inherited].filter((name) => !buses.includes(name) && !orms.doctrine.packages.includes(name)),
   ]);
 }
 
@@ -399,9 +400,10 @@ function detectDatabase(
   { root, orm }: Pick<ServiceConfig, 'root' | 'orm'>,
   dependencies: ReadonlySet<string>,
 ): Detected<ServiceConfig['database']> {
-  if (orm === 'mongoose' || orm === 'mongodb') return { value: 'mongodb' };
+  const { database: only, hasDataSource = false } = factsOf(orm);
+  if (only === 'mongodb') return { value: only };
   if (orm === 'doctrine') return { value: composerDatabase(workspace, root)?.database ?? null };
-  const connection = orm === 'typeorm' ? detectConnection(workspace, root) : { value: null };
+  const connection = hasDataSource ? detectConnection(workspace, root) : { value: null };
   const stated = orm === 'prisma' ? prismaDatabase(workspace, root) : (connection.value?.database ?? null);
   const detected =
     stated === null ? databaseByDrivers(workspace, root, dependencies) : { ...connection, value: stated };
@@ -423,8 +425,7 @@ function detectDatabase(
     !(orm === 'prisma' && hasPrismaSchema(workspace, root)) &&
     !OTHER_DRIVERS.some((name) => dependencies.has(name));
   // A package may bring the driver.
-  if (isOpen && (orm === 'pg' || orm === 'mysql2'))
-    return withMysqlFlavour(workspace, root, { value: orm === 'pg' ? 'postgresql' : 'mysql' });
+  if (isOpen && only !== undefined) return withMysqlFlavour(workspace, root, { value: only });
   const named = isOpen ? namedDatabase(workspace, root) : null;
   return withMysqlFlavour(
     workspace,
@@ -448,7 +449,7 @@ export function findGuesses(workspace: Workspace): readonly Guess[] {
     const reasons = {
       database: database.guess,
       migrations:
-        orm === 'typeorm' && database.value !== 'mongodb'
+        factsOf(orm).hasDataSource === true && database.value !== 'mongodb'
           ? (detectMigrationDirectory(workspace, root).guess ?? detectConnection(workspace, root).guess)
           : undefined,
     };

@@ -1,35 +1,10 @@
+import { orms } from '../adapters/orms.js';
 import { adapters } from '../adapters/registry.js';
-import type { Config, OrmId } from '../core/config.js';
+import type { Config } from '../core/config.js';
 import type { StacksSeen, UnsupportedStack } from '../core/stacks.js';
 import { findManifests } from './manifests.js';
 import { joinPath } from './paths.js';
 import type { Workspace } from './workspace.js';
-
-/**
- * The packages that the runtime is written for, the main one first. This is not the adapters' list: `scan` also reads clients
- * such as `@neondatabase/serverless`, for which no code can be generated.
- */
-export const ormPackages: Readonly<Record<OrmId, readonly string[]>> = {
-  typeorm: ['typeorm', '@nestjs/typeorm'],
-  'mikro-orm': [
-    '@mikro-orm/core',
-    '@mikro-orm/nestjs',
-    '@mikro-orm/postgresql',
-    '@mikro-orm/mysql',
-    '@mikro-orm/mariadb',
-    '@mikro-orm/sqlite',
-  ],
-  prisma: ['@prisma/client', 'prisma', 'nestjs-prisma'],
-  sequelize: ['sequelize', 'sequelize-typescript', '@nestjs/sequelize'],
-  drizzle: ['drizzle-orm'],
-  kysely: ['kysely'],
-  knex: ['knex', 'objection', 'nest-knexjs'],
-  pg: ['pg', 'pg-promise'],
-  mysql2: ['mysql2', 'mysql', 'mariadb'],
-  mongoose: ['mongoose', '@nestjs/mongoose', '@typegoose/typegoose'],
-  mongodb: ['mongodb'],
-  doctrine: ['doctrine/orm', 'doctrine/doctrine-bundle', 'symfony/orm-pack'],
-};
 
 /** The adapters of buses, in the order in which a service lists them. A client of Redis or of HTTP, or the types of Cloudflare's Workers, say nothing: most are there for something else. */
 const buses: readonly string[] = [
@@ -80,8 +55,8 @@ const INCONCLUSIVE = /^(?:aws-sdk|azure|azure-storage|pg-format|sql-template-str
 const WRAPPER = /^(?:@mikro-orm\/.*|egg-orm|(?:@fastify\/|fastify-)(?:postgres|mysql|mongodb))$/;
 
 const storePackages: ReadonlySet<string> = new Set([
-  ...ormPackages.typeorm,
-  ...ormPackages.prisma,
+  ...orms.typeorm.packages,
+  ...orms.prisma.packages,
   ...adapters
     .filter(({ effects = [] }) => effects.some(({ effect }) => effect === 'write'))
     .flatMap(({ enablers }) => enablers)

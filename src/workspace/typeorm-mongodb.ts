@@ -1,3 +1,4 @@
+import { factsOf } from '../adapters/orms.js';
 import type { ServiceConfig } from '../core/config.js';
 import { isOfTests } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
@@ -12,5 +13,5 @@ export function connectsToMongodb(workspace: Workspace, root: string): boolean {
 
 /** Returns what the generated code works through. TypeORM has no transactions on MongoDB, so there it is the driver below. */
 export function dataLayerOf({ orm, database }: Pick<ServiceConfig, 'orm' | 'database'>): ServiceConfig['orm'] {
-  return orm === 'typeorm' && database === 'mongodb' ? 'mongodb' : orm;
+  return database === 'mongodb' && factsOf(orm).lacksTransactionsOn === database ? 'mongodb' : orm;
 }

@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { readSymfonySettings } from '../../frontends/symfony/read-settings.js';
 import type { MessengerTransport } from '../../ir/symfony-settings.js';
@@ -7,7 +8,7 @@ import type { Workspace } from '../../workspace/workspace.js';
 
 /** Returns what `init` says of a service's Messenger transports, and of the alternatives to an outbox table of its own. */
 export function messengerNotes(workspace: Workspace, { name, root, orm }: ServiceConfig): readonly string[] {
-  if (orm !== 'doctrine') return [];
+  if (platformOf({ orm }) === 'node') return [];
   const { messenger, connections, problems } = readSymfonySettings(workspace, root);
   // A failure transport only gets messages that were delivered, and so protects no dispatch.
   const used = [...messenger.transports].filter(([, { kind, isForFailures }]) => kind !== 'sync' && !isForFailures);

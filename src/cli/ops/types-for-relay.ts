@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import { shortName } from '../../ir/php.js';
 import { typesForRelay, type ProjectFacts } from '../../plan/facts.js';
 import { readSymfonyRoutes } from '../../outbox-code/symfony/whitelist.js';
@@ -9,7 +10,7 @@ export async function readTypesForRelay(
   facts: ProjectFacts,
 ): Promise<readonly string[]> {
   const types = new Set(typesForRelay(facts, service));
-  const symfony = facts.services.filter(({ config }) => config.orm === 'doctrine' && config.name === service);
+  const symfony = facts.services.filter(({ config }) => platformOf(config) === 'symfony' && config.name === service);
   if (symfony.length === 0 || types.size === 0) return [...types];
   // The scan calls a PHP message by its short name, and a row by its full one.
   const classes = [

@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
@@ -83,7 +84,7 @@ function nextSteps({
     'set OUTBOX_CUT_OVER_AT to that instant; without it the relay does not start',
   ];
   const start = startSteps ?? [
-    `start ${service.orm === 'doctrine' ? "'bin/console app:outbox:dispatch'" : 'the relay'} as a process of its own (units in ${joinPath(service.root, 'deploy')})${hasModule ? ", or with RelayModule in the application's module" : ''}`,
+    `start ${platformOf(service) === 'symfony' ? "'bin/console app:outbox:dispatch'" : 'the relay'} as a process of its own (units in ${joinPath(service.root, 'deploy')})${hasModule ? ", or with RelayModule in the application's module" : ''}`,
     'schedule the purges with an outbox-purge unit, and set INBOX_MESSAGE_DAYS and INBOX_RETRY_DAYS for it',
   ];
   const numbered = [...steps, ...(needsCutOver ? cutOver : []), ...start, ...(needsTrial ? [trial] : [])].map(

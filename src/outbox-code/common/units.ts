@@ -1,5 +1,6 @@
 // What the deployment files of Node and Symfony services have in common.
 import path from 'node:path';
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import { joinPath } from '../../workspace/paths.js';
@@ -14,7 +15,7 @@ export function renderPurgeUnits({ root, name, orm }: ServiceConfig, script: str
   // The name of a CronJob may have 52 characters.
   const job = unitName(unitName(name).slice(0, 52 - '-outbox-purge'.length));
   const withUser = (text: string): string =>
-    orm === 'doctrine'
+    platformOf({ orm }) === 'symfony'
       ? text
       : text
           .replace('User=www-data', 'DynamicUser=yes')

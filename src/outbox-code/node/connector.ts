@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import { tableName } from '../../sql/identifiers.js';
@@ -86,7 +87,7 @@ function connectorConfig(service: ServiceConfig, { tables, topics, headers }: Co
     'value.converter': 'org.apache.kafka.connect.storage.StringConverter',
     ...eventRouter(
       tables,
-      service.orm === 'doctrine' ? byTransport(topics, connector) : byType(topics),
+      platformOf(service) === 'symfony' ? byTransport(topics, connector) : byType(topics),
       usesBinlog ? textIdColumn : 'id',
     ),
   };

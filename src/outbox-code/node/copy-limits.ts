@@ -1,4 +1,5 @@
 // A copy of the runtime is built by the service's own compiler. Where that cannot work, set-up takes the package.
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatVersion, isBefore, type Version } from '../../core/version-range.js';
@@ -55,7 +56,7 @@ export function listCopyNeeds(workspace: Workspace, service: ServiceConfig): str
 
 /** For a service that has a copy already, or cannot have the package. */
 export function refuseCopy(workspace: Workspace, service: ServiceConfig): Reason[] {
-  if (usesPackage(service) || service.orm === 'doctrine') return [];
+  if (usesPackage(service) || platformOf(service) === 'symfony') return [];
   return listCompilerNeeds(workspace, service).map((need) => ({
     code: 'old-compiler',
     message: `A copy of the runtime needs ${need}, and '${service.name}' cannot use the package instead. Change that first.`,

@@ -1,4 +1,5 @@
 // Finds the PostgreSQL schema in which a service's ORM keeps its tables, so that migration, entity and runtime name the same table.
+import { factsOf } from '../../adapters/orms.js';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
@@ -59,6 +60,7 @@ export function planOrmSchema(
 
 function findOrmSchema(workspace: Workspace, service: ServiceConfig): OrmSchema | null {
   const { orm, root, database } = service;
+  const { hasOnlySearchPath = false } = factsOf(orm);
   const connection = CONNECTIONS[orm ?? ''];
   if (database !== 'postgresql') return null;
   if (orm === 'drizzle') return findDrizzleSchema(readSources(workspace, root, /\bpg(?:Schema|Table)/));
@@ -71,9 +73,9 @@ function findOrmSchema(workspace: Workspace, service: ServiceConfig): OrmSchema 
   const all = sources
     .filter(({ file, text }) => !isOfTests(file) && /\b(?:schema|searchPath)\b/.test(text))
     .flatMap((source) => {
-      const hasPath = orm === 'knex' || /\bprependSearchPath\b/.test(source.text);
+      const hasPath = hasOnlySearchPath || /\bprependSearchPath\b/.test(source.text);
       const path = hasPath ? readSchemas(source, 'searchPath', connection.beside) : [];
-      return orm === 'knex' || path.length > 0 ? path : readSchemas(source, 'schema', connection.beside);
+      return hasOnlySearchPath || path.length > 0 ? path : readSchemas(source, 'schema', connection.beside);
     });
   const [first] = all;
   if (first === undefined || all.some(({ name }) => name !== first.name)) return null;
@@ -83,7 +85,7 @@ function findOrmSchema(workspace: Workspace, service: ServiceConfig): OrmSchema 
 
 /** Without an entity, a plain name means the same table to the migration and to the runtime. */
 function hasEntity(orm: ServiceConfig['orm']): boolean {
-  return orm === 'typeorm' || orm === 'mikro-orm' || orm === 'prisma';
+  return factsOf(orm).declaresTables === true;
 }
 
 function readSources(workspace: Workspace, root: string, pattern: RegExp): readonly MigrationSource[] {

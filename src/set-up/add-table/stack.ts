@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import type { Reason } from '../../core/outcome.js';
 import { chooseDatabase, chooseTool, toolProject, type ChosenTool } from '../migrations/choose.js';
 import type { ToolProject } from '../migrations/tool.js';
@@ -25,7 +26,7 @@ export function chooseStack(request: StackRequest): Stack | Reason {
   const { tool, found } = chosen;
   // Except with Doctrine, the outbox is the same on MySQL and MariaDB, so the user need not say which it is.
   const isEither =
-    role === 'outbox' && service.orm !== 'doctrine' && tool.id !== 'doctrine' && service.database === 'mysql';
+    role === 'outbox' && platformOf(service) === 'node' && tool.id !== 'doctrine' && service.database === 'mysql';
   const known = service.database === 'mongodb' ? null : service.database;
   const dialect = chooseDatabase(project, {
     wanted: request.database ?? found.database ?? (isEither ? 'mysql' : null),

@@ -1,9 +1,9 @@
+import { orms, platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatVersion } from '../../core/version-range.js';
 import { triedVersions } from '../../rewrite/typescript/reading/stacks/tried-versions.js';
 import { findRange } from '../../workspace/ranges.js';
-import { ormPackages } from '../../workspace/stacks.js';
 import { findVersion } from '../../workspace/versions.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
@@ -19,10 +19,10 @@ interface UntriedVersion {
 
 /** Returns the service's data layers and bus clients whose major version was never run with the generated code. */
 export function listUntriedVersions(workspace: Workspace, { root, orm }: ServiceConfig): readonly UntriedVersion[] {
-  if (orm === 'doctrine') return [];
+  if (platformOf({ orm }) === 'symfony') return [];
   // A driver may lie below the service's ORM. Another ORM never runs the generated code.
   const isOfOtherOrm = (name: string): boolean =>
-    Object.entries(ormPackages).some(([id, names]) => id !== orm && !DRIVERS.includes(id) && names.includes(name));
+    Object.values(orms).some(({ id, packages }) => id !== orm && !DRIVERS.includes(id) && packages.includes(name));
   return Object.entries(triedVersions).flatMap(([name, tried]): readonly UntriedVersion[] => {
     if (isOfOtherOrm(name)) return [];
     if (findRange(workspace, root, name) === null) return [];

@@ -1,7 +1,7 @@
+import { ormRewriters } from '../../adapters/orms.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
 import { isForOutbox } from '../../core/finding.js';
 import type { ScanResult } from '../../core/report.js';
-import { ormRewriters } from '../../rewrite/typescript/reading/stacks/orms.js';
 import { generatedFile } from '../../workspace/generated.js';
 import { findWrappedOrm } from '../../workspace/handles.js';
 import { completeServices, ormsOf, serviceOf } from '../../workspace/services.js';

@@ -1,3 +1,4 @@
+import { factsOf } from '../../adapters/orms.js';
 import { hasPoolCall } from '../../core/scope-names.js';
 import type { Code } from '../../rewrite/typescript/reading/code/code.js';
 import { findImportingServices, importsService, peersOf } from '../../rewrite/typescript/reading/code/peers.js';
@@ -25,7 +26,9 @@ export function findSharing(code: Code, sites: readonly Site[]): Sharing | strin
   const sharing = toSharing(code, sites);
   const own = sites.filter(({ node }) => canImportOutbox(workspace, service, fileOf(node)));
   // The service's own call joins a default connection for its libraries too. Each Prisma client needs its own.
-  return typeof sharing === 'string' && own.length > 0 && service.orm !== 'prisma' ? toSharing(code, own) : sharing;
+  return typeof sharing === 'string' && own.length > 0 && factsOf(service.orm).clientClass === undefined
+    ? toSharing(code, own)
+    : sharing;
 }
 
 function toSharing(code: Code, sites: readonly Site[]): Sharing | string {

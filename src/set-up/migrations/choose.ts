@@ -1,3 +1,4 @@
+import { factsOf, platformOf } from '../../adapters/orms.js';
 import { migrationToolIds, type ServiceConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
@@ -41,9 +42,11 @@ export function toolProject(
     const used = tools.find((tool) => (tool.find(project)?.files.length ?? 0) > 0);
     return used?.find(project)?.directory ?? null;
   };
-  const root = service.orm === 'doctrine' ? service.root : findMigratingProject(workspace, service.root, findFolder);
+  const root =
+    platformOf(service) === 'symfony' ? service.root : findMigratingProject(workspace, service.root, findFolder);
   // TypeORM's folder is found through its data source, wherever that is.
-  const isUnrelated = service.orm === 'typeorm' && (isAround(root) || !hasOwnConnection(workspace, root));
+  const isUnrelated =
+    factsOf(service.orm).hasDataSource === true && (isAround(root) || !hasOwnConnection(workspace, root));
   return { ...(isUnrelated ? own : at(root)), database: service.database };
 }
 

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { factsOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { ToolError, UsageError } from '../../core/errors.js';
 import { withLineEndsOf } from '../../core/line-ends.js';
@@ -202,8 +203,7 @@ export async function generateRelay(
     ...transports.flatMap((name) => publishers[name].packages),
     ...findPeers(workspace, service, transports),
     ...(driver === null ? [] : [driver]),
-    // The relay opens Kysely on pg, also where the service has Postgres.js. A service on pg-promise may not list pg.
-    ...((service.orm === 'kysely' || service.orm === 'pg') && service.database === 'postgresql' ? ['pg'] : []),
+    ...(service.database === 'postgresql' ? [factsOf(service.orm).relayPostgresPackage ?? []].flat() : []),
   ];
   return {
     files: files.filter(

@@ -1,5 +1,6 @@
 // A library that the services already build and ship can take their runtime without a change to builds or images.
 import path from 'node:path';
+import { orms } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { matchesGlob } from '../../core/glob.js';
 import { findSpecifiers } from '../../core/import-specifiers.js';
@@ -11,7 +12,7 @@ import { findManifests, type Manifest } from '../../workspace/manifests.js';
 import { isInFolder, isOfTests, joinPath } from '../../workspace/paths.js';
 import { sourceFolder } from '../../workspace/services.js';
 import type { RuntimePlace } from '../../workspace/shared-runtimes.js';
-import { busPackages, ormPackages } from '../../workspace/stacks.js';
+import { busPackages } from '../../workspace/stacks.js';
 import { findTsconfig, readTsconfig } from '../../workspace/tsconfig.js';
 import { filesIn, overlay, type Workspace } from '../../workspace/workspace.js';
 
@@ -110,9 +111,13 @@ function hasOneCopyOfEach(workspace: Workspace, manifests: readonly Manifest[]):
   const isIsolated = ['pnpm-workspace.yaml', '.yarnrc.yml', 'bun.lock'].some((file) => workspace.read(file) !== null);
   if (isIsolated || !Array.isArray(manifestIn(workspace, '.')['workspaces'])) return false;
   const declared = manifests.map(({ root }) => toObject(manifestIn(workspace, root)['dependencies']));
-  return [...Object.values({ ...ormPackages, ...busPackages }).flat(), '@nestjs/core', 'rxjs', 'prom-client'].every(
-    (name) => new Set(declared.flatMap((each) => each[name] ?? [])).size <= 1,
-  );
+  return [
+    ...Object.values(orms).flatMap(({ packages }) => packages),
+    ...Object.values(busPackages).flat(),
+    '@nestjs/core',
+    'rxjs',
+    'prom-client',
+  ].every((name) => new Set(declared.flatMap((each) => each[name] ?? [])).size <= 1);
 }
 
 /** A compiler, bundler or test runner that maps the package to its sources would not find a path into its build. */

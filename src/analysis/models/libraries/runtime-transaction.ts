@@ -1,8 +1,8 @@
 /** Evaluates the runtime's `transaction(db, work)` as the transaction of the library that `db` belongs to. */
 import type { ExternalName, TransactionMatcher } from '../../../adapters/adapter.js';
+import { orms } from '../../../adapters/orms.js';
 import type { Span } from '../../../core/place.js';
 import { packageName } from '../../../ir/modules.js';
-import { ormPackages } from '../../../workspace/stacks.js';
 import { alternatives, externalOf, isKnown, UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
 import { externalBase, hasOnlyOwnBases } from '../../interpreter/class-hierarchy.js';
@@ -69,7 +69,7 @@ function toLibraryValue(state: InterpreterState, value: Value): ExternalValue | 
 function findLibrary({ program, storageOf }: InterpreterState, file: string): string {
   const imported = new Set([...program.importedModules()].map(packageName));
   const { orm } = storageOf(file);
-  const own = orm === null ? undefined : ormPackages[orm][0];
+  const own = orm === null ? undefined : orms[orm].packages[0];
   return [...HANDLES.keys()].find((name) => imported.has(name) || name === own) ?? '';
 }
 

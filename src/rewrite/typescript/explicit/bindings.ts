@@ -71,12 +71,12 @@ const MONGODB_OPTIONS: Readonly<Record<string, number>> = {
 export function readBinding(state: FormState, host: TraceFrame, write: QueryStep): Binding {
   const { node, orm } = write;
   const chain = isInvocation(node) ? findChain(state.code, node) : null;
-  const isTypeormOnMongodb = orm.id === 'typeorm' && state.code.context.service.database === 'mongodb';
-  if (chain === null || orm.tasks !== undefined || orm.modules.includes('bookshelf') || isTypeormOnMongodb)
+  const lacksTransactions = orm.lacksTransactionsOn === state.code.context.service.database;
+  if (chain === null || orm.tasks !== undefined || orm.modules.includes('bookshelf') || lacksTransactions)
     refuse('receiver-unknown', `The source does not show how ${describe(node)} can be given a transaction.`);
   const type = chain.links[0].type ?? '';
-  if (orm.id === 'sequelize') return bindSequelize(state, host, write, chain);
-  if (orm.id === 'mongoose' || orm.id === 'mongodb') return bindMongodb(state, host, write, chain);
+  if (orm.transactionOption === 'transaction') return bindSequelize(state, host, write, chain);
+  if (orm.transactionOption === 'session') return bindMongodb(state, host, write, chain);
   if (orm.id === 'knex' && type === 'Model') return bindObjection(state, host, write, chain);
   if (type === 'BaseEntity') refuse('active-record', `${describe(node)} cannot be passed a transaction.`);
   const isClient = /^(?:Pool|Knex|Database|Kysely|PrismaClient|EntityManager)$/.test(type);
@@ -199,9 +199,9 @@ function bindMongodb(state: FormState, host: TraceFrame, write: QueryStep, { lin
       'shared-transaction',
       `${describe(write.node)} may update a shared counter, for which transactions would compete.`,
     );
-  const isOfDocument = orm.id === 'mongoose' && link.method === 'save';
+  const isOfDocument = orm.hasActiveModels === true && link.method === 'save';
   const isAmbiguous =
-    orm.id === 'mongoose' && /^(?:update|delete|replace)One$/.test(link.method) && !isModel(code, receiver);
+    orm.hasActiveModels === true && /^(?:update|delete|replace)One$/.test(link.method) && !isModel(code, receiver);
   const binding = bindOptions(state, host, write, {
     link,
     at: isAmbiguous ? undefined : MONGODB_OPTIONS[link.method],

@@ -2,6 +2,7 @@
  * Finds the patches by hand that need each `store` to insert at once. With the setting `insertsAtCommit`, the rows of a
  * `transaction(…)` are inserted just before its commit: a query does not see them, and a savepoint does not undo them.
  */
+import { factsOf } from '../../../adapters/orms.js';
 import type { Handler } from '../../../core/finding.js';
 import type { ts } from '../../../core/typescript.js';
 import { callsIn, enclosingFunction, functionLabel, isFunctionNode, lineOf } from '../../../editing/ast.js';
@@ -79,8 +80,7 @@ function mayUndoStore(code: Code, call: ts.CallExpression): boolean {
   const method = methodOf(call);
   if (code.generatedName(call) !== null || calleeFunctions(code, call).length > 0) return false;
   if (NESTED_TRANSACTION.test(method)) return listCalls(code, call).some(isStore);
-  // Drizzle's `rollback` throws, which ends the callback of its transaction.
-  if (ROLLBACK.test(method)) return code.context.service.orm !== 'drizzle';
+  if (ROLLBACK.test(method)) return factsOf(code.context.service.orm).rollbackThrows !== true;
   return (
     !call.arguments.some(isFunctionNode) && /\bROLLBACK\s+(?:(?:WORK|TRANSACTION)\s+)?TO\b/i.test(textOf(code, call))
   );

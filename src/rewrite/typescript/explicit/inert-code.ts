@@ -83,8 +83,8 @@ export function findLastingChange(code: Code, root: ts.Node): ts.Node | undefine
 /** True for the `update` and `set` of a query builder, and for a function of the project, whose body tells more. */
 function hasMisleadingName(code: Code, node: ts.Node): boolean {
   if (!ts.isCallExpression(node)) return false;
-  const orm = /^(?:update|set\w*|delete)$/.test(methodOf(node)) ? findChain(code, node)?.orm.id : undefined;
-  const isOfBuilder = orm !== undefined && orm !== 'mongoose' && orm !== 'sequelize';
+  const orm = /^(?:update|set\w*|delete)$/.test(methodOf(node)) ? findChain(code, node)?.orm : undefined;
+  const isOfBuilder = orm !== undefined && orm.hasActiveModels !== true;
   return isOfBuilder || calleeFunctions(code, node).length > 0;
 }
 

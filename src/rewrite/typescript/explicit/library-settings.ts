@@ -1,4 +1,5 @@
 /** Finds the settings of a database library under which a write acts otherwise in a transaction that we add. */
+import { factsOf } from '../../../adapters/orms.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
 import { filesIn } from '../../../workspace/workspace.js';
@@ -6,12 +7,10 @@ import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { oncePerService, sourcesWith } from '../reading/code/sources.js';
 import { describe } from '../reading/code/steps.js';
-import { findDefaultIsolation, TYPEORM_COMPOUND } from '../reading/queries/typeorm-transactions.js';
+import { findDefaultIsolation } from '../reading/queries/typeorm-transactions.js';
 import { mayTimeOut } from '../scope/outside.js';
 import { findSequelizeRetry } from './single-statement.js';
 
-/** These may give a query another transaction or connection, or are not allowed on a transaction. */
-const KNEX_REBINDING = /^(?:modify|connection|withUserParams)$/;
 const OBJECTION_CALLBACKS = /^(?:onError|runBefore|runAfter)$/;
 const OWN_BUILDER = /\bextends\s+[\w.]*QueryBuilder\b/;
 const POOL_WRAPPER = /(?:pool|db|database|client|\bpg)\w*(?: as \w+\))?\.(?:query|execute)\s*=[^=]/i;
@@ -20,15 +19,15 @@ const TYPEORM_SUBSCRIBERS = /\b(?:before|after)Transaction(?:Start|Commit|Rollba
 /** Says what is in the way, as a sentence, or returns null. */
 export function describeUnfitSetting(code: Code, orm: string, write: ts.Node): string | null {
   const name = describe(write);
-  const findCall = (methods: RegExp): ts.Node | undefined =>
-    findIn(write, (node) => ts.isCallExpression(node) && methods.test(methodOf(node)));
+  const { rebinding, compound, wrapsCompound } = factsOf(orm);
+  const findCall = (methods: RegExp | undefined): ts.Node | undefined =>
+    findIn(write, (node) => ts.isCallExpression(node) && methods?.test(methodOf(node)) === true);
   const retry = orm === 'sequelize' ? findSequelizeRetry(code, write) : null;
   if (retry !== null) return `'${retry}' sets Sequelize's 'retry', which cannot repeat ${name} in a transaction.`;
   // The ROLLBACK waits behind such a statement. If it times out too, an ORM returns the open transaction to its pool.
   if (code.context.service.database !== 'mongodb' && mayTimeOut(code, { node: write }))
     return `The client may time ${name} out, and could then not end its transaction.`;
-  if (orm === 'knex' && findCall(KNEX_REBINDING) !== undefined)
-    return `${name} may choose its own transaction or connection.`;
+  if (findCall(rebinding) !== undefined) return `${name} may choose its own transaction or connection.`;
   if (/^(?:knex|objection)$/.test(orm)) {
     if (findCall(OBJECTION_CALLBACKS) !== undefined) return `A callback of ${name} would run inside the transaction.`;
     const [running] = [
@@ -45,9 +44,9 @@ export function describeUnfitSetting(code: Code, orm: string, write: ts.Node): s
   const deferring = orm === 'prisma' ? findDeferredConstraint(code, null) : undefined;
   if (deferring !== undefined)
     return `'${deferring}' has a deferred constraint, whose error Prisma does not translate at a commit.`;
-  if (orm !== 'typeorm') return null;
+  if (wrapsCompound !== true) return null;
   if (/\btransaction\s*:/.test(write.getText())) return `${name} chooses whether it has a transaction.`;
-  if (findCall(TYPEORM_COMPOUND) !== undefined) {
+  if (findCall(compound) !== undefined) {
     const level = findDefaultIsolation(code);
     return level === undefined ? null : `${name} would lose ${describe(level)}.`;
   }

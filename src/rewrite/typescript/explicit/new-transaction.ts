@@ -118,7 +118,7 @@ function checkStatement({ code }: FormState, write: QueryStep): void {
   if (!isSingleStatement(code, write))
     refuse(
       'query-unsupported',
-      orm.id === 'mikro-orm'
+      orm.hasUnitOfWork === true
         ? `${describe(node)} uses the entity manager's unit of work, which parallel calls share.`
         : `${describe(node)} is not one statement that can run again if its transaction loses a deadlock.`,
     );
@@ -179,23 +179,21 @@ function checkHooks(state: FormState, write: QueryStep): void {
   const followsWrite = (hook: FunctionNode): boolean =>
     hookNames(hook).some((name) => /^\$?after(?!Validate$)|^post/i.test(name));
   const isUnfit = (hook: FunctionNode): boolean =>
-    orm.id === 'mongoose' ||
-    orm.id === 'prisma' ||
+    orm.hasUnfitHooks === true ||
     (mayRunAgain(state, write) && findLastingChange(code, hook) !== undefined) ||
     stepsOf(code, hook).some((step) => followsWrite(hook) || (step.kind !== 'await' && !isComputation(state, step)));
   // No hook that fits makes a query, so none can lead to the hooks of another operation.
   const hook = listWriteHooks(state, write).find((each) => mayTrigger(code, write, each) && isUnfit(each));
   if (hook !== undefined)
     refuse('hook', `${describe(write.node)} may run ${describeHook(code, hook)} inside the transaction.`);
-  const validators = /^(?:mongoose|sequelize)$/.test(orm.id) ? findQueryingValidators(code, null) : [];
+  const validators = orm.hasActiveModels === true ? findQueryingValidators(code, null) : [];
   const [unread] = [findUnreadHook(code, write) ?? [], validators, findCommitHooks(code, null)].flat();
   if (unread !== undefined)
     refuse('hook', `${describe(write.node)} may run ${describe(unread)} inside the transaction.`);
-  const [extension] = orm.id === 'prisma' ? sourcesWith(code, /\$extends\([^]*\bquery\s*:/) : [];
+  const [extension] = orm.queryExtension === undefined ? [] : sourcesWith(code, orm.queryExtension);
   if (extension !== undefined)
     refuse('hook', `'${extension.file}' extends Prisma's queries, which would run inside the transaction.`);
-  // The runtime finds Sequelize's ambient transaction, and no other.
-  const [ambient] = orm.ambient === undefined || orm.id === 'sequelize' ? [] : sourcesWith(code, orm.ambient);
+  const [ambient] = orm.ambient === undefined || orm.joinsAmbient === true ? [] : sourcesWith(code, orm.ambient);
   if (ambient !== undefined)
     refuse('transaction-handed-in', `'${ambient.file}' sets up an ambient transaction, which a caller may have open.`);
 }

@@ -139,7 +139,7 @@ function planEndOfCallback(
   const kept = returned === undefined || isNamed ? null : (name ?? chooseName(fn, 'result'));
   const write = (render: () => readonly string[]): void => {
     // MikroORM flushes only after its callback, and the message may have a generated id.
-    const flush = opener.orm.id === 'mikro-orm' ? [`await ${handle}.flush()${style.semicolon}`] : [];
+    const flush = opener.orm.hasUnitOfWork === true ? [`await ${handle}.flush()${style.semicolon}`] : [];
     const lines = [...flush, ...render()];
     const line = `${style.eol}${indent}`;
     makeAsync(edits.set, fn);

@@ -122,9 +122,8 @@ export function checkOwnTransaction(state: FormState, own: OwnTransaction): void
   if (commit !== null && own.wrapper === null) return;
   if (!isFunctionNode(body.fn) || body.fn.parent !== (own.wrapper ?? opener).node)
     refuse('transaction-shape', `${describe(opener.node)} is given its callback by name. Write it in place.`);
-  // Drizzle's `rollback` throws.
   const ending = callsIn(body.fn).find((call) => /^(?:commit|rollback|abortTransaction)/.test(methodOf(call)));
-  if (ending !== undefined && opener.orm.id !== 'drizzle')
+  if (ending !== undefined && opener.orm.rollbackThrows !== true)
     refuse('transaction-shape', `${describe(ending)} ends the transaction inside its callback.`);
 }
 

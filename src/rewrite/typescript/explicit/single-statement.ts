@@ -3,6 +3,7 @@
  * and snapshot conflicts, and MikroORM's entity manager has one transaction at a time. There the runtime runs the work
  * again, or on a fork, which is safe only for one statement that leaves nothing in memory.
  */
+import { factsOf } from '../../../adapters/orms.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, unwrap } from '../../../editing/ast.js';
 import { isTestFile } from '../../../editing/project.js';
@@ -14,10 +15,8 @@ import type { QueryStep } from '../reading/code/steps.js';
 import { isModel } from '../reading/queries/models.js';
 import { isOnMysql } from '../reading/queries/queries.js';
 import { textOf } from '../reading/queries/row-changes.js';
-import { TYPEORM_COMPOUND } from '../reading/queries/typeorm-transactions.js';
 import { endsOf, keyOf } from '../reading/values/origins.js';
 
-const OBJECTION_COMPOUND = /AndFetch|^\$?relatedQuery$/;
 const PRISMA_NESTED = /^(?:create(?:Many)?|connect(?:OrCreate)?|disconnect|upsert|(?:update|delete)(?:Many)?)$/;
 /** These bypass the unit of work. */
 const MIKRO_ORM_NATIVE = /^(?:insert(?:Many)?|native(?:Insert|Update|Delete)|execute)$/;
@@ -28,24 +27,20 @@ const SEQUELIZE_SETTINGS = /\bnew Sequelize\b|\bSequelizeModule\.forRoot|\bdiale
 
 /** True if a new transaction needs the option `singleStatement`. */
 export function needsSingleStatement(code: Code, orm: string): boolean {
-  return isOnMysql(code) || orm === 'mikro-orm';
+  return isOnMysql(code) || factsOf(orm).hasUnitOfWork === true;
 }
 
 export function isSingleStatement(code: Code, { node }: QueryStep): boolean {
   const chain = isInvocation(node) ? findChain(code, node) : null;
   if (chain === null || /;\s*(?:INSERT|UPDATE|DELETE|REPLACE)\b/i.test(textOf(code, node))) return false;
-  const calls = (methods: RegExp): boolean => chain.links.some(({ method }) => methods.test(method));
+  const { compound, hasUnitOfWork } = chain.orm;
+  if (compound !== undefined) return !chain.links.some(({ method }) => compound.test(method));
+  if (hasUnitOfWork === true) return isNative(code, chain);
   switch (chain.orm.id) {
-    case 'typeorm':
-      return !calls(TYPEORM_COMPOUND);
-    case 'knex':
-      return !calls(OBJECTION_COMPOUND);
     case 'sequelize':
       return isModel(code, chain.receiver) && !/\bindividualHooks\b/.test(node.getText());
     case 'prisma':
       return !hasNestedWrite(code, chain);
-    case 'mikro-orm':
-      return isNative(code, chain);
     default:
       return true;
   }

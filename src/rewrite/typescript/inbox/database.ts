@@ -10,6 +10,8 @@
  * - The root of a query is what its chain starts from, such as `this.db`.
  * - The host is the function that gets the inbox.
  */
+import type { OrmFacts } from '../../../adapters/orm-facts.js';
+import { ormRewriters } from '../../../adapters/orms.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, findIn, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
 import { isCommonJs } from '../../../editing/requires.js';
@@ -23,8 +25,6 @@ import { isLoadedAtRunTime, sourcesOf } from '../reading/code/sources.js';
 import { fileOf, isQuery, isWrite, type QueryStep } from '../reading/code/steps.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { isDefaultConnection } from '../reading/pools/pool-makers.js';
-import { ormRewriters } from '../reading/stacks/orms.js';
-import type { OrmRewriter } from '../reading/stacks/seams.js';
 import { findClientSource, importOf, NEST_CLASSES } from '../reading/values/client-source.js';
 import { follow, injectionsOf } from '../reading/values/constants.js';
 import { fieldsOf, findInjected } from './injected.js';
@@ -203,7 +203,7 @@ function createsObject({ text }: ClientSource): boolean {
 }
 
 /** The service's own connection: Nest's, or the only one that a file exports. */
-function findServiceConnections({ code, host }: ScopeState, orm: OrmRewriter): readonly ClientSource[] {
+function findServiceConnections({ code, host }: ScopeState, orm: OrmFacts): readonly ClientSource[] {
   const { provider, connection } = orm;
   const sources = sourcesOf(code);
   const isProvided = provider !== undefined && sources.some(({ text }) => provider.module.test(text));

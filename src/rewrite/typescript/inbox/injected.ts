@@ -3,10 +3,10 @@
  *
  * The inbox can then use `database: () => this.db`, and the class needs no `ModuleRef` to look the database up.
  */
+import type { OrmFacts } from '../../../adapters/orm-facts.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, type FunctionNode } from '../../../editing/ast.js';
 import type { ClientSource } from '../../../outbox-code/node/route-file.js';
-import type { OrmRewriter } from '../reading/stacks/seams.js';
 import { tokenOf } from '../reading/values/client-source.js';
 
 type Field = ts.ParameterDeclaration | ts.PropertyDeclaration;
@@ -30,7 +30,7 @@ export function fieldsOf(owner: ts.ClassDeclaration): readonly Field[] {
 export function findInjected(
   host: FunctionNode,
   { text }: ClientSource,
-  orm: OrmRewriter | undefined,
+  orm: OrmFacts | undefined,
 ): ClientSource | null {
   // Splits `find(PrismaService).client` into its token and the properties after it.
   const [, token, path = ''] = /^find\(((?:[^()]|\(\))*)\)((?:\.[\w$]+)*)$/.exec(text) ?? [];
@@ -49,7 +49,7 @@ export function findInjected(
  * True if a field is the default connection, or a repository or model on it, as with `@InjectRepository(Order)`. A
  * connection's name would be one more argument of that decorator.
  */
-function isOnDefaultConnection(field: Field, orm: OrmRewriter | undefined): boolean {
+function isOnDefaultConnection(field: Field, orm: OrmFacts | undefined): boolean {
   const [only, second] = decoratorsOf(field).map(({ expression }) => expression);
   if (only === undefined)
     return orm?.provider !== undefined && DEFAULT_CONNECTION.test(tokenOf(field)?.getText() ?? '');

@@ -5,6 +5,7 @@
  * The rewrite is refused if the queries provably use such a client, and asks if the client cannot be traced. A client's
  * origin is the nodes that its value may come from.
  */
+import type { OrmFacts } from '../../../adapters/orm-facts.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -23,7 +24,6 @@ import {
 import { describe, fileOf, type QueryStep } from '../reading/code/steps.js';
 import { isJoinedAt } from '../reading/pools/pool-choice.js';
 import { findPools, runsPerElement } from '../reading/pools/pools.js';
-import type { OrmRewriter } from '../reading/stacks/seams.js';
 import { follow } from '../reading/values/constants.js';
 import {
   bare,
@@ -40,7 +40,7 @@ import { handlerQuestionId, type PlanState } from './plan-state.js';
 interface Setup {
   /** Prefix of the question's id. */
   readonly kind: string;
-  readonly find: (code: Code, orm: OrmRewriter) => readonly ts.Node[];
+  readonly find: (code: Code, orm: OrmFacts) => readonly ts.Node[];
   /** True if the setup applies to a whole pool, so that it affects every client of a service with one pool. */
   readonly isOfPool: boolean;
   /** Describes the problem, in a sentence whose subject is the node that `find` returns. */
@@ -78,15 +78,10 @@ const setups: readonly Setup[] = [
 ];
 
 /** Checks that the clients of `queries`, which the rewrite puts into the transaction, can take part in one. */
-export function checkClients(
-  state: PlanState,
-  orm: OrmRewriter,
-  queries: readonly QueryStep[],
-  isDefault: boolean,
-): void {
+export function checkClients(state: PlanState, orm: OrmFacts, queries: readonly QueryStep[], isDefault: boolean): void {
   for (const setup of setups) checkSetup(state, orm, queries, setup, isDefault);
   if (orm.id === 'kysely' && !state.code.isJoined) checkDerivedKysely(state, queries);
-  if (orm.id === 'mikro-orm') checkGlobalManager(state, queries);
+  if (orm.hasUnitOfWork === true) checkGlobalManager(state, queries);
   if (orm.id === 'prisma' && isInSources(state.code, /\b(?:accelerateUrl|withAccelerate)\b/))
     state.verdict.notes.add(
       "With Prisma Accelerate, work that takes more than 15 s after its first write is rolled back. If your project allows more, set 'transactionOptions.timeout' on the client.",
@@ -96,7 +91,7 @@ export function checkClients(
 /** Refuses if the queries' client has this setup, and asks if the client cannot be traced to its creation (`isComplete` is false). */
 function checkSetup(
   state: PlanState,
-  orm: OrmRewriter,
+  orm: OrmFacts,
   queries: readonly QueryStep[],
   setup: Setup,
   isDefault: boolean,
@@ -166,7 +161,7 @@ function findCalls(code: Code, mention: RegExp, test: (call: Call) => boolean = 
   );
 }
 
-function findHttpDrivers(code: Code, { httpDriver }: OrmRewriter): readonly ts.Node[] {
+function findHttpDrivers(code: Code, { httpDriver }: OrmFacts): readonly ts.Node[] {
   if (httpDriver === undefined) return [];
   return findCalls(code, /neon|xata|proxy/, ({ expression, arguments: args }) => {
     // The first version of kysely-neon has this name for its WebSocket dialect, which takes no `neon` function.
@@ -177,7 +172,7 @@ function findHttpDrivers(code: Code, { httpDriver }: OrmRewriter): readonly ts.N
 }
 
 /** Finds `drizzle(client)` calls whose client is one connection, such as pg's `new Client()`, and not a pool. */
-function findSingleConnections(code: Code, { id }: OrmRewriter): readonly ts.Node[] {
+function findSingleConnections(code: Code, { id }: OrmFacts): readonly ts.Node[] {
   if (id !== 'drizzle') return [];
   const isSingle = (node: ts.Node): boolean => {
     const imported = ts.isCallOrNewExpression(node) ? packageExportOf(code, node.expression) : null;
@@ -196,7 +191,7 @@ function findSingleConnections(code: Code, { id }: OrmRewriter): readonly ts.Nod
 }
 
 /** Finds Prisma extensions that wrap each query in `$transaction`, as the row-level security recipe and Yates do. */
-function findTransactionExtensions(code: Code, { id }: OrmRewriter): readonly ts.Node[] {
+function findTransactionExtensions(code: Code, { id }: OrmFacts): readonly ts.Node[] {
   if (id !== 'prisma') return [];
   const opensTransaction = (node: ts.Node): boolean => ts.isCallExpression(node) && methodOf(node) === '$transaction';
   const inProject = findInSources(

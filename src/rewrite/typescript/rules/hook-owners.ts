@@ -65,7 +65,10 @@ export function narrowHooks(
 
 /** True for a write, and for what may be an association method that writes. */
 export function mayWrite({ action, node, orm }: QueryStep): boolean {
-  return action === 'write' || (action === 'read' && orm.id === 'sequelize' && ASSOCIATION_WRITE.test(node.getText()));
+  return (
+    action === 'write' ||
+    (action === 'read' && orm.hasAssociationMethods === true && ASSOCIATION_WRITE.test(node.getText()))
+  );
 }
 
 /** True if a write method cannot trigger a hook with these names, as `create` cannot `afterUpdate`. */

@@ -5,6 +5,8 @@
  * A hook runs without a call in the source, so the tracer does not see it, and yet it runs inside the transaction of a
  * scope (`withOutbox` or `withInbox`). Hooks are found by name, with a pattern for each ORM.
  */
+import type { OrmFacts } from '../../../adapters/orm-facts.js';
+import { factsOf } from '../../../adapters/orms.js';
 import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, isAssignment, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
@@ -15,7 +17,6 @@ import { methodOf } from '../reading/code/method-name.js';
 import { findInSources, oncePerService, sourcesWith, type Source } from '../reading/code/sources.js';
 import type { TraceStep } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
-import type { OrmRewriter } from '../reading/stacks/seams.js';
 import { Tracer } from '../reading/trace/tracer.js';
 import { makersOf } from '../reading/values/makers.js';
 import { calleeFunctions, endsOf, packageExportOf } from '../reading/values/origins.js';
@@ -29,7 +30,7 @@ const isForAnyModel = oncePerObject(({ text }: Source) => FOR_ANY_MODEL.test(tex
 const mentions = oncePerPair(({ text }: Source, target: string) => text.toLowerCase().includes(target));
 
 /** Returns the entity hooks that the writes of a region may run. */
-export function findHooks({ code, findings, kind }: PlanState, { hooks }: OrmRewriter): readonly FunctionNode[] {
+export function findHooks({ code, findings, kind }: PlanState, { hooks }: OrmFacts): readonly FunctionNode[] {
   if (hooks === undefined) return [];
   const targets = findings.flatMap(({ writes }) => writes.map(({ target }) => target?.toLowerCase() ?? ''));
   const mayConcern = (source: Source): boolean =>
@@ -125,8 +126,7 @@ function isOwnName(code: Code, name: ts.Identifier): boolean {
   const { parent } = name;
   const isMember = ts.isObjectLiteralElementLike(parent) || ts.isClassElement(parent);
   // TypeORM and MikroORM call this method of a subscriber by its name.
-  const { orm } = code.context.service;
-  const hasSubscribers = orm === 'typeorm' || orm === 'mikro-orm';
+  const { hasSubscribers = false } = factsOf(code.context.service.orm);
   if (isMember && parent.name === name) return !hasSubscribers || name.text !== 'afterTransactionCommit';
   const isDeclared = ts.isVariableDeclaration(parent) || ts.isParameter(parent) || ts.isFunctionDeclaration(parent);
   if (isDeclared && parent.name === name) return true;

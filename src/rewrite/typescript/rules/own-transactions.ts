@@ -9,6 +9,7 @@
  *   `enlist(…)`, and `present` if it is already. Its `action` is `session` if it takes such a connection from the pool.
  * - A state's `kind` says whose code the scope wraps: a handler's, a subscriber's, or that of a handler's caller.
  */
+import { findOrmRewriter } from '../../../adapters/orms.js';
 import type { ServiceConfig } from '../../../core/config.js';
 import { NAME_THE_ORM } from '../../../workspace/handles.js';
 import { transactionsOf, type Write } from '../../../core/finding.js';
@@ -31,7 +32,6 @@ import {
   isWrite,
 } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
-import { findOrmRewriter } from '../reading/stacks/orms.js';
 import { backgroundCalls, isDeferredAlready, leadsTo } from '../reading/trace/background.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { indexOf } from '../reading/trace/step-index.js';
@@ -165,7 +165,7 @@ export function isUndoneWith({ steps }: Pick<PlanState, 'steps'>, write: TraceSt
   if (open?.action !== 'transaction' || positionOf(open) > positionOf(write)) return false;
   // A batch holds what is written in it. A transaction without a callback lasts until its commit.
   const hasList = ts.isCallExpression(open.node) && open.node.arguments.some(ts.isArrayLiteralExpression);
-  const isBatch = hasList || open.orm.id === 'prisma';
+  const isBatch = hasList || open.orm.hasBatches === true;
   if (isBatch) return isUnder(write, open) && isUnder(step, open);
   return [step, ...controls.after(step)].some((each) => isQuery(each) && each.action === 'commit');
 }
@@ -196,7 +196,7 @@ export function checkHandle(state: PlanState, step: QueryStep, isCaught: boolean
  * subscriber has no caller to open it.
  */
 function isInCallersTransaction({ findings, kind }: PlanState, { orm, node }: QueryStep): boolean {
-  if (orm.id === 'knex' || orm.id === 'sequelize') return true;
+  if (orm.passesTransactions === true) return true;
   const writes = findings.flatMap((finding) => finding.writes);
   const ofThisQuery = writes.filter(({ span }) => isWithin(span, rangeOf(node)));
   const relevant = ofThisQuery.length > 0 ? ofThisQuery : writes;

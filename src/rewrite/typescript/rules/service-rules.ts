@@ -2,6 +2,8 @@
  * Checks that the service's database, ORM and connections allow one transaction for the writes and the outbox. It
  * refuses, for example, SQLite, a handler that writes through two ORMs, and one that uses two named connections.
  */
+import type { OrmFacts } from '../../../adapters/orm-facts.js';
+import { ormRewriters } from '../../../adapters/orms.js';
 import { adviseCommand } from '../../../core/advice.js';
 import { transactionsOf } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
@@ -31,8 +33,6 @@ import {
 import { findInjectedConnection } from '../reading/pools/injected-connections.js';
 import { choosePool } from '../reading/pools/pool-choice.js';
 import { findClients, findPools } from '../reading/pools/pools.js';
-import { ormRewriters } from '../reading/stacks/orms.js';
-import type { OrmRewriter } from '../reading/stacks/seams.js';
 import { checkClients, describeClients, clientNamesOf, rootOf } from './client-rules.js';
 import { checkHandles } from './handle-rules.js';
 import { checkIndirectWrites } from './indirect-writes.js';
@@ -55,7 +55,7 @@ import {
 export function checkDatabase(
   initial: PlanState,
   { isDefault = false } = {},
-): { readonly state: PlanState; readonly orm: OrmRewriter } | null {
+): { readonly state: PlanState; readonly orm: OrmFacts } | null {
   checkForeignScopes(initial);
   checkSharedLibrary(initial);
   checkTenants(initial);
@@ -68,7 +68,7 @@ export function checkDatabase(
   const { service } = code.context;
   const queries = (isDefault ? listHeldSteps(state) : steps).filter(isQuery);
   const serviceOrm = ormRewriters.find(({ id }) => id === service.orm);
-  const ormOf = (step: QueryStep): OrmRewriter | undefined => {
+  const ormOf = (step: QueryStep): OrmFacts | undefined => {
     if (step.orm.id === service.orm) return serviceOrm;
     if (usesMongooseClient(state, step)) return serviceOrm;
     return step.orm;
@@ -89,7 +89,7 @@ export function checkDatabase(
   for (const { message } of findOldLibraries(code.context.workspace, service))
     verdict.refuse('database-unsupported', message);
   if (orm.id === 'mongoose' && hasMongoose5(code.context.workspace, service.root)) checkMongoose5(state);
-  if (orm.id === 'typeorm' && service.database === 'mongodb') checkTypeormOnMongodb(state);
+  if (orm.lacksTransactionsOn === service.database) checkTypeormOnMongodb(state);
   const ambient = orm.ambient === undefined ? undefined : sourcesWith(code, orm.ambient)[0];
   if (ambient !== undefined && !code.isJoined)
     verdict.refuse(
@@ -141,7 +141,7 @@ export function withPoolLibrary(state: PlanState): PlanState {
 }
 
 /** Refuses a database that is unknown, or on which the ORM cannot give each request a transaction. */
-function checkTransactionSupport({ code, verdict }: PlanState, orm: OrmRewriter): void {
+function checkTransactionSupport({ code, verdict }: PlanState, orm: OrmFacts): void {
   const { workspace, service } = code.context;
   const unfitSource = findUnfitSource(code, orm);
   if (unfitSource !== undefined)
@@ -164,7 +164,7 @@ function checkTransactionSupport({ code, verdict }: PlanState, orm: OrmRewriter)
 }
 
 /** Returns a file that connects the ORM to a database on which it has no transactions. */
-function findUnfitSource(code: Code, { withoutTransactions }: OrmRewriter): Source | undefined {
+function findUnfitSource(code: Code, { withoutTransactions }: OrmFacts): Source | undefined {
   const { database } = code.context.service;
   if (database === 'mongodb' || withoutTransactions === undefined) return undefined;
   return sourcesWith(code, withoutTransactions).find(
@@ -232,7 +232,7 @@ export function checkOutbox({ workspace, service, advise }: CodemodContext, verd
 }
 
 /** Refuses or asks if the queries may use a connection other than the outbox's, as with `@InjectRepository(Order, 'reports')`. */
-function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[], isDefault: boolean): void {
+function checkConnections(state: PlanState, orm: OrmFacts, queries: readonly QueryStep[], isDefault: boolean): void {
   const { code, verdict } = state;
   const connectionOf = (step: QueryStep): string | undefined => {
     // A variable can have several sources, so it only shows that a named connection is among them.
@@ -287,7 +287,7 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
 }
 
 /** Returns the file of each pool's creation. Chosen pools are listed twice unless they are one per process, so they count as several. */
-function filesOfPools(code: Code, orm: OrmRewriter): readonly string[] {
+function filesOfPools(code: Code, orm: OrmFacts): readonly string[] {
   const { chosen, others, isSingle } = choosePool(code);
   const files = [...chosen, ...(isSingle ? [] : chosen), ...others].map(({ at }) => fileOf(at));
   // The extensions of a joined Prisma client are joined with it.

@@ -31,7 +31,7 @@ export function listSharedPromises(steps: readonly TraceStep[]): readonly Shared
 
 /** A query builder, or Knex's raw SQL, is no promise until it is started. */
 function isOnlyBuilt({ isLazy, orm, node }: QueryStep): boolean {
-  return (isLazy || orm.id === 'knex') && !useOf(node).isStarted;
+  return (isLazy || orm.buildsRawSql === true) && !useOf(node).isStarted;
 }
 
 /** Follows a promise through local variables, to an assignment or a call that puts it into shared state. */

@@ -20,7 +20,7 @@ const MAY_FAIL = /\$(?!(?:eq|ne|gte?|lte?|n?in|and|or|exists)\b)\w+['"]?\s*:|\b(
 /** Tells whether a read's cursor covers an earlier write. That is `possible` if the source does not show a collection. */
 export function classifyCursor(code: Code, steps: readonly TraceStep[], read: QueryStep): Wait {
   const { node, orm } = read;
-  if ((orm.id !== 'mongoose' && orm.id !== 'mongodb') || !ts.isCallExpression(node)) return 'none';
+  if (orm.hasCursors !== true || !ts.isCallExpression(node)) return 'none';
   const position = steps.findIndex((step) => step.node === node && step.frame === read.frame);
   const writes = steps.slice(0, position).filter(isWrite);
   const methods = findChain(code, node)?.links.map(({ method }) => method) ?? [methodOf(node)];

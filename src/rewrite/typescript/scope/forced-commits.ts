@@ -27,7 +27,7 @@ import { flowOf } from '../reading/trace/flow.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { follow } from '../reading/values/constants.js';
 import { stepsOf } from '../rules/hooks.js';
-import { findDefaultIsolation, TYPEORM_COMPOUND } from '../reading/queries/typeorm-transactions.js';
+import { findDefaultIsolation } from '../reading/queries/typeorm-transactions.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { hasOrmTransaction, isAfterHook } from './hook-effects.js';
@@ -64,7 +64,7 @@ export function findForcedCommit(state: ScopeState, write: QueryStep, { step }: 
     const runsAlways = runsWith(read, step, reads);
     const name = describe(read.node);
     // A slow read would let Prisma's transaction expire, after the code has ended it.
-    if (write.orm.id === 'prisma' && levelsOf(write).some(({ frame }) => frame.kind === 'transaction'))
+    if (write.orm.transactionsExpire === true && levelsOf(write).some(({ frame }) => frame.kind === 'transaction'))
       return toSpot(
         `Prisma's transaction has a time limit, so it commits before ${name}. Move that read into the transaction, or behind the publish.`,
         runsAlways,
@@ -95,10 +95,10 @@ export function findForcedCommit(state: ScopeState, write: QueryStep, { step }: 
 /** A serializable transaction of PostgreSQL commits where the code ends it. TypeORM opens one for `save` and `remove` too. */
 function findSerializableDefault(state: ScopeState, write: QueryStep): ts.Node | undefined {
   const { code } = state;
-  if (write.orm.id !== 'typeorm' || code.context.service.database !== 'postgresql') return undefined;
+  if (write.orm.wrapsCompound !== true || code.context.service.database !== 'postgresql') return undefined;
   const level = findDefaultIsolation(code);
   if (level === undefined || /\bread\b/i.test(level.getText())) return undefined;
-  const opensOne = ts.isCallExpression(write.node) && TYPEORM_COMPOUND.test(methodOf(write.node));
+  const opensOne = ts.isCallExpression(write.node) && write.orm.compound?.test(methodOf(write.node)) === true;
   return opensOne || isUndoneWith(state, write, write) ? level : undefined;
 }
 
@@ -139,16 +139,16 @@ function describeTrait(code: Code, read: QueryStep): string | null {
 
 /** Sequelize opens a transaction for this call, which reads first, and writes only if it finds nothing. */
 export function findsOrCreates({ orm, node }: QueryStep): boolean {
-  return orm.id === 'sequelize' && node.getText().includes('.findOrCreate(');
+  return orm.findOrCreate !== undefined && node.getText().includes(orm.findOrCreate);
 }
 
 /** True if TypeORM or MikroORM may open a transaction for a write. The runtime skips that for one row without hooks. */
 function mayOpenTransaction(state: ScopeState, write: QueryStep): boolean {
   const { orm, node, frame } = write;
   const method = ts.isCallExpression(node) ? methodOf(node) : '';
-  if (orm.id === 'mikro-orm') return /flush$/i.test(method);
-  if (orm.id !== 'typeorm' || !ts.isCallExpression(node)) return false;
-  if (method !== 'save') return /^(?:remove|softRemove|recover)$/.test(method);
+  if (orm.hasUnitOfWork === true) return /flush$/i.test(method);
+  if (orm.wrapsCompound !== true || !ts.isCallExpression(node)) return false;
+  if (method !== 'save') return orm.compound?.test(method) === true;
   const isList = (given: ts.Expression): boolean =>
     /^\[|\.(?:map|filter|find|findBy)\(/.test(follow(state.code, { node: given, frame }).node.getText()) ||
     /^[\w$.]+[^su]s$/.test(given.getText());

@@ -148,5 +148,5 @@ function runsOnlySql(code: Code, step: TraceStep): boolean {
 
 /** TypeORM's `save` runs its hooks inside a transaction of its own. */
 export function hasOrmTransaction({ orm, node }: QueryStep): boolean {
-  return orm.id === 'typeorm' && /\.(?:save|remove|softRemove|recover)\(/.test(node.getText());
+  return orm.wrapsCompound === true && /\.(?:save|remove|softRemove|recover)\(/.test(node.getText());
 }

@@ -6,6 +6,7 @@
  * Such a send, like any callback of `afterCommit` and any outside call that a hook waits for, needs the write committed.
  * So the handler's own message has a gap.
  */
+import { factsOf } from '../../../adapters/orms.js';
 import { ts } from '../../../core/typescript.js';
 import { type FunctionNode, callsIn, isFunctionNode } from '../../../editing/ast.js';
 import { oncePerView } from '../reading/code/code.js';
@@ -76,7 +77,7 @@ const listSends = oncePerView((code, hook: FunctionNode): readonly PublishStep[]
 
 /** Returns the calls of Sequelize's `afterCommit` in a function, and in those that it calls. */
 const listRegistrations = oncePerView((code, root: FunctionNode): readonly ts.CallExpression[] => {
-  if (code.context.service.orm !== 'sequelize') return [];
+  if (factsOf(code.context.service.orm).hasAfterCommit !== true) return [];
   const functions = new Set<ts.Node>([root]);
   for (const fn of functions)
     for (const callee of callsIn(fn).flatMap((call) => calleeFunctions(code, call)))

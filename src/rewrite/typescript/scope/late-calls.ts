@@ -125,7 +125,7 @@ function startsQuery(query: QueryStep, drop: Level): boolean {
   const { kind, isStarted } = useOf(drop.node);
   const isAwaitedInside = levelsOf(query).some((level) => isUnder(level, drop) && useOf(level.node).kind === 'awaited');
   if (isStarted || isAwaitedInside) return true;
-  return kind === 'discarded' && !query.isLazy && query.orm.id !== 'mikro-orm' && query.action === 'write';
+  return kind === 'discarded' && !query.isLazy && query.orm.hasUnitOfWork !== true && query.action === 'write';
 }
 
 function toLateCall(hold: Hold, step: TraceStep, place: Level): LateCall | null {

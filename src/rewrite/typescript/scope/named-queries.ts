@@ -15,7 +15,7 @@ import { isQuery, nodeIn, type QueryStep, type TraceStep } from '../reading/code
 export function withNamedQueriesInPlace(steps: readonly TraceStep[]): readonly TraceStep[] {
   const moved = new Set<TraceStep>();
   const inPlace = steps.flatMap((step, index) => {
-    if (!isQuery(step) || step.orm.id !== 'prisma' || step.action !== 'transaction') return step;
+    if (!isQuery(step) || step.orm.hasBatches !== true || step.action !== 'transaction') return step;
     const earlier = steps.slice(0, index).filter(isQuery);
     const named = listNames(step.node).flatMap((name) => {
       const sources = findQuerySources(name, step);

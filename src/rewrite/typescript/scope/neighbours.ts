@@ -1,4 +1,5 @@
 /** Refuses a message whose event id or recovery would disturb other code of the service. */
+import { factsOf } from '../../../adapters/orms.js';
 import type { Finding } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import {
@@ -93,8 +94,7 @@ function writesBody(code: Code, fn: FunctionNode, call: ts.CallExpression): bool
         return end.properties.some((each) =>
           ts.isSpreadAssignment(each)
             ? isBody(each.expression)
-            : keyOf(each) === 'data' &&
-              code.context.service.orm === 'prisma' &&
+            : keyOf(each) === factsOf(code.context.service.orm).valuesOption &&
               isBody(ts.isPropertyAssignment(each) ? each.initializer : each.name),
         );
       const isParsed = ts.isCallExpression(end) && end.expression.getText() === 'JSON.parse';

@@ -7,6 +7,7 @@
  * The scope then begins with a probe: a query in that transaction that reads nothing. If the transaction's handle is not
  * known there, the scope goes around the transaction, provided that the handler opens it.
  */
+import { factsOf } from '../../../adapters/orms.js';
 import { transactionsOf, type TransactionSite, type Write } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -29,22 +30,6 @@ import { indexOf } from '../reading/trace/step-index.js';
 import { follow, type Bound } from '../reading/values/constants.js';
 import { endsOf } from '../reading/values/origins.js';
 import { precedes, runsWith } from './order.js';
-
-/** For each ORM: how a query goes on from a transaction's handle, as opposed to a query builder, and the probe. */
-const PROBES: Readonly<Record<string, readonly [RegExp, string]>> = {
-  knex: [/^(?:[(<]|\.(?:raw|table|from|batchInsert)\b|\.insert\b[^]*\.into\()/, ".raw('SELECT 1')"],
-  kysely: [
-    /^\.(?:insertInto|updateTable|deleteFrom|selectFrom)\b/,
-    ".selectNoFrom((eb) => eb.lit(1).as('one')).execute()",
-  ],
-  prisma: [/^\.(?:\$|\w+\.)/, '.$queryRaw`SELECT 1`'],
-  typeorm: [
-    /^\.(?:manager|query|getRepository|createQueryBuilder|(?:save|insert|upsert|update|delete|remove|find\w*)\([^)])/,
-    ".query('SELECT 1')",
-  ],
-  pg: [/^\.query\b/, ".query('SELECT 1')"],
-  mysql2: [/^\.(?:query|execute)\b/, ".query('SELECT 1')"],
-};
 
 /** Picks the handle in an expression such as `dbOrTx(this.db, trx)`. */
 const HANDLE_NAME = /^(?:trx|txn?|transaction|(?:entity)?manager|client|conn(?:ection)?)$/i;
@@ -71,7 +56,8 @@ function hasAmbientTransaction({ code, findings }: PlanState): boolean {
   const open = findings.flatMap(({ writes }) => writes).filter(({ order }) => order !== 'committed');
   const hasCallback = (site: TransactionSite | null): boolean =>
     site !== null && code.callAt(site.span)?.arguments.some(isFunctionNode) === true;
-  const isAmbient = (write: Write): boolean => write.orm === 'sequelize' && transactionsOf(write).every(hasCallback);
+  const isAmbient = (write: Write): boolean =>
+    factsOf(write.orm).joinsAmbient === true && transactionsOf(write).every(hasCallback);
   return open.length > 0 && open.every(isAmbient) && isInSources(code, '.useCLS(');
 }
 
@@ -82,7 +68,7 @@ function joinsByItself(code: Code, { orm, node, action }: QueryStep): boolean {
   const namesOne = [node, ...values.filter(ts.isObjectLiteralExpression)].some((each) =>
     /\btransaction\b/.test(each.getText()),
   );
-  return orm.id === 'sequelize' && /^(?:read|write)$/.test(action) && !namesOne;
+  return orm.joinsAmbient === true && /^(?:read|write)$/.test(action) && !namesOne;
 }
 
 function listUncommitted({ steps, findings }: PlanState): readonly QueryStep[] {
@@ -102,8 +88,8 @@ export function findProbe(state: PlanState): string | undefined {
 
 function toProbe(state: PlanState, { orm, node, root, frame }: QueryStep): string | undefined {
   const { code } = state;
-  if (orm.id === 'sequelize' || orm.id === 'mongoose') {
-    const key = orm.id === 'sequelize' ? 'transaction' : 'session';
+  const key = orm.transactionOption;
+  if (orm.hasActiveModels === true && key !== undefined) {
     const option = findIn(node, (each) => ts.isObjectLiteralElementLike(each) && each.name?.getText() === key);
     const value = option && findPropertyValue(option);
     const handle = value && toHandle(state, { node: value, frame }).node;
@@ -114,7 +100,7 @@ function toProbe(state: PlanState, { orm, node, root, frame }: QueryStep): strin
     const options = name === key ? key : `${key}: ${name}`;
     return `if (${model}.sequelize) await ${model}.sequelize.query('SELECT 1', { ${options} })`;
   }
-  const [usage, probe = ''] = PROBES[orm.id] ?? [];
+  const [usage, probe = ''] = orm.probe ?? [];
   if (orm.id === 'prisma' && code.context.service.database === 'mongodb') return undefined;
   const rest = node
     .getSourceFile()

@@ -83,8 +83,7 @@ const listReachedHooks = oncePerView((code, _: null) =>
       .map((hook) => ({ hook, reach: reachOf(code, write, hook) }))
       .filter(({ reach }) => reach !== 'none')
       .filter(({ hook, reach }) => {
-        // Sequelize's `create` only creates, also in related models.
-        const isOwnOperation = reach === 'own' || (write.orm.id === 'sequelize' && operation === 'create');
+        const isOwnOperation = reach === 'own' || (write.orm.createOnlyCreates === true && operation === 'create');
         return !isOwnOperation || !isOfOtherOperation(operation, hookNames(hook));
       });
   }),

@@ -5,6 +5,7 @@
  *
  * The planner states less protection for these, and `check` names a scope that does not.
  */
+import { factsOf } from '../../../adapters/orms.js';
 import { transactionsOf } from '../../../core/finding.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -80,7 +81,8 @@ function findMongodbTransaction({ code, findings }: ScopeState, { step }: Send):
   const finding = findings.find(({ publish }) => isOnWay(publish.path[0] ?? publish));
   const write = finding?.writes.findLast(({ order }) => order === 'committed');
   // On MongoDB, TypeORM's transaction is none.
-  if (write === undefined || write.transaction === null || write.orm === 'typeorm') return undefined;
+  if (write === undefined || write.transaction === null || factsOf(write.orm).lacksTransactionsOn === 'mongodb')
+    return undefined;
   const { frame } = levels.at(-1) ?? step;
   const [node] = [write.transaction, ...write.path, write].flatMap(({ span }) =>
     isWithin(span, rangeOf(frame.fn)) ? (code.callAt(span) ?? []) : [],
@@ -116,7 +118,7 @@ function findParallelWrite({ steps }: ScopeState, write: QueryStep, { step }: Se
 
 /** MikroORM merges the flushes of parallel calls on one entity manager, and a scope does not hold the writes of others. */
 function findSharedFlush({ code, subject }: ScopeState, write: QueryStep): WeakSpot | undefined {
-  const isFlush = write.orm.id === 'mikro-orm' && isCallOf(write.node, /flush$/i) && write.enlistment !== 'handle';
+  const isFlush = write.orm.hasUnitOfWork === true && isCallOf(write.node, /flush$/i) && write.enlistment !== 'handle';
   const handler = isFlush ? code.functionAt(subject.span) : null;
   const call = handler === null ? undefined : findParallelCaller(code, handler);
   if (call === undefined) return undefined;

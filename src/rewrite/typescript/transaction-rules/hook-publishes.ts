@@ -5,6 +5,7 @@
  *
  * That only keeps today's order. They get no outbox row, so the hook remains a dual write.
  */
+import { factsOf } from '../../../adapters/orms.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
@@ -84,8 +85,8 @@ export function canDeferInHook({ code }: PlanState, hook: FunctionNode, call: ts
   const closures = callees.filter((fn) => isWithin(rangeOf(fn), rangeOf(hook)));
   const effects = code.resolved(call)?.effects;
   const makesQueries = effects?.read === true || effects?.write === true;
-  // TypeORM clears the id of a removed entity.
-  const isOfRemoval = code.context.service.orm === 'typeorm' && /(?:before|after)Remove/i.test(hook.getText());
+  const isOfRemoval =
+    factsOf(code.context.service.orm).clearsRemovedId === true && /(?:before|after)Remove/i.test(hook.getText());
   return (
     !isOfRemoval &&
     ![call, ...callees].some((node) => CHANGE_TRACKING.test(node.getText())) &&

@@ -6,6 +6,7 @@
  * (`code.isJoined`), a hook that queries without being given the transaction is refused, since it would use another
  * connection.
  */
+import type { OrmFacts } from '../../../adapters/orm-facts.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { type FunctionNode, findIn, isFunctionNode } from '../../../editing/ast.js';
@@ -20,13 +21,12 @@ import { modeOf } from '../rules/deferral.js';
 import { narrowHooks } from '../rules/hook-owners.js';
 import { findHooks, hookNames, stepsOf, isCommitHook, findCommitHooks } from '../rules/hooks.js';
 import type { PlanState } from '../rules/plan-state.js';
-import type { OrmRewriter } from '../reading/stacks/seams.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { findLookups, usesCache } from '../reading/trace/lookups.js';
 import { deferHookPublishes, canDeferInHook } from './hook-publishes.js';
 
 /** Applies these rules to each hook that the writes may run, and asks about the service's own after-commit hooks. */
-export function checkHooks(state: PlanState, orm: OrmRewriter): void {
+export function checkHooks(state: PlanState, orm: OrmFacts): void {
   const { code, verdict } = state;
   const hooks = narrowHooks(state, findHooks(state, orm), hookNames);
   const unsafeWork = code.isJoined ? 'publishes' : 'publishes or queries by itself';

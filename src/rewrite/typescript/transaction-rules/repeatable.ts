@@ -91,14 +91,14 @@ export function isRepeatable(state: PlanState): boolean {
 /** True if the query can be repeated. `entity.save()` cannot: the entity is marked as saved, so a retry would skip the write. */
 function isStateless(code: Code, { orm, node, root, action }: QueryStep): boolean {
   if (action === 'read' || action === 'transaction') return true;
-  if (orm.id === 'mikro-orm') return false;
+  if (orm.hasUnitOfWork === true) return false;
   if (/\.\$?(?:save|remove|softRemove|recover|query\(\)|relatedQuery|(?:insert|upsert)Graph)\b/.test(node.getText()))
     return false;
   if (/\.\$query\(/.test(node.getText())) return false;
   const callee = code.resolved(node)?.callee;
   // A bulk builder of MongoDB can be executed only once.
   if (callee?.kind === 'external' && callee.type === 'BulkOperation') return false;
-  if (orm.id !== 'sequelize' && orm.id !== 'mongoose') return true;
+  if (orm.hasActiveModels !== true) return true;
   return isModel(code, root) || STATIC_CALL.test(node.getText().slice(root.end - node.getStart()));
 }
 

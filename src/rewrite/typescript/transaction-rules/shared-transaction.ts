@@ -390,7 +390,7 @@ function wouldTie(code: Code, one: RowChange, other: RowChange): boolean {
   if (one.kind !== 'insert' || other.kind !== 'insert' || table !== other.table) return false;
   return (
     DATABASE_TIME.test(step.node.getText()) ||
-    ((step.orm.id !== 'prisma' || /\$\w+Raw/.test(step.node.getText())) &&
+    ((step.orm.setsDefaultTime !== true || /\$\w+Raw/.test(step.node.getText())) &&
       findTimedTables(code, null).some((text) => text.includes(table)))
   );
 }

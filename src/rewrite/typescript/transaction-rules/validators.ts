@@ -16,7 +16,7 @@ import { keyOf, originOf } from '../reading/values/origins.js';
 
 /** Refuses the rewrite if a written model has a validator that queries: Sequelize and Mongoose run it during the write, without the transaction. */
 export function checkValidators({ code, findings, steps, verdict }: PlanState): void {
-  const writes = steps.filter(isWrite).filter(({ orm }) => orm.id === 'sequelize' || orm.id === 'mongoose');
+  const writes = steps.filter(isWrite).filter(({ orm }) => orm.hasActiveModels === true);
   if (writes.length === 0) return;
   const models = [
     ...findings.flatMap((finding) => finding.writes.flatMap(({ target }) => target ?? [])),

@@ -1,7 +1,7 @@
+import { orms } from '../../../adapters/orms.js';
 import { adapt } from '../../../outbox-code/node/place.js';
 import { codeStyleOf } from '../../../outbox-code/node/code-style.js';
 import { isInFolder, joinPath } from '../../../workspace/paths.js';
-import { ormPackages } from '../../../workspace/stacks.js';
 import { detectMigrationDirectory } from '../../../workspace/storage.js';
 import { findTsconfig } from '../../../workspace/tsconfig.js';
 import { addToModel, toNewChanges } from '../add-column.js';
@@ -28,7 +28,7 @@ export const typeormTool: MigrationTool = {
   usual: ({ root }) => joinPath(root, 'src/migrations'),
   find(project) {
     const { workspace, root, dependencies } = project;
-    if (!ormPackages.typeorm.some((name) => dependencies.has(name))) return null;
+    if (!orms.typeorm.packages.some((name) => dependencies.has(name))) return null;
     return foundIn(project, detectMigrationDirectory(workspace, root).value, isOne, 'src/migrations');
   },
   write(migration, { directory, files }, { workspace, root, isTypeScript, isEsm }) {

@@ -1,4 +1,5 @@
 /** Words the steps of a patch by hand, with the handler's own calls and its library's handle. */
+import { factsOf } from '../../../../adapters/orms.js';
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import {
@@ -205,6 +206,7 @@ function describeSend(subject: TaskSubject, { write, writeCall, publishes }: Tas
   const removed = `Remove ${locateAll(subject, publishes)}`;
   if (isWithin(write.transaction.span, findings[0].handler.span))
     return `${removed}, and call ${send} after the commit. Give ${quote('outboxEvent')} the option ${quote('{ inTransaction: true }')}.`;
-  const hook = write.orm === 'sequelize' ? `, as in ${quote(`tx.afterCommit(() => ${name}.send())`)}` : '';
+  const hook =
+    factsOf(write.orm).hasAfterCommit === true ? `, as in ${quote(`tx.afterCommit(() => ${name}.send())`)}` : '';
   return `${removed}. The transaction is a caller's, so call ${send} after that has committed${hook}.`;
 }

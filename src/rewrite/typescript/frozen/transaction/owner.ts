@@ -2,6 +2,7 @@
  * Finds a transaction's owner: the data source or manager whose `transaction` method the rewrite calls, such as
  * `this.orders.manager` or `this.dataSource`. It has to be of the database that the queries use.
  */
+import { findOrmRewriter } from '../../../../adapters/orms.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingClass, enclosingFunction, findIn, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import type { EditSet } from '../../../../editing/edits.js';
@@ -10,7 +11,6 @@ import { findVariable, moduleNames } from '../../../../editing/scope.js';
 import { refuse } from '../../../engine/refusal.js';
 import { Code } from '../../reading/code/code.js';
 import { findPools } from '../../reading/pools/pools.js';
-import { findOrmRewriter } from '../../reading/stacks/orms.js';
 import { resolveTopLevel } from '../../reading/values/top-level.js';
 import { callsOf, usesDatabase, type LocatedCall } from '../calls.js';
 import type { Subject } from '../judge.js';

@@ -7,6 +7,7 @@
  *     await this.connecting;              // the stored promise of a client's connect
  *     for await (const row of rows) …     // a plain list, as opposed to a stream
  */
+import { factsOf } from '../../../../adapters/orms.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, findIn, isAsync, isFunctionNode, isInside, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -55,7 +56,8 @@ function startsItsPromise(getter: ts.Node): boolean {
 
 /** True for `await order.customer`, if TypeORM loads that relation when it is read. */
 export function isLazyRelation(code: Code, operand: ts.Node): boolean {
-  if (!ts.isPropertyAccessExpression(operand) || code.context.service.orm !== 'typeorm') return false;
+  if (!ts.isPropertyAccessExpression(operand) || factsOf(code.context.service.orm).hasLazyRelations !== true)
+    return false;
   const members = findPromiseMembers(code, operand);
   return members.length > 0 && members.every(isRelation);
 }

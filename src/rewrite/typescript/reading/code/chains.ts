@@ -1,9 +1,9 @@
 /** Collects the calls on one object of an ORM into a chain. queries/queries.ts decides what a chain does. */
+import type { OrmFacts } from '../../../../adapters/orm-facts.js';
+import { findOrmRewriter } from '../../../../adapters/orms.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode, unwrap } from '../../../../editing/ast.js';
-import { findOrmRewriter } from '../stacks/orms.js';
-import type { OrmRewriter } from '../stacks/seams.js';
 import { oncePerView, type Code } from './code.js';
 import { useOf } from './uses.js';
 
@@ -21,7 +21,7 @@ export interface Link {
 /** Calls on one object of an ORM and on what they return: `db.insert(orders).values(order)`. */
 export interface Chain {
   readonly node: Invocation;
-  readonly orm: OrmRewriter;
+  readonly orm: OrmFacts;
   /** What the first call is made on. */
   readonly receiver: ts.Expression;
   readonly links: readonly [Link, ...Link[]];
@@ -72,7 +72,7 @@ function searchesRows({ node, method }: Link): boolean {
 }
 
 /** True for `rows.forEach(…)`, which is not a query. On a cursor or a builder, the same method does run the query. */
-function iteratesRows(orm: OrmRewriter, { method, type }: Link): boolean {
+function iteratesRows(orm: OrmFacts, { method, type }: Link): boolean {
   if (orm.reads?.test(method) === true) return false;
   return (
     /^(?:forEach|map|flatMap|filter)$/.test(method) && orm.lazy?.test(type ?? '') !== true && !/Cursor/.test(type ?? '')

@@ -5,13 +5,14 @@
  * `throw`s of the region and of every project function that it calls. Each step has a frame, and the chain of a frame's
  * parents is the call stack that leads to the step.
  */
+import type { OrmFacts } from '../../../../adapters/orm-facts.js';
 import { citeCode, formatCode, type CitedCode } from '../../../../core/cited-code.js';
 import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import type { Span } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { isInside, lineOf, statementOf, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import type { Repeated } from '../stacks/repeated-clients.js';
-import type { BusRewriter, OrmRewriter } from '../stacks/seams.js';
+import type { BusRewriter } from '../stacks/seams.js';
 
 /** One call frame on the stack from the region down to a step. */
 export interface TraceFrame {
@@ -74,7 +75,7 @@ export interface QueryStep extends Level {
   readonly kind: 'query';
   /** The whole call chain, without `then` or `catch`. */
   readonly node: ts.Expression;
-  readonly orm: OrmRewriter;
+  readonly orm: OrmFacts;
   /** `transaction` begins one. `session` takes a dedicated connection or session, as `pool.connect()` does. */
   readonly action: 'read' | 'write' | 'transaction' | 'session' | 'commit' | 'rollback';
   /** The expression that the chain starts from. */

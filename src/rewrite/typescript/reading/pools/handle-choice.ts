@@ -1,4 +1,5 @@
 /** Chooses the object that set-up registers as the database, if the service makes no pool that can be wrapped. */
+import { factsOf, findOrmRewriter } from '../../../../adapters/orms.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -8,7 +9,6 @@ import { findOldestVersion } from '../../../../workspace/versions.js';
 import type { Code } from '../code/code.js';
 import { findInSources, oncePerService, sourcesOf } from '../code/sources.js';
 import { describe, fileOf } from '../code/steps.js';
-import { findOrmRewriter } from '../stacks/orms.js';
 import { findHandleSource, readNamedHandle, type HandleSource } from './handle-sources.js';
 
 /** The types whose objects both `registerDatabase` and `joinPool` take. */
@@ -31,8 +31,8 @@ export const chooseHandle = oncePerService((code, _: null): readonly HandleSourc
     const named = readNamedHandle(code, pool);
     return typeof named === 'string' ? named : (describeFunction(code, named) ?? withNamesakes(code, named));
   }
-  // In version 3 of MongoDB's driver, a database does not lead to its client.
-  if (orm === 'mongodb' && (findOldestVersion(workspace, root, 'mongodb')?.[0] ?? 4) < 4) return [];
+  const { reachesClientSince: since, packages: [main = ''] = [] } = factsOf(orm);
+  if (since !== undefined && (findOldestVersion(workspace, root, main)?.[0] ?? since) < since) return [];
   const [uses, rival] = rankUses(code, null);
   const [first] = uses ?? [];
   if (uses === undefined || first === undefined) return [];
@@ -79,9 +79,9 @@ function withNamesakes(code: Code, named: HandleSource): readonly HandleSource[]
   return onePerPlace([named, ...others], named.path);
 }
 
-/** Says why a function that runs statements is no database. Returns null for anything else. Knex's object is a function. */
+/** Says why a function that runs statements is no database. Returns null for anything else. */
 function describeFunction(code: Code, { holder, key, path }: HandleSource): string | null {
-  if (code.context.service.orm === 'knex') return null;
+  if (factsOf(code.context.service.orm).isCallable === true) return null;
   const name = /[\w$]*$/.exec(holder.getText() + path)?.[0] ?? '';
   const call = findInSources(code, new RegExp(`${name.replaceAll('$', '\\$')}[(<]`), ts.isCallExpression).find(
     ({ expression, arguments: given }) => {

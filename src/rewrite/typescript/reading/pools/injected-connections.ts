@@ -4,11 +4,11 @@
  *     @InjectEntityManager('reports') manager
  *     @Inject(MANAGER) manager   // { provide: MANAGER, useExisting: getEntityManagerToken('reports') }
  */
+import type { OrmFacts } from '../../../../adapters/orm-facts.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn } from '../../../../editing/ast.js';
 import { oncePerView, type Code } from '../code/code.js';
 import { findInSources, oncePerService } from '../code/sources.js';
-import type { OrmRewriter } from '../stacks/seams.js';
 import { injectionsOf } from '../values/constants.js';
 import { keyOf } from '../values/origins.js';
 import { isDefaultConnection } from './pool-makers.js';
@@ -17,15 +17,15 @@ import { isDefaultConnection } from './pool-makers.js';
 const TOKEN_GETTER = /\bget(\w+)Token\b/;
 
 /** Returns 'default', the source text of a name, or undefined if no injection shows the connection of a query's root. */
-export function findInjectedConnection(code: Code, orm: OrmRewriter, root: ts.Node): string | undefined {
+export function findInjectedConnection(code: Code, orm: OrmFacts, root: ts.Node): string | undefined {
   return (
     knownConnections(code, orm).getOrInsertComputed(root, () => readConnection(code, orm, root) ?? null) ?? undefined
   );
 }
 
-const knownConnections = oncePerView((_code, _orm: OrmRewriter) => new Map<ts.Node, string | null>());
+const knownConnections = oncePerView((_code, _orm: OrmFacts) => new Map<ts.Node, string | null>());
 
-function readConnection(code: Code, orm: OrmRewriter, root: ts.Node): string | undefined {
+function readConnection(code: Code, orm: OrmFacts, root: ts.Node): string | undefined {
   const connectionOf = (node: ts.Node): string | undefined => {
     if (!ts.isCallExpression(node)) return undefined;
     const index = orm.injectors?.[node.expression.getText().replace(TOKEN_GETTER, 'Inject$1')];

@@ -9,7 +9,8 @@
  * pool-choice.ts picks one.
  */
 import { posix } from 'node:path';
-import type { OrmId } from '../../../../core/config.js';
+import type { PoolMakers } from '../../../../adapters/orm-facts.js';
+import { factsOf } from '../../../../adapters/orms.js';
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { baseOf, findPropertyValue } from '../../../../editing/ast.js';
@@ -28,80 +29,9 @@ export interface Token {
   readonly package: string | null;
 }
 
-/** How an ORM creates pools. `value` and `promise` match a callee's `package:export`; `mention` preselects files. */
-interface PoolPatterns {
-  readonly mention: RegExp;
-  readonly value: RegExp;
-  /** Callees that return a promise of the pool. */
-  readonly promise?: RegExp;
-  readonly modules?: readonly NestModule[];
-}
-
-interface NestModule {
-  readonly name: string;
-  readonly package: string;
-  /** Null if the module takes its token from its option `tag`. */
-  readonly token: string | null;
-}
-
 /** Captures `Client` in `import { PrismaClient as Client }` and in `const { PrismaClient: Client }`. */
 const PRISMA_ALIAS = /\bPrismaClient\s*(?:as\s|:)\s*([\w$]+)/g;
-const DRIVERS = /^pg:Pool$|^mysql2?(?:\/promise)?:createPool(?:Cluster)?$|^mariadb:createPool$|^postgres:default$/;
-const drivers: PoolPatterns = { mention: /Pool|postgres/, value: DRIVERS };
 const DEFAULT_NAME = /^@nestjs\/(?:typeorm|sequelize)\b.*:DEFAULT_(?:DATA_SOURCE|CONNECTION)_NAME$/;
-const nestModule = (name: string, token: string | null, from: string): NestModule => ({ name, token, package: from });
-
-const makersByOrm: Readonly<Partial<Record<OrmId, PoolPatterns>>> = {
-  typeorm: {
-    mention: /DataSource|TypeOrmModule|createConnection/,
-    promise: /^typeorm:createConnection$/,
-    value: /^typeorm:DataSource$/,
-    modules: [nestModule('TypeOrmModule', 'getDataSourceToken()', '@nestjs/typeorm')],
-  },
-  sequelize: {
-    mention: /Sequelize/,
-    value: /^sequelize(?:-typescript)?:(?:Sequelize|default)$/,
-    modules: [nestModule('SequelizeModule', 'getConnectionToken()', '@nestjs/sequelize')],
-  },
-  knex: {
-    mention: /knex|nestjs-objection/,
-    value: /^knex:(?:[kK]nex|default)$/,
-    modules: [
-      nestModule('KnexModule', 'getConnectionToken()', 'nest-knexjs'),
-      nestModule('KnexModule', "getKnexConnectionToken('')", 'nestjs-knex'),
-      nestModule('ObjectionModule', 'KNEX_CONNECTION', '@willsoto/nestjs-objection'),
-    ],
-  },
-  'mikro-orm': {
-    mention: /MikroO/,
-    value: /^@mikro-orm\/\w+:(?:initSync|MikroORM)$/,
-    promise: /^@mikro-orm\/\w+:init$/,
-    modules: [nestModule('MikroOrmModule', 'MikroORM', '@mikro-orm/core')],
-  },
-  mongoose: {
-    mention: /[mM]ongoose/,
-    value: /^mongoose:(?:createConnection|connect)$/,
-    modules: [nestModule('MongooseModule', 'getConnectionToken()', '@nestjs/mongoose')],
-  },
-  mongodb: { mention: /mongodb/, value: /^mongodb:MongoClient$/, promise: /^mongodb:connect$/ },
-  prisma: {
-    mention: /PrismaClient|nestjs-prisma/,
-    value: /:PrismaClient$/,
-    modules: ['PrismaModule', 'PrismaService'].map((name) => nestModule(name, 'PrismaService', 'nestjs-prisma')),
-  },
-  drizzle: {
-    mention: /drizzle-orm\/|nestjs-drizzle/,
-    value: /^drizzle-orm\/(?:node-postgres|postgres-js|mysql2):drizzle$/,
-    modules: [
-      nestModule('DrizzlePGModule', null, '@knaadh/nestjs-drizzle-pg'),
-      nestModule('DrizzlePostgresModule', null, '@knaadh/nestjs-drizzle-postgres'),
-      nestModule('DrizzleMySqlModule', null, '@knaadh/nestjs-drizzle-mysql2'),
-    ],
-  },
-  kysely: drivers,
-  pg: { mention: /Pool|postgres|pg-?p/i, value: new RegExp(`${DRIVERS.source}|^pg-promise:Database$`) },
-  mysql2: drivers,
-};
 
 /** A place that makes a pool. An identifier is a Nest module or provider that is listed without options. */
 export type Maker = ts.CallExpression | ts.NewExpression | ts.ClassLikeDeclaration | ts.Identifier;
@@ -117,9 +47,8 @@ export function isProductionCode({ context: { service } }: Code, node: ts.Node):
   return !NON_PRODUCTION_PATH.test(posix.relative(service.root, fileOf(node)));
 }
 
-function patternsOf({ context: { service } }: Code): PoolPatterns | undefined {
-  if (service.orm === null) return undefined;
-  return makersByOrm[service.orm];
+function patternsOf({ context: { service } }: Code): PoolMakers | undefined {
+  return factsOf(service.orm).makers;
 }
 
 /** Returns the makers in the service's production code. Empty if its ORM is not known. */
@@ -237,8 +166,7 @@ export function isNamedConnection(code: Code, node: ts.Node): boolean {
  */
 export function isDefaultConnection(code: Code, name: ts.Expression | undefined): boolean {
   if (name === undefined || name.getText() === 'undefined') return true;
-  const { orm } = code.context.service;
-  if (orm !== 'typeorm' && orm !== 'sequelize') return false;
+  if (factsOf(code.context.service.orm).namesDefaultConnection !== true) return false;
   if (toPattern(code, { node: name, frame: null }) === 'default') return true;
   const imported = packageExportOf(code, name);
   return imported !== null && DEFAULT_NAME.test(`${imported.module}:${imported.name}`);

@@ -2,10 +2,11 @@
  * Estimates how many connection pools a service creates. A transaction covers only the queries of one pool, so with
  * several the user has to confirm that a handler uses the right one.
  *
- * Creation sites are found by the ORM's text pattern (`OrmRewriter.pool`). A site in a factory or a constructor can run
+ * Creation sites are found by the ORM's text pattern (`OrmFacts.pool`). A site in a factory or a constructor can run
  * several times, which `countRuns` and `countInstances` estimate. The counts only tell one from several, and are not
  * exact.
  */
+import type { OrmFacts } from '../../../../adapters/orm-facts.js';
 import { ts } from '../../../../core/typescript.js';
 import {
   baseOf,
@@ -27,7 +28,6 @@ import {
   sourcesOf,
 } from '../code/sources.js';
 import { fileOf } from '../code/steps.js';
-import type { OrmRewriter } from '../stacks/seams.js';
 import { importOf } from '../values/client-source.js';
 import { endsOf } from '../values/origins.js';
 
@@ -38,7 +38,7 @@ function isInCommentLine(text: string, offset: number): boolean {
 }
 
 /** Returns the file of each connection pool that a service makes. A place that runs more than once is listed twice. */
-export const findPools = oncePerService((code, orm: OrmRewriter): readonly string[] => {
+export const findPools = oncePerService((code, orm: OrmFacts): readonly string[] => {
   const isDuplicate = toDuplicatePoolTest(code);
   const matched = sourcesOf(code)
     .flatMap(({ file, text }) =>
@@ -105,7 +105,7 @@ function readsVariable(node: ts.Node): boolean {
 }
 
 /** Returns the offsets at which a file's text creates a pool. Alternatives count once. */
-function offsetsIn(text: string, { pool }: OrmRewriter): readonly number[] {
+function offsetsIn(text: string, { pool }: OrmFacts): readonly number[] {
   // The branches of an `if` may assign one variable.
   const targetAt = (index: number): string =>
     /^\s*([\w.$]+) = $/.exec(text.slice(text.lastIndexOf('\n', index) + 1, index))?.[1] ?? String(index);

@@ -5,12 +5,12 @@
  *
  * No call in the source names the method, so only the scan can tell that it writes. It joins through the pool.
  */
+import { findOrmRewriter } from '../../../../adapters/orms.js';
 import { isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import type { Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { rangeOf, type QueryStep } from '../code/steps.js';
-import { findOrmRewriter } from '../stacks/orms.js';
 import { follow } from '../values/constants.js';
 
 /** Returns the step for a call of a bound method, or for a `then` that is given one. Null for any other call. */

@@ -7,6 +7,7 @@
  * transaction: through the 'pool', if that is passed to `joinPool` (`code.isJoined`), or by a wrapper `enlist(model)`
  * that is 'present' or still 'needed'.
  */
+import { ormRewriters } from '../../../../adapters/orms.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, unwrap } from '../../../../editing/ast.js';
@@ -18,7 +19,6 @@ import { methodOf } from '../code/method-name.js';
 import { sourcesWith } from '../code/sources.js';
 import { describe, type QueryStep } from '../code/steps.js';
 import { isContinuation, useOf } from '../code/uses.js';
-import { ormRewriters } from '../stacks/orms.js';
 import { findBoundWrite } from './bound-writes.js';
 import { isRow } from './models.js';
 

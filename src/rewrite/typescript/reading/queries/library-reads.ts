@@ -6,6 +6,7 @@
  * The tracer counts this as a read of the database, and not as an outside call. That needs `code.isJoined`: only a pool
  * passed to `joinPool` takes the library's queries into the transaction.
  */
+import { factsOf, findOrmRewriter } from '../../../../adapters/orms.js';
 import { isOutsideClient } from '../../../../adapters/outside-effects.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';
@@ -16,7 +17,6 @@ import { findChain, isInvocation } from '../code/chains.js';
 import { oncePerView, type Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { useOf } from '../code/uses.js';
-import { findOrmRewriter } from '../stacks/orms.js';
 import { valuesOf } from '../values/origins.js';
 
 /** Words in a package or method name which suggest that the call sends rows elsewhere, or changes them. */
@@ -45,13 +45,13 @@ function isQueryObject(code: Code, written: ts.Node, depth = 0): boolean {
   }
   const type = findDeclaredType(node);
   if (type !== undefined && QUERY_TYPE.test(type.getText())) return true;
-  if (isPrismaModel(code, node)) return true;
+  if (isModelOfClient(code, node)) return true;
   const values = valuesOf(code, node);
   return values.length > 0 && values.every((value) => isQueryObject(code, value, depth + 1));
 }
 
-function isPrismaModel({ context }: Code, node: ts.Node): boolean {
-  return context.service.orm === 'prisma' && /^(?:this\.)?(?:prisma\w*|db)\.\w+$/.test(node.getText());
+function isModelOfClient({ context }: Code, node: ts.Node): boolean {
+  return factsOf(context.service.orm).modelOfClient?.test(node.getText()) === true;
 }
 
 /** Returns the type that a variable, a parameter or a field of `this` is declared with, if any. */

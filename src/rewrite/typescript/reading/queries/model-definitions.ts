@@ -2,6 +2,7 @@
  * Finds the model that a query or a hook belongs to. A model is identified by its definition, which is a class or a call
  * of Sequelize's `define`, so the names of variables and imports do not matter. Null always means "not known".
  */
+import { factsOf } from '../../../../adapters/orms.js';
 import { ts } from '../../../../core/typescript.js';
 import { baseOf, decoratorNames, isFunctionNode, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -35,7 +36,7 @@ export function findModel(code: Code, value: ts.Node, depth = 0): Model | null {
 
 /** Finds `Boat` for `db.Boat` and `const { Boat } = require('./models')`, where Sequelize has loaded all models by name. */
 function findInRegistry(code: Code, value: ts.Expression): Model | null {
-  if (code.context.service.orm !== 'sequelize') return null;
+  if (factsOf(code.context.service.orm).hasModelRegistry !== true) return null;
   const variable = ts.isIdentifier(value) ? findVariable(value, value.text) : null;
   const isLocal = variable !== null && (!ts.isBindingElement(variable) || variable.propertyName !== undefined);
   const name = ts.isPropertyAccessExpression(value) ? value.name.text : ts.isIdentifier(value) ? value.text : '';

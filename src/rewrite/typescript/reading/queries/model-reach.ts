@@ -39,7 +39,7 @@ export function findReach(code: Code, query: Query, model: Model): Reach {
   const isReached = (each: Model | null): boolean => each === null || sharesRows(code, each, model);
   if (isReached(own)) return 'possible';
   const { node, action, orm } = query;
-  if (action === 'read' && orm.id === 'sequelize' && !hasSeparateInclude(code, null)) return 'none';
+  if (action === 'read' && orm.joinsIncludes === true && !hasSeparateInclude(code, null)) return 'none';
   const hasImplicit = isInSources(code, action === 'read' ? IMPLICIT_LOADS : IMPLICIT_WRITES);
   const included = listIncludedBy(code, node);
   const named = listNamedModels(code, node);

@@ -7,6 +7,7 @@
  * If the service's pool is passed to `joinPool` (`code.isJoined`), queries join the scope unedited. Otherwise their
  * root has to be wrapped: `enlist(db)`.
  */
+import { factsOf } from '../../../../adapters/orms.js';
 import { CALLBACK_PARAMETER } from '../../../../analysis/heuristics/control-flow.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, findNode, isFunctionNode, isInside, unwrap } from '../../../../editing/ast.js';
@@ -211,7 +212,7 @@ function refuseUnsupported(verdict: Verdict, node: Invocation, link: Link | unde
 
 /** `db.raw(…)` among the arguments of another query is a part of that query's SQL. */
 function isRawFragment(code: Code, { node, orm, links }: Chain): boolean {
-  if (orm.id !== 'knex') return false;
+  if (orm.buildsRawSql !== true) return false;
   if (links[0].method !== 'raw') return false;
   if (!/^(?:raw|wrap)$/.test(links.at(-1)?.method ?? '')) return false;
   const isArgument = (value: ts.Node): boolean => {
@@ -261,7 +262,8 @@ function classifyChain({ node, orm, links }: Chain, isSession: boolean, isLazy: 
   // pg-promise's `batch` only waits for the queries that it is given.
   if (orm.tasks !== undefined && method === 'batch') return null;
   // Knex may only build the SQL, which a driver then runs.
-  if (orm.id === 'knex' && links.some((link) => /^to(?:SQL|String|Query)$/.test(link.method)) && isLazy) return null;
+  if (orm.buildsRawSql === true && links.some((link) => /^to(?:SQL|String|Query)$/.test(link.method)) && isLazy)
+    return null;
   if (links.some(({ call, type }) => type !== null && call?.effects.transaction === true)) return 'transaction';
   if (links.some(({ call }) => call?.effects.write === true)) return 'write';
   const { kind, isStarted } = useOf(node);
@@ -291,7 +293,7 @@ const hasUnsupportedSql = oncePerView((code: Code, { node, method }: Link): bool
  * connections.
  */
 function isolatesSessionSettings({ isJoined, context: { workspace, service } }: Code): boolean {
-  return isJoined && service.orm !== 'prisma' && supports(workspace, service, 'sessionSettings');
+  return isJoined && factsOf(service.orm).hidesConnections !== true && supports(workspace, service, 'sessionSettings');
 }
 
 /**

@@ -71,7 +71,7 @@ export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
     const load = ts.isIdentifier(receiver) ? endsOf(code, receiver).find(isLoad) : undefined;
     if (load !== undefined)
       return { step, kind, isKeyed, table: normalizeTableName(modelNameOf(receiverOf(load))), criteria: [receiver] };
-    const table = step.orm.id === 'sequelize' ? modelNameOf(receiver) : findTableText(call, calls);
+    const table = step.orm.queriesOnModel === true ? modelNameOf(receiver) : findTableText(call, calls);
     return { step, kind, isKeyed, table: normalizeTableName(table), criteria: criteriaOf(calls) };
   }
   // A write in raw SQL.

@@ -4,9 +4,6 @@ import type { Code } from '../code/code.js';
 import { findInSources } from '../code/sources.js';
 import { keyOf } from '../values/origins.js';
 
-/** The methods that load rows first, or keep the state of an entity. They open a transaction. */
-export const TYPEORM_COMPOUND = /^(?:save|remove|softRemove|recover)$/;
-
 /** Returns the option `isolationLevel` of a data source. */
 export function findDefaultIsolation(code: Code): ts.Node | undefined {
   const isOption = (node: ts.Node): node is ts.ObjectLiteralElementLike =>

@@ -2,6 +2,7 @@
  * Tells from the language, bus and ORM of a finding or subscriber whether a codemod exists for it, without planning a
  * rewrite.
  */
+import { ormRewriters } from '../../../../adapters/orms.js';
 import { adapters } from '../../../../adapters/registry.js';
 import {
   isNotification,
@@ -14,7 +15,6 @@ import {
 import { isPhp } from '../../../engine/languages.js';
 import { findHookObstacle } from '../../../engine/php-hooks.js';
 import { capturedBuses } from './buses.js';
-import { ormRewriters } from './orms.js';
 import { repeatedBuses } from './repeated-clients.js';
 
 /** Buses that adapters know, and the explicit codemods don't. */

@@ -9,6 +9,7 @@
  * Bluebird's `map`, `mapSeries`, `each`, `filter` and `reduce` (`isIterationName`) wait for their callbacks, unlike the
  * array methods of those names. They all count as 'map'.
  */
+import { findOrmRewriter } from '../../../../adapters/orms.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../../editing/ast.js';
@@ -19,7 +20,6 @@ import { oncePerView, type Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { levelsOf, type TraceFrame, type FrameKind } from '../code/steps.js';
 import { useOf } from '../code/uses.js';
-import { findOrmRewriter } from '../stacks/orms.js';
 
 /** Methods of arrays and of lodash that call back at once, and do not pass the callback's promise on. */
 const DROPS_PROMISES = /^(?:forEach|each|filter|find|findIndex|findLast|some|every|reduce|sort|sortBy|groupBy|keyBy)$/;

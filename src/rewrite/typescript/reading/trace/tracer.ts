@@ -9,6 +9,7 @@
  * with the help of the other files in this folder. What cannot be followed becomes a refusal or a question in the
  * `Verdict`. code/steps.ts defines the steps.
  */
+import { ormRewriters } from '../../../../adapters/orms.js';
 import type { Finding, FunctionRef, ResolvedCall, Write } from '../../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../../core/place.js';
 import { OUTBOX_SCOPE_NAMES } from '../../../../core/scope-names.js';
@@ -59,7 +60,6 @@ import { isHandedQuery } from '../queries/library-reads.js';
 import { readQuery, readSessionCall } from '../queries/queries.js';
 import { callbackOfQuery, settlesPromise } from '../queries/query-callbacks.js';
 import { isTask } from '../queries/tasks.js';
-import { ormRewriters } from '../stacks/orms.js';
 import { isRuledOut } from '../values/dead-branches.js';
 import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from '../values/function-values.js';
 import { calleeFunctions } from '../values/origins.js';
@@ -419,7 +419,8 @@ export class Tracer {
     if (isHook && !isBatch && ts.isCallExpression(chain.node) && this.steps.slice(before).some(isPublish))
       this.refuseCallback(chain.node);
     // MikroORM flushes at the end of a transaction's callback.
-    const flushes = isBatch && chain.orm.id === 'mikro-orm' && this.code.resolved(chain.node)?.effects.write === true;
+    const flushes =
+      isBatch && chain.orm.hasUnitOfWork === true && this.code.resolved(chain.node)?.effects.write === true;
     if (flushes && !this.steps.slice(before).some(isWrite)) this.steps.push({ ...query, action: 'write' });
     // Any other callback of a query only builds a part of it, unless it is async.
     const isEffect = (step: TraceStep): boolean =>

@@ -1,0 +1,37 @@
+import { nestModule, SQL_DRIVERS, type OrmFacts } from '../orm-facts.js';
+
+export const prisma: OrmFacts = {
+  id: 'prisma',
+  platform: 'node',
+  packages: ['@prisma/client', 'prisma', 'nestjs-prisma'],
+  // The client may be generated into the project.
+  importedAs: /\bprisma\b/,
+  standsOn: SQL_DRIVERS,
+  declaresTables: true,
+  modules: ['@prisma/client'],
+  roots: /^(?:PrismaClient|Delegate)$/,
+  lazy: /^(?:Delegate|PrismaClient)$/,
+  local: /^\$on$/,
+  unsupported: /^\$(?:connect|disconnect|extends|runCommandRaw)$/,
+  lacksSavepointsOn: 'mysql',
+  hooks: /^\$(?:use|allOperations)$/,
+  connection: /\b(?:new|extends) PrismaClient\b/,
+  pool: /\bdatasources\s*:|\bdatasourceUrl\b|\.\$extends\(/g,
+  clientClass: 'PrismaClient',
+  httpDriver: /^@prisma\/adapter-neon:PrismaNeonHttp$/i,
+  ambient: /@nestjs-cls\/transactional/,
+  makers: {
+    mention: /PrismaClient|nestjs-prisma/,
+    value: /:PrismaClient$/,
+    modules: ['PrismaModule', 'PrismaService'].map((name) => nestModule(name, 'PrismaService', 'nestjs-prisma')),
+  },
+  probe: [/^\.(?:\$|\w+\.)/, '.$queryRaw`SELECT 1`'],
+  modelOfClient: /^(?:this\.)?(?:prisma\w*|db)\.\w+$/,
+  valuesOption: 'data',
+  hasBatches: true,
+  transactionsExpire: true,
+  hidesConnections: true,
+  setsDefaultTime: true,
+  hasUnfitHooks: true,
+  queryExtension: /\$extends\([^]*\bquery\s*:/,
+};

@@ -1,0 +1,41 @@
+import { nestModule, provided, SQL_DRIVERS, type OrmFacts } from '../orm-facts.js';
+
+export const sequelize: OrmFacts = {
+  id: 'sequelize',
+  platform: 'node',
+  packages: ['sequelize', 'sequelize-typescript', '@nestjs/sequelize'],
+  standsOn: SQL_DRIVERS,
+  modules: ['sequelize'],
+  roots: /^(?:Model|Sequelize)$/,
+  sessions: /^Transaction$/,
+  reads:
+    /^(?:\$(?:get|count|has|set|add|remove|create)$|(?:get|count|has)(?!OwnProperty|Time$|DataValue|Attributes|TableName|Dialect)[A-Z])/,
+  modelMethods:
+    /^(?:find(?:All|One|ByPk|AndCountAll|OrCreate)|count|create|bulkCreate|upsert|update|destroy|restore|save|reload|(?:in|de)crement)$/,
+  local: /^(?:build|set|get|toJSON|changed|previous|setDataValue|getDataValue|validate)$/,
+  unsupported: /^(?:truncate|sync|drop|afterCommit|close)$/,
+  hooks: /^(?:after|before)(?:Bulk)?(?:Create|Update|Save|Upsert|Destroy|Restore|Validate)$/i,
+  readHooks: /^(?:after|before)Find$/i,
+  connection: /\bnew Sequelize\(/,
+  provider: provided(/@nestjs\/sequelize/, 'getConnectionToken()', '@nestjs/sequelize'),
+  pool: /\bnew Sequelize\(|SequelizeModule\.forRoot/g,
+  ambient: /\.useCLS\(/,
+  injectors: { InjectModel: 1, InjectConnection: 0 },
+  makers: {
+    mention: /Sequelize/,
+    value: /^sequelize(?:-typescript)?:(?:Sequelize|default)$/,
+    modules: [nestModule('SequelizeModule', 'getConnectionToken()', '@nestjs/sequelize')],
+  },
+  namesDefaultConnection: true,
+  hasModelRegistry: true,
+  queriesOnModel: true,
+  hasAssociationMethods: true,
+  transactionOption: 'transaction',
+  passesTransactions: true,
+  joinsAmbient: true,
+  hasAfterCommit: true,
+  hasActiveModels: true,
+  findOrCreate: '.findOrCreate(',
+  createOnlyCreates: true,
+  joinsIncludes: true,
+};

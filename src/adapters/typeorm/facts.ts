@@ -1,0 +1,42 @@
+import { nestModule, provided, SQL_DRIVERS, type OrmFacts } from '../orm-facts.js';
+
+export const typeorm: OrmFacts = {
+  id: 'typeorm',
+  platform: 'node',
+  packages: ['typeorm', '@nestjs/typeorm'],
+  standsOn: [...SQL_DRIVERS, 'mongodb'],
+  hasDataSource: true,
+  declaresTables: true,
+  modules: ['typeorm'],
+  roots: /^(?:Repository|EntityManager|DataSource|BaseEntity|\w+QueryBuilder)$/,
+  sessions: /^QueryRunner$/,
+  opensSession: /^createQueryRunner$/,
+  local: /^(?:create|merge|hasId|getId|get\w*Repository|withRepository)$/,
+  unsupported: /^(?:stream|clear|synchronize|initialize|destroy|useTransaction|cache)$/,
+  hooks: /^(?:after|before)(?:Insert|Update|Remove|SoftRemove|Recover)$/i,
+  readHooks: /^afterLoad$/i,
+  connection: /\bnew DataSource\(/,
+  provider: provided(/TypeOrmModule\.forRoot|@nestjs\/typeorm/, 'getDataSourceToken()', '@nestjs/typeorm'),
+  pool: /\bnew DataSource\(|\bcreateConnection\(|TypeOrmModule\.forRoot/g,
+  lacksTransactionsOn: 'mongodb',
+  withoutTransactions: /\btype:\s*['"]mongodb['"]/,
+  ambient: /typeorm-transactional|@nestjs-cls\/transactional/,
+  injectors: { InjectRepository: 1, InjectDataSource: 0, InjectEntityManager: 0, InjectConnection: 0 },
+  makers: {
+    mention: /DataSource|TypeOrmModule|createConnection/,
+    promise: /^typeorm:createConnection$/,
+    value: /^typeorm:DataSource$/,
+    modules: [nestModule('TypeOrmModule', 'getDataSourceToken()', '@nestjs/typeorm')],
+  },
+  probe: [
+    /^\.(?:manager|query|getRepository|createQueryBuilder|(?:save|insert|upsert|update|delete|remove|find\w*)\([^)])/,
+    ".query('SELECT 1')",
+  ],
+  namesDefaultConnection: true,
+  // These load rows first, or keep the state of an entity.
+  compound: /^(?:save|remove|softRemove|recover)$/,
+  wrapsCompound: true,
+  hasLazyRelations: true,
+  hasSubscribers: true,
+  clearsRemovedId: true,
+};
