@@ -10,7 +10,7 @@ const marker = '<!-- The rest is written by scripts/runtime-api.mjs. -->';
 /** The heading of each group, and what the names of its modules match. The first match counts. */
 const groups = {
   'The explicit form': /^(?:outbox-event|register-database)$/,
-  Handlers: /^(?:join-registered|scope|decorator|capture|store-ahead|harmless|outside-scope|hold-writes|join|enlist|delivery)$/,
+  Handlers: /^(?:join-registered|scope|decorator|capture|store-ahead|harmless|outside-scope|join|enlist|delivery)$/,
   Subscribers: /^(?:skip-duplicates|with-inbox|inbox|message-id)$/,
   'Patches of earlier releases': /^(?:store|integration-event|legacy-send|database|route-types)$/,
   Brokers: /^buses\/|\/resend\/|-publisher$/,

@@ -10,7 +10,6 @@ import type {
   OpsOptions,
   PlanOptions,
   ProveOptions,
-  RecoveryOptions,
   RelayOptions,
   RewriteOptions,
   ScanOptions,
@@ -29,7 +28,6 @@ export interface Commands {
   rewrite(options: RewriteOptions): Promise<ExitCode>;
   prove(options: ProveOptions): Promise<ExitCode>;
   inbox(options: InboxOptions): Promise<ExitCode>;
-  recovery(options: RecoveryOptions): Promise<ExitCode>;
   relay(options: RelayOptions): Promise<ExitCode>;
   update(options: UpdateOptions): Promise<ExitCode>;
   status(options: StatusOptions): Promise<ExitCode>;
@@ -52,7 +50,6 @@ export const commands: Commands = {
   rewrite: async (options) => (await import('./rewrite/index.js')).runRewrite(options),
   prove: async (options) => (await import('./prove/index.js')).runProve(options),
   inbox: async (options) => (await import('./inbox/index.js')).runInbox(options),
-  recovery: async (options) => (await import('./recovery/index.js')).runRecovery(withGitFlags(options)),
   relay: async (options) =>
     (await import('./relay/index.js')).runRelay(
       withGitFlags(options, options.switch === undefined ? null : "without '--switch'"),

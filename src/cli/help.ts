@@ -27,7 +27,6 @@ Any time
 Later, if you need them
   inbox <subscriber>            make one subscriber ignore duplicates; 'migration' adds its table too
   relay                         generate a sender for handlers that only store their events (--to outbox-only)
-  recovery                      write alert rules (--with monitoring), or have an older outbox send its unsent events
 
 Flags of every command
   --cwd <dir>                   directory of the project (default: the current one)
@@ -126,12 +125,6 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
       'inbox PaymentsController.onOrderPlaced --write',
       'inbox --all --service payments --branch',
     ],
-  },
-  recovery: {
-    usage: 'recovery [flags]',
-    about:
-      'Adds recovery to a service that an earlier release has set up: it then sends the events that it has stored but not sent.\nIt first counts the old rows that it would send, mark as sent, or leave pending. A new outbox has recovery already.',
-    examples: ['recovery --db "$DATABASE_URL"', 'recovery --service orders --pr'],
   },
   relay: {
     usage: 'relay [flags]',

@@ -177,19 +177,14 @@ export interface MigrationOptions extends WriteOptions {
   readonly manual?: boolean;
   /** Makes the index of a table that is in use without a lock on it. */
   readonly concurrently?: boolean;
+  /** Writes the alert rules of recovery, and nothing else. */
+  readonly with?: 'monitoring';
   /** False: without a test of the code. */
   readonly tests?: boolean;
   /** Connection string of a database that has the table already: it is compared, and what it lacks is added. */
   readonly db?: string;
   /** Service to write for, where the project has several. */
   readonly service?: string;
-}
-
-export interface RecoveryOptions extends WriteOptions {
-  readonly service?: string;
-  /** The database whose old rows are counted. */
-  readonly db?: string;
-  readonly with?: 'monitoring';
 }
 
 export interface RelayOptions extends WriteOptions {

@@ -198,12 +198,6 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
       ).conflicts('idempotent'),
     )
     .action((subscriber, options) => run(commands.inbox)({ ...options, subscriber }));
-  common(database(program.command('recovery')), dataFormats)
-    .option('--write', 'write the files; without it, print the patch')
-    .addOption(
-      new Option('--with <part>', 'Node: write alert rules for a service that has recovery').choices(['monitoring']),
-    )
-    .action(run(commands.recovery));
   common(program.command('relay'), dataFormats)
     .option('--write', 'write the files; without it, print the patch')
     .option('--service <name>', 'in a monorepo, the service to generate this for')
@@ -289,6 +283,9 @@ function addMigration(program: Command, commands: Commands, run: Run): void {
   )
     .option('--write', 'write the files; without it, print the patch')
     .option('--name <name>', 'name of the migration')
+    .addOption(
+      new Option('--with <part>', 'Node: after the set-up, write the alert rules of recovery').choices(['monitoring']),
+    )
     .addOption(
       new Option(
         '--tool <tool>',
@@ -431,7 +428,6 @@ const writingCommands = [
   'check',
   'ci',
   'migration',
-  'recovery',
   'relay',
   'update',
   'status',

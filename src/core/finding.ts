@@ -156,8 +156,6 @@ export interface Finding {
   readonly hasSeparateWrites?: true;
   /** The writes by which its publisher notes the event in a log table. They are not among `writes`. Internal. */
   readonly logWrites?: readonly Span[];
-  /** Its default scope states `all-writes`, and the code gives only `last-write`. Internal. */
-  readonly isProtectionLowered?: true;
   /** Set in the explicit form. Internal. */
   readonly event?: StoringEvent;
 }
@@ -211,8 +209,6 @@ export interface SafePublish extends Place, JobNames {
   /** As of a finding, at outbox-only. */
   readonly partialCommits?: readonly PartialCommit[];
   readonly protection?: Protection;
-  /** Internal. */
-  readonly isProtectionLowered?: true;
   /** At outbox-only on Node: the dual write that a default scope has made safe. Internal. */
   readonly finding?: Finding;
   /** The function around it. Internal. */

@@ -23,8 +23,8 @@ export const SEVERAL_WRITES: Readonly<Partial<Record<string, RegExp>>> = {
 export function withSeparateWrites(
   stated: Protection | undefined,
   hasSeparateWrites: boolean,
-): { readonly protection?: Protection; readonly isProtectionLowered?: true } {
-  if (stated === 'all-writes' && hasSeparateWrites) return { protection: 'last-write', isProtectionLowered: true };
+): { readonly protection?: Protection } {
+  if (stated === 'all-writes' && hasSeparateWrites) return { protection: 'last-write' };
   return stated === undefined ? {} : { protection: stated };
 }
 

@@ -30,7 +30,7 @@ import { describeMeasured, lowerToMeasured, measureProtection } from './measured
 import { canRelayInside, storedSubscribers } from './next.js';
 import { proofSentence } from './proof-text.js';
 import { gateReason } from './reasons.js';
-import { isAtRest, isProtected, lacksRecovery, SECOND_HALF } from './recovery.js';
+import { isAtRest, isProtected, SECOND_HALF } from './recovery.js';
 import { checkRepeated, repeatGate } from './repeat-gate.js';
 
 /** Whether the next rewrite of a handler is possible, and why not. */
@@ -129,7 +129,6 @@ function serviceBlock(service: ServiceFacts, facts: ProjectFacts): Block {
     `### Service ${code(name)}`,
     '',
     ...(service.handlers.length > 0 ? tableItems('outbox', service) : []),
-    ...recoveryItems(service),
   ];
   return {
     key: `service ${plain(name)}`,
@@ -154,14 +153,6 @@ function tableItems(role: 'outbox' | 'inbox', service: ServiceFacts): readonly I
       text: `${role} migration has run in production, and ${command(`check --service ${shellWord(name)} --db <url>`)} passes ${byHand}`,
       done: null,
     },
-  ];
-}
-
-/** A new outbox comes with recovery, so only one of an earlier release has this step. */
-function recoveryItems(service: ServiceFacts): readonly Item[] {
-  if (!lacksRecovery(service)) return [];
-  return [
-    { text: `recovery: ${command(`recovery --service ${shellWord(service.config.name)} --commit`)}`, done: false },
   ];
 }
 

@@ -67,7 +67,7 @@ export function isRepeated(
   return repeat.includes(entry) || repeat.includes(route.type);
 }
 
-/** A route of the explicit form keeps the gate of earlier releases, which passes without a known subscriber. */
+/** A route of a plain `store` passes the gate without a known subscriber. */
 export function needsKnownSubscriber({ route, handlers }: Copy): boolean {
   const isExplicit = route.captured === undefined && route.transport !== 'messenger';
   return handlers.length > 0 && !isExplicit;

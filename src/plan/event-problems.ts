@@ -18,7 +18,6 @@ import { serviceOf } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { ProjectFacts, ServiceFacts } from './facts.js';
 import type { KeyedProblem } from './ratchet.js';
-import { recoveryCommand } from './recovery.js';
 
 const RULES: Readonly<Record<EventFault['cause'], CodeRule>> = {
   'no-database': protectionUntrue,
@@ -100,7 +99,7 @@ function findSetUpProblem(workspace: Workspace, service: ServiceFacts, { handler
     message: `After a crash, nothing sends the event of '${handler.name}': ${obstacle}.`,
     fix:
       service.recovery === null
-        ? `Run '${recoveryCommand(name)} --write'.`
+        ? `Run '${invocation} relay --service ${shellWord(name)} --write'.`
         : REDO.replace('<handler>', () => shellWord(handler.name)),
   });
 }

@@ -103,8 +103,6 @@ const remedies: Readonly<Record<MissingId['cause'], string>> = {
     "The id travels beside the body, and 'withInbox' is given only the body. Give it the client's whole message; in Nest, '{ payload, context }' with the parameter of '@Ctx()' or '@RabbitRequest()'.",
   wrapper:
     "The id travels beside the body, and the subscriber's wrapper passes only the body. Let it pass 'fromMessage(message, body)', which 'runtime/with-inbox' exports.",
-  'older-inbox':
-    "The id travels beside the body, where the runtime of the subscriber's service does not look. Run 'outboxify update --write', and deploy that service first.",
   'no-attributes':
     'The id is an attribute, which SQS returns only on request. Give the consumer "messageAttributeNames: [\'All\']".',
   'php-inbox':

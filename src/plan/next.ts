@@ -9,7 +9,7 @@ import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type Serv
 import { cutOver, gateFor, inboxes, outboxTable, relayStable, relaySubscribers, repeatsAll } from './gates.js';
 import { subscribersOfStored, type HandlerState } from './handlers.js';
 import { findActualProtection } from './measured.js';
-import { isSecondHalfOptional, lacksRecovery, SECOND_HALF } from './recovery.js';
+import { isSecondHalfOptional, SECOND_HALF } from './recovery.js';
 import { repeatGate } from './repeat-gate.js';
 import { withSubscriberArgs } from './subscriber-args.js';
 
@@ -20,7 +20,6 @@ export type StepId =
   | 'outbox-table'
   | 'dual-publish'
   | 'upgrade'
-  | 'recovery'
   | 'inbox-table'
   | 'inbox'
   | 'cut-over'
@@ -86,15 +85,7 @@ export function describeRest(facts: ProjectFacts): string {
   return `Recovery sends what the rewritten handlers have stored. ${limits.join(' ')} ${later}`;
 }
 
-const firstHalf: readonly StepId[] = [
-  'init',
-  'plan',
-  'baseline',
-  'outbox-table',
-  'dual-publish',
-  'upgrade',
-  'recovery',
-];
+const firstHalf: readonly StepId[] = ['init', 'plan', 'baseline', 'outbox-table', 'dual-publish', 'upgrade'];
 const secondHalf: readonly StepId[] = [
   'cut-over',
   'relay',
@@ -164,7 +155,6 @@ export function* eachStep(progress: Progress): Generator<NextStep, undefined> {
           ({ needsUpgrade, handlers }) => needsUpgrade === true && handlers.some(({ stage }) => stage === 'legacy'),
         )
         .map((service) => forService(service, ['migration', 'outbox', '--upgrade'], ['--write'])),
-    recovery: () => services.filter(lacksRecovery).map((service) => forService(service, ['recovery'], ['--write'])),
     'inbox-table': () =>
       services
         .filter(
@@ -232,10 +222,6 @@ const texts: Readonly<Record<StepId, { readonly title: string; readonly why: str
   upgrade: {
     title: 'Upgrade the outbox',
     why: "Adds the column 'delivery' and the code that further rewrites need. Run the migration afterwards.",
-  },
-  recovery: {
-    title: 'Add recovery',
-    why: 'The service then sends the events that it has stored but not sent, old ones too.',
   },
   'inbox-table': {
     title: 'Add the inbox table',

@@ -1,5 +1,5 @@
 import type { Finding } from '../core/finding.js';
-import { invocation, shellWord } from '../core/invocation.js';
+import { invocation } from '../core/invocation.js';
 import { serviceFacts, type ProjectFacts, type ServiceFacts } from './facts.js';
 import type { HandlerState } from './handlers.js';
 
@@ -46,17 +46,6 @@ export function isSecondHalfOptional(facts: ProjectFacts): boolean {
   return rewritten.length > 0 && rewritten.every((handler) => isAtRest(handler, facts));
 }
 
-/** Whether a service of an earlier release stores events that nothing sends, and that recovery could. */
-export function lacksRecovery(service: ServiceFacts): boolean {
-  const { config, recovery, routes, handlers } = service;
-  return (
-    recovery === null &&
-    !hasSender(service) &&
-    handlers.some(({ stage }) => stage === 'dual-publish') &&
-    routes.some(({ captured }) => captured !== undefined || config.orm === 'doctrine')
-  );
-}
-
 /** Says what becomes of a finding's stored event if its legacy publish fails. It is empty where a relay sends it. */
 export function describeDelivery(finding: Finding, facts: ProjectFacts): readonly string[] {
   const handler = facts.handlers.find(({ findings }) => findings.includes(finding));
@@ -70,12 +59,7 @@ export function describeDelivery(finding: Finding, facts: ProjectFacts): readonl
     ];
   if (isProtected(handler, facts))
     return ['If that publish fails or the process dies, recovery sends the event.', SECOND_HALF];
-  const remedy = lacksRecovery(service) ? ` '${recoveryCommand(handler.service)}' has the service send it.` : '';
-  return [`If that publish fails or the process dies, the event waits for a relay.${remedy}`];
-}
-
-export function recoveryCommand(service: string): string {
-  return `${invocation} recovery --service ${shellWord(service)}`;
+  return ['If that publish fails or the process dies, the event waits for a relay.'];
 }
 
 function hasSender({ hasRelay, connectorTypes }: ServiceFacts): boolean {

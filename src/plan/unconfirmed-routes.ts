@@ -7,7 +7,6 @@ import { findIn, unwrap, walk } from '../editing/ast.js';
 import { projectOf, type Declared, type Project } from '../editing/project.js';
 import { findDeclaration, findReachableNodes, propertyNameOf } from '../editing/reachable.js';
 import { shortName } from '../ir/php.js';
-import { supports } from '../outbox-code/api-level.js';
 import { readRouteFiles } from '../outbox-code/node/captured-routes.js';
 import { findCodeFile } from '../outbox-code/common/language.js';
 import { literalOf } from '../outbox-code/node/routes.js';
@@ -80,11 +79,9 @@ function findUnconfirmedTransports(workspace: Workspace, service: ServiceConfig)
   const routes = readSymfonyRoutes(workspace, service);
   if (routes.length === 0) return [];
   const messenger = readMessengerRouting(workspace, service.root);
-  const isOnByDefault = supports(workspace, service, 'phpConfirms');
-  return [...messenger.transports].flatMap(([name, { scheme, hasConfirms }]) => {
-    // Only an AMQP transport takes the option. A DSN that is not committed may name one.
-    const mayBeAmqp = hasConfirms !== undefined || scheme === null || scheme.startsWith('amqp');
-    if (!mayBeAmqp || (hasConfirms ?? isOnByDefault)) return [];
+  return [...messenger.transports].flatMap(([name, { hasConfirms }]) => {
+    // The bundle turns confirms on, unless the transport has its own setting.
+    if (hasConfirms !== false) return [];
     const stored = findRoutedMessages(workspace, service, messenger).find(({ transports }) =>
       transports.includes(name),
     );

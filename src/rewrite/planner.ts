@@ -5,7 +5,6 @@
 import type { Analysis } from '../analysis/analysis.js';
 import { isStorable, type Finding, type Subscriber } from '../core/finding.js';
 import type { CodemodContext, HandlerFindings, RewriteStage, Planned } from './engine/codemod.js';
-import { contextFor, type RewriteInput } from './engine/context.js';
 import { toRefusal } from './engine/internal-error.js';
 import { isPhp } from './engine/languages.js';
 import { planAfterMove } from './engine/publish-first.js';
@@ -14,10 +13,8 @@ import { withMove } from './php/integration/subscribe.js';
 import { planPhpInbox, planPhpRewrite } from './php/planner.js';
 import { planFurtherStores } from './php/further-stores.js';
 import { planFurtherEvents } from './php/scope/further-events.js';
-import { findPhpScopesWithoutOutcome } from './php/scope/released-scopes.js';
 import { planNodeInbox } from './typescript/inbox-planner.js';
 import { planNodeRewrite } from './typescript/planner.js';
-import { findReleasedScopes } from './typescript/scope/released-scopes.js';
 
 /**
  * Returns all findings of a finding's handler, since they are rewritten together. If the outbox can store any of them,
@@ -31,17 +28,6 @@ export function findingsOfHandler(analysis: Analysis, { handler }: Finding): Han
   const [first, ...rest] = storable.length > 0 ? storable : all;
   if (first === undefined) return null;
   return [first, ...rest];
-}
-
-/**
- * Whether a handler has a scope from an earlier release of outboxify, in which a failed send both throws and is
- * recovered. Another rewrite to dual-publish makes it do only one of the two.
- */
-export function hasReleasedScope(finding: Finding, input: RewriteInput): boolean {
-  const { file } = finding.handler;
-  const findings = findingsOfHandler(input.analysis, finding);
-  const find = isPhp(file) ? findPhpScopesWithoutOutcome : findReleasedScopes;
-  return findings !== null && find(findings, contextFor(input, file, {})).length > 0;
 }
 
 /** Plans a handler's rewrite. An unexpected error becomes an 'internal-error' refusal. */

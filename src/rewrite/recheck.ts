@@ -5,11 +5,10 @@
 import { listAllFindings } from '../core/finding.js';
 import { readCodeFile } from '../outbox-code/common/language.js';
 import { insertsAtCommit } from '../outbox-code/node/settings.js';
-import type { Workspace } from '../workspace/workspace.js';
 import { contextFor, type RewriteInput } from './engine/context.js';
 import { isPhp } from './engine/languages.js';
 import { recheckEach, type ScopeFault } from './engine/scope-faults.js';
-import { outcomeStage, undoRecords, type UndoRecord } from './engine/undo-records.js';
+import { undoRecords, type UndoRecord } from './engine/undo-records.js';
 
 const NODE_EVENT = /\boutboxEvent[(<]/;
 const PHP_SCOPE = /outbox\w*\s*->\s*(?:scope|quiet)\(/i;
@@ -41,11 +40,11 @@ export async function findScopeFaults(input: RewriteInput): Promise<readonly Sco
   const byLine = Map.groupBy(faults, ({ cause, handler, culprit }) =>
     [cause, handler.file, handler.span.start, culprit.file, culprit.line].join('\0'),
   );
-  return [...byLine.values()].flatMap((same) => same.slice(0, 1)).filter((fault) => !isFromUpgrade(workspace, fault));
+  return [...byLine.values()].flatMap((same) => same.slice(0, 1));
 }
 
 /** Checks the explicit form. Only a record tells that a patch is a rewrite's, and not one by hand. */
-export async function findUnfitPatches(input: RewriteInput): Promise<readonly ScopeFault[]> {
+async function findUnfitPatches(input: RewriteInput): Promise<readonly ScopeFault[]> {
   return [...(await recheckNodePatches(input)), ...(await recheckPhpPatches(input))];
 }
 
@@ -88,14 +87,4 @@ function adds({ stage, files }: UndoRecord, call: RegExp): boolean {
   const count = (patch: string, sign: string): number =>
     patch.split('\n').filter((line) => line.startsWith(sign) && call.test(line)).length;
   return stage === 'dual-publish' && files.some(({ patch }) => count(patch, '-') > count(patch, '+'));
-}
-
-/** A scope of release 0.5 held several writes, and its upgrade leaves the stated protection as it is. */
-function isFromUpgrade(workspace: Workspace, { cause, handler }: ScopeFault): boolean {
-  return (
-    cause === 'further-write' &&
-    undoRecords(workspace).some(
-      ({ stage, file, name }) => stage === outcomeStage && file === handler.file && name === handler.name,
-    )
-  );
 }

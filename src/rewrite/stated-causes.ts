@@ -12,7 +12,6 @@ const SENTENCES: Partial<Record<FaultCause, (culprit: string) => string>> = {
   'weak-spot': (sentence) => sentence,
   'unjoined-write': (sentence) => sentence,
   'write-outside': (write) => `${write} commits outside the scope.`,
-  'unmarked-query': (query) => `${query} runs outside the scope's transaction.`,
   'later-callback': (call) => `${call} may run after the commit.`,
 };
 

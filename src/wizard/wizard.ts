@@ -199,7 +199,7 @@ async function rewriteWhole(session: Session, view: ProjectView, handlers: numbe
   if (saving !== null) await runAndSave(session, { title: 'All handlers that are ready', args, saving });
 }
 
-/** Runs a step that is no rewrite: recovery, the cut-over, the relay, or a look at its figures. */
+/** Runs a step that is no rewrite: the cut-over, the relay, or a look at its figures. */
 async function runStep(
   session: Session,
   view: ProjectView,
@@ -232,7 +232,7 @@ async function runStep(
   }
   const saving = await chooseSaving(session, {
     message: `${step.title}?`,
-    offered: ['relay', 'repeat', 'recovery', 'inbox-table'].includes(step.id)
+    offered: ['relay', 'repeat', 'inbox-table'].includes(step.id)
       ? ['pr', 'branch', 'commit', 'write']
       : ['commit', 'write'],
   });

@@ -12,7 +12,7 @@ use Symfony\Component\HttpKernel\KernelInterface;
 
 final class OutboxifyBundle extends Bundle
 {
-    /** A container without this parameter was compiled before the bundle was added, or for that of 0.9.0. */
+    /** A container without this parameter was compiled before the bundle was added. */
     private const MARKER = 'outboxify.compiled';
 
     public function build(ContainerBuilder $container): void

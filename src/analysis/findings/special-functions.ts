@@ -30,7 +30,6 @@ const GENERATED = [
   { file: 'capture', name: 'capture', kind: 'capture' },
   { file: 'capture', name: 'captureCall', kind: 'capture-call' },
   { file: 'capture', name: 'sendAs', kind: 'send-as' },
-  { file: 'hold-writes', name: 'holdWrites', kind: 'send-as' },
   { file: 'harmless', name: 'harmless', kind: 'harmless' },
   { file: 'outside-scope', name: 'outsideScope', kind: 'wait-for' },
   { file: 'store-ahead', name: 'storeAhead', kind: 'wait-for' },
@@ -39,7 +38,7 @@ const GENERATED = [
 
 /** The generated files behind the scopes. The analysis has a model of what they do, and they hold no handler. */
 const SCOPE_RUNTIME =
-  /^(?:enlist|capture|capture-quiet|store-ahead|hold-writes|harmless|outside-scope|pending-call|decorator|scope|scope[-/][\w/-]+|(?:core|explicit)\/[\w/-]+|insert-guard|join|join-shared|pool-registry|pool\/[\w-]+|conflicts|with-inbox|skip-duplicates|driver|driver-types|legacy-send|recovered-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
+  /^(?:enlist|capture|capture-quiet|store-ahead|harmless|outside-scope|pending-call|decorator|scope|scope[-/][\w/-]+|(?:core|explicit)\/[\w/-]+|insert-guard|join|join-shared|pool-registry|pool\/[\w-]+|conflicts|with-inbox|skip-duplicates|driver|driver-types|legacy-send|recovered-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
 
 const inBothLanguages = (stem: string): string[] => [`${stem}.ts`, `${stem}.js`];
 

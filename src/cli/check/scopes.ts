@@ -6,7 +6,6 @@ import {
   unsafeScope,
   type CodeRule,
 } from '../../check/code-rules.js';
-import { invocation } from '../../core/invocation.js';
 import type { KeyedProblem } from '../../plan/ratchet.js';
 import type { RewriteInput } from '../../rewrite/engine/context.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
@@ -93,12 +92,6 @@ function describeFault(fault: ScopeFault): Wording {
         message: `${claim} its last write may not be on the joined pool. ${call}`,
         fix: "Write through the client that is passed to joinPool, or see whether 'outboxify status --db' shows the scope's writes.",
       };
-    case 'unmarked-query':
-      return {
-        rule: protectionUntrue,
-        message: `${claim} ${call} is outside holdWrites, so the last write commits before the event is stored. ${loss}`,
-        fix: `Wrap the query in holdWrites, with the name that the scope's option holdsOnly has. ${stateGap}`,
-      };
     case 'call-in-hold': {
       const commit = isPhp(handler.file) ? '$this->outbox->commitSoFar()' : 'await commitSoFar()';
       const late = isPhp(handler.file)
@@ -152,13 +145,7 @@ function describeFault(fault: ScopeFault): Wording {
       return {
         rule: unsafeScope,
         message: `The patch of ${name} has to be redone. ${call}`,
-        fix: `With an updated runtime, ${describeRedo(handler)}.`,
-      };
-    case 'unmended-deadlock':
-      return {
-        rule: unsafeScope,
-        message: `In ${name}, a deadlock inside ${call} becomes another error, and can break the connection for the rest of the process.`,
-        fix: `Run '${invocation} update --write', which mends that in the runtime.`,
+        fix: describeRedo(handler),
       };
     case 'early-insert':
       return {

@@ -120,14 +120,6 @@ export function setUpSubject(service: string | null): string {
   return `outbox: set up ${service ?? 'outboxify'}`;
 }
 
-export function recoverySummary(service: string, notes: readonly string[]): Description {
-  return summary(`outbox: add recovery to ${service}`, `recovery-${service}`, (quote) => [
-    `Once deployed, ${quote(service)} sends the events that it has stored but not sent. That needs no inbox, relay or new variable.`,
-    ...notes.map((note) => quoteProse(note, quote)),
-    `${quote('OUTBOX_RECOVERY=off')} turns it off.`,
-  ]);
-}
-
 export function alertsSummary(service: string): Description {
   return summary(`outbox: add alerts for ${service}`, `alerts-${service}`, (quote) => [
     `Load these rules into Prometheus. They expect the metrics of ${quote(service)} under a job of that name.`,

@@ -1,4 +1,4 @@
-import { note, toNote } from '../../core/note.js';
+import { note } from '../../core/note.js';
 import { createHash } from 'node:crypto';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
@@ -27,7 +27,6 @@ import { adviserOf } from '../rewrite/adviser.js';
 import { prepareInboxOnce } from '../rewrite/prepare.js';
 import { phaseCounter } from '../../core/progress.js';
 import { wantsCommit } from '../git/flags.js';
-import { earlierConsumerNotes } from '../rewrite/earlier-consumer.js';
 import { didYouMean, lookUp } from '../../core/look-up.js';
 import { adviseNext } from '../embedding.js';
 import { assertBranch, splitSubject } from './branch.js';
@@ -172,14 +171,9 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
         analysis.result,
         analysis.result.subscribers.filter((each) => isSameFunction(each, subscriber)),
       );
-      const earlier = await earlierConsumerNotes(context.cwd, subscriber, prepared.changes);
       return {
         ...prepared,
-        followUps: [
-          ...earlier.map(toNote),
-          ...prepared.followUps,
-          ...missing.map((each) => note('task', describeMissingId(each))),
-        ],
+        followUps: [...prepared.followUps, ...missing.map((each) => note('task', describeMissingId(each)))],
       };
     },
     sections(prepared, quote) {

@@ -23,13 +23,16 @@ import { usesPackage } from '../../workspace/runtime-package.js';
 import { analyseProject, analyserOf } from '../analyse.js';
 import { planSetUp, type SetUp } from '../../set-up/add-table/set-up.js';
 import { lintChanges } from '../../editing/format.js';
+import { runAlerts } from './alerts.js';
 
 /** `outboxify migration outbox|inbox`. The clock is a parameter: the time is part of the migration's name. */
 export async function runMigration(options: MigrationOptions, clock: () => number = Date.now): Promise<ExitCode> {
   const context = await openContext(options);
   assertServices(context);
   const { db, table: role } = options;
-  const setUp = await planSetUp(analyserOf(context), context, await chooseService(context, options.service), {
+  const chosen = await chooseService(context, options.service);
+  if (options.with === 'monitoring') return runAlerts(context, options, chosen);
+  const setUp = await planSetUp(analyserOf(context), context, chosen, {
     role,
     name: checkedName(options.name),
     now: clock(),

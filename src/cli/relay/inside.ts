@@ -3,7 +3,6 @@ import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { readServiceRecovery, type ServiceRecovery } from '../../set-up/relay/service-recovery.js';
 import { planRelaySettings } from '../../set-up/relay/settings.js';
-import { recoveryCommand } from '../../plan/recovery.js';
 import type { CommandContext } from '../context.js';
 import { saveChanges } from '../git/save.js';
 import { relaySummary } from '../git/summaries.js';
@@ -62,7 +61,7 @@ export async function runInsideRelay(
 
 function findObstacles({ name }: ServiceConfig, recovery: ServiceRecovery | null): readonly Reason[] {
   if (recovery === null) {
-    const message = `The relay inside a service is its recovery, and '${name}' has none. Run '${recoveryCommand(name)}' first, or leave '--inside' out.`;
+    const message = `The relay inside a service is its recovery, and '${name}' has none. Leave '--inside' out.`;
     return [{ code: 'no-recovery', message }];
   }
   return recovery.unrecoveredTypes.map((type) => ({

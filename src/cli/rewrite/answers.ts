@@ -32,10 +32,6 @@ export function withOwnGap({ gap, ...others }: Answers, { file, name }: Pick<Han
   return gap === undefined ? others : { [questionId('gap', file, name)]: gap, ...others };
 }
 
-/** Questions that earlier releases asked where this one can tell by itself. A script may still answer them. */
-const MAY_BE_SETTLED =
-  /^(?:database|conflict|kysely-object|extension|throw|wiring|external|connection|model|deadlock|time|visibility|order|failure|hook|hook-publish|background|unawaited|cache|callback|closed|send|commit|result|confirm|send-mode|loader|table-lock|collection|skip|early-ack|event-id|entry|return)(?::|$)|^gap(?::|$)/;
-
 /** For each run of `--all`, by its options: the ids, kinds and lists of risks that some rewrite has had. */
 const usedBy = oncePerObject((_: AnswerFlags) => new Set<string>());
 
@@ -99,7 +95,7 @@ function assertAnswersFit(
         code: 'answer-invalid',
         hint: `Choose ${choices.map((choice) => `'${choice}'`).join(' or ')}.`,
       });
-    if (!isForAll && reasons.length === 0 && !MAY_BE_SETTLED.test(id))
+    if (!isForAll && reasons.length === 0 && !questionKinds.has(kindOf(id)))
       throw new UsageError(`This rewrite has no question '${id}'.`, {
         code: 'answer-invalid',
         hint: 'Leave that answer out.',

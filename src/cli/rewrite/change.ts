@@ -31,7 +31,7 @@ import { branchInFlight, branchOff, saveDraft, withInterrupt, type Delivered } f
 import { findPendingBranches } from '../git/pending.js';
 import { describeRemovedRoutes } from './removed-routes.js';
 import { endUnsafeTrials } from './repeated.js';
-import { removedConsumerNotes } from './earlier-consumer.js';
+import { removedConsumerNotes } from './consumer-notes.js';
 
 /** Prints the patch of one rewrite, or writes and commits it as the flags say. */
 export async function runJob(context: CommandContext, options: ChangeOptions, job: Job): Promise<ExitCode> {

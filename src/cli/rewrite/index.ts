@@ -9,14 +9,13 @@ import { repeatsAll } from '../../plan/gates.js';
 import { mailHandlersOf } from '../../plan/handlers.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
-import { findingsOfHandler, hasReleasedScope } from '../../rewrite/planner.js';
+import { findingsOfHandler } from '../../rewrite/planner.js';
 import { hasCodemod } from '../../rewrite/typescript/reading/stacks/supported.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, openContext } from '../context.js';
 import { projectFacts, readProject } from '../facts.js';
 import type { RewriteOptions } from '../options.js';
-import { findReleasedHandlers } from '../status/released.js';
 import { assertSelection, runAll } from './all.js';
 import { checkMatch, parseAnswers, withOwnGap } from './answers.js';
 import { withWayByHand } from './by-hand.js';
@@ -26,7 +25,7 @@ import { checkAgainstConnector } from './connector.js';
 import { gateReasons, refusedBy } from './gate.js';
 import { asIntegrationJob, integrationStages } from './integration-events.js';
 import type { Analysed, Job } from './job.js';
-import { eventLabel, handlerSections, outcomeSections } from './sections.js';
+import { eventLabel, handlerSections } from './sections.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
 import { adviserOf } from './adviser.js';
 import { prepareRewriteOnce } from './prepare.js';
@@ -101,7 +100,6 @@ async function rewriteAll(options: RewriteOptions): Promise<ExitCode> {
   return runAll(context, options, async () => {
     const { analysis, facts } = await readProject(context);
     const from = to === 'dual-publish' ? 'legacy' : 'dual-publish';
-    const released = to === 'dual-publish' ? await findReleasedHandlers({ ...context, analysis }) : [];
     // A handler that only notifies has no stage. It is listed with the reason for its refusal.
     const notifying = mailHandlersOf(analysis.result, []).filter(
       ({ file, line }) => !facts.handlers.some((each) => each.file === file && each.line === line),
@@ -110,7 +108,6 @@ async function rewriteAll(options: RewriteOptions): Promise<ExitCode> {
       .filter(({ stage }) => stage === from)
       .flatMap(({ findings }) => findings.find(({ stage }) => stage === from) ?? [])
       .filter((finding) => from !== 'legacy' || !isOneOff(finding))
-      .concat(released)
       .map((finding) => handlerJob({ context, analysis }, finding, { options, to, answers }));
     return { analysis, jobs };
   });
@@ -222,13 +219,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
   if (to === 'dual-publish' && new Set(findings.map(({ stage }) => stage)).size > 1) return further;
   if (finding.stage !== to) return job;
   if (options.integrationEvent === true) return asIntegrationJob(workspace, 'rewrite', job);
-  if (!hasReleasedScope(finding, { workspace, config, analysis })) return further;
-  return {
-    ...job,
-    about: { ...job.about, stage: outcomeStage },
-    subject: `outbox: one outcome for a failed send in ${handler.name}`,
-    sections: (prepared, quote) => outcomeSections(name, prepared, quote),
-  };
+  return further;
 }
 
 /** Returns a finding of the one handler that the argument names. */

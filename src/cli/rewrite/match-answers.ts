@@ -1,7 +1,7 @@
 /** Matches the answers of a command line with the questions of one rewrite. */
 import { UsageError } from '../../core/errors.js';
 import { kindOf } from '../../rewrite/engine/questions/kinds.js';
-import { answersAccepting, idsOf, listRisks } from '../../rewrite/engine/risks.js';
+import { answersAccepting, listRisks } from '../../rewrite/engine/risks.js';
 import type { Prepared } from '../../rewrite/execute.js';
 
 export type Answers = Readonly<Record<string, string>>;
@@ -37,8 +37,7 @@ export async function matchAnswers(
     const risks = listRisks(prepared.questions);
     const expanded = expandShortIds(given, asked, all);
     if (expanded !== null) given = expanded;
-    else if (risks !== undefined && idsOf(risks).some((id) => unaccepted.delete(id)))
-      accepted = { ...accepted, ...answersAccepting(risks) };
+    else if (risks !== undefined && unaccepted.delete(risks.id)) accepted = { ...accepted, ...answersAccepting(risks) };
     else {
       const unmatched = Object.keys(given).filter((id) => !asked.has(id));
       return { prepared, given, unmatched, unaccepted: [...unaccepted] };

@@ -38,9 +38,9 @@ export function checkAgainstRepeats(
   if (copies.length === 0) return prepared;
   const missing = findMissingInboxes(copies, facts);
   const reasons = [...findUnknownSubscribers(copies), ...missing];
-  // Under a relay of an earlier release, this command has always succeeded, so it only warns.
-  const isEarlier = readRepeat(workspace, config, service.hasRelay) === 'all';
-  const blocking = isEarlier ? [] : [...findUnknownSubscribers(copies.filter(needsKnownSubscriber)), ...missing];
+  // A relay without a list repeats every event already, so this only warns.
+  const repeatsAll = readRepeat(workspace, config, service.hasRelay) === 'all';
+  const blocking = repeatsAll ? [] : [...findUnknownSubscribers(copies.filter(needsKnownSubscriber)), ...missing];
   const sender = service.connectorTypes === undefined ? 'the relay' : "Debezium's connector";
   const twice = `Subscribers get ${copies.map(({ name }) => `'${name}'`).join(', ')} twice, from the handler and from ${sender}.`;
   if (blocking.length > 0 && !isForced) {

@@ -129,15 +129,6 @@ function requireInboxes({ subscribers }: HandlerChange, quote: Quote): string {
   return `The inbox of every subscriber${names}. Check other repositories too.`;
 }
 
-/** For a scope of an earlier release. */
-export function outcomeSections(name: string, prepared: Prepared, quote: Quote): readonly Section[] {
-  const before = 'Until now a failed send failed the request, and its event was still sent later.';
-  return [
-    { title: 'What changes', lines: [...followUps(prepared, quote, 'outage', ...CHANGES), before] },
-    rollBack(`rewrite ${shellWord(name)}`, 'The handler then stays at dual-publish.'),
-  ];
-}
-
 function adviseInboxes({ subscribers, findings }: HandlerChange, quote: Quote): readonly string[] {
   const messages = findings.map(({ publish }) => publish);
   const open = subscribers.filter((each) => !bearsCopiesOf(each, messages)).map(({ name }) => quote(name));

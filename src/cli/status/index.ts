@@ -10,9 +10,6 @@ import { readProgress } from '../progress.js';
 import { olderServices } from '../../set-up/update/render.js';
 import { checkConnector } from './connector.js';
 import { recordFigures } from './record.js';
-import { findLoweredHandlers, loweredLines } from './lowered.js';
-import { findRewritesToRedo, redoLines } from './redo.js';
-import { findReleasedHandlers, releasedLines } from './released.js';
 import { statusText, toJsonStatus } from './text.js';
 
 /** `outboxify status`: where every handler stands, what stands against its next step, and what the database says. Reads only, but for `--record`. */
@@ -32,27 +29,11 @@ export async function runStatus(options: StatusOptions): Promise<ExitCode> {
     out.note(
       `'${printable(file)}' is not a proof that this version can read. Delete it and run 'outboxify prove' again.`,
     );
-  const redo = await findRewritesToRedo({ ...context, analysis });
-  const lowered = findLoweredHandlers(analysis.result);
-  const released = await findReleasedHandlers({ ...context, analysis });
-  const throwsAndRecovers = released.map(({ handler: { name, file, line } }) => ({ name, file, line }));
   if (options.format === 'json') {
-    out.print(
-      JSON.stringify(
-        {
-          ...toJsonStatus(progress),
-          ...(redo.length === 0 ? {} : { redo }),
-          ...(lowered.length === 0 ? {} : { lowered }),
-          ...(released.length === 0 ? {} : { throwsAndRecovers }),
-        },
-        null,
-        2,
-      ),
-    );
+    out.print(JSON.stringify(toJsonStatus(progress), null, 2));
     return exitCode.ok;
   }
   out.print(statusText(progress, out.style));
-  for (const line of [...redoLines(redo), ...loweredLines(lowered), ...releasedLines(released)]) out.print(line);
   if (why !== null) out.note(`No live figures: ${why}`);
   const older = olderServices(context);
   if (older.length > 0) out.note(`Newer templates for the generated code of ${older.join(', ')}: outboxify update`);

@@ -26,14 +26,7 @@ import { describeMissingId } from '../../plan/missing-ids.js';
 import { noStep, nextLine, nextSteps, describeRest, unmetAfterRecording, type Progress } from '../../plan/next.js';
 import { proofSentence } from '../../plan/proof-text.js';
 import type { ProofState } from '../../plan/proofs.js';
-import {
-  findRecoveryProblem,
-  isAtRest,
-  isProtected,
-  isSecondHalfOptional,
-  lacksRecovery,
-  recoveryCommand,
-} from '../../plan/recovery.js';
+import { findRecoveryProblem, isAtRest, isProtected, isSecondHalfOptional } from '../../plan/recovery.js';
 import { toJsonSubscriber } from '../../report/json.js';
 import { partialCommitSentence } from '../../report/partial-commits.js';
 import { stageLabel } from '../../report/rules.js';
@@ -155,9 +148,7 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
 }
 
 function recoveryLines(service: ServiceFacts): readonly string[] {
-  const { recovery, config } = service;
-  if (lacksRecovery(service))
-    return [line('recovery', `none, so nothing sends a missed event yet: '${recoveryCommand(config.name)}' adds it`)];
+  const { recovery } = service;
   if (recovery === null || (service.hasRelay && recovery.relay !== 'inside')) return [];
   const unoffered = recovery.unoffered.map(({ type, client, takesNewest }) =>
     line(

@@ -51,10 +51,6 @@ export function renderRecoveryFiles(
   return renderWithImports({ service, tables, style: codeStyleOf(workspace, service) }, names);
 }
 
-export function withCutOverNeeded(text: string): string {
-  return text.replace(/\brelay:\s*['"]\w+['"]/, '$&, needsCutOver: true');
-}
-
 /** Returns the edit that lets recovery purge the inbox. The template lacks the option, so that `update` never adds it. */
 export function planInboxDays(workspace: Workspace, service: Layout, days: number): readonly Change[] {
   const file = readRecovery(workspace, service) === null ? null : findCodeFile(workspace, service, 'recovery');

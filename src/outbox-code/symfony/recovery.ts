@@ -1,12 +1,7 @@
-import type { Config, ServiceConfig, TablesConfig } from '../../core/config.js';
 import { withLineEndsOf } from '../../core/line-ends.js';
-import type { NewFile } from '../../core/outcome.js';
-import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
-import { readGenerated, tablesOf } from '../../workspace/generated.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { classFile, readClass, type Placed } from '../common/php-layout.js';
-import { renderSymfonyRecovery } from './place.js';
 import { usesBundle } from '../../workspace/bundle.js';
 import { planBundleOptions, readBundleOptions } from '../common/bundle-config.js';
 import { hasSymfonyCode } from '../common/php-application.js';
@@ -35,40 +30,10 @@ export function needsSymfonyCutOver(workspace: Reader, service: Placed): boolean
   return /^[\t ]*(?:\w+\s+)+NEEDS_CUT_OVER\s*=\s*true\b/m.test(readClass(workspace, service, SETTINGS) ?? '');
 }
 
-/** The record has the template without this line, so that `update` keeps it. */
-function withCutOverNeeded(text: string): string {
-  return text.replace(/^([\t ]*).*\bMODE\s*=.*?(\r?\n)/m, '$&$1public const NEEDS_CUT_OVER = true;$2');
-}
-
 /** Whether something sends every stored message: a relay of its own, or recovery in the mode `relay`. */
 export function hasSymfonyRelay(workspace: Reader, service: Placed): boolean {
   const mode = readSymfonyRecoveryMode(workspace, service);
   return mode === 'none' ? readClass(workspace, service, 'Relay/Relay.php') !== null : mode === 'relay';
-}
-
-/**
- * Returns the changes that add recovery to a service whose generated code is up to date, and what to record of them.
- * A service that has recovery or a relay gets none: recovery would leave its outbox-only messages unsent.
- */
-export async function planSymfonyRecovery(
-  { workspace, config }: { readonly workspace: Workspace; readonly config: Config },
-  service: ServiceConfig,
-): Promise<{ readonly changes: readonly Change[]; readonly files: readonly NewFile[]; readonly tables: TablesConfig }> {
-  const tables = tablesOf(config, readGenerated(workspace, service));
-  const isNeeded = readSymfonyRecoveryMode(workspace, service) === 'none' && !hasSymfonyRelay(workspace, service);
-  const files = await formatNewFiles(workspace, isNeeded ? renderSymfonyRecovery({ workspace, service, tables }) : []);
-  const changes = files
-    .filter(({ file }) => workspace.read(file) === null)
-    .map(({ file, content }) => ({
-      file,
-      before: null,
-      after: file === classFile(service, SETTINGS) ? withCutOverNeeded(content) : content,
-    }));
-  return {
-    changes: await formatNewChanges(workspace, changes),
-    files,
-    tables,
-  };
 }
 
 /** Returns the edit that makes the workers relay too. */

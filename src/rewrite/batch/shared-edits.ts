@@ -31,7 +31,7 @@ export interface SharedEdits {
 const CAPTURE = /\bcapture(?:Call)?\(/g;
 const OFFER = /\brecoverWith\(/g;
 const WRAPPER = /\b(?:capture|captureCall|waitFor|afterCommit|commitSoFar|outsideScope|harmless|enlist|sendAs)\(/g;
-const SCOPE = new RegExp(String.raw`${REWRITE_CALL.source}|\b(?:storeAhead|holdWrites)\(`, 'g');
+const SCOPE = new RegExp(String.raw`${REWRITE_CALL.source}|\bstoreAhead\(`, 'g');
 
 /** `inFlight` are rewrites on other branches: they add no edit, but their scopes will run these. */
 export async function findSharedEdits(

@@ -5,7 +5,7 @@ const explicitOnly = (text: string): string => `${text} Only the explicit form r
 /** Every reason for which a codemod leaves a handler or subscriber alone. The ids are stable; `explain <id>` prints the text. */
 export const refusalReasons = {
   'no-outbox':
-    "The service's outbox code is missing or too old. `migration outbox --write` generates it, and `update --write` updates it.",
+    "The service's outbox code is missing, or lacks what the rewrite calls. `migration outbox --write` generates it.",
   'no-delivery-column':
     "The rewrite stores each message's destination in the column `delivery`, which this outbox lacks. `migration outbox --upgrade` adds it.",
   unanswered: 'The rewrite depends on a fact that only you know. Answer the question with `--answer id=value`.',
@@ -19,8 +19,7 @@ export const refusalReasons = {
     'The rewrite needs an edit in a library that it cannot change, or would nest the scopes of packages that share no joined pool. In PHP, the handler does not belong to exactly one service.',
   'client-unknown':
     'The relay needs the client that the handler publishes through, and can neither import nor inject it.',
-  'no-inbox':
-    "The service's inbox code is missing or too old. `migration inbox --write` generates it, and `update --write` updates it.",
+  'no-inbox': "The service's inbox code is missing. `migration inbox --write` generates it.",
   'nothing-to-rewrite': 'No finding of this handler is at the stage that the rewrite starts from.',
   'nothing-to-protect':
     'The rewrite would not protect the event from a crash or from an outage of the broker. The refusal names the line to move, or says that there is no write that a transaction could contain.',
@@ -65,21 +64,8 @@ export const refusalReasons = {
   'message-has-event-id': 'The message already has an `eventId`, or an `occurredAt` that is not a time.',
   'message-shape-unknown':
     "The source does not show the message's type. With `--integration-event`, the message cannot be mapped to a class of primitives. In PHP, a transport's serializer would load the relations of its entities.",
-  'entity-as-message': explicitOnly(
-    'The message is an ORM entity, so the source does not show which fields and relations it has.',
-  ),
-  'message-class': explicitOnly(
-    'The message class has `toJSON`, accessors or private fields, which a copy with an `eventId` would lose.',
-  ),
   'message-changed-behind':
     'The message, or an object in it, is changed after the publish: what is sent could differ from what is stored.',
-  'message-wrapped': explicitOnly(
-    'The message is wrapped in an envelope of the transport, so an `eventId` beside it would be lost.',
-  ),
-  'connection-options':
-    "The broker connection has a 'serializer' or 'defaultPublishOptions' that change each message, and the relay would not apply them.",
-  'destination-varies': explicitOnly('The destination is built at run time, and a message type has one route.'),
-  'no-event-name': explicitOnly('The source shows no name for the event; `--event <name>` gives it one.'),
   'route-conflict':
     'The message type has another route already, or its publishes use clients or destinations that one route cannot cover. A sweep of your own that sends it counts too.',
   'routes-unreadable': '`routes.ts` of the outbox has no object literal `routes` to add the route to.',

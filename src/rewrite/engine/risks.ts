@@ -34,23 +34,6 @@ export function listRisks(questions: readonly Question[] = []): RiskList | undef
   return { id: hashOf(items.map(({ id, value }) => `${id}=${value}`)), items };
 }
 
-/** Returns the ids that `--accept` takes for a list: its own, and the one that releases up to 0.4 printed for it. */
-export function idsOf({ id: own, items }: RiskList): readonly string[] {
-  return [own, hashOf(items.map(({ id, value, text }) => `${id}=${value} ${toHashedText(text)}`))];
-}
-
-/** Returns a risk's text as releases up to 0.4 hashed it: without line numbers, and in their words. */
-function toHashedText(text: string): string {
-  return text
-    .replace(/(?<=\.\w+):\d+| \('harmless' covers .*?\.\)| Or --answer .*/g, '')
-    .replace(/ \(The answer also covers .*\.\)(?= If so: )/, '')
-    .replace('If that answer is wrong, a query', 'A query')
-    .replace('Is a placeholder enough', 'Is a stand-in enough')
-    .replace('left in the outbox. May', 'left for the relay. May')
-    .replace('A stored job that is not sent', 'A job that the relay has not sent')
-    .replace('in order with the publishes. Recovery', 'in order with the legacy sends. The relay');
-}
-
 function hashOf(lines: readonly string[]): string {
   return createHash('sha256').update(lines.toSorted().join('\n')).digest('hex').slice(0, 8);
 }

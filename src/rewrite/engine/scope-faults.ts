@@ -31,8 +31,6 @@ export type FaultCause =
   | 'unjoined-write'
   /** The same, if the code does not show whether that client is joined. */
   | 'unknown-client'
-  /** The last write, or a query after it, is not in the `holdWrites` that `holdsOnly` names. */
-  | 'unmarked-query'
   /** A call that the runtime cannot delay runs while a write is held. */
   | 'call-in-hold'
   /** A message is stored before its write. */
@@ -57,8 +55,6 @@ export type FaultCause =
   | 'other-dispatch'
   /** A rewrite has written the explicit form where it does not fit. The culprit's description says why. */
   | 'unfit-patch'
-  /** On MySQL, a rewrite has put a transaction around a flush, and the runtime is too old to mend a deadlock there. */
-  | 'unmended-deadlock'
   /** A patch by hand needs its row before the commit, and the service has `insertsAtCommit`. */
   | 'early-insert'
   /** An outside call runs in the transaction that a patch has added. Here and below, the culprit's description is a sentence. */
@@ -82,10 +78,10 @@ export interface ScopeFault {
   readonly fix?: string;
 }
 
-/** Names the commands that redo a rewrite, as the rest of a sentence. */
+/** Names the commands that redo a rewrite. */
 export function describeRedo({ name }: Handler): string {
   const rewrite = `${invocation} rewrite ${shellWord(name)}`;
-  return `run '${rewrite} --undo --write', and then '${rewrite} --to dual-publish --write'`;
+  return `Run '${rewrite} --undo --write', and then '${rewrite} --to dual-publish --write'.`;
 }
 
 /** Checks each handler of some findings. An error in one becomes its fault `not-planned`, so that the others go on. */

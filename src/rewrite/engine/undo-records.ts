@@ -65,7 +65,7 @@ export const keptStage = 'kept';
 /** The `stage` of a record for the edits that `--all` makes ahead of several handlers. */
 export const sharedStage = 'shared';
 
-/** The `stage` of a record for the update of an old scope, in which a failed send both threw and was recovered. */
+/** The `stage` of a stored record whose patch added `recover` or `withdraw` to a scope. No rewrite writes it any more. */
 export const outcomeStage = 'one-outcome';
 
 /** The `stage` of a record for a rewrite that added messages to a scope. The first rewrite keeps its own record. */

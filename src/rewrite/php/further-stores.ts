@@ -45,7 +45,7 @@ export function planFurtherStores(
   if (planned.result.kind !== 'edits') return planned;
   const { edits } = planned.result;
   if (!hasDispatch) return { ...planned, result: { ...planned.result, edits: edits.slice(1) } };
-  // A patch of an earlier release has another transaction.
+  // A patch with another transaction than a rewrite would add is left alone.
   const count = (text: string): number => text.split('->wrapInTransaction(').length;
   return count(edits[0]?.text ?? '') === count(file.text) ? planned : null;
 }

@@ -11,7 +11,6 @@ import { recordOutboxOnly } from '../../core/rewrite-record.js';
 import { classNameOf } from '../../frontends/php/names.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
 import { shortName } from '../../ir/php.js';
-import { supports } from '../../outbox-code/api-level.js';
 import type { HandlerFindings } from '../engine/codemod.js';
 import { refuse } from '../engine/refusal.js';
 import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
@@ -21,7 +20,7 @@ import { isThroughPort } from './writing/capture/ports.js';
 import { blocked, readFunction } from './writing/capture/scope.js';
 import { describeSubject, type Plan } from './rules/plan-state.js';
 import { dropsEnvelope, findStores } from './reading/trace/store-calls.js';
-import { canHoldCommits, hasStoredInstances } from './rules/runtime.js';
+import { canHoldCommits, isImplemented } from './rules/implementations.js';
 import { removeDispatch } from './frozen/stored-envelopes.js';
 import { dropImport } from './reading/source/imports.js';
 import { replace } from './reading/source/layout.js';
@@ -50,7 +49,7 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
   const scopes = findOutboxCalls(handler, /^dualPublish$/).filter((node) => storesOnly(plan, { file, node }, findings));
   const dispatches = new Map<PhpNode, readonly Edit[]>();
   const stores = findStores(handler).filter(
-    (node) => nameOf(file, node) === 'store' && dropsEnvelope(node) && hasStoredInstances(plan),
+    (node) => nameOf(file, node) === 'store' && dropsEnvelope(node) && isImplemented(plan, 'storeForRelay'),
   );
   // The findings that neither a scope of this handler nor an explicit `store` covers.
   const uncovered = findings.filter((finding) => {
@@ -77,8 +76,7 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
         'transaction-shape',
         `The dispatch of what ${describe({ file, node: store })} returns was not found. Remove it by hand, with 'alsoSends'.`,
       );
-    const isDefault = canHoldCommits(context) && supports(context.workspace, context.service, 'defaultScope');
-    const planScope = isDefault ? planDefaultScope : planOneTransaction;
+    const planScope = canHoldCommits(context) ? planDefaultScope : planOneTransaction;
     const result = planScope(plan, findings, 'storeOnly');
     return result.kind === 'edits' ? { ...result, followUps: [...followUps, ...plan.verdict.notes] } : result;
   }

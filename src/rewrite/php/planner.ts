@@ -26,11 +26,10 @@ import { isAfterFlush } from './one-transaction/flush-listener.js';
 import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
 import { planOutboxOnly } from './outbox-only.js';
 import { planDefaultScope } from './scope/scope.js';
-import { findPhpScopesWithoutOutcome, planMissingOutcomes } from './scope/released-scopes.js';
 import { recordTransaction, withRecord } from './writing/capture/record.js';
 import { needsOnlyTransaction } from './rules/own-database.js';
 import { idOf, type Plan } from './rules/plan-state.js';
-import { canHoldCommits, explainWhyNoClaim, hasSafeStores } from './rules/runtime.js';
+import { canHoldCommits, explainWhyNoClaim, isImplemented } from './rules/implementations.js';
 import { lacksWorker } from './rules/workers.js';
 import { PhpCode } from './reading/trace/code.js';
 
@@ -45,8 +44,6 @@ const EXPLICIT_CODEMOD = 'symfony-explicit';
 const INBOX_CODEMOD = 'symfony-inbox';
 
 export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
-  if (to === 'dual-publish' && findPhpScopesWithoutOutcome(findings, context).length > 0)
-    return planScopeUpgrade(findings, context);
   if (to === 'dual-publish' && hasPatchByHand(findings, context))
     return {
       codemod: EXPLICIT_CODEMOD,
@@ -127,20 +124,12 @@ function chooseScope(findings: HandlerFindings, to: RewriteStage, context: Codem
   const wantsScope = (context.form ?? context.service.form) === 'captured' || servesCaller(findings, context);
   // Only a scope can withdraw a failed send.
   const needsError = !needsNoOutbox && lacksWorker(new PhpCode(context));
-  if (wantsScope || needsError || !hasSafeStores(planFor(findings[0].handler, context))) return planScope();
+  if (wantsScope || needsError || !isImplemented({ code: new PhpCode(context) }, 'storeForRelay')) return planScope();
   const explicit = planStores();
   if (isRefused(explicit.result)) return planScope();
   if (explicit.result.kind === 'edits' && explicit.result.protection === 'all-writes') return explicit;
   const scope = planScope();
   return isBetter(scope.result, explicit.result, findings) ? scope : explicit;
-}
-
-/** In a default scope that release 0.5 wrote, a failed send both throws and is recovered. This chooses one of the two. */
-function planScopeUpgrade(findings: HandlerFindings, context: CodemodContext): Planned {
-  return {
-    codemod: SCOPE_CODEMOD,
-    result: guarded(() => planMissingOutcomes(planFor(findings[0].handler, context), findings)),
-  };
 }
 
 /**

@@ -24,7 +24,7 @@ import { findFlushObserver } from './reading/trace/observing-bundles.js';
 import { findStores } from './reading/trace/store-calls.js';
 import { needsOnlyTransaction } from './rules/own-database.js';
 import { describeSubject } from './rules/plan-state.js';
-import { hasStoredInstances, refuseAsOutdated } from './rules/runtime.js';
+import { requireMethod } from './rules/implementations.js';
 import { checkGeneratedCode } from './rules/service.js';
 import { findCallsInMiddleware } from './scope/barriers.js';
 import { toHandlerPlan } from './scope/scope.js';
@@ -84,7 +84,7 @@ function findBlockers({ plan, sites }: TaskSubject): readonly Reason[] {
   const { code } = plan;
   const verdict = new Verdict({});
   checkGeneratedCode({ ...plan, verdict }, 'outbox');
-  if (!hasStoredInstances(plan)) refuseAsOutdated({ ...plan, verdict });
+  requireMethod({ ...plan, verdict }, 'storeForRelay');
   // A set-up that one command makes is the first step of the task.
   const canSetUp = findCodeObstacle(code.context.workspace, code.context.service) === null;
   const ofService = verdict.reasons.filter(({ command }) => !canSetUp || command === undefined);

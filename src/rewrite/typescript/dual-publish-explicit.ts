@@ -16,7 +16,6 @@ import { planWithStoredCalls } from './scope/stored-calls.js';
 import { completeHandPatch, needsCompletion } from './explicit/by-hand/completion.js';
 import { planOutboxEvents } from './explicit/dual-publish.js';
 import type { Placement } from './explicit/placement.js';
-import { checkRuntimeLevel } from './explicit/runtime-level.js';
 import { Code } from './reading/code/code.js';
 import { checkPublishCount } from './reading/code/limits.js';
 
@@ -56,7 +55,6 @@ export function planExplicitForm(findings: HandlerFindings, context: CodemodCont
 
 export function checkRuntime(code: Code, isByHand: boolean): void {
   const { workspace, service, advise } = code.context;
-  checkRuntimeLevel(code, 'explicitForm', "'outboxEvent'");
   // MikroORM 7 can be registered, but not joined.
   const needsNoJoin = isByHand || !canJoin(workspace, service);
   if (code.isJoined || (needsNoJoin && hasDatabase(workspace, service))) return;

@@ -2,13 +2,12 @@
  * The codemod that takes a handler to dual-publish by wrapping its code in `withOutbox(…)`. This file only chooses
  * between the two kinds of scope:
  * - A default scope (`scope/`) is the default. It holds only the last write, and rolls nothing back.
- * - One transaction (`one-transaction/`) holds all writes. It is used if the service's pool is not joined or its
- *   runtime is too old, if the message precedes every write, or if the user has asked for it with an answer such as
+ * - One transaction (`one-transaction/`) holds all writes. It is used if the service's pool is not joined, if
+ *   the message precedes every write, or if the user has asked for it with an answer such as
  *   `gap=close`.
  */
 import type { CodemodResult, Question, Reason } from '../../core/outcome.js';
 import type { FunctionNode } from '../../editing/ast.js';
-import { supports } from '../../outbox-code/api-level.js';
 import { adviseRegistration, choosePoolCall, isHookless } from '../../outbox-code/node/join.js';
 import { hasDatabase } from '../../workspace/joins.js';
 import type { HandlerCodemod, CodemodContext, HandlerFindings } from '../engine/codemod.js';
@@ -54,8 +53,9 @@ function chooseScope(findings: HandlerFindings, context: CodemodContext): Codemo
   checkPublishCount(findings);
   const code = new Code(context, true);
   const fn = code.functionAt(findings[0].handler.span);
-  if (fn === null || !hasDefaultScopes(code)) {
-    const result = withNote(planOneTransaction(findings, context), adviseUpdate(code));
+  if (fn === null || !code.isJoined) {
+    const planned = planOneTransaction(findings, context);
+    const result = code.isJoined ? planned : withNote(planned, adviseJoining(code));
     return withServiceObstacle(code, findings, result);
   }
   guardAbsentWrites(code, fn, findings);
@@ -94,10 +94,6 @@ function planWithCallbacks(code: Code, fn: FunctionNode, findings: HandlerFindin
   return countProtected(result, findings) > count ? result : usual;
 }
 
-function hasDefaultScopes({ isJoined, context }: Code): boolean {
-  return isJoined && supports(context.workspace, context.service, 'defaultScope');
-}
-
 /**
  * Returns the id under which this handler's gap is answered: its own, or the plain `gap` that answers for all handlers.
  */
@@ -117,14 +113,12 @@ function hasOneTransactionAnswer(answers: Readonly<Record<string, string>>): boo
   return Object.entries(answers).some(([id, value]) => ONE_TRANSACTION_ANSWER.test(`${kindOf(id)}=${value}`));
 }
 
-function adviseUpdate({ isJoined, context: { workspace, service } }: Code): string {
-  const needsRelay = isJoined ? '' : ', and only a relay sends its event after a crash';
-  if (!isJoined && isHookless(workspace, service) && !hasDatabase(workspace, service))
-    return `This scope is one transaction, which an error rolls back${needsRelay}. For a patch that keeps today's commits, first pass the pool to 'registerDatabase' of '${service.outbox}' where it is made.`;
-  const step = isJoined
-    ? "run 'outboxify update --write' first"
-    : "join the pool first: 'outboxify update --join --write' does that, or says how";
-  return `This scope is one transaction, which an error rolls back${needsRelay}. For a scope that keeps today's commits, ${step}.`;
+function adviseJoining({ context: { workspace, service } }: Code): string {
+  const kind =
+    'This scope is one transaction, which an error rolls back, and only a relay sends its event after a crash.';
+  return isHookless(workspace, service) && !hasDatabase(workspace, service)
+    ? `${kind} For a patch that keeps today's commits, first pass the pool to 'registerDatabase' of '${service.outbox}' where it is made.`
+    : `${kind} For a scope that keeps today's commits, join the pool first: 'outboxify update --join --write' does that, or says how.`;
 }
 
 /** Without a pool, only a scope of one transaction can be written. What stands in its way is then not the first obstacle. */

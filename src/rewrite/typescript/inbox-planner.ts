@@ -3,7 +3,6 @@ import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import { subscriberSubject } from '../../core/subject.js';
-import { supports } from '../../outbox-code/api-level.js';
 import { hasOldTypeorm } from '../../outbox-code/node/old-typeorm.js';
 import { hasDatabase } from '../../workspace/joins.js';
 import type { CodemodContext, Planned, SubscriberCodemod } from '../engine/codemod.js';
@@ -88,11 +87,10 @@ const HOLDS_CONNECTION =
   'This inbox is one transaction around all of the work, which holds a connection meanwhile and rolls back after an error.';
 
 /** Returns why the service's runtime cannot claim a message, or null if it can. */
-function explainWhyNoClaim({ context: { workspace, service, advise } }: Code): string | null {
+function explainWhyNoClaim({ context: { workspace, service } }: Code): string | null {
   if (!hasDatabase(workspace, service))
     return 'A claim would leave the work as it is, but needs a registered database.';
-  if (supports(workspace, service, 'claims')) return null;
-  return advise('update', 'A claim would leave the work as it is, but needs a newer runtime.').message;
+  return null;
 }
 
 /** What keeps a whole worker from one transaction may concern only one of its branches. */

@@ -6,7 +6,6 @@
 import { isStorable, type Finding } from '../../core/finding.js';
 import { isWithin } from '../../core/place.js';
 import type { FunctionNode } from '../../editing/ast.js';
-import { supports } from '../../outbox-code/api-level.js';
 import type { CodemodContext, HandlerFindings, Planned } from '../engine/codemod.js';
 import { planAfterEdits } from '../engine/publish-first.js';
 import { countProtected, isMove, isRefused } from '../engine/results.js';
@@ -27,9 +26,9 @@ interface Listener extends ListenerSplit {
 /** Returns the result of `plan`, with stored listeners if they protect more. */
 export function planWithStoredListeners(findings: HandlerFindings, context: CodemodContext, plan: Plan): Planned {
   const usual = plan(findings, context);
-  const { answers, workspace, service } = context;
+  const { answers } = context;
   const count = countProtected(usual.result, findings);
-  if (count === findings.length || isMove(usual.result) || !supports(workspace, service, 'storedCalls')) return usual;
+  if (count === findings.length || isMove(usual.result)) return usual;
   const code = new Code(context, true);
   const listeners = listListeners(code, findings).filter(({ id }) => answers[id] !== 'no');
   const isAnswered = listeners.every(({ id }) => answers[id] === 'yes');

@@ -10,7 +10,6 @@ export function linkHandlers(engine) {
     engine.heldRows[name] = (id, ...rest) => owners.get(id)?.replica.host.heldRows[name](id, ...rest);
   engine.registerRecovery({
     closeRows: null,
-    onHold: () => undefined,
     findBacklog(rows) {
       const { replica, onAsk, onDecision } = owners.get(rows[0].id);
       const markUnsent = (_, unsent) => replica.store.markUnsent(unsent);

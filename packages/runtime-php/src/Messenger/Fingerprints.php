@@ -67,7 +67,7 @@ final class Fingerprints implements EventSubscriberInterface
         $decoded = self::hash($content ?? ContentHash::of($message), $queue, $handler);
         $hasBody = null !== $this->body && $this->receivedIds->isFromWorker($message);
 
-        // Release 0.9.0 reads only the last hash.
+        // A row that release 0.9.0 stored has only the last hash.
         return $hasBody ? self::hash($this->body, $queue, $handler) . "#$decoded" : $decoded;
     }
 

@@ -13,7 +13,7 @@ use Symfony\Component\Messenger\Stamp\RedeliveryStamp;
 /** @internal sends a copy that meets a claim back to its transport, without using up one of its retries */
 final class PutOffCopies implements EventSubscriberInterface
 {
-    /** Workers of earlier releases end their error with the same words. */
+    /** Queued messages carry these words in their error, so they must stay. */
     private const ENDING = 'This copy is put off.';
 
     public static function getSubscribedEvents(): array

@@ -72,8 +72,7 @@ final class RecoverableSends
 
     private function isRecoverable(QuietPublish $publish): bool
     {
-        // A project of an earlier release has that class only with recovery or a relay.
-        if (!class_exists(Publisher::class) || RecoveryMode::isOff($this->kernel?->getEnvironment())) {
+        if (RecoveryMode::isOff($this->kernel?->getEnvironment())) {
             return false;
         }
         if ([] === $publish->rowIds || !$publish->isStored()) {

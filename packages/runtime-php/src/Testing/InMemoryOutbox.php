@@ -112,10 +112,7 @@ final class InMemoryOutbox implements OutboxInterface
     /** The record tells `outboxify prove` that the handler ran against mocks. */
     private static function run(array $messageClasses, callable $work): mixed
     {
-        // A rewrite may add this class to a runtime of an earlier release.
-        return class_exists(Tracer::class)
-            ? (new Tracer())->record($messageClasses, (new ScopeSwitch())->isOff($messageClasses), $work)
-            : $work();
+        return (new Tracer())->record($messageClasses, (new ScopeSwitch())->isOff($messageClasses), $work);
     }
 
     /** The call names only the port's type. The test gave its double to the caller, as a property or an argument. */

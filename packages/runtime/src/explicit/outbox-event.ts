@@ -209,7 +209,7 @@ class Event<Result> implements OutboxEvent<Result> {
     const stores = this.phase === 'stored' ? this.pending.splice(0) : [];
     if (stores.length === 0 || this.pool === null) return;
     // As in `send`, the rows may not have committed yet. An error of a caller's scope is left for its code.
-    await findQuiet(openFrame()?.scope)?.flush?.().catch(ignore);
+    await findQuiet(openFrame()?.scope)?.flush().catch(ignore);
     if (this.attempt?.state === 'open') await insertRemembered(this.attempt)?.catch(ignore);
     await discardStores(stores, this.pool);
   }

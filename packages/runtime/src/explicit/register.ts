@@ -133,4 +133,4 @@ function findRegistered(mayConnect = false): readonly Pool[] {
   });
 }
 
-findPreload()?.joinOwnDatabases?.((database) => recognize(database) && registerDatabase(database));
+findPreload()?.joinOwnDatabases((database) => recognize(database) && registerDatabase(database));

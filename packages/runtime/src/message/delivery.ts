@@ -67,7 +67,7 @@ export interface Delivery {
   readonly keyOrder?: readonly (readonly string[])[];
   /** The request's trace context and baggage, as OpenTelemetry's propagators write them. */
   readonly trace?: Readonly<Record<string, string>>;
-  /** The output of a Nest client's custom serializer. `payload` has its input, which earlier releases send. */
+  /** The output of a Nest client's custom serializer. `payload` has its input. */
   readonly serialized?: object;
   /** For a client that serializes the body itself: set if it was given a string or a Buffer, not a value to write as JSON. */
   readonly given?: 'string' | 'buffer';

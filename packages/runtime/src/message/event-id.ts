@@ -12,7 +12,7 @@ interface EventIds {
   copies?: number;
 }
 
-/** How the running scope sends. Older runtimes do not provide this. */
+/** How the running scope sends. */
 interface Sending {
   readonly isQuiet: boolean;
   /** Whether the caller gets the broker's real response instead of a placeholder. */

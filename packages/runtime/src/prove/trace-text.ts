@@ -17,11 +17,6 @@ export function readOrigin(stack: Error): Origin {
   return readStack(stack).find(isInApplication) ?? { site: '', caller: '' };
 }
 
-/** @public Release 0.9.0 exports it. */
-export function findCachedOrigin(below: (...args: never[]) => unknown): Origin {
-  return findOrigin(below);
-}
-
 /** Returns the application's places in a stack, innermost first, without the callers of its scope. */
 export function listSitesInScope(stack: Error): string[] {
   const all = readStack(stack);

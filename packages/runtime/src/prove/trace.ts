@@ -77,8 +77,8 @@ interface Preload {
   adapt<Publish>(publish: Publish): Publish & { readonly marks: Step };
   /** True while it loads a mocked module's original. That time must not count as the handler being idle. */
   isLoading(): boolean;
-  /** Passes the databases that a test makes itself to a function. The preload of an older release lacks it. */
-  joinOwnDatabases?(joinPool: (database: unknown) => unknown): void;
+  /** Passes the databases that a test makes itself to a function. */
+  joinOwnDatabases(joinPool: (database: unknown) => unknown): void;
 }
 
 export function findPreload(): Preload | undefined {

@@ -61,9 +61,7 @@ function createDecorator(called: (...args: never[]) => unknown, getOptions: () =
     const owner = typeof target === 'function' ? target : target.constructor;
     const origin = { site, caller: `${owner.name}.${String(key)}` };
     const scoped: AsyncMethod = async function (this: unknown, ...args) {
-      // This file may be added to an older copy, whose `withOutbox` declares fewer protections.
-      const given = getOptions() as ScopeOptions & { readonly protection?: 'gap' };
-      const options = { ...given, origin };
+      const options = { ...getOptions(), origin };
       return await withOutbox(options, () => method.apply(this, args));
     };
     Object.defineProperties(scoped, { name: { value: method.name }, length: { value: method.length } });

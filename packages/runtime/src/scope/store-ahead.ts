@@ -64,7 +64,7 @@ export function addAhead(quiet: Quiet, message: QuietMessage, called: Promise<vo
     caller: { ...caller, resolve, reject },
   });
   void called
-    .then(() => quiet.flush?.())
+    .then(() => quiet.flush())
     .then(() => {
       hasGoneOn = true;
       return next();

@@ -109,8 +109,7 @@ function countConditionalCommit(scope: string, reason: EarlyReason): void {
   addToCounter('outbox_conditional_commits_total', help, { scope, reason }, 1);
 }
 
-/** @public Release 0.9.0 exports it. */
-export function countSlowHold(scope: string): void {
+function countSlowHold(scope: string): void {
   const help = "Holds whose handler's output left without a commit, because that was slow or had failed.";
   addToCounter('outbox_slow_holds_total', help, { scope }, 1);
 }
@@ -126,13 +125,6 @@ export function reportEscapedOutput(scope: string): void {
 export function reportRolledBack(scope: string): void {
   log.error(
     `a message of '${scope}' is not sent, because its write is lost: a statement of its transaction failed, so PostgreSQL answered the COMMIT with a rollback. Look for code that catches that error and goes on.`,
-  );
-}
-
-export function reportMissingUpdate(): void {
-  if (!isDue('missing-update', Infinity)) return;
-  log.warn(
-    "this service was set up for release 0.9, whose patches are not safe to hold a write on this runtime. Events are still stored and recovered, but a crash between a write and its publish loses one. Run 'outboxify update --write'.",
   );
 }
 

@@ -3,7 +3,7 @@ export const earlyCommits: Readonly<Record<string, string>> = {
   clock:
     'A statement read the current time, which does not advance within a transaction. On PostgreSQL, use clock_timestamp().',
   connection: "The work also used a connection or transaction that is not the scope's own.",
-  contention: "Only in the runtime of 0.5.0: a statement had to wait for another transaction's lock.",
+  contention: "Only in rows that release 0.5.0 stored: a statement had to wait for another transaction's lock.",
   'earlier-message':
     'An earlier message committed the write, before this one was published. List it in the option defer, or publish both in the same tick.',
   idle: "The scope sent no statement for too long. Raise 'idleMs' if it waits for a timer, a file or a call in 'harmless'.",
@@ -14,7 +14,7 @@ export const earlyCommits: Readonly<Record<string, string>> = {
     "The scope's transaction had too many reads after its write: over 100, or parallel ones that waited half a second. Read before the write.",
   lock: "The work used a lock of the database's session. Take it around the scope.",
   'not-held':
-    "The scope let the write commit by itself, as its option 'holds', 'holdsOnly' or 'hold' asks, or for a flush listener.",
+    "The scope let the write commit by itself, as its option 'holds' or 'hold' asks, or for a flush listener.",
   output:
     'The handler waited for an outside call after its write, and that call must follow the commit. Publish before it, or do not await it.',
   'outside-call': "The work called 'commitSoFar' or ran an 'afterCommit' hook of Sequelize, and no write followed.",

@@ -86,7 +86,7 @@ export const notices: Readonly<Record<string, string>> = {
   'publisher-missing': "A route has no publisher, so the relay does not start. Run 'outboxify relay --write'.",
   recovery: 'Says whether the service itself sends stored events whose send was not confirmed, or purges its inbox.',
   'recovery-alert':
-    "Requests succeed while the broker is down, so alert on the age of the oldest pending row. On Node, 'outboxify recovery --with monitoring' writes the rules.",
+    "Requests succeed while the broker is down, so alert on the age of the oldest pending row. On Node, 'outboxify migration outbox --with monitoring' writes the rules.",
   'recovery-in-workers':
     "Recovery runs in your Messenger workers. Without a worker, run 'bin/console app:outbox:dispatch'.",
   'register-entity': "The ORM's configuration lists its entities, and could not be edited. Add the new entity there.",

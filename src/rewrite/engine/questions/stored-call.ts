@@ -16,8 +16,6 @@ export interface StoredCallFacts {
   readonly writes: readonly string[];
   /** Describes the code in it that was not followed. */
   readonly unfollowed: readonly string[];
-  /** The runtime restores the class of an argument. */
-  readonly takesInstances: boolean;
   /** The runtime sees the answer of the client inside. */
   readonly isWatched: boolean;
   readonly hasFallback: boolean;
@@ -37,7 +35,7 @@ export function storedCallQuestion(id: string, facts: StoredCallFacts): Decision
     removals.length > 0 ? 'It removes or replaces something, so a late run can undo a later request.' : '',
     facts.mayRemember ? 'It may depend on state that it changes, so a repeat may send something else.' : '',
     unfollowed.length > 0 ? `Not followed: ${listCalls(unfollowed)}.` : '',
-    `${facts.takesInstances ? 'May' : 'Are its arguments plain data, and may'} it run twice, late, and outside the request?`,
+    'May it run twice, late, and outside the request?',
   ];
   return {
     id,

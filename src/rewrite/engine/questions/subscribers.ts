@@ -15,7 +15,7 @@ export function phpEffectText(name: string): string {
 
 export function sharedMethodQuestion(method: string): Wording {
   return {
-    text: `Several classes or services share ${method}, and with it one name in the inbox. Does Messenger itself call each of them, with a runtime newer than 0.8.0? If not, give each a method of its own.`,
+    text: `Several classes or services share ${method}, and with it one name in the inbox. Does Messenger itself call each of them? If not, give each a method of its own.`,
     choices: [
       {
         value: 'yes',

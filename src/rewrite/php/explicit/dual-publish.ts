@@ -10,7 +10,6 @@ import type { CodemodResult, Protection } from '../../../core/outcome.js';
 import { weakestOf } from '../../../core/protection.js';
 import { recordMessage } from '../../../core/rewrite-record.js';
 import { sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { refuse } from '../../engine/refusal.js';
 import { findRowWrites, isUnresolved } from '../scope/barriers.js';
@@ -21,7 +20,6 @@ import { Imports } from '../reading/source/imports.js';
 import { cite, contains, describe, nameOf, type Located } from '../reading/source/nodes.js';
 import { classAround } from '../reading/source/project.js';
 import { anchorOf, findOutboxCalls, isInInbox } from '../reading/trace/regions.js';
-import { hasOwnMiddleware } from '../reading/trace/routing.js';
 import { feedsPublish, isSameUnit, isWrite, mayPrecede, rootOf, type TraceStep } from '../reading/trace/steps.js';
 import { checkFlushingCallers, findOuterTransactions, hasCallerWithTransaction } from '../rules/callers.js';
 import { checkCallbacks } from '../rules/callbacks.js';
@@ -32,7 +30,7 @@ import { checkLockedValue } from '../rules/locked-values.js';
 import { checkSecondLevelCache } from '../rules/outlived-rollbacks.js';
 import { needsOnlyTransaction, OWN_DATABASE_NEEDS_NO_RELAY } from '../rules/own-database.js';
 import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
-import { hasStoredInstances, refuseAsOutdated } from '../rules/runtime.js';
+import { requireMethod } from '../rules/implementations.js';
 import { checkLaterChange } from '../rules/sends.js';
 import { checkGeneratedCode } from '../rules/service.js';
 import { findSender, withRecord } from '../writing/capture/record.js';
@@ -86,8 +84,7 @@ export function planExplicit(state: Plan, findings: HandlerFindings, keepsWork =
     owner !== null && findConstructions(code.project, owner, nameOf(handler.file, handler.node)).length > 0;
   const injector = new Injector(plan, handler);
   const writer = toWriter(plan, handler, injector.use('Outbox'));
-  if (writer.usesEnvelopes && !dispatches.every((each) => takesEnvelope(plan, each) && !hasOuter))
-    refuseAsOutdated(plan);
+  requireMethod(plan, 'storeForRelay');
   const edits = isHeld
     ? dispatches.flatMap((each) => storeInPlace(writer, each))
     : runs.flatMap((run) => enclose(plan, writer, run, splitRun(writer, run), isMocked));
@@ -124,19 +121,7 @@ function toWriter(plan: ScopePlan, { file, node }: Located, outbox: string): Wri
         .match(/[$'"]\w+/g)
         ?.map((each) => `$${each.slice(1)}`),
     ),
-    usesEnvelopes: !hasStoredInstances(plan),
-    hasAlsoSends: supports(code.context.workspace, code.context.service, 'sendNotes'),
   };
-}
-
-/** An earlier runtime's `store` goes past the middleware, and only the bus itself takes its envelope. */
-function takesEnvelope({ code }: ScopePlan, { publish, bus, findings }: Dispatch): boolean {
-  return (
-    publish.frame.caller === null &&
-    !findings.some(needsOnlyTransaction) &&
-    !hasStamp(publish) &&
-    !hasOwnMiddleware(code, bus ?? code.settings.messenger.defaultBus)
-  );
 }
 
 function isPostponed({ publish, isPostponedByWrapper }: Dispatch): boolean {

@@ -29,7 +29,7 @@ import { rootOf } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
 import { withoutEnvelope } from '../reading/trace/types.js';
 import { hasCallerWithTransaction, methodAround } from '../rules/callers.js';
-import { hasStoredInstances } from '../rules/runtime.js';
+import { isImplemented } from '../rules/implementations.js';
 import type { Plan } from '../rules/plan-state.js';
 import { dropsEnvelope, findStores } from '../reading/trace/store-calls.js';
 import { findDispatchMistakes } from './by-hand/dispatch-mistakes.js';
@@ -178,6 +178,6 @@ function findDispatchWithoutId(
   };
   const isFresh = (each: PhpNode): boolean =>
     isMade(each) && (each.type !== 'member_call_expression' || /^with/.test(nameOf(file, each)));
-  const isKnown = hasStoredInstances({ code }) && !isFresh(messageOf(node));
+  const isKnown = isImplemented({ code }, 'storeForRelay') && !isFresh(messageOf(node));
   return isKnown && !dispatches.every(isOther) ? undefined : dispatches[0];
 }

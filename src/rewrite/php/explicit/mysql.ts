@@ -5,7 +5,7 @@ import { describe } from '../reading/source/nodes.js';
 import type { PhpCode } from '../reading/trace/code.js';
 import { isWrite, mayPrecede, type TraceStep } from '../reading/trace/steps.js';
 import type { ScopePlan } from '../rules/plan-state.js';
-import { canHoldCommits } from '../rules/runtime.js';
+import { canHoldCommits } from '../rules/implementations.js';
 import type { Dispatch } from './dispatches.js';
 
 export const MYSQL_RISK =

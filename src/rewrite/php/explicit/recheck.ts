@@ -1,7 +1,6 @@
 /** Checks the handlers that were rewritten to the explicit form, against today's code and today's rules. */
 import type { Handler } from '../../../core/finding.js';
 import { fieldOf, lineOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { hasSymfonyCode } from '../../../outbox-code/common/php-application.js';
 import { contextFor, type RewriteInput } from '../../engine/context.js';
 import type { FaultCause, ScopeFault } from '../../engine/scope-faults.js';
@@ -24,7 +23,7 @@ import { findFlushObserver } from '../reading/trace/observing-bundles.js';
 import { findOutboxCalls } from '../reading/trace/regions.js';
 import { levelsOf, type Level, type TraceStep } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
-import { canHoldCommits } from '../rules/runtime.js';
+import { canHoldCommits } from '../rules/implementations.js';
 import { findVarying } from './dispatches.js';
 import { breaksAfterDeadlock, findInsertIdReader, MYSQL_RISK } from './mysql.js';
 import { findEarlyFailure, findEarlyListenersCall, staysInProcess } from './surroundings.js';
@@ -81,10 +80,11 @@ export function recheckExplicitForm(
   if (load !== undefined)
     return toFault('unfit-patch', transaction, `${describe(load)} misses the rows of concurrent transactions.`);
   const needsScope = code.isOnMysql && store !== undefined && form !== 'explicit' && canHoldCommits(code.context);
-  return [
-    ...toFault('unfit-patch', transaction, describeUnfitTransaction(code, opener) ?? (needsScope ? MYSQL_RISK : null)),
-    ...toFault('unmended-deadlock', transaction, needsUpdate(code, opener) ? describe(opener) : null),
-  ];
+  return toFault(
+    'unfit-patch',
+    transaction,
+    describeUnfitTransaction(code, opener) ?? (needsScope ? MYSQL_RISK : null),
+  );
 }
 
 function describeUnfitStamps({ file, node }: Located, dispatches: readonly PhpNode[]): string | null {
@@ -117,11 +117,4 @@ function describeUnfitTransaction(code: PhpCode, { file, node }: Located): strin
   const failure = nameOf(file, node) === 'wrapInTransaction' ? findEarlyFailure(code) : undefined;
   if (failure === undefined) return null;
   return `If ${describe(failure)} fails the flush before it writes, its 'wrapInTransaction' closes the entity manager.`;
-}
-
-/** The outbox's own `transactional` turns savepoints on, whatever the connection's setting. */
-function needsUpdate(code: PhpCode, { file, node }: Located): boolean {
-  const { workspace, service } = code.context;
-  const isOfOutbox = code.isOnMysql && /outbox/i.test(sourceOf(file, fieldOf(node, 'object')));
-  return (isOfOutbox || breaksAfterDeadlock(code)) && !supports(workspace, service, 'phpDeadlocks');
 }

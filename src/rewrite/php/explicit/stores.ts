@@ -39,9 +39,6 @@ export interface Writer {
   readonly outbox: string;
   /** The variables that are in use, with the `$`. */
   readonly names: Set<string>;
-  /** An earlier runtime knows a stored message only by the envelope that `store` returns. */
-  readonly usesEnvelopes: boolean;
-  readonly hasAlsoSends: boolean;
 }
 
 export interface Split {
@@ -103,13 +100,8 @@ class Splitter implements Split {
     const { message, statement, isList, stamps } = dispatch;
     const [value = '', ...more] = this.linesOf(statement, message);
     const text = [value, ...more].join('\n');
-    const isKept = this.isStable(message) && !this.writer.usesEnvelopes && (!isList || this.isArray(message));
+    const isKept = this.isStable(message) && (!isList || this.isArray(message));
     const name = isKept ? text : this.addVariable(dispatch, isList ? 'array' : undefined);
-    if (this.writer.usesEnvelopes) {
-      this.stores.push(...`${name} = ${this.store(dispatch, text)};`.split('\n'));
-      this.edits.push(replace(file, { start: message.start, end: (stamps ?? message).end }, name));
-      return;
-    }
     if (!isKept)
       this.stores.push(...`${name} = ${isList && !this.isArray(message) ? `[...${text}]` : text};`.split('\n'));
     if (!isKept) this.edits.push(this.replaceMessage(dispatch, name));
@@ -126,11 +118,7 @@ class Splitter implements Split {
     const locals = findAll([statement], isSet).map((each) => sourceOf(file, each));
     const isInLoop = dispatches.some((each) => ancestorsOf(each.call, statement.parent).some(isLoop));
     const callWith = (each: Dispatch, name: string): string =>
-      this.linesOf(each.statement, each.statement, [
-        this.writer.usesEnvelopes
-          ? replace(file, { start: each.message.start, end: (each.stamps ?? each.message).end }, name)
-          : this.replaceMessage(each, name),
-      ]).join('\n');
+      this.linesOf(each.statement, each.statement, [this.replaceMessage(each, name)]).join('\n');
     const odd = dispatches.find(
       (each) =>
         each.isList ||
@@ -142,17 +130,18 @@ class Splitter implements Split {
         'transaction-shape',
         `${describe({ file, node: odd.call })} cannot be repeated outside its loop or branch.`,
       );
-    const { usesEnvelopes } = this.writer;
-    const list = isInLoop ? this.takeName(usesEnvelopes ? 'envelopes' : 'messages') : null;
+    const list = isInLoop ? this.takeName('messages') : null;
     if (list !== null) this.added.set(list, 'array');
-    const item = list === null ? null : this.takeName(usesEnvelopes ? 'envelope' : 'message');
+    const item = list === null ? null : this.takeName('message');
     const names = dispatches.map((each) => item ?? this.addVariable(each, ''));
     const inner = dispatches.map((each, at) => {
       const [name = '', indent] = [names[at], indentAt(file.text, each.statement.start)];
       const text = this.linesOf(each.statement, each.message).join('\n');
-      const lines = usesEnvelopes
-        ? [`${list === null ? name : `${list}[]`} = ${this.store(each, text)};`]
-        : [`${name} = ${text};`, `${this.store(each, name)};`, ...(list === null ? [] : [`${list}[] = ${name};`])];
+      const lines = [
+        `${name} = ${text};`,
+        `${this.store(each, name)};`,
+        ...(list === null ? [] : [`${list}[] = ${name};`]),
+      ];
       return replace(file, each.statement, lines.join('\n').replaceAll('\n', `\n${indent}`));
     });
     this.stores.push(...(list === null ? names.map((name) => `${name} = null;`) : [`${list} = [];`]));
@@ -176,7 +165,7 @@ class Splitter implements Split {
       statementsOf(body).length === 1 &&
       dispatch.statement.parent === body &&
       sourceOf(file, item) === sourceOf(file, dispatch.message);
-    if (!isPlain || dispatch.isList || this.writer.usesEnvelopes || !this.isArray(list)) return false;
+    if (!isPlain || dispatch.isList || !this.isArray(list)) return false;
     const name = this.isStable(list) ? sourceOf(file, list) : this.takeName('events');
     if (!this.isStable(list)) {
       this.added.set(name, 'array');
@@ -189,13 +178,13 @@ class Splitter implements Split {
   }
 
   private store({ stamps, statement, isPostponedByWrapper, bus }: Dispatch, message: string): string {
-    const { outbox, imports, hasAlsoSends } = this.writer;
+    const { outbox, imports } = this.writer;
     const all = [
       message,
       ...(stamps === undefined ? [] : [this.linesOf(statement, stamps).join('\n')]),
       ...(isPostponedByWrapper ? [`[new ${imports.nameFor(POSTPONING_STAMP)}()]`] : []),
       ...(bus === null ? [] : [`bus: ${quote(bus)}`]),
-      ...(hasAlsoSends ? ['alsoSends: true'] : []),
+      'alsoSends: true',
     ];
     return `${outbox}->store(${all.join(', ')})`;
   }
@@ -248,8 +237,8 @@ class Splitter implements Split {
       created === null
         ? 'message'
         : shortName(created).replace(/^[A-Z]+(?![a-z])|^[A-Z]/, (head) => head.toLowerCase());
-    const name = this.takeName(this.writer.usesEnvelopes ? 'envelope' : isList ? 'events' : own);
-    const written = created === null || this.writer.usesEnvelopes ? '' : sourceOf(this.file, message.children[0]);
+    const name = this.takeName(isList ? 'events' : own);
+    const written = created === null ? '' : sourceOf(this.file, message.children[0]);
     this.added.set(name, type ?? written);
     return name;
   }

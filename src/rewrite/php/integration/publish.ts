@@ -4,9 +4,7 @@ import { note, type GivenNote } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { childOfType } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
-import { supports } from '../../../outbox-code/api-level.js';
-import { readClass } from '../../../outbox-code/common/php-layout.js';
-import { predatesFingerprints, renderSymfonyIntegration } from '../../../outbox-code/symfony/place.js';
+import { renderSymfonyIntegration } from '../../../outbox-code/symfony/place.js';
 import { isInFolder, joinPath } from '../../../workspace/paths.js';
 import { IS_PUBLISHED, readMappings } from '../../../workspace/symfony-mappings.js';
 import type { CodemodContext, HandlerFindings, Planned } from '../../engine/codemod.js';
@@ -36,7 +34,6 @@ function addIntegrationEvents(plan: Plan, findings: HandlerFindings, result: Cod
   const { code, verdict } = plan;
   const { workspace, service } = code.context;
   const messages = messagesOf(plan, findings);
-  guardGeneratedCode(code.context);
   const mappings = readMappings(workspace, service.outbox).filter(({ message }) => messages.includes(message));
   const added = messages.filter((name) => !mappings.some(({ message }) => message === name));
   const classes = added.flatMap((message) => renderIntegrationEvent(code, message));
@@ -121,18 +118,6 @@ function messagesOf(plan: Plan, findings: HandlerFindings): readonly string[] {
       `The class of what ${describeSubject(plan)} dispatches is not known. Declare its type.`,
     );
   return [...new Set(names)];
-}
-
-function guardGeneratedCode({ workspace, service, advise }: CodemodContext): void {
-  const fitsLocator =
-    readClass(workspace, service, 'Integration/MappingHandlersLocator.php') !== null ||
-    !predatesFingerprints({ workspace, service });
-  if (
-    readClass(workspace, service, 'Routing/Whitelist.php') === null ||
-    !fitsLocator ||
-    !supports(workspace, service, 'phpIntegrationEvents')
-  )
-    refuse('no-outbox', advise('update', `The code in '${service.outbox}' is too old for integration events.`));
 }
 
 /** Asks if other code may expect the old class. Only the handlers of this service get the message converted back. */

@@ -12,7 +12,6 @@ import { toDeadlockQuestion } from '../../engine/questions/concurrency.js';
 import { SENT_AFTER_CALLERS_TRANSACTION } from '../writing/capture/scope.js';
 import { markBeforeCommit } from '../writing/edits/before-commit.js';
 import { ask, type Plan, type ScopePlan } from '../rules/plan-state.js';
-import { requireGenerated } from '../rules/runtime.js';
 import type { Imports } from '../reading/source/imports.js';
 import { bodyOf, contains, describe, nameOf, type Located } from '../reading/source/nodes.js';
 import { toRegion } from '../reading/source/region.js';
@@ -103,6 +102,5 @@ export function markListener(plan: Plan, { file, node }: Located, imports: Impor
       'hook',
       `'${plan.subject.name}' (${file.path}) listens to 'postFlush'. Give the method that name, and run this again.`,
     );
-  else requireGenerated(plan, 'BeforeCommit.php');
   return markBeforeCommit(plan.code, { file, node }, imports);
 }

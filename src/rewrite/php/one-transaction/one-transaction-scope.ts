@@ -25,7 +25,6 @@ import { checkFlushingCallers, findOuterTransactions } from '../rules/callers.js
 import { checkFlushAfterScope } from '../rules/late-flushes.js';
 import { needsOnlyTransaction, ONE_TRANSACTION, OWN_DATABASE } from '../rules/own-database.js';
 import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
-import { hasCurrentScopes, requireGenerated } from '../rules/runtime.js';
 import { checkGeneratedCode } from '../rules/service.js';
 import { checkMovedSend } from '../rules/workers.js';
 import { closureHead, planCaptures, wrapRegion } from '../reading/source/closure.js';
@@ -71,7 +70,6 @@ export function planOneTransaction(
       verdict,
     );
     const { wrapper, edits } = renderScope({ ...scope, method }, injector, imports);
-    if (scope.messages.length === 0 && verdict.reasons.length === 0) requireGenerated(plan, 'Outbox.php');
     return {
       scope,
       edits: [
@@ -117,8 +115,7 @@ function planRegions(plan: Plan, handler: Located, findings: HandlerFindings): r
   }
   const plans = findRegions(plan.code, handler, findings)?.map((region) => ({
     ...toScopePlan(plan, handler, region, findings),
-    // Older generated code can only commit or roll back as a whole.
-    partial: hasCurrentScopes(plan) ? { points: [], deferrals: [], keeps: false } : undefined,
+    partial: { points: [], deferrals: [], keeps: false },
   }));
   if (plans === undefined) return null;
   checkFlushingCallers(plan, handler);

@@ -31,7 +31,7 @@ function wiringOf({ settings, context }: PhpCode): WiringPlan {
 /** Refuses if a kernel could no longer compile its container once the class depends on the generated service. */
 export function checkKernelWiring(plan: Plan, role: 'outbox' | 'inbox'): void {
   const { workspace, service, answers } = plan.code.context;
-  // Earlier releases asked whether the project was wired by hand. That answer still holds.
+  // A stored answer may say that the project is wired by hand, although no rewrite asks that any more.
   if (answers[questionId('wiring', service.name)] === 'yes') return;
   const { kernels, files, changes, problems } = wiringOf(plan.code);
   const code = role === 'outbox' ? 'no-outbox' : 'no-inbox';

@@ -17,7 +17,6 @@ import { isEntity } from '../reading/trace/entities.js';
 import { listTransportNames, transportsOf } from '../reading/trace/routing.js';
 import { isInOwnDatabase } from './own-database.js';
 import type { Plan } from './plan-state.js';
-import { requireFeature } from './runtime.js';
 
 /** Checks that messages of a class can be stored. */
 export function checkMessage(plan: Plan, message: string): void {
@@ -82,10 +81,7 @@ export function findHeldEntity(code: PhpCode, message: string): PhpClass | undef
 const STORED_MAIL =
   'The whole mail is in the outbox until it is sent, with its attachments, its context and any link or token in it.';
 
-/** An earlier runtime does not rebuild the objects in a template's context. */
-function checkMail(plan: Plan): void {
-  requireFeature(plan, 'phpMails');
-  const { code, verdict } = plan;
+function checkMail({ code, verdict }: Plan): void {
   verdict.notes.add(STORED_MAIL);
   const transports = transportsOf(code, SEND_EMAIL_MESSAGE);
   if (transports.length > 0 && transports.every((each) => isInOwnDatabase(code, each))) return;

@@ -3,7 +3,6 @@
  * Doctrine ORM and the generated PHP, and each of its Symfony kernels can inject that.
  */
 import type { Advice } from '../../../core/advice.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { hasSymfonyCode } from '../../../outbox-code/common/php-application.js';
 import { findCodeObstacle } from '../../../outbox-code/symfony/kernel-needs.js';
 import { isInFolder } from '../../../workspace/paths.js';
@@ -33,11 +32,6 @@ export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadC
       `The ${role} needs Doctrine ORM, which was not found in '${service.name}'. Run 'composer require doctrine/orm', and set 'orm' of the service to 'doctrine' in outboxify.json.`,
     );
   else if (!hasSymfonyCode(workspace, service, role)) verdict.refuse(missing, explainMissingCode(plan, role));
-  else if (isReadCommitted && !supports(workspace, service, 'isolation'))
-    verdict.refuse(
-      missing,
-      plan.code.context.advise('update', `The code in '${service.outbox}' is too old to set an isolation level.`),
-    );
   else checkKernelWiring(plan, role);
   checkTenantTables(plan, role);
 }

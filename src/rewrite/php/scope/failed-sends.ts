@@ -7,7 +7,6 @@
 import { note, type Note } from '../../../core/note.js';
 import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
 import { findSendReaction } from '../rules/reactions.js';
-import { sendsStoredMessages } from '../rules/runtime.js';
 import { useOf } from '../rules/sends.js';
 import { lacksWorker } from '../rules/workers.js';
 import { describe, findAll, isCall, nameOf, type Located } from '../reading/source/nodes.js';
@@ -26,11 +25,6 @@ export interface SendOutcome {
 /** The calls from a handler down to a send. */
 type Way = readonly Located[];
 
-const NEEDS_RECOVERY = note(
-  'unrecovered',
-  "A failed send still fails this request, and its stored event is deleted, since this service has no recovery. Run 'outboxify recovery --write' to change that.",
-);
-
 const NO_WORKER = 'this application shows no worker that would send the event later';
 
 const OUTAGE_IS_HIDDEN = note(
@@ -44,7 +38,7 @@ const OUTAGE_IS_HIDDEN = note(
  */
 export function chooseOutcome(code: PhpCode, ways: readonly Way[]): SendOutcome {
   const [need] = ways.flatMap((way) => findNeedForError(code, way) ?? []);
-  const cause = need ?? (sendsStoredMessages(code.context) && lacksWorker(code) ? NO_WORKER : undefined);
+  const cause = need ?? (lacksWorker(code) ? NO_WORKER : undefined);
   if (cause !== undefined)
     return {
       option: 'withdraw',
@@ -59,7 +53,6 @@ export function chooseOutcome(code: PhpCode, ways: readonly Way[]): SendOutcome 
 
 /** Says what an outage does to a send that is not withdrawn. */
 export function describeOutage(code: PhpCode): Note {
-  if (!sendsStoredMessages(code.context)) return NEEDS_RECOVERY;
   return lacksWorker(code) ? OUTAGE_IS_HIDDEN : OUTAGE_FAILS_NO_REQUEST;
 }
 

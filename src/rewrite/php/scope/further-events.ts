@@ -40,7 +40,7 @@ export function planFurtherEvents(
   );
   const removals = scopes.map((scope) => unwrapScope(scope, handler.node));
   const hasOtherCalls = findOutboxCalls(handler, /^(?:storeOnly|store|publishThrough|publishWith)$/).length > 0;
-  // Earlier releases left each mail out, also one behind the scope.
+  // A mail also counts if it stands behind the scope.
   const hasMail = unlisted.some(({ publish }) => publish.bus === MAILER);
   if (!(isInScope || hasMail) || hasOtherCalls || !removals.every((edits) => edits !== null)) return null;
   const stampedTransports = findings

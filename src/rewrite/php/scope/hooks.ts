@@ -10,7 +10,6 @@ import { explainHook, findBundle, findOutsideFlush } from '../../engine/php-hook
 import { refuse } from '../../engine/refusal.js';
 import { markBeforeCommit } from '../writing/edits/before-commit.js';
 import type { ScopePlan } from '../rules/plan-state.js';
-import { requireGenerated, requireDefaultScope } from '../rules/runtime.js';
 import type { Imports } from '../reading/source/imports.js';
 import { describe, type Located } from '../reading/source/nodes.js';
 import { flushListeners } from '../reading/trace/flush-listeners.js';
@@ -20,8 +19,6 @@ import { findBarriers } from './barriers.js';
 import { isFlushObserved } from '../reading/trace/observing-bundles.js';
 import { findPairings } from './pairings.js';
 import type { Protected } from './protection.js';
-import { supports } from '../../../outbox-code/api-level.js';
-import type { ScopeOptions } from './scope-call.js';
 
 export interface Hook {
   /** The value of the scope's option `flush`. */
@@ -69,19 +66,9 @@ export function checkHookProtection(hook: Hook, { protection, places: [place] }:
     refuseHook(hook, `that flush has to commit before ${describe(place)}, so the message cannot commit with it`);
 }
 
-/** Checks that the generated code can run a hook's scope, and returns the edits besides that scope. */
+/** Returns the edits that a hook needs besides its scope. */
 export function prepareHook(plan: ScopePlan, handler: Located, { side }: Hook, imports: Imports): readonly Edit[] {
-  requireDefaultScope(plan, 'phpScope');
-  if (plan.verdict.reasons.length === 0)
-    requireGenerated(plan, side === 'last' ? 'BeforeCommit.php' : 'Doctrine/FlushTransaction.php');
   return side === 'last' ? [markBeforeCommit(plan.code, handler, imports)] : [];
-}
-
-/** Any caller of a flush may have a transaction open. The runtime of 0.8.0 waits for it only if it is told to. */
-export function withFlushCallers({ code }: ScopePlan, hook: Hook | undefined, scope: ScopeOptions): ScopeOptions {
-  const waitsByDefault = hook?.side === 'next' && scope.followsBus && scope.outcome?.option !== 'withdraw';
-  if (!waitsByDefault || supports(code.context.workspace, code.context.service, 'phpOpenTransactions')) return scope;
-  return { ...scope, followsBus: false, isInTransaction: true };
 }
 
 export function describeHook({ code }: ScopePlan, { side, flush }: Hook): readonly (string | Note)[] {

@@ -63,7 +63,7 @@ export function recheckPhpScopes(
   const all = written.flatMap(({ scopes }) => scopes).map((scope) => ({ ...scope, stated: stated ?? scope.stated }));
   const scopesOf = ({ handler }: Finding): readonly WrittenScope[] =>
     all.filter(({ closure }) => isWithin(closure, handler.span));
-  // Earlier releases left each mail as it was.
+  // A mail that no scope lists is sent as before.
   const left = input.analysis.result.findings.filter((each) => each.stage === 'legacy' && each.publish.bus === MAILER);
   const scoped = analysis.result.findings.filter(
     (finding) =>
@@ -123,8 +123,6 @@ function recheckHandler(
       .filter(({ pairing, protection }) => scope.pairings.includes(pairing) && isWeaker(protection, stated))
       .flatMap(({ pairing, protection, places }) => {
         if (protection === 'gap') return places.map((step) => toFault('early-commit', step));
-        // A scope of release 0.5 held several writes. `status` says that it has fallen to last-write.
-        if (scope.lacksOutcome) return [];
         return toFault('further-write', places[0] ?? pairing.earlier.at(-1) ?? pairing.publish);
       });
     const inHold = barriers.filter((barrier) => isInHold(plan, scope, barrier));

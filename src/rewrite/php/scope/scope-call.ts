@@ -29,12 +29,10 @@ interface ScopeCall extends ScopeOptions {
   readonly protection: Protection;
   readonly flush: 'next' | 'last' | undefined;
   readonly method: ScopeMethod;
-  /** A runtime without `scope()` gets `quiet()`, which has to be told more. */
-  readonly hasDefaults: boolean;
 }
 
 export function renderScopeCall(scope: ScopeCall, outbox: string, imports: Imports): Wrapper {
-  const { hasDefaults, isInTransaction, outcome } = scope;
+  const { isInTransaction, outcome } = scope;
   const listOf = (names: readonly string[]): string =>
     `[${names.map((name) => `${imports.nameFor(name)}::class`).join(', ')}]`;
   const withdraws = outcome?.option === 'withdraw';
@@ -42,13 +40,12 @@ export function renderScopeCall(scope: ScopeCall, outbox: string, imports: Impor
   if (scope.isTogether) options.push('together: true');
   if (scope.flush !== undefined) options.push(`flush: '${scope.flush}'`);
   if (scope.afterFlush.length > 0 && scope.flush !== 'next')
-    options.push(`afterFlush: ${hasDefaults && scope.isAllAhead ? 'true' : listOf(scope.afterFlush)}`);
+    options.push(`afterFlush: ${scope.isAllAhead ? 'true' : listOf(scope.afterFlush)}`);
   if (scope.beforeFlush.length > 0) options.push(`beforeFlush: ${listOf(scope.beforeFlush)}`);
-  if (hasDefaults && !withdraws ? !scope.followsBus : isInTransaction)
-    options.push(`inTransaction: ${isInTransaction}`);
-  if (outcome !== undefined && (withdraws || !hasDefaults)) options.push(`${outcome.option}: true`);
+  if (withdraws ? isInTransaction : !scope.followsBus) options.push(`inTransaction: ${isInTransaction}`);
+  if (withdraws) options.push('withdraw: true');
   if (!scope.holds) options.push('hold: false');
   if (scope.protection !== 'all-writes') options.push(`protection: '${scope.protection}'`);
   const call = scope.messages.length === 0 ? 'transactional(' : `${scope.method}(${listOf(scope.messages)}, `;
-  return { open: `${outbox}->${hasDefaults ? 'scope' : 'quiet'}(${options.join(', ')})->${call}`, close: ')' };
+  return { open: `${outbox}->scope(${options.join(', ')})->${call}`, close: ')' };
 }

@@ -14,8 +14,6 @@ export interface WrittenOptions {
   readonly waitingClasses: readonly string[];
   /** Whether it takes over the flush that runs its hook. */
   readonly holdsLastFlush: boolean;
-  /** True for a scope of release 0.5: `quiet()` with neither `recover` nor `withdraw`. */
-  readonly lacksOutcome: boolean;
 }
 
 /** The parameters of the runtime's two methods, for arguments without a name. */
@@ -48,6 +46,5 @@ export function readScopeOptions({ file, node }: Located): WrittenOptions {
     waitsForFlush: ![undefined, 'false', '[]'].includes(given.get('afterFlush')),
     waitingClasses: given.get('afterFlush')?.match(/\w+(?=::class)/g) ?? [],
     holdsLastFlush: given.get('flush') === 'last',
-    lacksOutcome: method === 'quiet' && !given.has('recover') && !given.has('withdraw'),
   };
 }

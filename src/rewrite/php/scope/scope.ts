@@ -48,7 +48,7 @@ import {
   OWN_DATABASE_NEEDS_NO_RELAY,
 } from '../rules/own-database.js';
 import { describeSubject, idOf, type Plan, type ScopePlan } from '../rules/plan-state.js';
-import { hasScopeDefaults, requireFeature, requireDefaultScope } from '../rules/runtime.js';
+import { requireMethod } from '../rules/implementations.js';
 import { checkEarlyMiddleware, checkLaterChange, checkResult } from '../rules/sends.js';
 import { checkGeneratedCode } from '../rules/service.js';
 import { checkMovedSend } from '../rules/workers.js';
@@ -61,7 +61,6 @@ import { toRegion, type Region } from '../reading/source/region.js';
 import { reachesBus } from '../reading/trace/external-calls.js';
 import { messageClass } from '../reading/trace/message-class.js';
 import { anchorOf, hasOuterTransaction, isInInbox } from '../reading/trace/regions.js';
-import { isOnFlushingBus } from '../reading/trace/routing.js';
 import { levelsOf, publishesAmong, rootOf, type TraceStep } from '../reading/trace/steps.js';
 import { surveyFrom } from '../reading/trace/traces.js';
 import { findBarriers } from './barriers.js';
@@ -69,7 +68,7 @@ import { isIn, planCommits, type Commits } from './commits.js';
 import { chooseOutcome } from './failed-sends.js';
 import { checkAbortedTransaction, checkFailureNotice, explainLoss } from './failure-notices.js';
 import { askAboutGap, describeLimit, describeUnstored, listDeclarable, refuseUseless } from './gaps.js';
-import { withFlushCallers, checkHookProtection, describeHook, findHook, prepareHook, withHeldFlush } from './hooks.js';
+import { checkHookProtection, describeHook, findHook, prepareHook, withHeldFlush } from './hooks.js';
 import {
   findProtections,
   findWeakest,
@@ -158,7 +157,6 @@ export function planDefaultScope(
   if (answer === PUBLISH_FIRST && move !== null && typeof move !== 'string') return toMoveResult(gapId, move);
 
   // Check each scope, and write its edits.
-  const hasDefaults = hasScopeDefaults(plan);
   const scopes = planned.map(({ region, captures, commits: own }) => {
     const scope = checkDefaultScope(survey, handler, own, { ...calls, method, steps: whole.steps, barriers, waits });
     const points = own.statements.map((statement) => ({ statement, side: 'before' as const }));
@@ -166,11 +164,7 @@ export function planDefaultScope(
     const stated = inScope.length === 0 ? protection : findWeakest(inScope).protection;
     const edits = [
       ...wrapRegion(region, captures, [
-        renderScopeCall(
-          { ...withFlushCallers(survey, hook, scope), protection: stated, flush: hook?.side, method, hasDefaults },
-          injector.use('Outbox'),
-          imports,
-        ),
+        renderScopeCall({ ...scope, protection: stated, flush: hook?.side, method }, injector.use('Outbox'), imports),
       ]),
       ...insertCommits(region, points, injector),
       ...scope.portCalls.flatMap((call) => rewritePortCall(call, injector.use('Outbox'), imports)),
@@ -191,11 +185,8 @@ export function planDefaultScope(
   if (asksAboutGap) refuseUseless(survey, scopes, protections);
   if (question !== null) adviseAnswers(verdict, question);
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
-  const feature = scopes.some(({ outcome }) => outcome !== undefined) ? 'oneOutcome' : 'defaultScope';
   const unstored = [...new Set(scopes.flatMap(({ beforeFlush }) => beforeFlush))];
-  const isCurrent = hasDefaults || unstored.length > 0 || needsCurrentRuntime(survey, pairings);
-  if (verdict.reasons.length === 0) requireDefaultScope(plan, isCurrent ? 'phpScope' : feature);
-  if (verdict.reasons.length === 0 && unstored.length > 0) requireFeature(plan, 'phpBeforeFlush');
+  if (verdict.reasons.length === 0) requireMethod(plan, 'scope');
   let result: CodemodResult;
   if (isBlocked(plan)) result = blocked(plan);
   else
@@ -209,16 +200,6 @@ export function planDefaultScope(
   const messages = recordMessages(survey, protections, unstored, hook?.flush);
   const record = { form: 'default-scope', options: recordOptions(scopes), protection, messages } as const;
   return withRecord(plan, result, record, listByFinding(findings, protections));
-}
-
-/** An earlier runtime commits the write when a bus begins a transaction, and stores a postponed message before its flush. */
-function needsCurrentRuntime({ code, isAlwaysInTransaction }: ScopePlan, pairings: readonly Pairing[]): boolean {
-  if (isAlwaysInTransaction) return false;
-  return pairings.some(({ publish, findings, position }) =>
-    position === 'behind'
-      ? findings.some((each) => isOnFlushingBus(code, each))
-      : position !== 'inside' && hasStamp(publish),
-  );
 }
 
 function refuseAsScattered(plan: Plan): CodemodResult {

@@ -7,7 +7,7 @@ import { childrenOfType, type PhpNode } from '../../../frontends/php/syntax.js';
 import { methodAround } from '../rules/callers.js';
 import { followsOpenWrite, statementsAround, type Deferral } from '../rules/partial-commits.js';
 import type { ScopePlan } from '../rules/plan-state.js';
-import { hasAfterCommit } from '../rules/runtime.js';
+import { isImplemented } from '../rules/implementations.js';
 import { doesMoreThanLog } from '../rules/sends.js';
 import { isJump } from '../reading/source/flow.js';
 import { ancestorsOf, contains, findAll, isLoop, ofType } from '../reading/source/nodes.js';
@@ -25,7 +25,7 @@ export function findDeferrals(plan: ScopePlan, calls: readonly TraceStep[]): rea
   // The scope can only commit as a whole, or runs inside a flush.
   if (plan.partial === undefined || plan.isInFlush === true) return [];
   const wanted = calls.filter((call) => /^(?:notice|cache-clear)$/.test(outsideEffectOf(plan.code, call)));
-  if (wanted.length === 0 || !hasAfterCommit(plan)) return [];
+  if (wanted.length === 0 || !isImplemented(plan, 'afterCommit')) return [];
   const found = wanted
     .flatMap((call) => findAround(plan, call) ?? [])
     .filter(({ steps }) => steps.every((step) => step.kind !== 'external' || calls.includes(step)));

@@ -43,7 +43,6 @@ import {
   readPlainCall,
 } from './parameters.js';
 import { checkArgumentTests } from './project-tests.js';
-import { checkRuntimeLevel } from './runtime-level.js';
 import { isSingleStatement, needsSingleStatement } from './single-statement.js';
 import type { FormState } from './sites.js';
 import { chooseName } from './statements.js';
@@ -122,7 +121,6 @@ function checkStatement({ code }: FormState, write: QueryStep): void {
         ? `${describe(node)} uses the entity manager's unit of work, which parallel calls share.`
         : `${describe(node)} is not one statement that can run again if its transaction loses a deadlock.`,
     );
-  checkRuntimeLevel(code, 'singleStatement', "the option 'singleStatement'");
 }
 
 function checkWrite(state: FormState, statement: Level, write: QueryStep): void {

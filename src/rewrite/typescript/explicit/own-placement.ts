@@ -12,7 +12,6 @@ import { checkLoops } from './loops.js';
 import { findMockingTest } from './mocks.js';
 import { checkOwner, isResultOf, type OwnTransaction } from './own-transactions.js';
 import { addArgument, addParameter, checkNewParameter, readPlainCall } from './parameters.js';
-import { checkRuntimeLevel } from './runtime-level.js';
 import type { FormState } from './sites.js';
 import { chooseName, indentOf, readAwaiting, renderAt, replaceNode } from './statements.js';
 import {
@@ -210,7 +209,6 @@ function placeInCallback(
       'helper-own-transaction',
       `${describe(call)} owns the transaction, and the callback for it takes only one publish, outside any loop or 'if'.`,
     );
-  checkRuntimeLevel(code, 'publisherAtSend', `a callback for the transaction of ${describe(call)}`);
   checkNarrowing(code, listMoved(tail), []);
   checkNames(tail, statement, []);
   const handle = chooseName(state.host, 'tx', 'trx');

@@ -16,7 +16,6 @@ import { describe, isInFailurePath } from '../reading/code/steps.js';
 import { alwaysExits, findExits } from '../reading/values/exits.js';
 import { canThrow, findLastingChange, isLogStatement, isPresent, isPure, isStable } from './inert-code.js';
 import { readPublication, type Publication } from './publishers.js';
-import { checkRuntimeLevel } from './runtime-level.js';
 import type { FormState, Site } from './sites.js';
 
 /** A condition that stays in its place, and is copied around the stores. */
@@ -60,8 +59,6 @@ export function readTail(state: FormState, site: Site, results: readonly string[
   if (state.isByHand !== true) checkTiming(reading, statements);
   const tail = { publications, statements, ...placeDeclarations(reading, prefix, statements) };
   if (state.isByHand === true) checkLateValues(site, tail);
-  if (publications.some((each) => listLoops(tail, each).length > 0))
-    checkRuntimeLevel(state.code, 'batchedStores', 'the stores of a loop');
   return tail;
 }
 

@@ -67,14 +67,6 @@ export function findAnsweringCatch(code: Code, steps: readonly TraceStep[]): ts.
 export function checkFailures(state: PlanState, { bus, via }: Subscriber, around: ts.CatchClause | undefined): boolean {
   const { steps, verdict, code } = state;
   const writesOnFailure = steps.some((step) => isWrite(step) && isInFailurePath(step));
-  if (writesOnFailure && code.isJoined && !canCommitSoFar(state))
-    verdict.refuse(
-      'no-inbox',
-      code.context.advise(
-        'update',
-        `The code in '${code.context.service.outbox}' is too old to keep a subscriber's work after an error.`,
-      ),
-    );
   for (const step of steps.filter(isPublish)) askAboutCompensation(state, step);
   const isHandled = via === undefined && CATCHING_BUSES.test(bus);
   if (!isHandled && writesOnFailure) checkCommitError(state);
@@ -115,7 +107,7 @@ export function rethrowPastCatch(state: ScopeState, subscriber: Subscriber): boo
   const areNamed = clauses.every(
     ({ variableDeclaration: error }) => error === undefined || ts.isIdentifier(error.name),
   );
-  if (!isHandled || !areNamed || !edits.hasFeature('claims', [])) return false;
+  if (!isHandled || !areNamed) return false;
   for (const { variableDeclaration, block } of clauses) {
     const { file, text, style } = edits.set.open(fileOf(block));
     const name = variableDeclaration?.name.getText() ?? freeName(['error', 'inboxError'], takenNames(region.fn));

@@ -12,7 +12,6 @@ import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, enclosingFunction, type FunctionNode } from '../../../editing/ast.js';
 import { quoted } from '../../../editing/style.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { hasTableCode } from '../../../outbox-code/node/table-code.js';
 import type { CodemodContext, SubscriberCodemod } from '../../engine/codemod.js';
 import { consumerOf } from '../../engine/consumer.js';
@@ -252,9 +251,8 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
     ...(onDuplicate === null ? [] : [`onDuplicate: () => ${onDuplicate}`]),
   ];
   // Inside an inbox, `quiet` only keeps the id out of the body. It would also turn `commitSoFar` off.
-  const isDefault = !hasParts && supports(context.workspace, context.service, 'defaultScope');
   const usualOptions = renderOptions(events, null, style);
-  const eventOptions = isDefault ? usualOptions.replace(/ }$/, ', quiet: true }') : usualOptions;
+  const eventOptions = hasParts ? usualOptions : usualOptions.replace(/ }$/, ', quiet: true }');
   const toCall = (inner: string): string => {
     const callback = events.length > 0 ? `() => withOutbox(${eventOptions}, ${inner})` : inner;
     const list = `{ ${options.join(', ')} }, ${callback}`;

@@ -22,7 +22,6 @@ import {
 } from '../../../editing/ast.js';
 import { bindingNames, freeName, identifiersIn, takenNames } from '../../../editing/scope.js';
 import { indentAt } from '../../../editing/style.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
 import type { Verdict } from '../../engine/verdict.js';
 import type { Code } from '../reading/code/code.js';
@@ -176,7 +175,7 @@ function linkSource({ code, edits, verdict }: Tools, { bus }: Subscriber, body: 
   const name = nameOfSource(source);
   if (bus === 'redis' || name === body.getText() || isFromMessage(body)) return;
   const { workspace, service } = code.context;
-  const canImport = canImportOutbox(workspace, service, fileOf(body)) && supports(workspace, service, 'defaultScope');
+  const canImport = canImportOutbox(workspace, service, fileOf(body));
   if (name === null || !canImport) {
     verdict.notes.add(
       `${describe(body)} is only the body of the message, and a rewritten publisher sends the id beside it. Until the wrapper passes the client's whole message, or 'fromMessage(message, body)', the inbox cannot drop a copy of such a message.`,

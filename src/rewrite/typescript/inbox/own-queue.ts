@@ -7,7 +7,6 @@ import { ts } from '../../../core/typescript.js';
 import { callsIn, decoratorsOf, findIn, walk, type FunctionNode } from '../../../editing/ast.js';
 import { assignedTo } from '../../../editing/outline.js';
 import { findVariable } from '../../../editing/scope.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { refuse } from '../../engine/refusal.js';
 import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
@@ -39,7 +38,7 @@ export function isBroadcast(code: Code, { bus, via }: Subscriber): boolean {
   if (bus === 'nats') {
     // The messages of NATS Streaming do not show their subscription.
     const isStreaming = code.project.dependency(service.root, 'node-nats-streaming') !== null;
-    if (via === undefined && !isStreaming && supports(workspace, service, 'fingerprints')) return false;
+    if (via === undefined && !isStreaming) return false;
     const subscribes = (call: ts.CallExpression): boolean => methodOf(call) === 'subscribe';
     return !findInSources(code, /\.subscribe\(/, ts.isCallExpression)
       .filter(subscribes)

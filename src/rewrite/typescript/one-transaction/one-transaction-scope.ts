@@ -19,7 +19,7 @@ import { checkCallers } from '../writing/capture/enclosed-handlers.js';
 import { planEvents } from '../writing/capture/routes.js';
 import { Code } from '../reading/code/code.js';
 import { checkHeldSteps } from '../reading/code/limits.js';
-import { fileOf, isPublish } from '../reading/code/steps.js';
+import { fileOf } from '../reading/code/steps.js';
 import { bodyIdNotes, finishScopes, refuseRegion, type FinishedScope } from '../writing/edits/finish.js';
 import { ScopeEdits, type ScopeState } from '../writing/edits/scope-edits.js';
 import { checkMovable, noteLateError } from '../writing/edits/wrap.js';
@@ -185,8 +185,7 @@ function planScope(state: ScopeState, isKept: boolean): PlannedScope {
 }
 
 /** True if the scope can have `recover: true`, which hands a failed send over to recovery. */
-function canRecover({ code, edits, steps }: ScopeState): boolean {
+function canRecover({ code }: ScopeState): boolean {
   const hasRecovery = readRecovery(code.context.workspace, code.context.service) !== null;
-  const calls = steps.filter(isPublish).map(({ call }) => call);
-  return hasRecovery && code.isJoined && edits.hasFeature('oneOutcome', calls);
+  return hasRecovery && code.isJoined;
 }

@@ -1,10 +1,9 @@
 /**
  * Checks writes that bypass their driver's usual query methods, such as a prepared statement's `execute()`.
  *
- * They enter the scope's transaction only through a joined pool (`joinPool`), with a runtime of 0.4.0 or later.
+ * They enter the scope's transaction only through a joined pool (`joinPool`).
  */
 import { callsIn } from '../../../editing/ast.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { describe, isWrite } from '../reading/code/steps.js';
 import type { PlanState } from './plan-state.js';
 
@@ -17,16 +16,15 @@ const INDIRECT_WRITES = new Set([
 
 /** Refuses the rewrite if such a write, for example a prepared statement's `execute()`, would commit on its own. */
 export function checkIndirectWrites({ code, steps, verdict }: PlanState): void {
-  const { workspace, service } = code.context;
+  if (code.isJoined) return;
+  const { service } = code.context;
   for (const call of steps.filter(isWrite).flatMap(({ node }) => callsIn(node))) {
     const callee = code.resolved(call)?.callee;
     if (callee?.kind !== 'external') continue;
     if (!INDIRECT_WRITES.has(`${callee.module}:${callee.type ?? ''}.${callee.member ?? ''}`)) continue;
-    if (code.isJoined && supports(workspace, service, 'indirectWrites')) continue;
-    const command = code.isJoined ? 'outboxify update --write' : 'outboxify update --join --write';
     verdict.refuse(
       'query-unsupported',
-      `${describe(call)} would commit by itself with the code in '${service.outbox}'. Run '${command}'.`,
+      `${describe(call)} would commit by itself with the code in '${service.outbox}'. Run 'outboxify update --join --write'.`,
     );
   }
 }

@@ -10,7 +10,6 @@ import { isSameSpan } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, findNode, isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { describeSecrets, describeUnseenFields, isIdName } from '../../engine/secrets.js';
 import type { Code } from '../reading/code/code.js';
 import { describe, type TraceFrame } from '../reading/code/steps.js';
@@ -136,7 +135,7 @@ function isRecord(node: ts.Node): boolean {
 /** Warns if a sender or subscriber hashes or signs data, since the database preserves JSON values but not their bytes. */
 function hashingNotes(code: Code, findings: readonly Finding[], form: Form): readonly Note[] {
   // Recovery and the relay restore a captured body. Debezium, which serves only Kafka, does not.
-  const isRestored = form === 'captured' && supports(code.context.workspace, code.context.service, 'exactCopies');
+  const isRestored = form === 'captured';
   if (isRestored && !findings.some(({ publish }) => /kafka|nest/.test(publish.bus))) return [];
   const subject = isRestored ? 'If you use Debezium, a' : 'A';
   const names = findings.flatMap(({ publish }) => [findEventName(publish), publish.destination]);

@@ -10,7 +10,6 @@ import type { Choice } from '../../../core/outcome.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 import type { Code } from '../reading/code/code.js';
 import { fileOf, rangeOf, sharesLoop, type TraceStep, type QueryStep } from '../reading/code/steps.js';
@@ -83,12 +82,8 @@ export function canCommitSoFar({
   kind,
   region,
 }: Pick<PlanState, 'code' | 'kind'> & { readonly region?: Region }): boolean {
-  return region?.isInTransaction !== true && kind !== 'caller' && code.isJoined && supportsCommitSoFar(code);
+  return region?.isInTransaction !== true && kind !== 'caller' && code.isJoined;
 }
-
-const supportsCommitSoFar = oncePerObject(({ context }: Code): boolean =>
-  supports(context.workspace, context.service, 'commitSoFar'),
-);
 
 /** Returns the id under which the user's answer is stored, for a question about this handler and optionally one call that it reaches. */
 export function handlerQuestionId({ subject: handler }: PlanState, kind: string, call?: ts.Node): string {

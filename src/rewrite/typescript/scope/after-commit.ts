@@ -150,7 +150,6 @@ export function writeStoreAhead(state: ScopeState, { step, parts, ahead, isSynch
       .some((later) => awaits.after(step).some((pause) => !isInFrame(pause, ahead) && precedes(steps, pause, later)));
   if (isOvertaken || inside[0] !== step || inside.filter(isPublish).length > 1 || isSynchronous || mayChange)
     verdict.refuse('publish-in-closure', `${describe(fn)} cannot begin before the commit.`);
-  edits.needNewer(fn, 'storedCalls', 'storeAhead');
   edits.wrap(fn, 'storeAhead');
   verdict.notes.addAbout(
     describe(fn),

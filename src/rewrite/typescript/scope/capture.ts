@@ -141,7 +141,7 @@ export function writeScope(state: ScopeState, part: Part): DefaultScope {
     fields.push(deferredTypes.length === events.length ? 'defer: true' : `defer: ${types}`);
   }
   fields.push(failedSend.option);
-  const isBesideExplicitForm = state.code.context.service.form === 'explicit' && edits.hasFeature('explicitForm', []);
+  const isBesideExplicitForm = state.code.context.service.form === 'explicit';
   if (isBesideExplicitForm && needsIdInBody(state.code, findings)) fields.push('idInBody: true');
   // The runtime would take a transaction of work that nothing awaits for the handler's, and drop the message with it.
   const ignoresTransactions = keepsPhantoms || (!sendsInTransaction && startsOtherWork(draft));
@@ -220,8 +220,7 @@ function renderProtection(
   const isMixed =
     (part.protection !== 'last-write' || hookEvents.length > 0) &&
     byType.some(({ protection }) => protection !== part.protection);
-  const calls = [...part.protections.keys()].map(({ call }) => call);
-  if (!isMixed || !edits.hasFeature('oneOutcome', calls)) return quoted(style, part.protection);
+  if (!isMixed) return quoted(style, part.protection);
   const keyOf = (type: string): string => (/^[A-Za-z_]\w*$/.test(type) ? type : quoted(style, type));
   return `{ ${byType.map(({ type, protection }) => `${keyOf(type)}: ${quoted(style, protection)}`).join(', ')} }`;
 }

@@ -1,7 +1,6 @@
 /** The limits of a protection that come of the handler's own `catch` blocks. */
 import { note, type Note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { listAlternatives } from '../../engine/questions/protection.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { ancestorsOf, describe, isUnder, levelsOf, type QueryStep, type TraceStep } from '../reading/code/steps.js';
@@ -44,9 +43,7 @@ function describeCaughtQuery({ draft: { state, coverage }, protections }: Part):
     const [query] = writes.flatMap((write) => findCaughtQuery(state, write) ?? []);
     if (query === undefined) return [];
     // After other writes, the event may announce one of those.
-    const isDropped =
-      send.isInTransaction ||
-      (protections.get(send.step) === 'all-writes' && supports(workspace, service, 'rolledBackCommits'));
+    const isDropped = send.isInTransaction || protections.get(send.step) === 'all-writes';
     const outcome = isDropped
       ? 'The event of a write that is lost like that is no longer sent, which is logged. It is still sent if an earlier write has committed without an event of that name, since it may announce that write.'
       : 'The event is still sent, as today, and also after a crash.';

@@ -19,7 +19,6 @@ import {
 } from '../../../editing/ast.js';
 import { isTestFile } from '../../../editing/project.js';
 import { findVariable } from '../../../editing/scope.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
 import { oncePerView } from '../reading/code/code.js';
 import {
@@ -232,13 +231,8 @@ function canAwaitAt({ frame, node }: Level): boolean {
 
 /** True if a commit can stand in a helper with other callers. */
 function canCommitInHelper({ code }: PlanState, place: Level): boolean {
-  return canAwaitAt(place) && canCommitInFile(code, fileOf(place.node));
+  return canAwaitAt(place) && reachesOutbox(code, fileOf(place.node));
 }
-
-const canCommitInFile = oncePerView(
-  (code, file: string) =>
-    reachesOutbox(code, file) && supports(code.context.workspace, code.context.service, 'oneOutcome'),
-);
 
 /** True if only this handler reaches a place. A commit in a helper that has other callers would also end their transactions. */
 export function isPrivate({ code }: PlanState, place: Level): boolean {

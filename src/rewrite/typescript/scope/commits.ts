@@ -31,7 +31,6 @@ import { indexOf, stepsUnder } from '../reading/trace/step-index.js';
 import { calleeFunctions } from '../reading/values/origins.js';
 import { findPlace } from './commit-places.js';
 import { isFirstUse } from './first-use.js';
-import { holdsOutput } from './marker-places.js';
 import { dominates, leadsTo, mayPrecede, precedes, runsWith } from './order.js';
 import { isObservable } from './outside.js';
 import { isAwaitedBy, type Send } from './sends.js';
@@ -96,7 +95,7 @@ export function planCommits(
       (send) =>
         !isAwaitedBy(send, step) && send.lateWork.every((work) => isUnder(step, work)) && send.lostWork === null,
     );
-    const isUnheld = holdsWrites && (!holdsOutput(code) || hasUnseenOutput(code, step));
+    const isUnheld = holdsWrites && hasUnseenOutput(code, step);
     const open = stillOpen(
       [...(isUnheld ? mayWrite : []), ...pending.map((send) => send.step)].filter(isEarlier),
       step,

@@ -11,7 +11,6 @@ import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { isAsync, isInside, type FunctionNode } from '../../../editing/ast.js';
 import { Refusal } from '../../../editing/refusal.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { listAlternatives } from '../../engine/questions/protection.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
@@ -40,7 +39,7 @@ import { listAwaitedWrites, planCommits, type Commits } from './commits.js';
 import { planSends } from './deferral.js';
 import { checkFailureNotices } from './failure-notices.js';
 import { planLateCalls, type LateCall } from './late-calls.js';
-import { cannotBeMarked, holdsOutput } from './marker-places.js';
+import { cannotBeMarked } from './marker-places.js';
 import { findMovableNotice } from './moves.js';
 import { withNamedQueriesInPlace } from './named-queries.js';
 import { findObstacles } from './obstacles.js';
@@ -142,9 +141,7 @@ function withPossibleTransaction(reading: TracedRegion, findings: HandlerFinding
 /** Returns a draft without an obstacle, if that lies on branches which some runs skip. */
 function withUnheldBranches(reading: TracedRegion, findings: HandlerFindings, blocked: Draft): Draft {
   const { code, host, steps } = reading.state;
-  const { workspace, service } = code.context;
-  if (blocked.obstacle === null || getBudget(code, host).isSpent || !supports(workspace, service, 'unheldBranches'))
-    return blocked;
+  if (blocked.obstacle === null || getBudget(code, host).isSpent) return blocked;
   for (const branches of listBranchChoices(reading.state)) {
     const state = { ...reading.state, steps: withoutBranches(steps, branches) };
     const losesNothing = branches.every((branch) => isDeadEnd(reading.state, branch));
@@ -270,13 +267,11 @@ function chooseSends({ state, isInOuterTransaction }: TracedRegion, hasWrites: b
 }
 
 function planSteps(given: ScopeState, sends: readonly Send[], hasWrites: boolean): Plan {
-  // With an older runtime, `planCommits` commits before every outside call.
-  const isHeld = hasWrites && holdsOutput(given.code);
-  const writes = isHeld ? listAwaitedWrites(given.steps, sends) : [];
+  const writes = hasWrites ? listAwaitedWrites(given.steps, sends) : [];
   const { state, lateCalls } =
     writes.length > 0 ? planLateCalls({ state: given, sends, writes, points: [] }) : { state: given, lateCalls: [] };
   const needed = planCommits(state, sends, hasWrites);
-  const commits = isHeld ? withCommitsFirst({ state, sends }, needed) : needed;
+  const commits = hasWrites ? withCommitsFirst({ state, sends }, needed) : needed;
   return { steps: state.steps, sends, lateCalls, commits, coverage: findCoverage(state, sends, commits) };
 }
 

@@ -49,7 +49,7 @@ export type FailedSend =
 
 const WITHOUT_RECOVERY = note(
   'unrecovered',
-  "Until the service has recovery, the row of a failed send is deleted from the outbox, and your code gets its error, as today. 'outboxify recovery --write' adds it.",
+  'Until the service has recovery, the row of a failed send is deleted from the outbox, and your code gets its error, as today.',
 );
 
 const OUTAGE_FAILS_TRANSACTION = note(
@@ -64,7 +64,7 @@ export function planFailedSends(state: ScopeState, sends: readonly Send[]): Fail
   const causes = new Map(sends.map((send) => [send, findCause(state, send, stops.get(send) ?? null)]));
   const needing = sends.filter((send) => causes.get(send) !== null);
   const separation = needing.length > 0 ? separatePaths(state, sends, needing) : null;
-  const cause = [...causes.values()].find((each) => each !== null) ?? explainOldRuntime(state, sends);
+  const cause = [...causes.values()].find((each) => each !== null) ?? null;
   if (cause !== null && separation === null) {
     verdict.notes.add(
       note(
@@ -123,12 +123,6 @@ function findCause(state: ScopeState, send: Send, stop: ts.Node | null): string 
   const consumer = stop === null ? findErrorConsumer(state.code, send) : undefined;
   if (consumer === undefined) return null;
   return `${describeReaction(consumer)} has to see that error, and no statement calls only the publisher.`;
-}
-
-function explainOldRuntime(state: ScopeState, sends: readonly Send[]): string | null {
-  const calls = sends.map(({ step }) => step.call);
-  if (state.edits.hasFeature('oneOutcome', calls)) return null;
-  return "the runtime is too old to recover it. Run 'outboxify update --write' before you rewrite.";
 }
 
 function describeReaction(node: ts.Node): string {

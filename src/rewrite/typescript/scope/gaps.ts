@@ -21,7 +21,7 @@ import { describeLockedValue } from './locked-values.js';
 import type { Draft } from './draft.js';
 import { classifyCall } from './holds.js';
 import { describeObservableReadHook } from './hook-effects.js';
-import { cannotBeMarked, holdsOutput } from './marker-places.js';
+import { cannotBeMarked } from './marker-places.js';
 import { mayTimeOut } from './outside.js';
 import { findUnseenOutput, hasUnseenOutput } from './unseen-output.js';
 import { listCalls } from './waits.js';
@@ -89,11 +89,7 @@ function explainCause(draft: Draft, gap: Level): string | null {
     const output = hasUnseenOutput(code, call) ? findUnseenOutput(code, call.node) : null;
     if (output !== null && output !== call.node)
       return `The write has to commit before ${describe(gap.node)}, because the runtime cannot delay ${describe(output)}.`;
-    if (
-      output === null &&
-      holdsOutput(code) &&
-      listCalls(call).every((each) => classifyCall(state, each) === 'unknown')
-    )
+    if (output === null && listCalls(call).every((each) => classifyCall(state, each) === 'unknown'))
       return `The write has to commit before ${describe(gap.node)}, which could otherwise overtake an earlier send.`;
   }
   const send = sends.find(({ step }) => levelsOf(step).some(({ node }) => node === gap.node));

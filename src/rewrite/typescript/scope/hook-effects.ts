@@ -20,11 +20,9 @@ import {
   type TraceStep,
 } from '../reading/code/steps.js';
 import { isUnresolved } from '../reading/queries/inferred-queries.js';
-import { findCacheChangesIn } from '../rules/cache-changes.js';
 import { mayWrite } from '../rules/hook-owners.js';
 import { hookNames, findCommitHooks, stepsOf, isCommitHook } from '../rules/hooks.js';
 import type { PlanState } from '../rules/plan-state.js';
-import { holdsOutput } from './marker-places.js';
 import { describeHook, listNestedHooks, listReadHooks, listWriteHooks, findUnreadHook } from './triggered-hooks.js';
 import { findUnseenOutput } from './unseen-output.js';
 
@@ -97,7 +95,7 @@ const findEffectsOfHook = oncePerView((code, hook: FunctionNode): readonly ts.No
     .filter((step) => isPublish(step) || (step.kind === 'external' && !isCallOnLocalValue(code, step)))
     .filter((step) => !runsOnlySql(code, step) && !isContinuation(hook, step))
     .filter((step) => !levelsOf(step).some(({ node }) => isCommitHook(node)));
-  return [...effects.map(({ node }) => node), ...(holdsOutput(code) ? [] : findCacheChangesIn(code, hook))];
+  return effects.map(({ node }) => node);
 });
 
 /** True for `next()` in a Mongoose hook, which is passed no other function. */

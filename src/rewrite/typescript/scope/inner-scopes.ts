@@ -3,7 +3,6 @@
  * the order of their rewrites does not matter. This file has the exceptions.
  */
 import type { ts } from '../../../core/typescript.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { serviceOf } from '../../../workspace/services.js';
 import { findResultUses } from '../writing/capture/result-rules.js';
 import type { Code } from '../reading/code/code.js';
@@ -18,13 +17,10 @@ export function listInnerScopes(step: Level): readonly ts.CallExpression[] {
   return levelsOf(step).flatMap(({ frame }) => findFrameScope(frame) ?? []);
 }
 
-/** True if a step runs in a scope that its caller has no say in: one of one transaction, of another service, or on an older runtime. */
-export function isInSeparateScope({ context: { workspace, service, services } }: Code, step: Level): boolean {
+/** True if a step runs in a scope that its caller has no say in: one of one transaction, or of another service. */
+export function isInSeparateScope({ context: { service, services } }: Code, step: Level): boolean {
   return listInnerScopes(step).some(
-    (scope) =>
-      !isDefaultScope(scope) ||
-      (serviceOf(services, fileOf(scope)) ?? service).root !== service.root ||
-      !supports(workspace, service, 'nestedScopes'),
+    (scope) => !isDefaultScope(scope) || (serviceOf(services, fileOf(scope)) ?? service).root !== service.root,
   );
 }
 

@@ -2,10 +2,8 @@
  * Finds the expression that `harmless(() => …)` has to wrap so that the output of one outside call leaves during a hold.
  * The runtime holds all other output, and commits as soon as the handler waits for some.
  */
-import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, unwrap } from '../../../editing/ast.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
 import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
@@ -50,12 +48,8 @@ function returnsClient(steps: readonly TraceStep[], { node }: ExternalStep): boo
 
 /** True if a call needs a marker and none fits. Waiting for it then commits the write, like any outside call. */
 export function cannotBeMarked(code: Code, steps: readonly TraceStep[], step: ExternalStep): boolean {
-  return holdsOutput(code) && lacksMarker(code, steps, step) && findMarkerPlace(code, steps, step) === undefined;
+  return lacksMarker(code, steps, step) && findMarkerPlace(code, steps, step) === undefined;
 }
-
-export const holdsOutput = oncePerObject(({ context }: Code) =>
-  supports(context.workspace, context.service, 'heldOutput'),
-);
 
 /** Returns the innermost expression around a call that can move into the marker's callback. */
 export function findMarkerPlace(code: Code, steps: readonly TraceStep[], step: ExternalStep): Level | undefined {

@@ -12,7 +12,7 @@ import { isUndoneWith } from '../rules/own-transactions.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { commitsBetween } from './commits.js';
 import type { Draft } from './draft.js';
-import { findMarkerPlace, holdsOutput, lacksMarker } from './marker-places.js';
+import { findMarkerPlace, lacksMarker } from './marker-places.js';
 import { mayPrecede, runsWith } from './order.js';
 import { isObservable, readsCache } from './outside.js';
 import { isAwaitedBy, type Send } from './sends.js';
@@ -40,10 +40,10 @@ export function findCallsToMark(state: PlanState, { writes, publishes, listCommi
     .filter((call) => writes.some((write) => isHeldAt(call, write)));
 }
 
-/** Wraps the calls of one scope. A runtime that holds no output needs no marker. */
+/** Wraps the calls of one scope. */
 export function writeMarkers(state: ScopeState, { allSteps, commits, sends, notice, lateCalls }: Draft): void {
   const { code, edits } = state;
-  if (commits.writes.length === 0 || !holdsOutput(code)) return;
+  if (commits.writes.length === 0) return;
   const listCommits = (call: ExternalStep): readonly TraceStep[] => [
     ...[...commits.barriers].flatMap(([step, certain]) => (certain.some((level) => runsWith(level, step)) ? step : [])),
     ...sends.filter((send) => isAwaitedBy(send, call)).map(({ step }) => step),

@@ -18,7 +18,6 @@ import type { PlanState } from '../rules/plan-state.js';
 import { checkForeignScopes } from '../rules/pool-rules.js';
 import { checkDatabase, withPoolLibrary } from '../rules/service-rules.js';
 import { listSharedPromises } from '../rules/shared-promises.js';
-import { backgroundCalls } from '../reading/trace/background.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { isInOtherStore } from '../reading/trace/separate-work.js';
 import { framesOf, indexOf } from '../reading/trace/step-index.js';
@@ -31,7 +30,6 @@ import type { Hold } from './holds.js';
 import { describeObservableHook, describeUnseenHook } from './hook-effects.js';
 import { listDroppedWork } from './late-calls.js';
 import { findLimiterObstacle } from './limiter-holds.js';
-import { holdsOutput } from './marker-places.js';
 import { endsBefore, mayPrecede, runsWith } from './order.js';
 import { findCoverage } from './protection.js';
 import type { Part } from './regions.js';
@@ -59,12 +57,7 @@ export function findObstacles(plan: Plan, moved: Verdict): Pick<Draft, 'obstacle
   const unmovable = moved.reasons.length > 0 ? moved.firstCause() : undefined;
   const obstacle =
     unmovable ?? boundaries.firstCause() ?? forcedCommit ?? findObstacle(plan) ?? (doubt && findRefusal(state));
-  if (obstacle !== null || holdsOutput(state.code)) return { obstacle, doubt };
-  const isProved =
-    doubt === null &&
-    plan.unclear.length + backgroundCalls(state.steps).length + listSharedPromises(state.steps).length === 0 &&
-    describeObservableHook(withPoolLibrary(state), plan.commits.writes) === null;
-  return { obstacle: isProved ? null : OLD_RUNTIME, doubt };
+  return { obstacle, doubt };
 }
 
 /** In a transaction, code such as `current ? work() : db.transaction(work)` joins that. The runtime sees which branch runs. */
@@ -73,8 +66,6 @@ function withoutOptionalTransactions({ steps, region }: PlanState): readonly Tra
   if (region.isInTransaction !== true || write === undefined) return steps;
   return steps.filter((step) => !isQuery(step) || step.action !== 'transaction' || runsWith(step, write));
 }
-
-const OLD_RUNTIME = "The runtime is too old to delay its commit here: run 'outboxify update --write' first.";
 
 /** A doubtful hold must not cost the handler its offer: a scope that begins later may pass the rules for the database. */
 function findRefusal(state: PlanState): string | null {
@@ -156,9 +147,8 @@ export function mayNotHold({ draft, protections }: Part, sendsFirst: boolean): b
     const needsHooks = draft.doubt !== null || commits.exposed.length > 0;
     return needsHooks && !sendsFirst && [...protections.values()].every((each) => each === 'gap');
   }
-  const { externals, queries, writes } = indexOf(steps);
+  const { externals, writes } = indexOf(steps);
   const calls = externals.all.filter((step) => !sends.some(({ parts }) => parts.has(step)));
-  if (!holdsOutput(code)) return calls.length + queries.all.length > 0;
   if (sendsFirst) return false;
   if (findLimiterObstacle(state) !== null) return true;
   if (findRace(state) !== undefined || describeUnseenHook(withPoolLibrary(state), writes.all) !== null) return true;

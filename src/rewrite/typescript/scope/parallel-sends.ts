@@ -20,14 +20,13 @@ export function findParallelCall(state: ScopeState, { step }: Send): Level | nul
   const {
     code: { context },
     steps,
-    edits,
   } = state;
   const [call, outer] = levelsOf(step).flatMap((level) =>
     ancestorsOf(level)
       .filter(isAwaitedAll)
       .map((node) => ({ frame: level.frame, node })),
   );
-  if (call === undefined || outer !== undefined || !edits.hasFeature('storedCalls', [call.node])) return null;
+  if (call === undefined || outer !== undefined) return null;
   if (!canImportOutbox(context.workspace, context.service, fileOf(call.node)) || !fitsInCallback(call)) return null;
   const inside = stepsUnder(steps, call);
   const sends = inside.filter(isPublish);

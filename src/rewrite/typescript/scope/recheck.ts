@@ -10,7 +10,6 @@ import type { Protection } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
 import { weakestOf } from '../../../core/protection.js';
 import { lineOf } from '../../../editing/ast.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import type { Culprit, FaultCause, ScopeFault } from '../../engine/scope-faults.js';
 import { effectOfCall, findPackage } from '../reading/calls/outside-effects.js';
@@ -18,7 +17,6 @@ import { Code } from '../reading/code/code.js';
 import {
   describe,
   fileOf,
-  isQuery,
   levelsOf,
   rangeOf,
   type ExternalStep,
@@ -30,7 +28,7 @@ import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { followsUsualSend } from './commits-first.js';
-import { followsSend, isAwaited, isBarrier } from './commits.js';
+import { isAwaited, isBarrier } from './commits.js';
 import { findCommitBetween } from './deferral.js';
 import { endsHandler, isHandedAnswer } from './handed-exits.js';
 import { classifyCall, listHeldWrites, listOutsideCalls, type Hold } from './holds.js';
@@ -46,7 +44,7 @@ import { hasUnseenOutput } from './unseen-output.js';
 import { classifyWait } from './waits.js';
 import { findUnheldQuery } from './forced-commits.js';
 import { findWeakSpot } from './weak-spots.js';
-import { findWrittenScopes, isInCallOf, readOption, traceWrittenScope, type WrittenScope } from './written-scopes.js';
+import { findWrittenScopes, readOption, traceWrittenScope, type WrittenScope } from './written-scopes.js';
 
 /** A scope with what it runs today. */
 export interface Traced extends Hold {
@@ -79,44 +77,25 @@ export function toTraced(code: Code, scope: WrittenScope): Traced {
   const { publishes, writes: all, externals } = indexOf(state.steps);
   const sends = publishes.all.map((step) => readSend(state, step, false, false));
   const holds = readOption(scope, 'sendFirst') === 'true' ? 'none' : readOption(scope, 'holds');
-  const isHeld = (write: QueryStep): boolean =>
-    holds !== 'none' &&
-    isMarked(scope, write) &&
-    !isInUnheldBranch(write) &&
-    !(holds === 'until-send' && followsSend(state, sends, write));
+  const isHeld = (write: QueryStep): boolean => holds === null && !isInUnheldBranch(write);
   const writes = all.all.filter((write) => isHeld(write) && isAwaited(state.steps, write, sends));
   const calls = externals.all.filter((call) => call.role !== 'broker' && isBarrier(state, sends, call));
   const points = externals.all.filter((step) => isCommit(code, step)).map((step) => ({ level: step, step }));
   return { scope, state, sends, writes, calls, points, unclear: state.unclear };
 }
 
-/** False for a query that the option `holdsOnly` leaves out of the scope's transaction. */
-function isMarked(scope: WrittenScope, query: QueryStep): boolean {
-  const name = readOption(scope, 'holdsOnly');
-  return (
-    name === null ||
-    isInCallOf(
-      query,
-      ({ expression, arguments: [mark] }) =>
-        expression.getText().endsWith('holdWrites') && mark?.getText().slice(1, -1) === name,
-    )
-  );
-}
-
 /** Finds the calls that tell of a write which may still be uncommitted, and the work that would share its connection. */
 function findCallsInHold(given: Traced): readonly ScopeFault[] {
   const { scope, state } = given;
   const traced = withDeferredSends(given);
-  // The patches of an older runtime are judged by its rules, until `update` has mended them.
-  const isCurrent = supports(state.code.context.workspace, state.code.context.service, 'ownOutputOnly');
   const calls = listOutsideCalls(traced)
-    .filter((call) => classifyCall(state, call) === 'telling' && (isCurrent || hasUnseenOutput(state.code, call)))
+    .filter((call) => classifyCall(state, call) === 'telling')
     .filter((call) => !levelsOf(call).some(({ node }) => isHandedAnswer(scope, node)))
     .filter((call) => {
       const open = listHeldWrites(traced, call);
       return open.length > 0 && !followsUsualSend(traced, call, open);
     });
-  const work = listDroppedWork(traced).filter(({ step }) => isCurrent && listHeldWrites(traced, step).length > 0);
+  const work = listDroppedWork(traced).filter(({ step }) => listHeldWrites(traced, step).length > 0);
   return [...calls, ...work.map((each) => each.work)].map((call) =>
     toFault(scope, { cause: 'call-in-hold' }, toCulprit(call)),
   );
@@ -136,14 +115,12 @@ export function withDeferredSends(traced: Traced): Traced {
 /** Finds what commits the last write before its message is stored, where the scope states no gap. */
 function findEarlyCommits({ scope, state, sends, writes, calls }: Traced): readonly ScopeFault[] {
   const { code, steps } = state;
-  const unmarked = steps.filter(isQuery).filter((query) => !isMarked(scope, query));
-  const causes = new Map<TraceStep, FaultCause>([
-    ...calls.flatMap((call) => {
+  const causes = new Map<TraceStep, FaultCause>(
+    calls.flatMap((call) => {
       const cause = findCause(state, call);
       return cause === null ? [] : [[call, cause] as const];
     }),
-    ...unmarked.map((query) => [query, 'unmarked-query'] as const),
-  ]);
+  );
   const barriers = [...causes.keys()].filter((step) =>
     writes.some((write) => mayPrecede(steps, write, step) && !isUndoneWith(state, write, step)),
   );
@@ -151,7 +128,6 @@ function findEarlyCommits({ scope, state, sends, writes, calls }: Traced): reado
   // Only the barriers count here, since a written scope may defer its earlier sends.
   const hasCertainGap = (send: Send): boolean =>
     findGaps(state, [], send, { barriers: certain, writes }).certainGaps.length > 0;
-  const awaited = indexOf(steps).writes.all.filter((write) => isAwaited(steps, write, sends));
   return listRegularSends(sends).flatMap((send) => {
     const stated = findStated(scope, send);
     if (stated === 'gap') return [];
@@ -159,10 +135,8 @@ function findEarlyCommits({ scope, state, sends, writes, calls }: Traced): reado
     if (stated === 'conditional' && !hasCertainGap(send)) return [];
     // A rewrite puts `commitSoFar()` after a send in a loop, where it belongs to the message of its own round.
     const isBehind = (step: TraceStep): boolean => isCommit(code, step) && !precedes(steps, step, send.step);
-    const lastWrites = unmarked.length === 0 ? [] : listLastWrites(state, awaited, send);
     return [
       ...barriers.filter((step) => gaps.includes(step) && !isBehind(step)),
-      ...lastWrites.filter((write) => unmarked.includes(write)),
       ...(stated === 'conditional' ? [] : listHelperSendsBefore(state, sends, send)),
     ].map((step) => toFault(scope, { cause: causes.get(step) ?? 'early-commit', stated }, toCulprit(step)));
   });
@@ -199,7 +173,7 @@ function findCause(state: ScopeState, call: ExternalStep): FaultCause | null {
   if (wait === 'none') return null;
   if (unseenOutputPackages.test(findPackage(code, call.node) ?? '') && hasUnseenOutput(code, call))
     return 'early-commit';
-  // Earlier releases have left the reads of a cache in a scope.
+  // A cache may answer a read from memory.
   return wait === 'certain' && effectOfCall(code, call.node) !== 'cache-read' ? 'early-commit' : 'unknown-wait';
 }
 
@@ -218,9 +192,6 @@ function findSeparateWrites({ scope, state, sends, writes }: Traced): readonly S
     const culprit = { file, line, description: `'${operation}' (${file}:${line})` };
     return toFault(scope, { cause: protection === 'gap' ? 'write-outside' : 'further-write', stated }, culprit);
   });
-  // A scope of release 0.5 held several writes. `status` says that it has fallen to last-write.
-  if (readOption(scope, 'quiet') !== null && (readOption(scope, 'recover') ?? readOption(scope, 'withdraw')) === null)
-    return outside;
   const inside = listRegularSends(sends).flatMap((send) => {
     if (findStated(scope, send) !== 'all-writes' || followsOneWrite(state, sends, send)) return [];
     const last = writes.findLast((write) => precedes(state.steps, write, send.step));

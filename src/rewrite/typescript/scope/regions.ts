@@ -24,7 +24,6 @@ import { checkDatabase } from '../rules/service-rules.js';
 import { isInOtherStore } from '../reading/trace/separate-work.js';
 import { draftScope, getBudget, type Draft } from './draft.js';
 import { explainGaps, type Gap } from './gaps.js';
-import { holdsOutput } from './marker-places.js';
 import type { MessageCoverage } from './protection.js';
 
 /** A scope of the handler. */
@@ -88,9 +87,7 @@ export function toPart(findings: HandlerFindings, draft: Draft, held: Held, obst
       draft.unclear.length === 0 &&
       !findings.some(({ writes }) => writes.some(isInOtherStore));
     const limit = draft.doubt === null && !mayMissWrite ? (isWhole ? protection : 'last-write') : 'conditional';
-    const weakest = weakestOf([protection, limit]) ?? limit;
-    // An older runtime does not know that word.
-    return weakest === 'conditional' && !holdsOutput(draft.state.code) ? 'gap' : weakest;
+    return weakestOf([protection, limit]) ?? limit;
   };
   const { messages, gaps } = draft.coverage;
   const protections = new Map(messages.map((each) => [each.send.step, protectionOf(each)]));

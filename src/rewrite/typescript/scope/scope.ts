@@ -83,7 +83,7 @@ export function planDefaultScope(
     // A call before which no commit fits is an obstacle that goes with the gap. Any other one stays.
     const stuck = weakestParts.flatMap((part) => part.stuck ?? []);
     const staysBlocked = obstacle !== null && stuck.length === 0;
-    // The answer is also taken where it is not offered, since scripts for earlier releases may give it.
+    // The answer is also taken where it is not offered, since the owner may know better.
     const declared = [...gaps, ...stuck].flatMap((gap) => gap.declarable);
     if (isHarmless(answer) && declared.length > 0)
       return planDefaultScope(withDeclarations(code, declared, answer), fn, findings, null);

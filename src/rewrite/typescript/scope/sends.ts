@@ -202,7 +202,7 @@ function withGuard({ edits }: ScopeState, { client, call, bus }: PublishStep, bl
     guard.end === block.statements[0].pos && !call.arguments.some((each) => each.getText().includes(client.getText()));
   // A caller of a synchronous client may look at what it returns.
   const isUnread = !block.isReturned && ts.isExpressionStatement(block.statements[0]);
-  const canMoveGuard = isPlainGuard && isDirect && isUnread && edits.hasFeature('oneOutcome', [call]);
+  const canMoveGuard = isPlainGuard && isDirect && isUnread;
   if (!canMoveGuard) return null;
   return { ...block, isGuarded: true };
 }

@@ -40,8 +40,6 @@ export function writeStoredCall(state: ScopeState, { step, isInTransaction, ahea
     verdict.refuse('client-unknown', `Recovery cannot repeat ${describe(call)} outside its request.`);
   if (publisher.changesState && isInTransaction && ahead === null)
     verdict.refuse('publisher-does-more', `What ${describe(call)} changes would no longer be part of its transaction.`);
-  const takesInstances = edits.hasFeature('storedInstances', [call]);
-  if (publisher.changesState) edits.needNewer(call, 'storedInstances', 'storedCall');
   const { fn, sends, work, fallback, hidesFailure, alwaysSends, sendsSeveral } = publisher;
   const listWork = (...kinds: readonly Work['kind'][]): readonly string[] => [
     ...new Set(
@@ -60,7 +58,6 @@ export function writeStoredCall(state: ScopeState, { step, isInTransaction, ahea
       effects: listWork('effect'),
       writes: listWork('write'),
       unfollowed: listWork('unfollowed'),
-      takesInstances,
       mayRemember: publisher.mayRemember || (fn !== null && assignsOuterState(code, fn)),
       isWatched: sends.length > 0,
       hasFallback: fallback !== null,
@@ -79,7 +76,6 @@ export function writeStoredCall(state: ScopeState, { step, isInTransaction, ahea
     step,
     options.length === 0 ? `storedCall(${name})` : `storedCall(${name}, { ${options.join(', ')} })`,
   );
-  edits.needNewer(call, 'storedCalls', 'storedCall');
   edits.need(call, 'storedCall', 'buses/call');
   writeCaptures(state, new Map(sends.map((send) => [send, null])));
   writeClasses(state, call);
@@ -91,7 +87,6 @@ function writeClasses({ code, edits }: ScopeState, call: ts.CallExpression): voi
   const made = listGivenValues(code, call)
     .filter(ts.isNewExpression)
     .map(({ expression }) => expression);
-  if (made.some((each) => each.getText() !== 'Date')) edits.needNewer(call, 'storedInstances', 'storedClasses');
   const isOfModule = (node: ts.Node): boolean => {
     const [name = ''] = node.getText().split('.');
     if (node.getSourceFile() !== source || enclosingFunction(findVariable(node, name) ?? source) !== null) return false;

@@ -5,7 +5,6 @@
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import type { ts } from '../../../core/typescript.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { kindOf } from '../../engine/questions/kinds.js';
 import { isHarmless, PUBLISH_FIRST } from '../../engine/questions/protection.js';
@@ -40,7 +39,7 @@ export function planWithStoredCalls(
   const withOwnRow = findings.filter((each) => countOwnRows(code, usual, each) > 0);
   const usualCount = countProtected(usual, findings) - withOwnRow.length / 2;
   const isDone = usualCount === findings.length && !isHarmless(gapAnswer);
-  if (isDone || isMove(usual) || !supports(context.workspace, context.service, 'storedCalls')) return usual;
+  if (isDone || isMove(usual)) return usual;
   const paths = findings.map((finding) => listCandidates(code, finding, isRefused(usual)));
   const answerTo = ({ id }: Candidate): string | undefined => context.answers[id];
   const declined = paths.flat().filter((each) => answerTo(each) === 'no');

@@ -15,7 +15,6 @@ import { covers } from '../reading/region/region.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { mayWriteUnseen } from './commits.js';
 import { type Draft, draftMethod, getBudget } from './draft.js';
-import { holdsOutput } from './marker-places.js';
 import { type Part, isOnOneDatabase, toPart, withoutWrites } from './regions.js';
 
 /** A further `commitSoFar()` or two are still less to read than an indented body. */
@@ -35,7 +34,7 @@ export function widenToMethod(code: Code, fn: FunctionNode, parts: readonly Part
 }
 
 function mayWiden(code: Code, fn: FunctionNode, { region }: Draft): boolean {
-  if (!('list' in region) || getBudget(code, fn).isSpent || !holdsOutput(code)) return false;
+  if (!('list' in region) || getBudget(code, fn).isSpent) return false;
   if (region.fn === fn ? isWholeBody(region) : region.isInTransaction !== true) return false;
   if (ts.findAncestor(region.list, ts.isTryStatement) !== undefined) return false;
   const staysOutside = (call: ts.CallExpression): boolean => {

@@ -38,7 +38,7 @@ export function separatePaths(state: ScopeState, sends: readonly Send[], needing
   if (recovered.length === 0) return null;
   const taken = new Set(recovered.flatMap(({ step }) => levelsOf(step).map(({ node }) => node)));
   const calls = sends.filter((send) => !recovered.includes(send)).map((send) => findOwnCall(state, send, taken));
-  if (!calls.every((call) => call !== null) || !edits.hasFeature('withdrawnSends', calls)) return null;
+  if (!calls.every((call) => call !== null)) return null;
   return { recovered, calls: [...new Set(calls)] };
 }
 

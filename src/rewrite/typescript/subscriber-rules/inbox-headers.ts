@@ -13,7 +13,6 @@ import { ts } from '../../../core/typescript.js';
 import { decoratorNames, findCall, findIn, findNode, findPropertyValue, unwrap } from '../../../editing/ast.js';
 import { isTestFile, projectOf, type Project } from '../../../editing/project.js';
 import { findVariable } from '../../../editing/scope.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { serviceOf } from '../../../workspace/services.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 
@@ -23,10 +22,9 @@ import type { Workspace } from '../../../workspace/workspace.js';
  * - `no-scope`: the subscriber has neither call.
  * - `body-only`: the subscriber passes only the body.
  * - `wrapper`: a wrapper that calls the subscriber passes only the body.
- * - `older-inbox`: the generated runtime is too old to look there.
  * - `no-attributes`: the SQS client does not request the attributes.
  */
-export type HeaderObstacle = 'no-scope' | 'body-only' | 'wrapper' | 'older-inbox' | 'no-attributes';
+export type HeaderObstacle = 'no-scope' | 'body-only' | 'wrapper' | 'no-attributes';
 
 /** Returns why a Node subscriber's inbox cannot read an id outside the body, or null if it can. */
 export function findHeaderObstacle(
@@ -44,9 +42,6 @@ export function findHeaderObstacle(
   if (!partsOf(message).some((part) => isClientMessage(part, subscriber))) return 'body-only';
   if (subscriber.via !== undefined && !passesClientMessage(project, subscriber.via)) return 'wrapper';
   if (service === null) return null;
-  // Earlier runtimes read headers already, but not a job's options.
-  const needsNewRuntime = subscriber.bus === 'bullmq' || subscriber.via !== undefined;
-  if (needsNewRuntime && !supports(workspace, service, 'defaultScope')) return 'older-inbox';
   if (!lacksAttributes(project, service, subscriber)) return null;
   return 'no-attributes';
 }

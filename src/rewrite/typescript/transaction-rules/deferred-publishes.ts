@@ -88,7 +88,6 @@ export function capturePublishes(state: ScopeState): Captured {
   const scopeModes = separateModes(state, modes, (step) => blocks.get(step) !== null || isPlainFunction(step));
   if (state.code.isJoined && state.kind === 'handler') writeLimiters(state);
   writeCaptures(state, blocks);
-  if (modes.size > 0) edits.canNoteSend();
   if (stored[0] !== undefined && modes.size > 0)
     verdict.refuse(
       'several-publishes',

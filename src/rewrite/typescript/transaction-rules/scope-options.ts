@@ -4,7 +4,6 @@
  *   { …, savepoints: true, isolation: 'read-committed', retry: true, keep: true, idleMs: 60000 }
  */
 import { quoted, type TextStyle } from '../../../editing/style.js';
-import { supports } from '../../../outbox-code/api-level.js';
 import { asyncOptionOf } from '../reading/calls/listeners.js';
 import { renderEvents } from '../writing/capture/routes.js';
 import { describe, fileOf, isQuery, levelsOf, type TraceStep } from '../reading/code/steps.js';
@@ -34,7 +33,7 @@ export interface TransactionNeeds extends Remedies {
  * already chosen `keep: true`.
  */
 export function planTransaction(state: ScopeState, isKept = false): TransactionNeeds {
-  const { workspace, service } = state.code.context;
+  const { service } = state.code.context;
   if (state.code.isJoined) promisifyListeners(state);
   const catches = enlistQueries(state) || (state.code.isJoined && catchesErrorsInOrm(state));
   const keeps = isKept || checkThrows(state);
@@ -42,11 +41,6 @@ export function planTransaction(state: ScopeState, isKept = false): TransactionN
   const savepoints = catches || (keeps && service.database !== 'mongodb');
   // Behind a savepoint, a `catch` could keep the record of a deadlock. On MongoDB, a conflict always fails the whole scope.
   const { isReadCommitted, retry } = checkSharedTransaction(state, keeps && service.database !== 'mongodb');
-  if (isReadCommitted && !supports(workspace, service, 'isolation'))
-    state.verdict.refuse(
-      'no-outbox',
-      state.code.context.advise('update', `The code in '${service.outbox}' is too old to set an isolation level.`),
-    );
   return { savepoints, isReadCommitted, retry, keeps, waits: state.code.isJoined && waitsInside(state) };
 }
 

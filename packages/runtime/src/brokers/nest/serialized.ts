@@ -44,8 +44,7 @@ export function storeOutput(clientClass: string, output: unknown): Serialized {
 
 /** The reverse of `storeOutput`. Returns undefined if the row has no output. */
 export function restoreOutput(delivery: Delivery): unknown {
-  // The type `Delivery` of an older copy of the runtime lacks this field.
-  const stored = Reflect.get(delivery, 'serialized') as Fields | undefined;
+  const stored = delivery.serialized as Fields | undefined;
   // It was packed in the same way as a delivery's options.
   const { json, value, natsHeaders } = optionsOf({ ...delivery, options: { ...stored } }) as Serialized;
   const forDriver = value as Fields | undefined;

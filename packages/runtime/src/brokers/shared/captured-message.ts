@@ -54,7 +54,7 @@ function isSigned(headers: Fields | undefined): boolean {
   return names.some((name) => /signature|hmac|digest|checksum|hash/i.test(name));
 }
 
-/** Debezium and earlier releases do not restore the order of keys. An older `body` file has no type for it. */
+/** Debezium does not restore the order of keys. */
 function keepBytes({ keyOrder, ...body }: StoredBody & { readonly keyOrder?: unknown }): StoredBody {
   return keyOrder === undefined ? body : { ...body, payload: JSON.stringify(body.payload), encoding: 'text' };
 }

@@ -230,7 +230,7 @@ function sendQuietly(
   const { options } = frame;
   const read = (given: Call): ReadRows => {
     const found = readRows(options, bus, given);
-    findRecovery()?.onPublish?.(found.rows, call.client);
+    findRecovery()?.onPublish(found.rows, call.client);
     for (const row of found.rows) warnOfSharedId(frame, row);
     for (const row of found.rows) warnOfMissingId(row);
     onRead?.(found.rows);

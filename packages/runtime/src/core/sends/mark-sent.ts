@@ -3,17 +3,12 @@
 
 import { AsyncResource } from 'async_hooks';
 import { processWide } from '../../common/process-wide.js';
-import { backlogNote, notConfirmed, readNote, sentNote, unconfirmable } from '../../store/shared/row-notes.js';
+import { backlogNote, notConfirmed, sentNote, unconfirmable } from '../../store/shared/row-notes.js';
 import { replaceNote } from '../../store/update-rows.js';
 import { log } from '../../telemetry/logger.js';
 import { findRecovery, heldRows, repeatedRows, rowWatchers } from './recovery-link.js';
 
 export { backlogNote, notConfirmed, sentNote, unconfirmable };
-
-/** @public Release 0.6.0 exports it. */
-export function isInBacklog(note: string | null): boolean {
-  return readNote(note)?.kind === 'backlog';
-}
 
 /** Runs work in a transaction of its own, which a single statement may do without. */
 type Transact = (

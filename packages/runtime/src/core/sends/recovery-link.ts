@@ -39,12 +39,10 @@ export interface Repeats {
 export interface RecoveryHooks {
   /** Marks rows as sent in one statement. Null if a relay sends every row; then only `last_error` is updated. */
   readonly closeRows: ((handle: Handle, ids: readonly string[]) => Promise<void>) | null;
-  /** The exceptions to `closeRows`. Missing if a runtime of an earlier release has started recovery. */
+  /** The exceptions to `closeRows`. */
   readonly repeats?: Repeats;
-  /** Called with the client of each publish. Missing if a runtime of an earlier release has started recovery. */
-  onPublish?(rows: readonly OutboxRow[], client: unknown): void;
-  /** Does nothing. A runtime of an earlier release in the same process calls it. */
-  onHold(): void;
+  /** Called with the client of each publish. */
+  onPublish(rows: readonly OutboxRow[], client: unknown): void;
   /** Schedules a failed row update to run again. */
   retry(note: () => void): void;
   deleteRows(handle: Handle, ids: readonly string[]): Promise<void>;

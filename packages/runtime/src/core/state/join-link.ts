@@ -46,7 +46,7 @@ export function isPoolJoined(): boolean {
   return joins.isActive;
 }
 
-/** Returns null if no pool is joined. A join of an earlier release lacks some functions. */
+/** Returns null if no pool is joined. */
 export function findJoin(): Partial<Join> | null {
   return joins.isActive ? joins : null;
 }

@@ -47,10 +47,8 @@ export interface QuietOptions {
     | 'conditional'
     | 'gap'
     | Readonly<Record<string, 'all-writes' | 'last-write' | 'conditional' | 'gap'>>;
-  /** With `none`, no write has its commit delayed for a message. The other value is only in patches before 0.9.0. */
-  readonly holds?: 'until-send' | 'none';
-  /** Only in patches before 0.9.0. See "Reading an old patch" in the manual's upgrade page. */
-  readonly holdsOnly?: string;
+  /** With `none`, no write has its commit delayed for a message. */
+  readonly holds?: 'none';
   /** At `dual-publish`: sends each message before it is stored, so that no later call overtakes it. */
   readonly sendFirst?: boolean;
   /** The types whose sends wait for the next send or commit, so that their rows are stored together. `true` means all routes of this scope. It also applies inside a helper's scope, unless that has `withdraw`. */

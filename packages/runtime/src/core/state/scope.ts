@@ -114,8 +114,6 @@ export interface Frame {
   readonly group?: object;
   /** Set where a publisher's own code has to get the error of a send that recovery takes over. */
   readonly publisherCall?: PublisherCall;
-  /** Set inside the `holdWrites` that the option `holdsOnly` names. */
-  readonly isMarked?: boolean;
   /** Set inside `harmless`. A socket that the call has opened keeps this frame after the call has ended. */
   readonly harmlessCall?: { readonly isRunning: boolean };
   /** Set in the callback of `storeAhead`. `called` resolves when the code calls it, and is null from then on. */
@@ -242,9 +240,9 @@ export interface Quiet {
   /** Whether a write waits for the commit, and no message has been published. */
   readonly hasWriteWithoutMessage: boolean;
   readonly messageCount: number;
-  /** Whether no write, message or send is waiting, and none is lost. Scopes of older releases lack it. */
+  /** Whether no write, message or send is waiting, and none is lost. Only a scope on a joined pool has it. */
   readonly isSettled?: boolean;
-  /** Whether what the caller sends now waits for the commit. Scopes of older releases lack it. */
+  /** Whether what the caller sends now waits for the commit. Only a scope on a joined pool has it. */
   readonly holdsOutput?: boolean;
   /** Whether a message has to wait for the commit of a transaction that the code ends itself. */
   isInTransaction(frame: Frame): boolean;
@@ -253,9 +251,9 @@ export interface Quiet {
   nextCommit(): Promise<void>;
   /** Commits and sends. It rejects with an error that the code has not seen yet. */
   commitSoFar(): Promise<void>;
-  /** Like `commitSoFar`, but leaves any error for the code. Scopes of older releases lack it. */
-  flush?(): Promise<void>;
-  /** Waits while work that the handler has not awaited only reads, since it may be about to publish. Scopes of older releases lack it. */
+  /** Like `commitSoFar`, but leaves any error for the code. */
+  flush(): Promise<void>;
+  /** Waits while work that the handler has not awaited only reads, since it may be about to publish. Only a scope on a joined pool has it. */
   linger?(): Promise<void>;
   /** Like `commitSoFar`. Unless `mustCommit`, the level around decides when to commit, if no message waits for this level's end. */
   endLevel(mustCommit: boolean, level?: Frame['level']): Promise<void>;
@@ -270,8 +268,6 @@ export interface QuietLevels {
   /** The response to the HTTP request in whose async context the scope has begun. */
   readonly response?:
     { readonly headersSent: boolean; readonly writableEnded: boolean; readonly socket?: unknown } | undefined;
-  /** How many calls of `holdWrites` are running. */
-  marks?: number;
   /** How many calls of `harmless` are running. */
   harmlessCalls?: number;
   /** Made at the first statement or message. Use `findQuiet` or `quietOf`. */

@@ -11,7 +11,7 @@ export type RecordInScope = (
 
 type AnyFunction = (...args: never[]) => unknown;
 
-/** The libraries of earlier releases call these by name, so none may be renamed. Each is missing until its file is loaded. */
+/** Shared libraries call these by name, so none may be renamed. Each is missing until its file is loaded. */
 export interface SharedFunctions {
   /** From `scope/api`. */
   readonly waitFor?: AnyFunction;

@@ -59,7 +59,6 @@ export function startRecovery(options: RecoveryOptions): () => Promise<number> {
         offerClient(row, client);
       }
     },
-    onHold: () => undefined,
     retry: (note) => loop.heartbeat.retry(note),
     deleteRows,
     isRecovered: (type) => !isTest() && isRecovered(type, loop),

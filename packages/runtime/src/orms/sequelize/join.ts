@@ -136,4 +136,4 @@ function deferHooks(prototype: Transaction): void {
   };
 }
 
-findPreload()?.joinOwnDatabases?.(joinPool);
+findPreload()?.joinOwnDatabases(joinPool);

@@ -6,12 +6,10 @@ import { setImmediate, setTimeout } from 'timers';
 import { installHooks } from '../../output/install.js';
 import { isCopyAtOnce, repeat } from '../../store/shared/database-errors.js';
 import type { Transaction } from '../../store/shared/database.js';
-import { reportMissingUpdate } from '../../telemetry/scope-reports.js';
 import { limits } from '../../core/connection/pool.js';
 import { findOpenPools } from '../../core/connection/separate-connection.js';
 import { areAllSwitchedOff } from '../../core/state/off-switch.js';
 import { driver } from '../orm-transaction/driver.js';
-import { needsUpdate } from '../one-write/may-hold.js';
 import { QuietScope } from '../one-write/quiet-scope.js';
 import { openFrame } from '../../core/state/frames.js';
 import { registerJoin } from '../../core/state/join-link.js';
@@ -29,7 +27,6 @@ type Transact = (owner: object, write: Write, scope: Scope) => Promise<boolean>;
 /** Tells scopes and inboxes that a pool is joined. */
 export function activate(transact: Transact = throughOrm): void {
   if (!areAllSwitchedOff()) installHooks();
-  if (needsUpdate) reportMissingUpdate();
   registerJoin({
     createQuiet: (scope) => new QuietScope(scope, currentScope),
     afterError: waitForBranches,

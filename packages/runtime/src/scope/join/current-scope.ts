@@ -18,6 +18,3 @@ export function isWriting(): boolean {
   const scope = openFrame()?.scope;
   return (scope?.quiet === undefined ? scope?.joined : currentScope())?.hasBegun === true;
 }
-
-// Releases up to 0.5.0 export the class under this name.
-export { OneTransactionScope as JoinedScope };

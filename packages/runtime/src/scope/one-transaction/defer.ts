@@ -26,7 +26,7 @@ export function defer(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   const isUnitTest = (): boolean => isTestRun && !usesDatabase(frame);
   try {
     const { rows, mode, args, result } = readRows(options, bus, call);
-    findRecovery()?.onPublish?.(rows, call.client);
+    findRecovery()?.onPublish(rows, call.client);
     for (const row of rows) warnOfSharedId(frame, row);
     for (const row of rows) warnOfMissingId(row);
     scope.deferred.push({

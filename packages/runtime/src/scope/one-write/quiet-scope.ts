@@ -35,7 +35,7 @@ import { LastWrite } from './last-write.js';
 import { QuietLease } from './lease.js';
 import type { QuietLender } from './lease.js';
 import { storeApart } from '../../core/connection/lock-timeout.js';
-import { isUnmarked, mayHoldWrite } from './may-hold.js';
+import { mayHoldWrite } from './may-hold.js';
 import { QuietOuter } from './outer-messages.js';
 import type { OwnTransaction } from './own-transaction.js';
 import { ProtectionCheck } from './protection-check.js';
@@ -226,8 +226,6 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   async meet(statement: Statement, pool: Pool, outer: OuterTransaction | null): Promise<void> {
     const { kind } = statement;
     if (kind === 'cancel') return;
-    // The handler is waiting for a marked query, so this is background work, which counts as another request.
-    if (isUnmarked(openFrame()) && (this.scope.quiet?.marks ?? 0) > 0) return;
     this.usesDatabase = true;
     const isEnd = kind === 'commit' || kind === 'rollBack' || kind === 'rollBackTo';
     // The scope's own statement may be waiting for a lock of this connection, so this one cannot wait forever.

@@ -12,7 +12,6 @@ import { questionId } from '../../../engine/verdict.js';
 import { methodAround } from '../../rules/callers.js';
 import { checkPortInKernels } from '../../rules/kernels.js';
 import type { ScopePlan } from '../../rules/plan-state.js';
-import { requireGenerated } from '../../rules/runtime.js';
 import { SEND_ERRORS, useOf } from '../../rules/sends.js';
 import {
   argumentValues,
@@ -138,8 +137,6 @@ export function stepsBelow(steps: readonly TraceStep[], call: Level): readonly T
 
 /** Checks what the relay needs to repeat a call, and asks whether duplicates are bearable. */
 export function checkClientCall(plan: ScopePlan, call: ClientCall, bus: string): void {
-  requireGenerated(plan, 'Routing/ConfirmedCalls.php');
-  requireGenerated(plan, 'ClientCall.php');
   if (call.route !== null) checkPortInKernels(plan, call.route.owner);
   const isAmqp = bus.includes('amqp') && stepsBelow(plan.steps, call).length === 0;
   plan.verdict.ask(

@@ -7,7 +7,6 @@ import { describeRecord } from '../../../engine/record-notes.js';
 import { listSharedEdits } from '../../../engine/shared-edits.js';
 import { needsOnlyTransaction } from '../../rules/own-database.js';
 import type { Plan } from '../../rules/plan-state.js';
-import { sendsStoredMessages } from '../../rules/runtime.js';
 
 type Planned = Omit<RewriteRecord, 'sharedEdits'>;
 
@@ -40,5 +39,5 @@ export function recordTransaction(
 
 export function findSender({ code }: Plan, finding?: Finding): Sender {
   if (finding !== undefined && needsOnlyTransaction(finding)) return 'same-database';
-  return sendsStoredMessages(code.context) ? 'recovery' : 'relay';
+  return 'recovery';
 }

@@ -183,7 +183,6 @@ function addImports({ edits, host }: Shared, { call, steps, discards }: WrittenE
   edits.need(call, 'outboxEvent', 'outbox-event');
   const calls = [...callsIn(host), ...steps.flatMap(levelsOf).map(({ node }) => node)];
   for (const each of calls.filter(isUnimportedTransaction)) edits.need(each, 'transaction', 'outbox-event');
-  for (const each of discards) edits.needNewer(each, 'discard', 'discard');
 }
 
 function addNotes({ verdict }: Shared, event: WrittenEvent, need: ts.Node | undefined): void {

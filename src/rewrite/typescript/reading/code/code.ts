@@ -29,7 +29,6 @@ const API_MODULES = [
   'capture',
   'store',
   'store-ahead',
-  'hold-writes',
   'harmless',
   'outside-scope',
   'inbox',

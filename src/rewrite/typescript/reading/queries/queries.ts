@@ -12,7 +12,6 @@ import { CALLBACK_PARAMETER } from '../../../../analysis/heuristics/control-flow
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, findNode, isFunctionNode, isInside, unwrap } from '../../../../editing/ast.js';
 import { findVariable, isReference } from '../../../../editing/scope.js';
-import { supports } from '../../../../outbox-code/api-level.js';
 import type { Verdict } from '../../../engine/verdict.js';
 import { type Invocation, type Link, type Chain, argumentsOf, findChain } from '../code/chains.js';
 import { oncePerView, type Code } from '../code/code.js';
@@ -55,11 +54,6 @@ export function readQuery(code: Code, chain: Chain, frame: TraceFrame, verdict: 
     return null;
   }
   if (query === null) return null;
-  if (orm.tasks !== undefined && code.isJoined && !supports(code.context.workspace, code.context.service, 'pgPromise'))
-    verdict.refuseHiddenWork(
-      'query-unsupported',
-      `The code in '${code.context.service.outbox}' is too old for pg-promise: run 'outboxify update --write' first.`,
-    );
   const { root, isLazy, locksTable, enlistment } = query;
   const action =
     query.action === 'write' && /^(?:pg|mysql2)$/.test(orm.id) && isCalledToRead(code, frame) ? 'read' : query.action;
@@ -292,8 +286,8 @@ const hasUnsupportedSql = oncePerView((code: Code, { node, method }: Link): bool
  * True if the runtime keeps session settings separate for each user of a connection. Prisma does not expose
  * connections.
  */
-function isolatesSessionSettings({ isJoined, context: { workspace, service } }: Code): boolean {
-  return isJoined && factsOf(service.orm).hidesConnections !== true && supports(workspace, service, 'sessionSettings');
+function isolatesSessionSettings({ isJoined, context: { service } }: Code): boolean {
+  return isJoined && factsOf(service.orm).hidesConnections !== true;
 }
 
 /**

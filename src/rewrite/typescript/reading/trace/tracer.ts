@@ -484,7 +484,7 @@ export class Tracer {
     for (const argument of node.arguments) this.visit(argument, frame);
     if (OUTBOX_SCOPE_NAMES.includes(name) && callback !== undefined)
       this.enter(callback, node, frame, this.isForDefaultScope && isDefaultScope(node) ? 'call' : 'scope');
-    if (/^(?:sendAs|holdWrites|harmless|transaction)$/.test(name) && callback !== undefined)
+    if (/^(?:sendAs|harmless|transaction)$/.test(name) && callback !== undefined)
       this.enter(callback, node, frame, 'call');
     if (name === 'captureCall' && callback !== undefined)
       findIn(callback, (each) => ts.isCallExpression(each) && this.visitPublish(each, node, frame));

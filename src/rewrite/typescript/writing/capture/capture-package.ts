@@ -50,7 +50,6 @@ export function capturePackagePublish(state: ScopeState, step: PublishStep): voi
   if (!edits.isNew(call, 'send')) return;
   const { style } = edits.set.open(fileOf(call));
   const shape = knownClient === null ? null : renderShape(knownClient, style);
-  if (shape !== null) edits.needNewer(call, 'callShapes', name);
   const busArguments = [quoted(style, name)];
   if (bodyAt !== 0 || shape !== null) busArguments.push(String(bodyAt));
   if (shape !== null) busArguments.push(shape);
@@ -63,8 +62,7 @@ export function wrapCall({ edits }: ScopeState, step: PublishStep, bus: string):
   const { call, client, method } = step;
   const { style } = edits.set.open(fileOf(call));
   // `capture` takes a plain function's name from `storedCall`. Any other call of one goes into `captureCall`.
-  const takesFunction = isStoredCall(step) && edits.hasFeature('capturedFunctions', [call]);
-  if (isPlainFunction(step) && !takesFunction) {
+  if (isPlainFunction(step) && !isStoredCall(step)) {
     const { file, start, end } = rangeOf(call);
     const head = `captureCall(${bus}, { ${isGivenMethod(step) ? `client: { ${method} }, ` : ''}method: ${quoted(style, method)}, args: [`;
     edits.set.replace(file, { start, end: call.arguments.pos }, head);

@@ -26,7 +26,6 @@ export function writeCaptures(state: ScopeState, blocks: ReadonlyMap<PublishStep
     if (isRepeatedCall) capturePackagePublish(state, step);
     if (block === null && !step.isCaptured) keepOptionalChain(state, step);
     if (isRepeatedCall || step.isCaptured || !edits.isNew(step.call, 'send')) continue;
-    if (step.bus.isRequest === true) edits.needNewer(step.call, 'sendNotes', step.bus.name);
     if (block === null) edits.wrap(receiverOf(step), 'capture', `${step.bus.name}, `);
     else writeSendBlock(state, step, block);
     edits.need(step.call, step.bus.name, `buses/${step.bus.file}`);

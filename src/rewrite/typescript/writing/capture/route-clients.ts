@@ -134,7 +134,7 @@ function isLongLived(client: ts.Expression): boolean {
 
 /** True for a parameter or variable. A client that is seen to be made or looked up from a request's values is none. */
 function isGiven(code: Code, step: PublishStep, origin: ts.Expression): boolean {
-  return ts.isIdentifier(origin) && canTakeNewest(code, step);
+  return ts.isIdentifier(origin) && canTakeNewest(step);
 }
 
 /** Whether the service hands this client to recovery, and has no relay process that would have to find it. */
@@ -145,7 +145,7 @@ function isServedByRecovery({ code, steps }: PlanState, step: PublishStep): bool
   if (recovery === 'none' || relay === undefined || relay === 'process') return false;
   // Recovery needs the statements that get the client (the recipe), and a place outside a request for them (the home).
   const recipe = findRecipe(code, steps, step);
-  return (recipe !== null && findHome(recipe) !== null) || canTakeNewest(code, step);
+  return (recipe !== null && findHome(recipe) !== null) || canTakeNewest(step);
 }
 
 /**

@@ -277,9 +277,8 @@ export function writeSendBlock({ edits }: ScopeState, step: PublishStep, block: 
   const range = { start: statements[0].getStart(), end: withComments(statements.at(-1) ?? statements[0]).end };
   const indent = indentAt(text, range.start);
   const args = freeName(['args', 'message'], takenNames(frame.fn));
-  const notesSend = edits.canNoteSend(call);
   const receiver = receiverOf(step);
-  const noted = notesSend && !isNoteSend(unwrap(receiver)) ? `noteSend(${receiver.getText()})` : receiver.getText();
+  const noted = isNoteSend(unwrap(receiver)) ? receiver.getText() : `noteSend(${receiver.getText()})`;
   const send = `${text.slice(range.start, receiver.getStart())}${noted}${text.slice(receiver.end, call.arguments.pos)}...${args}${text.slice(call.end - 1, range.end)}`;
   const body = [...setUp.map(withComments).map(({ start, end }) => text.slice(start, end)), send].join(
     `${style.eol}${indent}`,
@@ -292,7 +291,7 @@ export function writeSendBlock({ edits }: ScopeState, step: PublishStep, block: 
     ...(isGuarded || (hasClient && readsClient) ? [`client: ${client.getText()}`] : []),
     `method: ${quoted(style, method)}`,
     `args: [${given}]`,
-    ...(notesSend ? ['notesSend: true'] : []),
+    'notesSend: true',
     ...(isGuarded ? ['isGuarded: true'] : []),
   ];
   // Arguments of several lines move one level in, together with their option.
@@ -307,7 +306,7 @@ export function writeSendBlock({ edits }: ScopeState, step: PublishStep, block: 
   for (const each of setUp) edits.set.replace(file, linesOf(text, withComments(each)), '');
   edits.set.replace(file, range, `${head}captureCall(${bus.name}, ${options}, ${callback})${style.semicolon}`);
   edits.needFunction(call, 'captureCall');
-  if (notesSend) edits.needFunction(call, 'noteSend');
+  edits.needFunction(call, 'noteSend');
 }
 
 /**

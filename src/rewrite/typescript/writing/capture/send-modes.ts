@@ -101,7 +101,6 @@ function wrapInSendAs(
 ): void {
   const { node } = findHandlerCall(step);
   const names = routes.map(({ route }) => route.name).join(', ');
-  edits.needNewer(node, 'sendModes', 'sendAs');
   const { style } = edits.set.open(fileOf(node));
   const routeList = names === '' ? '' : `, [${names}]`;
   edits.wrap(node, 'sendAs', `${quoted(style, mode ?? 'awaited')}, () => `, routeList);

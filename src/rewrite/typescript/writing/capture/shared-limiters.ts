@@ -31,7 +31,6 @@ export function writeLimiters(state: ScopeState): void {
       });
   }
   for (const { call, target, isWrapped } of listSharedLimiters(state)) {
-    edits.needNewer(call, 'ownOutputOnly', 'outsideScope');
     // A library's function forwards to that of the service.
     edits.load(state.host, 'outside-scope', 'outsideScope');
     if (isWrapped) continue;

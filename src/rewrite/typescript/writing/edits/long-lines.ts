@@ -13,7 +13,7 @@ import type { Workspace } from '../../../../workspace/workspace.js';
 
 const TAKES_OPTIONS = /^(?:[dD]ualPublish|[wW]ithOutbox|withInbox|captureCall)$/;
 const GENERATED_CALL =
-  /\b(?:[dD]ualPublish|[wW]ithOutbox|withInbox|skipDuplicates|capture|captureCall|afterCommit|waitFor|sendAs|holdWrites|harmless|outsideScope|enlist)[(<]/;
+  /\b(?:[dD]ualPublish|[wW]ithOutbox|withInbox|skipDuplicates|capture|captureCall|afterCommit|waitFor|sendAs|harmless|outsideScope|enlist)[(<]/;
 const OUTBOX_IMPORT = /^(?:import|const) \{ \w+(?:, \w+)+ \} (?:from |= require\()\S*outbox/;
 /** Such a comment applies to one line. */
 const LINE_DIRECTIVE = /@ts-|disable-(?:next-)?line|-ignore\b/;

@@ -1,6 +1,6 @@
 /**
  * `ScopeEdits` collects the edits inside a scope, such as `capture(…)`, `afterCommit(…)` and `commitSoFar()`. It also
- * adds the imports and generated files that they need, and refuses if the service's runtime is too old for them.
+ * adds the imports and generated files that they need.
  *
  * - A stem is the path of a generated file in the outbox folder, without extension.
  * - The owner of such a folder is the service, or a shared library, whose functions forward to those of the service.
@@ -19,9 +19,7 @@ import { finishEdits, specifierOf } from '../../../../editing/imports.js';
 import { addLoads, addRequires, isCommonJs } from '../../../../editing/requires.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { indentAt, quoted, type TextStyle } from '../../../../editing/style.js';
-import { supports, type Feature } from '../../../../outbox-code/api-level.js';
-import { codeFile, findCodeFile, outboxLanguage } from '../../../../outbox-code/common/language.js';
-import { findFilesBelow } from '../../../../outbox-code/older-layouts/api-level.js';
+import { codeFile, outboxLanguage } from '../../../../outbox-code/common/language.js';
 import { layoutOf } from '../../../../outbox-code/older-layouts/layouts.js';
 import { entryFile, canExportRoute, type Exported } from '../../../../outbox-code/node/entry.js';
 import { renderLibraryFiles } from '../../../../outbox-code/node/library.js';
@@ -49,7 +47,6 @@ import {
 } from '../../reading/code/steps.js';
 import type { PlanState, SendMode, RegionEdits, Statements } from '../../rules/plan-state.js';
 import { importOf } from '../../reading/values/client-source.js';
-import { olderCodeNote } from './send-notes.js';
 import { makeAsync, toBlock, trackBody } from './wrap.js';
 
 /** The generated file that exports each function. */
@@ -68,15 +65,11 @@ const EXPORTED_BY = {
   captureCall: 'capture',
   sendAs: 'capture',
   storeAhead: 'store-ahead',
-  holdWrites: 'hold-writes',
   harmless: 'harmless',
   outsideScope: 'outside-scope',
   noteSend: 'legacy-send',
   recoverWith: 'recover-with',
 } as const;
-
-/** These buses store fields that the `buses/message` of release 0.2.0 does not know. */
-const NEEDS_NEWER_MESSAGE = /^buses\/(?:aws|aws-v2|nestjs-sqs|sqs-producer|bull|bullmq|redis|graphql-subscriptions)$/;
 
 /** The state of planning one scope, together with its edits. */
 export interface ScopeState extends PlanState {
@@ -273,33 +266,6 @@ export class ScopeEdits implements RegionEdits {
     return this.isDefault || enlistment !== 'needed' || this.wrapped.has(keyOf(root, 'enlist'));
   }
 
-  /** Whether the generated code of the service, and that which a node's file imports, can note a send. If not, the rewrite says so. */
-  canNoteSend(at?: ts.Node): boolean {
-    const { workspace, service } = this.code.context;
-    const owners = at === undefined ? [service] : [service, this.ownerOf(fileOf(at), true)];
-    const older = owners.find((owner) => !supports(workspace, owner, 'sendNotes'));
-    if (older !== undefined) this.verdict.notes.add(olderCodeNote(older.outbox));
-    return older === undefined;
-  }
-
-  /** Whether the runtime of the service, and those of the nodes' libraries, have a feature. */
-  hasFeature(feature: Feature, nodes: readonly ts.Node[]): boolean {
-    const { workspace, service } = this.code.context;
-    const owners = [service, ...nodes.map((node) => this.ownerOf(fileOf(node), true))];
-    return owners.every((owner) => supports(workspace, owner, feature));
-  }
-
-  /** Refuses if the runtime of the service, or of the node's library, lacks a feature. */
-  needNewer(at: ts.Node, feature: Feature, name: string): void {
-    const { workspace, service } = this.code.context;
-    for (const owner of new Set([service, this.ownerOf(fileOf(at), true)]))
-      if (!supports(workspace, owner, feature))
-        this.verdict.refuse(
-          'no-outbox',
-          this.code.context.advise('update', `The code in '${owner.outbox}' is too old for '${name}'.`),
-        );
-  }
-
   needFunction(at: ts.Node, name: keyof typeof EXPORTED_BY): void {
     this.need(at, name, EXPORTED_BY[name]);
   }
@@ -330,7 +296,7 @@ export class ScopeEdits implements RegionEdits {
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
     // A library's folder can provide all names but the scopes, `sendAs` and the routes.
     const isForwarded =
-      ![...SCOPE_NAMES, 'sendAs', 'storeAhead', 'holdWrites', 'harmless', 'skipDuplicates'].includes(name) &&
+      ![...SCOPE_NAMES, 'sendAs', 'storeAhead', 'harmless', 'skipDuplicates'].includes(name) &&
       !stem.startsWith('routes/');
     const { workspace, service } = this.code.context;
     if (!isForwarded && sharedPoolOf(workspace, service) !== null) this.load(at, 'join-shared');
@@ -340,20 +306,6 @@ export class ScopeEdits implements RegionEdits {
     const used = this.used.get(owner.outbox) ?? { owner, stems: new Set() };
     this.used.set(owner.outbox, used);
     used.stems.add(stem);
-    const has = (file: string): boolean => findCodeFile(workspace, owner, file) !== null;
-    const lacksMessage =
-      NEEDS_NEWER_MESSAGE.test(stem) && has('buses/message') && !supports(workspace, owner, 'jobAndCloudBuses');
-    // A new bus imports names that the files beside it have had since level 5.
-    const lacksIds =
-      stem.startsWith('buses/') &&
-      !supports(workspace, owner, 'defaultScope') &&
-      has('buses/event-id') &&
-      findFilesBelow(workspace, owner, 5).length > 0;
-    if (!has(stem) && (lacksMessage || lacksIds))
-      this.verdict.refuse(
-        'no-outbox',
-        this.code.context.advise('update', `The code in '${owner.outbox}' is too old for '${name}'.`),
-      );
     if (!layoutOf(owner).hasEntry) return this.set.need(fileOf(at), name, this.specifier(at, owner, stem));
     const isImportedAlready =
       from !== null &&

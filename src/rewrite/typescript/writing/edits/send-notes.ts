@@ -7,11 +7,6 @@ import { ts } from '../../../../core/typescript.js';
 
 export const CANNOT_TELL = "so 'ops cut-over' cannot tell these events from those that were never sent, and will ask.";
 
-/** Returns the warning for generated code that cannot note sends yet. */
-export function olderCodeNote(outbox: string): string {
-  return `The code in '${outbox}' is too old to record successful sends, ${CANNOT_TELL} Run 'outboxify update --write' before this rewrite.`;
-}
-
 export function isNoteSend(node: ts.Node): node is ts.CallExpression {
   return ts.isCallExpression(node) && node.expression.getText() === 'noteSend' && node.arguments.length === 1;
 }

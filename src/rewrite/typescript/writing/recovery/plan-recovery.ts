@@ -183,7 +183,7 @@ function fallBack(state: State, route: RouteToRecover['route'], step: PublishSte
   const { code, verdict } = state;
   const unreached = `Recovery cannot get at ${describe(step.client)}`;
   const publisher = throughPublisher(code, route);
-  const takesNewest = canTakeNewest(code, step);
+  const takesNewest = canTakeNewest(step);
   if (publisher !== null) {
     const otherwise = takesNewest ? ` If the environment lacks that setting, ${NEWEST}` : '';
     const needs = publisher.variables.length === 0 ? "the SDK's usual settings" : publisher.variables.join(' and ');

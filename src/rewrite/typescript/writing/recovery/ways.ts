@@ -7,7 +7,6 @@
  */
 import { ts } from '../../../../core/typescript.js';
 import { findVariable } from '../../../../editing/scope.js';
-import { supports } from '../../../../outbox-code/api-level.js';
 import { readTemplate } from '../../../../outbox-code/common/files.js';
 import { findBrokerVariables, withBrokerVariables } from '../../../../outbox-code/node/broker-variables.js';
 import { entryOf, publishers, relayTransports, serves, settingsIn } from '../../../../outbox-code/node/publishers.js';
@@ -121,11 +120,9 @@ export function throughPublisher(
 }
 
 /** Whether the runtime gets this publish's client. An object of the project may hold a request's data, so no other can replace it. */
-export function canTakeNewest({ context: { workspace, service } }: Code, step: PublishStep): boolean {
+export function canTakeNewest(step: PublishStep): boolean {
   const isClient = isPlainFunction(step) ? isGivenMethod(step) : (step.repeated?.at ?? 'client') === 'client';
-  return (
-    isClient && /^(?:call|nest|bull|bullmq)$/.test(step.bus.transport) && supports(workspace, service, 'newestClients')
-  );
+  return isClient && /^(?:call|nest|bull|bullmq)$/.test(step.bus.transport);
 }
 
 /** True for a client's method that is taken from a parameter, as in `(payload, { addJob }) => addJob(…)`. */
