@@ -30,7 +30,6 @@ const SLOWEST = [
   'services/cli/html-report',
   'services/recovery/recovery',
   'services/relay/poison',
-  'codemods/explicit-form',
   'scan/fixtures',
   'scan/mutations',
 ];

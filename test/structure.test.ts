@@ -3,6 +3,7 @@ import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import ts from 'typescript';
 import { describe, expect, test } from 'vitest';
+import { refusalReasons } from '../src/rewrite/engine/reasons.js';
 
 /** The folders of src/, from the bottom up, as docs/contributing.md lists them. Each imports only from those before it. */
 const layers = (/^src\/ +(.*)$/m.exec(readFileSync('docs/contributing.md', 'utf8'))?.[1] ?? '')
@@ -47,12 +48,12 @@ const sharedLayers = {
   ],
 };
 
-/** The kinds of scope, the explicit form, and frozen code. Only the files beside these folders choose among them. */
-const kinds = ['scope', 'one-transaction', 'inbox', 'explicit', 'frozen'];
+/** The kinds of scope, the inboxes and the explicit form. Only the files beside these folders choose among them. */
+const kinds = ['scope', 'one-transaction', 'inbox', 'explicit'];
 
 /** The folders of the rewrite in each language. Each imports only from those before it; the files beside them may import all. */
 const rewriteLayers = Object.entries(sharedLayers).map(([language, shared]) => {
-  const folders = [...shared, ...kinds, 'unused-bus', 'integration', 'undo', ''];
+  const folders = [...shared, ...kinds, 'integration', 'undo', ''];
   return ['src/rewrite/engine/', ...folders.map((folder) => path.posix.join('src/rewrite', language, folder, '/'))];
 });
 
@@ -253,3 +254,9 @@ function withoutTexts(source: ts.SourceFile): string {
   for (const [start, end] of dropped) characters.fill(' ', start, end);
   return characters.join('');
 }
+
+test('each refusal that is explained is raised somewhere', () => {
+  const sources = globSync('src/{rewrite,editing,cli/relay}/**/*.ts', { ignore: ['src/rewrite/engine/reasons.ts'] });
+  const code = sources.map((file) => readFileSync(file, 'utf8')).join('\n');
+  expect(Object.keys(refusalReasons).filter((id) => !code.includes(`'${id}'`))).toEqual([]);
+});

@@ -10,7 +10,7 @@ export const endToEnd = [
   'test/cli/{all-at-once,bin,encodings,first-commit,first-pull-request,floor,gates,hostile-names,join}.test.ts',
   'test/cli/{later-edits,linked,plan,pool-choice,proofs,pull-requests,rewrite,rewrite-projects}.test.ts',
   'test/cli/{descriptions,plan-pool,service-facts,shared-edits,status,subfolder,symfony-code}.test.ts',
-  'test/codemods/{explicit-form,standalone}.test.ts',
+  'test/codemods/standalone.test.ts',
   'test/outbox-code/{javascript,javascript-service,lint,relay-command}.test.ts',
   'test/pack/pack.test.ts',
   'test/plan/{job-names,repeat}.test.ts',

@@ -1,5 +1,5 @@
-import { inboxAmqpConsume } from '../../src/rewrite/typescript/frozen/inbox-amqp-consume.js';
-import { standalone } from '../../src/rewrite/jscodeshift.js';
+import { standalone, type BusInbox } from '../../src/rewrite/jscodeshift.js';
 
-export { inboxAmqpConsume };
+/** The inbox of the callback of amqplib's `consume`. */
+export const inboxAmqpConsume: BusInbox = { id: 'inbox-amqp-consume', buses: ['amqplib', 'amqp-connection-manager'] };
 export default standalone(inboxAmqpConsume);

@@ -1,5 +1,5 @@
-import { inboxEventPattern } from '../../src/rewrite/typescript/frozen/inbox-event-pattern.js';
-import { standalone } from '../../src/rewrite/jscodeshift.js';
+import { standalone, type BusInbox } from '../../src/rewrite/jscodeshift.js';
 
-export { inboxEventPattern };
+/** The inbox of a subscriber of Nest's transports (`@EventPattern`). */
+export const inboxEventPattern: BusInbox = { id: 'inbox-event-pattern', buses: ['nest-clientproxy'] };
 export default standalone(inboxEventPattern);

@@ -1,5 +1,5 @@
-import { inboxRabbitSubscribe } from '../../src/rewrite/typescript/frozen/inbox-rabbit-subscribe.js';
-import { standalone } from '../../src/rewrite/jscodeshift.js';
+import { standalone, type BusInbox } from '../../src/rewrite/jscodeshift.js';
 
-export { inboxRabbitSubscribe };
+/** The inbox of a method with golevelup's `@RabbitSubscribe`. */
+export const inboxRabbitSubscribe: BusInbox = { id: 'inbox-rabbit-subscribe', buses: ['golevelup-rabbitmq'] };
 export default standalone(inboxRabbitSubscribe);

@@ -1,6 +1,5 @@
 import { oncePerObject } from '../core/memo.js';
 import { ts } from '../core/typescript.js';
-import type { Span } from '../core/place.js';
 
 // Each of the compiler's exports is a getter, which a walk would call for every node.
 const { forEachChild } = ts;
@@ -26,11 +25,6 @@ const FUNCTION_KINDS: ReadonlySet<ts.SyntaxKind> = new Set([
 
 export function isFunctionNode(node: ts.Node): node is FunctionNode {
   return FUNCTION_KINDS.has(node.kind);
-}
-
-/** The span of a node without its leading comments. */
-export function spanOf(file: string, node: ts.Node): Span {
-  return { file, start: node.getStart(), end: node.getEnd() };
 }
 
 /** The outermost node that covers exactly this range. */

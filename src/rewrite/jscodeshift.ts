@@ -16,22 +16,33 @@ import type { RewriteInput, RewriteWishes } from './engine/context.js';
 /** A transform of jscodeshift. `undefined` leaves the file alone. */
 export type Transform = (file: FileInfo, api: API, options: Options) => Promise<string | undefined>;
 
+/** Gives the subscribers of some buses the inbox that `outboxify inbox` chooses: a claim, or a transaction. */
+export interface BusInbox {
+  readonly id: string;
+  readonly buses: readonly string[];
+}
+
 /**
  * Returns a transform that rewrites each handler or subscriber of a file to which the codemod applies. The project is
  * the package around the file, or `--project <dir>`. A rewrite that would also change another of the user's files is
  * reported and skipped.
  */
-export function standalone(codemod: HandlerCodemod | SubscriberCodemod): Transform {
+export function standalone(codemod: HandlerCodemod | SubscriberCodemod | BusInbox): Transform {
   let previous: Promise<unknown> = Promise.resolve();
   // A worker of jscodeshift starts all of its files at once, but each has to see the generated code that the last one left.
   return (file, api, options) => {
-    const result = previous.then(() => transform(codemod.id, file, api, options));
+    const result = previous.then(() => transform(codemod, file, api, options));
     previous = result.catch(() => undefined);
     return result;
   };
 }
 
-async function transform(codemod: string, file: FileInfo, api: API, options: Options): ReturnType<Transform> {
+async function transform(
+  codemod: Selection['codemod'],
+  file: FileInfo,
+  api: API,
+  options: Options,
+): ReturnType<Transform> {
   const { analyse } = await import('../analysis/analyse.js');
   const { completeConfig, readConfig } = await import('../workspace/config.js');
   const { openWorkspace } = await import('../workspace/disk.js');
@@ -81,7 +92,7 @@ async function transform(codemod: string, file: FileInfo, api: API, options: Opt
 
 /** Which rewrites a transform looks for. `refused` has the names of those that it has already given up on. */
 interface Selection {
-  readonly codemod: string;
+  readonly codemod: HandlerCodemod | SubscriberCodemod | BusInbox;
   readonly file: string;
   readonly refused: ReadonlySet<string>;
   readonly options: Options;
@@ -98,11 +109,12 @@ async function prepareNext(input: RewriteInput, selection: Selection): Promise<N
   const { contextFor } = await import('./engine/context.js');
   const { prepareInbox, prepareRewrite } = await import('./execute.js');
   const { findingsOfHandler, planInbox, planRewrite } = await import('./planner.js');
-  const isAmbient = selection.codemod === 'join-ambient';
-  const codemod = isAmbient ? 'dual-publish-scope' : selection.codemod;
+  const isAmbient = selection.codemod.id === 'join-ambient';
+  const codemod = isAmbient ? 'dual-publish-scope' : selection.codemod.id;
+  const buses = 'buses' in selection.codemod ? selection.codemod.buses : null;
   const wishes: RewriteWishes = {
     form: codemod.endsWith('-scope') ? 'captured' : 'explicit',
-    transaction: true,
+    ...(buses === null ? { transaction: true } : {}),
     ...(typeof selection.options['force'] === 'string' ? { force: selection.options['force'] } : {}),
   };
   const context = contextFor(input, selection.file, wishes);
@@ -124,7 +136,8 @@ async function prepareNext(input: RewriteInput, selection: Selection): Promise<N
     if (file !== selection.file) continue;
     if (inbox) continue;
     if (selection.refused.has(name)) continue;
-    if (planInbox(subscriber, context).codemod !== selection.codemod) continue;
+    const applies = buses?.includes(subscriber.bus) ?? planInbox(subscriber, context).codemod === codemod;
+    if (!applies) continue;
     return { name, command: `inbox ${shellWord(name)}`, prepared: await prepareInbox(input, subscriber, wishes) };
   }
   return null;

@@ -6,7 +6,7 @@ import { temporaryProject } from '../project.js';
 import { isLong } from '../repetitions.js';
 import { outboxify } from './in-process.js';
 import { orderProject } from './project.js';
-import { writeReleasedPatches } from './released-patch.js';
+import { writeStoresByHand } from './stores-by-hand.js';
 
 function open(files: Record<string, string>) {
   const cwd = temporaryProject(files);
@@ -20,7 +20,7 @@ function open(files: Record<string, string>) {
 async function migrate(files: Record<string, string>) {
   const { cwd, run } = open({ ...orderProject, ...files });
   for (const table of ['outbox', 'inbox']) await run(`migration ${table} --manual --write`);
-  writeReleasedPatches(cwd);
+  writeStoresByHand(cwd);
   await run('check --update-baseline');
   return { cwd, run };
 }

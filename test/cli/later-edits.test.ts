@@ -1,9 +1,8 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Problem } from '../../src/core/problem.js';
-import { plannedProject, project, saveAnswers } from '../rewrite/typescript/publish-kit.js';
-import { toCommonJs } from '../drivers/runtime.js';
+import { plannedProject, saveAnswers } from '../rewrite/typescript/publish-kit.js';
 import { copyOfProject } from '../project.js';
 import { FLUSH, HTTP, open, SEND } from '../symfony/rules.js';
 import { outboxify } from './in-process.js';
@@ -196,34 +195,12 @@ exports.takeBack = async function takeBack(id) {
     expect(listRules((await check(withHelper("await fetch('x');", cwd))).problems)).toBe('protection-untrue');
   });
 
-  /** Gives `takeBack` the patch that 0.8.0 wrote for it. */
-  async function addMarks(): Promise<string> {
-    const cwd = edit(
-      await rewriteBoth(project),
-      ['src/loans.js', "protection: 'last-write'", "protection: 'last-write', holdsOnly: 'saveReturn'"],
-      ['src/loans.js', "db('returns').insert({ id })", "holdWrites('saveReturn', () => db('returns').insert({ id }))"],
-      ['src/loans.js', 'dualPublish,', 'dualPublish, holdWrites,'],
-      [
-        'src/outbox/index.js',
-        /$/,
-        "\nmodule.exports.holdWrites = require('./runtime/frozen/hold-writes').holdWrites;\n",
-      ],
+  it('fails for a write before the scope', async () => {
+    const added = "await db('audit').insert({ id }); ";
+    const { code, problems } = await check(
+      edit(copyOfProject(rewritten), ['src/loans.js', /(?=await dualPublish\()/, added]),
     );
-    const module = toCommonJs(readFileSync('packages/runtime/src/frozen/hold-writes.ts', 'utf8'));
-    mkdirSync(path.join(cwd, 'src/outbox/runtime/frozen'), { recursive: true });
-    writeFileSync(path.join(cwd, 'src/outbox/runtime/frozen/hold-writes.js'), module);
-    return cwd;
-  }
-
-  const MARKED = /await holdWrites\(.*\);/;
-  let marked: Promise<string> | undefined;
-  it.each([
-    ['a removed holdWrites', MARKED, "await db('returns').insert({ id });", /outside holdWrites/],
-    ['an unmarked write after it', /(?<=await holdWrites\(.*\);)/, " await db('audit').insert({ id });", /'audit'/],
-    ['a write before the scope', /(?=await dualPublish\()/, "await db('audit').insert({ id }); ", /several writes/],
-  ])('fails for %s', async (_, from, to, message) => {
-    const { code, problems } = await check(edit(await (marked ??= addMarks()), ['src/loans.js', from, to]));
-    expect(problems).toMatchObject([{ rule: 'protection-untrue', message: expect.stringMatching(message) as string }]);
+    expect(problems).toMatchObject([{ rule: 'protection-untrue', message: expect.stringMatching(/several writes/) }]);
     expect(code).toBe(1);
   });
 });

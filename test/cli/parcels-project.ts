@@ -1,4 +1,4 @@
-import { readTree, fixtures } from '../codemods/harness.js';
+import { readTree, root } from '../codemods/harness.js';
 import { preparedProject } from './prepared.js';
 
 const service = `import { Inject, Injectable } from '@nestjs/common';
@@ -24,7 +24,7 @@ export class ParcelsService {
 }
 `;
 
-const base = [...readTree(`${fixtures}/_base`)].filter(([file]) => !file.startsWith('src/outbox/'));
+const base = readTree(`${root}/fixtures/nest-parcels`);
 
 /** Returns the folder of a NestJS service after the default set-up. It compiles once its packages are linked. */
 export function parcelsProject(): Promise<string> {

@@ -24,7 +24,6 @@ async function parse(...args: readonly string[]): Promise<Call> {
     'rewrite',
     'prove',
     'inbox',
-    'recovery',
     'relay',
     'update',
     'status',
@@ -168,7 +167,7 @@ describe('a command line and the options it becomes', () => {
       'rewrite',
       { ...usual, handler: 'a', to: 'dual-publish', answer: ['b=yes', 'c=no'], accept: ['d'] },
     ],
-    ...['init', 'plan', 'ci', 'recovery', 'relay', 'update', 'status', 'check'].map(
+    ...['init', 'plan', 'ci', 'relay', 'update', 'status', 'check'].map(
       (name) => [`${name} ${gitFlags}`, name, { ...usual, ...gitOptions }] as const,
     ),
     [`migration inbox ${gitFlags}`, 'migration', { ...usual, ...gitOptions, table: 'inbox' }],
@@ -207,8 +206,7 @@ describe('a command line and the options it becomes', () => {
     ['relay --repeat a b#c', 'relay', { ...usual, repeat: ['a', 'b#c'] }],
     ['relay --no-repeat', 'relay', { ...usual, repeat: false }],
     ['relay --inside', 'relay', { ...usual, inside: true }],
-    ['recovery --with monitoring', 'recovery', { ...usual, with: 'monitoring' }],
-    ['recovery --service a --db x --write', 'recovery', { ...usual, service: 'a', db: 'x', write: true }],
+    ['migration outbox --with monitoring', 'migration', { ...usual, table: 'outbox', tests: true, with: 'monitoring' }],
     ['relay --leader etcd', 'relay', { ...usual, leader: 'etcd' }],
     [
       'relay --module src/app.module.ts#AppModule --force tested',

@@ -10,8 +10,7 @@ import { findRewriteCommit } from '../../src/cli/git/rewrite-commit.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 import { preparedProject } from './prepared.js';
-import { databaseModule, orderProject, twoHandlers } from './project.js';
-import { writeReleasedPatches } from './released-patch.js';
+import { databaseModule, twoHandlers } from './project.js';
 import { createRepository, valueOf } from './repository.js';
 import { installedBin } from '../pack/installed.js';
 
@@ -209,35 +208,6 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
     expect((await all('rewrite', '--pr')).map(({ status }) => status)).toEqual(['in-flight', 'in-flight']);
     expect([git('for-each-ref'), calls().length, git('branch', '--show-current')]).toEqual([refs, 3, 'main']);
   });
-
-  test('outbox-only branches that share a client leave none unused, and a squashed one is not built on', async () => {
-    const names = ['first', 'second', 'third'];
-    const file = 'src/order.service.ts';
-    const source = orderProject[file].replace(
-      / {2}async place[^]*/,
-      (rest) => `${names.map((name) => rest.split('\n\n')[0].replaceAll('place', name)).join('\n\n')}\n}\n`,
-    );
-    const cwd = await preparedProject({ ...orderProject, [file]: source }, [
-      ['migration', 'outbox', '--manual', '--write'],
-    ]);
-    writeReleasedPatches(cwd);
-    const { run, git } = open(cwd);
-    const branchOff = async (name: string) => {
-      const { stderr, code } = await run('rewrite', name, '--to', 'outbox-only', '--force', 'test', '--branch', name);
-      git('switch', 'main');
-      return [code, /Stacked on '(\w+)'/.exec(stderr)?.[1]];
-    };
-    for (const [at, name] of names.entries()) expect(await branchOff(name)).toEqual([0, names[at - 1]]);
-    git('switch', '--detach');
-    for (const name of names) git('merge', name);
-    expect(git('show', `HEAD:${file}`)).not.toContain('ClientProxy');
-
-    git('switch', 'main');
-    git('merge', '--squash', 'second');
-    git('commit', '--message=squashed');
-    git('branch', '-D', 'third');
-    expect(await branchOff('third')).toEqual([0, undefined]);
-  }, 180_000);
 
   test('a rewrite is stacked on the branch that adds its table', async () => {
     const { run, git, calls } = open();

@@ -3,7 +3,7 @@ import path from 'node:path';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { orderProject, subscriberSource } from './project.js';
-import { writeReleasedPatches } from './released-patch.js';
+import { writeStoresByHand } from './stores-by-hand.js';
 import { outboxify } from './in-process.js';
 import { temporaryProject } from '../project.js';
 import { connectWithTables } from '../services/generated-tables.js';
@@ -25,7 +25,7 @@ describe.skipIf(!database.available)('status, check and the gate on a database',
   beforeAll(async () => {
     root = temporaryProject({ ...orderProject, 'src/mail.controller.ts': subscriberSource });
     expect(await outboxify(['migration', 'outbox', '--manual', '--write'], { cwd: root })).toMatchObject({ code: 0 });
-    writeReleasedPatches(root);
+    writeStoresByHand(root);
     for (const args of [
       ['migration', 'inbox'],
       ['inbox', 'MailController.onPlaced'],

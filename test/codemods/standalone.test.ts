@@ -4,7 +4,9 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { plannedProject } from '../rewrite/typescript/publish-kit.js';
-import { readCases, readTree, root } from './harness.js';
+import { readTree, root } from './harness.js';
+import { readText } from '../files.js';
+import { runOk } from '../command-line.js';
 
 const head =
   "const { Queue } = require('bullmq');\nconst { db } = require('./db');\nconst queue = new Queue('loans');\n";
@@ -65,10 +67,39 @@ describe('a codemod alone', () => {
     expect(await stages(), printed).toEqual(['lend dual-publish']);
     expect(readFileSync(path.join(cwd, 'src/loans.js'), 'utf8')).toMatch(/\.store\(\s*trx,/);
   });
+
+  it.each([
+    ['withInbox', ''],
+    ['skipDuplicates', "await fetch('https://mail.example', { method: 'POST' });\n    "],
+  ])('inbox-amqp-consume writes %s, and leaves the subscribers of other clients alone', async (inbox, call) => {
+    const worker = `const { Worker } = require('bullmq');
+const { db } = require('./db');
+new Worker('loans', async function renew({ data: { id } }) {
+  ${write}
+});
+`;
+    const consumer = `const amqp = require('amqplib');
+const { db } = require('./db');
+exports.start = async () => {
+  const channel = await (await amqp.connect(process.env.AMQP_URL)).createChannel();
+  await channel.consume('loans', async function lend(message) {
+    const { id } = JSON.parse(message.content.toString());
+    ${call}${write}
+    channel.ack(message);
+  });
+};
+`;
+    const files = { 'src/consumer.js': consumer, 'src/worker.js': worker };
+    const { cwd } = await plannedProject({ ...db, ...files }, ['amqplib', 'bullmq']);
+    await runOk(cwd, ['migration', 'inbox', '--write']);
+    const printed = runCommand('inbox-amqp-consume', ...Object.keys(files).map((file) => path.join(cwd, file)));
+    expect(readText(cwd, 'src/consumer.js'), printed).toContain(`await ${inbox}(`);
+    expect(readText(cwd, 'src/worker.js')).toBe(worker);
+  });
 });
 
 describe.each(readdirSync(path.join(root, 'codemods')).filter((name) => name !== 'README.md'))('%s', (id) => {
-  it('is what its folder says, with a page that has every part', async () => {
+  it('is what its folder says, with a page that has every part, or a row in the list', async () => {
     const module = (await import(pathToFileURL(path.join(root, 'dist/codemods', id, 'index.js')).href)) as Record<
       string,
       unknown
@@ -76,18 +107,10 @@ describe.each(readdirSync(path.join(root, 'codemods')).filter((name) => name !==
     expect(typeof module['default']).toBe('function');
     const codemod = Object.entries(module).find(([name]) => name !== 'default')?.[1];
     expect(codemod).toMatchObject({ id });
+    if ('buses' in codemod) return expect(readText(root, 'codemods/README.md')).toContain(`| [${id}](`);
     const page = readFileSync(path.join(root, 'codemods', id, 'README.md'), 'utf8');
     expect(page.startsWith(`# ${id}\n`)).toBe(true);
     for (const heading of ['Problem', 'Before', 'After', 'Never changes', 'Undo'])
       expect(page).toContain(`\n## ${heading}\n`);
-  });
-
-  // The others need the generated runtime, so their cases are in test/rewrite.
-  it.runIf(/^inbox-(?!scope)|^outbox-only/.test(id))('has fixtures that rewrite and fixtures that refuse', () => {
-    const names = readCases()
-      .filter(({ codemod }) => codemod === id)
-      .map(({ name }) => name);
-    expect(names.some((name) => name.startsWith('skip-'))).toBe(true);
-    expect(names.some((name) => !name.startsWith('skip-'))).toBe(true);
   });
 });

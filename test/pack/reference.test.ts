@@ -47,5 +47,5 @@ test('--help shows the first day first', async () => {
   const { stdout } = await outboxify(['--help']);
   const listed = [...stdout.matchAll(/^ {2}([a-z]+) /gm)].map(([, command]) => command);
   expect(listed.slice(0, 6)).toEqual(['scan', 'init', 'migration', 'rewrite', 'prove', 'check']);
-  expect(listed.at(-1)).toBe('recovery');
+  expect(listed.at(-1)).toBe('relay');
 });

@@ -58,7 +58,7 @@ describe('a handler at dual-publish', () => {
       ['cut-over?'],
     ],
     ['whose route is not recovered', { isRecovered: false }, false, ['no-cut-over', 'no-relay'], ['cut-over']],
-    ['without recovery', { options: null }, false, ['no-cut-over', 'no-relay'], ['recovery', 'cut-over']],
+    ['without recovery', { options: null }, false, ['no-cut-over', 'no-relay'], ['cut-over']],
     ['with a new relay inside', { options: "relay: 'inside', repeat: []" }, true, [], ['outbox-only']],
     ['with the relay inside', { options: "relay: 'inside'" }, true, ['no-figures'], ['relay-stable']],
     [

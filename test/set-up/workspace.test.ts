@@ -245,7 +245,7 @@ export async function sell(source: DataSource, id: string) {
       'tickets/src/app.module.ts',
       'tickets/test/sales.spec.ts',
     ]);
-    expect(await run('recovery')).toMatchObject({ outcome: 'nothing-to-do' });
+    expect(await run('migration', 'outbox', '--with', 'monitoring')).toMatchObject({ outcome: 'dry-run' });
     expect(await listServices()).toEqual(['backend/apps/charts', 'backend/apps/tickets']);
   });
 

@@ -4,8 +4,8 @@ import type { TableRole } from '../../sql/tables.js';
 import { isExported } from '../../workspace/entry.js';
 import type { Layout } from '../../workspace/layout.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { entryFile, type Exported } from './entry.js';
-import { codeFile, findCodeFile } from '../common/language.js';
+import type { Exported } from './entry.js';
+import { findCodeFile } from '../common/language.js';
 import { hasScopeFor } from './variants.js';
 import { layoutOf } from '../older-layouts/layouts.js';
 import { mainFile } from '../older-layouts/flat-features.js';
@@ -71,11 +71,6 @@ export function hasTableCode(workspace: Pick<Workspace, 'read'>, service: Layout
   return layoutOf(service).hasEntry
     ? mainFunctions[role].some((name) => isExported(workspace, service, name))
     : findCodeFile(workspace, service, mainFile[role]) !== null;
-}
-
-/** Returns the file from which the application imports what a generated file exports. */
-export function importedFile(workspace: Workspace, service: ServiceConfig, stem: string): string {
-  return layoutOf(service).hasEntry ? entryFile(workspace, service) : codeFile(workspace, service, stem);
 }
 
 /** Says, without a full stop, that a service lacks the code of a table. */

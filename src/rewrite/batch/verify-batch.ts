@@ -11,7 +11,7 @@ import type { RewriteInput } from '../engine/context.js';
 import { isPhp } from '../engine/languages.js';
 import { compareOthers, compareSubject } from '../engine/scan-comparison.js';
 import { checkPhpTexts } from '../php/verify.js';
-import { checkScriptTexts, findUnjoinedCall } from '../typescript/verify.js';
+import { checkScriptTexts } from '../typescript/verify.js';
 import type { BatchMember } from './batch.js';
 
 export type BatchResult =
@@ -44,9 +44,7 @@ function scanBatch(input: RewriteInput, batch: readonly BatchMember[]): BatchRes
   const others = isOfPhp ? 'follow' : 'stay';
   const suspects = batch.filter(
     ({ rewrite }) =>
-      compareSubject(scans, rewrite.promised, others) !== null ||
-      (!isOfPhp && findUnjoinedCall(scans, rewrite.promised) !== null) ||
-      !rewrite.isSettledIn(analysis, workspace),
+      compareSubject(scans, rewrite.promised, others) !== null || !rewrite.isSettledIn(analysis, workspace),
   );
   if (suspects.length > 0) return { suspects };
   const promises = batch.map(({ rewrite }) => rewrite.promised);

@@ -32,7 +32,6 @@ export const refusalReasons = {
   bridge:
     'An in-process bus lies between the handler and the publish. A scope needs to follow all of its listeners, and the explicit form follows none.',
   hook: 'The handler is a hook of the ORM, or triggers a hook, validator or extension whose publish or query cannot take part in the transaction.',
-  'typeorm-too-old': explicitOnly('The codemods emit `manager.withRepository`, which TypeORM has since 0.3.'),
   'not-async': 'A transaction has to be awaited, and the function is not async.',
   generator: 'The function is a generator: its caller decides when the next statement runs.',
   'mixed-transactions': 'Some writes of the handler run in a transaction and some outside, or in different ones.',
@@ -51,15 +50,11 @@ export const refusalReasons = {
   'conditional-publish': 'The publish is in a branch that the write does not share.',
   'publish-result-used':
     "The code needs the broker's answer to the publish, or expects the message in the broker before it is sent, or without its id.",
-  command: 'The publish is a request whose reply nobody reads. The relay sends only events.',
   'publish-options':
     'The publish has options, stamps or a callback that cannot be stored, or is called in a way that cannot be captured.',
   'publisher-does-more':
     'The publisher does work that the relay would skip or cannot safely replay, such as changing the message, flushing a shared buffer or removing jobs.',
   'publish-not-found': 'The publish statement could not be found in the handler.',
-  'message-built-elsewhere': explicitOnly(
-    'The message is built in another function, from arguments, so the handler has no event to store.',
-  ),
   'message-not-object': 'The message is not an object, so it cannot carry an `eventId`.',
   'message-has-event-id': 'The message already has an `eventId`, or an `occurredAt` that is not a time.',
   'message-shape-unknown':
@@ -78,14 +73,10 @@ export const refusalReasons = {
   'lock-in-span':
     'A lock is released between a write and the commit, so the next request would get the lock and not see the write.',
   'write-not-awaited': 'A write is not awaited, so it may run after the transaction is over.',
-  'parallel-writes': explicitOnly(
-    'Database calls are started in parallel; the one connection of a transaction runs one at a time.',
-  ),
   'external-await':
     'A call outside the database can neither run in the transaction nor wait for the commit, or a loop polls the database after the publish.',
   'unknown-call':
     'A call inside what becomes the transaction cannot be resolved; it may use the database outside of it.',
-  'publish-in-span': explicitOnly('Another publish runs between the write and the publish.'),
   'reassigned-variable': explicitOnly(
     'A variable that lives outside the transaction is assigned between write and publish.',
   ),
@@ -99,7 +90,6 @@ export const refusalReasons = {
   'no-data-source': 'The handler has no access to a data source, and none can be injected.',
   'not-injectable':
     'Dependency injection cannot give the class what the rewrite needs: a data source, or in PHP the outbox or inbox.',
-  'inherited-constructor': explicitOnly('The class extends another one and has no constructor of its own.'),
   'constructed-by-hand': 'Project code constructs the class itself, and would have to pass the new dependency.',
   'helper-not-plain': explicitOnly('A function on the way to the write cannot take another parameter.'),
   'helper-decorated':
@@ -118,10 +108,7 @@ export const refusalReasons = {
     'The subscriber writes nothing to the database, so there is nothing that an inbox record could commit with.',
   'publish-on':
     'The subscriber publishes without an outbox. With an inbox, a redelivery would no longer make a publish that a crash prevented.',
-  'effect-behind-commit':
-    'After its transaction the subscriber does more than acknowledge, which a redelivery would then skip.',
   'message-part': 'The subscriber receives only some fields of its message, so the inbox cannot read the `eventId`.',
-  'event-id-lost': 'A pipe between the bus and the subscriber takes the `eventId` out of the message.',
   'subscriber-shape': 'The subscriber is written in a way that the codemod does not support.',
   'subscriber-result-used': "The bus uses the subscriber's return value.",
   'acknowledge-in-span':

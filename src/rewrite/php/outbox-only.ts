@@ -2,14 +2,12 @@
  * Moves a PHP handler from dual-publish to outbox-only, where only the relay sends. There are three cases:
  * - The handler has a scope: `dualPublish(…)` becomes `storeOnly(…)`.
  * - It has the explicit form: `store(…, alsoSends: true)` becomes `storeForRelay(…)`, and its dispatch stays as a fallback.
- *   Where the code dispatches the envelope that `store` returns, that dispatch is removed, or the loop that only does so.
  * - The scope of a caller or of an inbox stores its messages: it gets a `storeOnly` scope of its own.
  */
-import type { Edit } from '../../core/edit.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import { recordOutboxOnly } from '../../core/rewrite-record.js';
 import { classNameOf } from '../../frontends/php/names.js';
-import { fieldOf, sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
+import { fieldOf } from '../../frontends/php/syntax.js';
 import { shortName } from '../../ir/php.js';
 import type { HandlerFindings } from '../engine/codemod.js';
 import { refuse } from '../engine/refusal.js';
@@ -19,16 +17,12 @@ import { dropAlsoSends } from './writing/edits/also-sends.js';
 import { isThroughPort } from './writing/capture/ports.js';
 import { blocked, readFunction } from './writing/capture/scope.js';
 import { describeSubject, type Plan } from './rules/plan-state.js';
-import { dropsEnvelope, findStores } from './reading/trace/store-calls.js';
+import { dropsEnvelope, expectsDispatch, findStores } from './reading/trace/store-calls.js';
 import { canHoldCommits, isImplemented } from './rules/implementations.js';
-import { removeDispatch } from './frozen/stored-envelopes.js';
-import { dropImport } from './reading/source/imports.js';
 import { replace } from './reading/source/layout.js';
 import { argumentValues, contains, describe, findAll, nameOf, type Located } from './reading/source/nodes.js';
 import { classAround, isTestFile } from './reading/source/project.js';
 import { anchorOf, findOutboxCalls } from './reading/trace/regions.js';
-import { ENVELOPE } from './reading/trace/types.js';
-import { removeBus } from './unused-bus/remove-bus.js';
 
 const ONLY_THE_RELAY =
   "Only the relay sends these messages now. In development and in tests they wait in the outbox until 'app:outbox:dispatch' runs.";
@@ -36,18 +30,16 @@ const ONLY_THE_RELAY =
 const DISPATCH_STAYS =
   "The dispatch stays. It sends only a message that could not be stored, and every message while 'OUTBOX_SCOPES' is off.";
 
-/** Ends the legacy send: a scope becomes `storeOnly`, and the dispatch of a stored envelope goes. */
+/** Ends the legacy send: a scope becomes `storeOnly`, and a `store` becomes `storeForRelay`. */
 export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodResult {
   const { context } = plan.code;
   const [unmet] = context.gate;
   if (unmet !== undefined && context.force === null)
     refuse('gate-not-met', `${unmet.message} Pass it with '--force <why>'; the commit will say why.`);
   const handler = readFunction(plan, findings[0].handler.span);
-  if (handler === null)
-    return blocked(plan, "// Change 'dualPublish' to 'storeOnly', or remove the dispatch of the stored envelope.");
+  if (handler === null) return blocked(plan, "// Change 'dualPublish' to 'storeOnly', or 'store' to 'storeForRelay'.");
   const { file } = handler;
   const scopes = findOutboxCalls(handler, /^dualPublish$/).filter((node) => storesOnly(plan, { file, node }, findings));
-  const dispatches = new Map<PhpNode, readonly Edit[]>();
   const stores = findStores(handler).filter(
     (node) => nameOf(file, node) === 'store' && dropsEnvelope(node) && isImplemented(plan, 'storeForRelay'),
   );
@@ -55,13 +47,7 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
   const uncovered = findings.filter((finding) => {
     const anchor = anchorOf(plan.code, handler, finding.publish);
     if (anchor === undefined) return true;
-    const removal = removeDispatch(plan, { file, node: anchor }, finding);
-    if (removal !== null) dispatches.set(anchor, removal);
-    return (
-      removal === null &&
-      !scopes.some((scope) => contains(scope, anchor)) &&
-      !stores.some(({ end }) => end <= anchor.start)
-    );
+    return !scopes.some((scope) => contains(scope, anchor)) && !stores.some(({ end }) => end <= anchor.start);
   });
   const followUps = [
     ONLY_THE_RELAY,
@@ -70,11 +56,13 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
   ];
   // The scope of a caller, or of an inbox, stores other messages too. The innermost scope decides the stage.
   if (uncovered.length === findings.length) {
-    const [store] = findOutboxCalls(handler, /^store$/).filter((node) => /\balsoSends:/.test(sourceOf(file, node)));
+    const [store] = findStores(handler).filter(
+      (node) => nameOf(file, node) === 'store' && (!dropsEnvelope(node) || expectsDispatch({ file, node })),
+    );
     if (store !== undefined)
       refuse(
         'transaction-shape',
-        `The dispatch of what ${describe({ file, node: store })} returns was not found. Remove it by hand, with 'alsoSends'.`,
+        `${describe({ file, node: store })} cannot become 'storeForRelay'. Delete the dispatch of its message by hand, with 'alsoSends'.`,
       );
     const planScope = canHoldCommits(context) ? planDefaultScope : planOneTransaction;
     const result = planScope(plan, findings, 'storeOnly');
@@ -85,16 +73,11 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
       'several-publishes',
       `${describeSubject(plan)} stores some messages itself, but not the one at ${uncovered[0].publish.file}:${uncovered[0].publish.line}. Add its class to the handler's scope first.`,
     );
-  const removed = [...dispatches.values()].flat();
-  const edits = [...scopes.map((scope) => replace(file, fieldOf(scope, 'name') ?? scope, 'storeOnly')), ...removed];
+  const edits = scopes.map((scope) => replace(file, fieldOf(scope, 'name') ?? scope, 'storeOnly'));
   for (const node of stores)
     edits.push(replace(file, fieldOf(node, 'name') ?? node, 'storeForRelay'), ...dropAlsoSends({ file, node }));
-  const unusedImport = removed.length === 0 ? null : dropImport(file, ENVELOPE, removed);
-  if (unusedImport !== null) edits.push(unusedImport);
-  const [bus] = [...dispatches.keys()].flatMap((node) => fieldOf(node, 'object') ?? []);
-  const cleanup = bus === undefined ? [] : removeBus(plan, { file, node: bus }, removed);
   const record = recordOutboxOnly(findings, scopes.length > 0);
-  return { kind: 'edits', edits: [...edits, ...cleanup], record, followUps: [...followUps, ...plan.verdict.notes] };
+  return { kind: 'edits', edits, record, followUps: [...followUps, ...plan.verdict.notes] };
 }
 
 /** Whether a scope lists only messages of these findings, whose subscribers the gate has checked. */

@@ -104,7 +104,7 @@ function chooseScope(findings: HandlerFindings, to: RewriteStage, context: Codem
   if (context.form === 'explicit') {
     if (!needsNoOutbox) return planStores();
     const plain = attempt(PLAIN_TRANSACTION, (state, all) =>
-      withRecord(state, planTransaction(state, all), recordTransaction(state, all, 'explicit')),
+      withRecord(state, planTransaction(state, all), recordTransaction(all, 'explicit')),
     );
     const stores = isRefused(plain.result) ? planStores() : plain;
     return isRefused(stores.result) ? plain : stores;

@@ -5,7 +5,6 @@
  *     dualPublish(route, …)                      // becomes storeOnly(route, …)
  *     withOutbox({ stage: 'dual-publish', … })   // becomes stage: 'outbox-only'
  *
- * Beside a plain `store`, as earlier releases wrote it, the publish is removed.
  * It refuses if the gate is not met (nothing shows that the relay delivers), or if the code needs the broker's answer or
  * may discard its event.
  */
@@ -13,7 +12,6 @@ import type { CodemodResult } from '../../core/outcome.js';
 import { recordOutboxOnly } from '../../core/rewrite-record.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../engine/codemod.js';
 import { guarded, refuse } from '../engine/refusal.js';
-import { guardRoute, removePublishes } from './frozen/outbox-only/remove-publishes.js';
 import { checkStandIns } from './scope/stand-ins.js';
 import { Code } from './reading/code/code.js';
 import { findDiscard } from './reading/code/discards.js';
@@ -24,14 +22,12 @@ import { findExpectation } from './rules/expected-messages.js';
 
 export const outboxOnly = {
   id: 'outbox-only',
-  title: 'Remove the direct publish',
+  title: 'Leave the send to the relay',
   plan: (findings, context) => guarded(() => plan(findings, context)),
 } as const satisfies HandlerCodemod;
 
 function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
   const [stages, events] = [findStages(findings, context), findEvents(findings, context)];
-  const isPlainStore = stages.length + events.length === 0;
-  if (isPlainStore) findings.forEach(guardRoute);
   const discard = findDiscard(context.workspace, findings);
   if (discard !== null)
     refuse(
@@ -41,14 +37,19 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const [unmet] = context.gate;
   if (unmet !== undefined && context.force === null)
     refuse('gate-not-met', `${unmet.message} Pass it with '--force <why>'; the commit will say why.`);
+  if (stages.length + events.length === 0)
+    refuse(
+      'no-codemod',
+      `'${findings[0].handler.name}' has neither a scope nor an 'outboxEvent'. Beside a plain 'store', delete the publish by hand, with the option 'noteSendIn'.`,
+    );
   checkExpectations(findings, new Code(context));
   const { reasons, questions, answered: answers, notes } = checkStandIns(findings, context);
   if (reasons.length > 0 || questions.length > 0)
     return { kind: 'blocked', reasons, questions, answers, snippet: null };
-  const result = isPlainStore ? removePublishes(findings, context) : toOutboxOnly(stages, events, context);
+  const result = toOutboxOnly(stages, events, context);
   if (result.kind !== 'edits') return result;
   const { followUps, newFiles } = helpWithTests(findings, context);
-  const record = recordOutboxOnly(findings, !isPlainStore);
+  const record = recordOutboxOnly(findings, true);
   return { ...result, record, newFiles, answers, followUps: [...result.followUps, ...notes, ...followUps] };
 }
 

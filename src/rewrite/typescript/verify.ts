@@ -11,10 +11,9 @@ import { analyseState } from '../../analysis/recent.js';
 import { oncePerFileText } from '../../core/memo.js';
 import { parse } from '../../editing/edits.js';
 import type { RefusalCode } from '../engine/reasons.js';
-import { unjoinedCall } from './frozen/inbox/verify-inbox.js';
 import { checkTypes, syntaxErrors } from '../../editing/types-check.js';
 import { changed, type Promised, type Verification, type VerificationInput } from '../engine/verification.js';
-import { adviseOnDifference, compareRewrite, subscriptionsOf, type Scans } from '../engine/scan-comparison.js';
+import { adviseOnDifference, compareRewrite } from '../engine/scan-comparison.js';
 
 /** The rewrites of several handlers add the same generated files. */
 const syntaxErrorsOf = oncePerFileText((text, file) => syntaxErrors(parse(file, text)));
@@ -53,8 +52,7 @@ export function verifyTypescript(input: VerificationInput): Verification {
   if (types !== null && types.errors.length > 0) return failed('type-errors', describeTypeErrors(types.errors));
   const { before, promised } = input;
   const analysis = analyseState('proposed', changed(input.workspace, input.changes), input.config, onProgress);
-  const scans = { before, after: analysis };
-  const difference = compareRewrite(scans, promised, 'stay') ?? findUnjoinedCall(scans, promised);
+  const difference = compareRewrite({ before, after: analysis }, promised, 'stay');
   if (difference !== null) return { ...failed('scan-differs', adviseOnDifference(difference)), analysis };
   return { problems: [], analysis, typesChecked: types !== null };
 }
@@ -100,14 +98,4 @@ function describeTypeErrors(errors: readonly string[]): string {
 
 function failed(code: RefusalCode, message: string): Verification {
   return { problems: [{ code, message }], analysis: null, typesChecked: false };
-}
-
-/** For an explicit inbox, describes a query that would stay outside its transaction. Null if there is none. */
-export function findUnjoinedCall(scans: Scans, promised: Promised): string | null {
-  if (promised.kind === 'handler') return null;
-  const subscriber = scans.after.result.subscribers.find(subscriptionsOf(scans, promised.subscriber));
-  if (subscriber === undefined) return null;
-  const call = unjoinedCall(scans.after, subscriber);
-  if (call === null) return null;
-  return `${call}.`;
 }

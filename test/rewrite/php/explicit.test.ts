@@ -372,14 +372,12 @@ describe('the explicit form', () => {
     expect(await listFaults(shop)).toEqual([]);
   });
 
-  it('passes the envelope on for a runtime that does not know the instance, and removes that dispatch at outbox-only', async () => {
-    const shop = new Shop({ ...shopFiles(['Direct']), ...ownOutbox }, undefined, 'split');
+  it("is refused if the project's own outbox has no 'storeForRelay'", async () => {
+    const shop = new Shop({ ...shopFiles(['Direct']), ...ownOutbox });
 
-    expect((await shop.rewrite('Direct.run', 'dual-publish', explicit)).reasons).toEqual([]);
-    expect(shop.read('Direct')).toContain('->dispatch($envelope);');
-    expect(await listFaults(shop)).toEqual([]);
-    expect((await shop.rewrite('Direct.run', 'outbox-only')).reasons).toEqual([]);
-    expect(shop.read('Direct')).not.toMatch(/dispatch|\$envelope/);
+    expect((await shop.rewrite('Direct.run', 'dual-publish', explicit)).reasons).toEqual([
+      { code: 'no-outbox', message: expect.stringContaining("without the method 'storeForRelay'") },
+    ]);
   });
 });
 

@@ -286,17 +286,7 @@ describe('a queued mail', () => {
     });
   });
 
-  it('asks for an update of an earlier runtime', async () => {
-    const shop = open({ name: '', ...MAIL, body: `${FLUSH} ${SEND_MAIL}`, outcome: '' }, 'dual-publish');
-    const after = JSON.stringify({ schemaVersion: 2, apiLevel: 9, orm: 'doctrine', module: null, files: {} });
-    shop.write([{ file: 'src/Outbox/.generated.json', before: null, after }]);
-    const { reasons } = await shop.rewrite('Subject.run', 'dual-publish', { answers });
-    expect(reasons).toEqual([
-      { code: 'no-outbox', message: expect.stringContaining('update'), command: ['update', '--write'] },
-    ]);
-  });
-
-  it('is no fault in the scope of an earlier release, which left it out', async () => {
+  it('is no fault of a scope that leaves it out', async () => {
     const scope = `$this->outbox->scope(protection: 'last-write')->dualPublish([OrderPaid::class], function () use ($order) { ${FLUSH} ${SEND} ${SEND_MAIL} ${INSERT} ${SEND} });`;
     const members = `${MAIL.members} private \\Outboxify\\Bundle\\OutboxInterface $outbox;`;
     const { folder } = open({ name: '', ...MAIL, members, body: scope, outcome: '' }, 'dual-publish');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { accountFiles, entity, onMariadb } from '../../symfony/accounts.js';
-import { checkClosed, closing, FLUSH, open, outcomeOf, SEND, type Rule } from '../../symfony/rules.js';
+import { checkClosed, closing, FLUSH, open, SEND, type Rule } from '../../symfony/rules.js';
 
 const ACCOUNT = '\\App\\Entity\\Account';
 const signature = `run(${ACCOUNT} $from, ${ACCOUNT} $to, Accounts $accounts, int $a, int $b, array $ids)`;
@@ -109,24 +109,5 @@ describe('a shared transaction', () => {
 
     expect((await shop.rewrite('Subject.__invoke', 'inbox')).reasons).toEqual([]);
     expect(shop.read('Subject').match(/readCommitted: true/g)).toHaveLength(2);
-  });
-
-  it.each([
-    ['dual-publish', 'Outbox.php', 'no-outbox'],
-    ['inbox', 'Doctrine/Transactions.php', 'no-inbox'],
-  ] as const)('refuses %s while %s is too old to set the level', async (to, name, code) => {
-    const shop = open(
-      { name: '', body: `${FLUSH} ${READ} ${READ} ${FLUSH} ${SEND}`, files: onMariadb, outcome: '' },
-      'inbox',
-      'split',
-    );
-    const file = `src/Outbox/Runtime/${name}`;
-    const before = shop.files().get(file) ?? '';
-    shop.write([{ file, before, after: before.replaceAll('$readCommitted', '$other') }]);
-
-    const prepared = await shop.rewrite('Subject.__invoke', to, closing('Subject.__invoke'));
-
-    expect(outcomeOf(prepared)).toContain(code);
-    expect(prepared.reasons[0]?.message).toContain("Run 'outboxify update --write'.");
   });
 });

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { createRepository, valueOf } from '../../cli/repository.js';
 import { outboxify } from '../../cli/in-process.js';
-import { writeReleasedPatches } from '../../cli/released-patch.js';
+import { writeStoresByHand } from '../../cli/stores-by-hand.js';
 import { databaseModule, orderProject as plainProject, safeProject } from '../../cli/project.js';
 import { withoutOrigin } from '../../cli/run.js';
 import { unusedTarball } from '../../cli/tarball.js';
@@ -65,12 +65,12 @@ const toDualPublish = ['rewrite', 'OrderService.place', '--to', 'dual-publish', 
 const atDualPublish = () => prepared({ ...orderProject, 'src/app.module.ts': appModule }, toDualPublish);
 
 /** Recovery does not send the events of such a patch, so its relay needs a cut-over. */
-async function withReleasedPatch() {
+async function withStoreByHand() {
   const root = temporaryProject({ ...orderProject, 'src/app.module.ts': appModule });
   const run = async (...args) => expect(await outboxify(args, { cwd: root })).toMatchObject({ code: 0 });
   await run('init');
   await run('migration', 'outbox', '--manual', '--write');
-  writeReleasedPatches(root);
+  writeStoresByHand(root);
   await run('check', '--update-baseline');
   return committed(root);
 }
@@ -247,7 +247,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     'leads through cut-over, relay and health to outbox-only',
     async () => {
       skipRerun();
-      const root = await withReleasedPatch();
+      const root = await withStoreByHand();
       const database = await createDatabase('postgresql', postgres.url);
       const store = (at) =>
         database.query(`INSERT INTO outbox (id, message_type, aggregate_type, aggregate_id, payload, occurred_at)
@@ -271,13 +271,8 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
         await database.query("UPDATE outbox SET status = 'sent', sent_at = now() WHERE status = 'pending'");
         await terminal.choose("Record the relay's health?", 'Commit to main');
         await terminal.choose('What next?', 'Rewrite to outbox-only');
-        await terminal.choose('Keep this change?', 'Commit to main');
-        expect(await terminal.done).toBe(0);
-        expect(terminal.shown()).not.toContain('Next: ');
-        expect([git(root, 'status', '--porcelain'), read(root, SERVICE).includes("emit('order.placed'")]).toEqual([
-          '',
-          false,
-        ]);
+        await expect.poll(() => terminal.shown(), { timeout: 60_000 }).toMatch(/delete\s+the\s+publish\s+by\s+hand/);
+        expect(git(root, 'status', '--porcelain')).toBe('');
       } finally {
         await database.drop();
       }

@@ -5,7 +5,6 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { project, save } from '../../rewrite/typescript/publish-kit.js';
-import { spellOut } from '../../rewrite/typescript/released-spelling.js';
 import { linkPackages } from '../example-app.js';
 import { freshDatabase, ownBroker, service } from '../service.js';
 
@@ -17,7 +16,7 @@ const [redis, rabbitmq, jobs, messages] = await Promise.all([
 ]);
 
 /** Rewrites each handler, and runs a script in a process that is no test. Returns what the script returns. */
-async function runRewritten({ packages, head, handlers, released, script, env }) {
+async function runRewritten({ packages, head, handlers, script, env }) {
   const functions = Object.entries(handlers).map(
     ([name, body]) => `exports.${name} = async function ${name}(id) {\n  ${save}\n  ${body}\n  return 'done';\n};\n`,
   );
@@ -28,19 +27,9 @@ async function runRewritten({ packages, head, handlers, released, script, env })
       '\n',
     ),
   };
-  const { cwd, agree, read, write } = await project(files, packages);
+  const { cwd, agree, write } = await project(files, packages);
   for (const name of Object.keys(handlers))
     expect(JSON.parse(await agree(name)), name).toMatchObject({ outcome: 'written' });
-  // A scope of an earlier release gets the same by a second rewrite.
-  if (released !== undefined) {
-    const current = spellOut(read('src/loans.js'));
-    const start = current.indexOf(`exports.${released} =`);
-    const older = current.slice(start).replace(/,\s*recover: true/, '');
-    write('src/loans.js', current.slice(0, start) + older.replace(/sendAs\('recovered', \(\) => (.*)\);/, '$1;'));
-    expect(JSON.parse(await agree(released))).toMatchObject({ outcome: 'written' });
-    const tokensOf = (text) => text.replace(/\/\/.*|,(?=\s*\})|\s/g, '');
-    expect(tokensOf(read('src/loans.js'))).toBe(tokensOf(current));
-  }
   linkPackages(cwd, ['test/tools']);
   const migrations = readdirSync(path.join(cwd, 'migrations')).map((file) => `./migrations/${file}`);
   write(
@@ -68,7 +57,6 @@ it.skipIf(!redis.available || !jobs.available)(
     onTestFinished(() => server.remove());
     const { result, source } = await runRewritten({
       packages: ['bullmq', 'ioredis'],
-      released: 'wrapped',
       env: { DATABASE_URL: jobs.url, REDIS_PORT: new URL(server.url).port },
       head: `const { Queue } = require('bullmq');
 const queue = new Queue('loans', { connection: { host: '127.0.0.1', port: Number(process.env.REDIS_PORT) } });

@@ -87,11 +87,8 @@ it("refuses an outbox that pg-promise's search path could hide", async () => {
   expect((await rewrite('plain')).reasons[0].message).toContain("Set 'tables.schema'");
 });
 
-it('says what to run if the pool is not joined, or if the runtime is too old', async () => {
-  const { rewrite, read, write } = await createService('pg-promise', createFiles('public'), urls);
-  write('src/outbox/.generated.json', read('src/outbox/.generated.json').replace(/(?<="apiLevel": )\d+/, '7'));
-  expect((await rewrite('plain')).reasons[0].message).toMatch(/runtime is too old to delay its commit.*update --write/);
-
+it('says what to run if the pool is not joined', async () => {
+  const { rewrite, write } = await createService('pg-promise', createFiles('public'), urls);
   write('src/db.js', createFiles('public')['src/db.js']);
   expect((await rewrite('plain')).reasons[0].message).toContain('update --join');
 });

@@ -53,18 +53,6 @@ describe.skipIf(!postgres.available)('a default scope on PostgreSQL', () => {
   const committed = async () => (await kit.state()).items;
   const together = 'SELECT items.id FROM items JOIN outbox USING (transaction_id)';
 
-  it("holds a write before the message with 'until-send', and none after it", async () => {
-    const work = async () => {
-      await insert('a');
-      expect(await committed()).toEqual([]);
-      kit.publish('a');
-      await insert('b');
-      expect(await committed()).toEqual(['a', 'b']);
-    };
-    await kit.scope(work, { ...quiet, holds: 'until-send' });
-    expect([await kit.database.query(together), kit.earlyCommits()]).toEqual([[{ id: 'a' }], 0]);
-  });
-
   it("holds no write with 'none', and stores the message without counting an early commit", async () => {
     const work = async () => {
       await insert('a');

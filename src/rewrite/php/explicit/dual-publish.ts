@@ -204,7 +204,7 @@ function record(
     return dispatch.findings.map((finding) => ({
       id: finding.id,
       message: {
-        ...recordMessage(finding, protection, findSender(plan, finding)),
+        ...recordMessage(finding, protection, findSender(finding)),
         ...(writes.length > 0 && { writes }),
       },
     }));

@@ -96,8 +96,7 @@ class Splitter implements Split {
   }
 
   addDispatch(dispatch: Dispatch): void {
-    const { file } = this;
-    const { message, statement, isList, stamps } = dispatch;
+    const { message, statement, isList } = dispatch;
     const [value = '', ...more] = this.linesOf(statement, message);
     const text = [value, ...more].join('\n');
     const isKept = this.isStable(message) && (!isList || this.isArray(message));

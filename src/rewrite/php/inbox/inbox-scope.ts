@@ -88,8 +88,8 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
     ...wrapRegion(region, captures, outbox === null ? [inbox] : [inbox, outbox.wrapper]),
     ...(outbox?.edits ?? []),
   ];
-  if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'inbox', scope.isReadCommitted);
-  if (verdict.reasons.length === 0 && outbox !== null) checkGeneratedCode(plan, 'outbox', scope.isReadCommitted);
+  if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'inbox');
+  if (verdict.reasons.length === 0 && outbox !== null) checkGeneratedCode(plan, 'outbox');
   if (isBlocked(plan)) return blocked(plan, SNIPPET);
   const notes = outbox === null ? [ONCE] : [ONCE, ALSO_STORED, ...describeDeployment(plan.code)];
   return toResult(plan, [...imports.edits(), ...edits], [scope], notes);

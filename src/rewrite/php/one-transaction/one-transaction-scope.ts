@@ -96,15 +96,14 @@ export function planOneTransaction(
   // A listener's sends follow the commit of a flush that has returned by then.
   const moved = plans.filter(({ isInFlush }) => isInFlush === true).flatMap(({ steps }) => publishesAmong(steps));
   if (!findings.every(needsOnlyTransaction)) for (const send of moved) checkMovedSend(plan, send);
-  const needsReadCommitted = scopes.some(({ isReadCommitted }) => isReadCommitted);
-  if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox', needsReadCommitted);
+  if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
   let result: CodemodResult;
   if (isBlocked(plan)) result = blocked(plan);
   else result = toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(plan, plans, findings));
   // A commit before an outside call leaves the earlier writes without their message if the process dies.
   const cut = plans.flatMap(({ partial }) => partial?.points ?? []).findLast(({ side }) => side === 'before');
   const call = cut && cite({ file: handler.file, node: cut.statement });
-  return withRecord(plan, result, recordTransaction(plan, findings, 'one-transaction', call));
+  return withRecord(plan, result, recordTransaction(findings, 'one-transaction', call));
 }
 
 /** Returns one plan for each scope that the handler needs, or null if its statements cannot be wrapped. */

@@ -30,13 +30,6 @@ export function findSendReaction(code: PhpCode, calls: readonly Located[]): Loca
   return findAround({ code, types: SEND_ERRORS, seen: 'error-stops' }, calls.toReversed());
 }
 
-/**
- * Returns a `catch` or `finally` that reacts to a failed send whose error leaves its function, also in a known caller.
- */
-export function findThrownSendReaction(code: PhpCode, dispatch: Located): Located | undefined {
-  return findAround({ code, types: SEND_ERRORS, seen: new Set() }, [dispatch]);
-}
-
 /** Returns a `catch` or `finally` that reacts to any error of a call, in its function or in a known caller. */
 export function findReaction(code: PhpCode, call: Located): Located | undefined {
   return findAround({ code, types: /^/, seen: new Set() }, [call]);

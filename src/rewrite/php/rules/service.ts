@@ -11,8 +11,8 @@ import { checkKernelWiring } from './kernels.js';
 import { describeSubject, type Plan } from './plan-state.js';
 import { checkTenantTables } from './tenants.js';
 
-/** Refuses with the first thing that the service lacks. `isReadCommitted`: the rewrite sets an isolation level. */
-export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadCommitted = false): void {
+/** Refuses with the first thing that the service lacks. */
+export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox'): void {
   const { workspace, service } = plan.code.context;
   const { verdict } = plan;
   const missing = role === 'outbox' ? 'no-outbox' : 'no-inbox';

@@ -48,14 +48,14 @@ export function recordMessages(
     const own = findPublishes(finding, messages);
     const traced = trace(own.length > 0 ? own : messages);
     const hasNoRow = finding.publish.messageClasses?.some((name) => unstored.includes(name)) === true;
-    return { ...recordMessage(finding, traced.protection, hasNoRow ? 'none' : findSender(plan, finding)), ...traced };
+    return { ...recordMessage(finding, traced.protection, hasNoRow ? 'none' : findSender(finding)), ...traced };
   });
   // A scope also stores publishes that the scan pairs with no write. They matter where they lower its protection.
   const weaker = messages
     .filter((own) => found.every(({ protection }) => isWeaker(own.protection, protection)))
     .map((own): MessageRecord => {
       const { file, line } = cite(rootOf(own.pairing.publish));
-      return { name: null, bus: 'messenger', file, line, sender: findSender(plan), ...trace([own]) };
+      return { name: null, bus: 'messenger', file, line, sender: 'recovery', ...trace([own]) };
     });
   return [...found, ...weaker];
 }

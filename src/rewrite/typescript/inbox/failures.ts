@@ -65,7 +65,7 @@ export function findAnsweringCatch(code: Code, steps: readonly TraceStep[]): ts.
 
 /** Returns whether the scope needs `keep: true`. `around` is the result of `findAnsweringCatch`. */
 export function checkFailures(state: PlanState, { bus, via }: Subscriber, around: ts.CatchClause | undefined): boolean {
-  const { steps, verdict, code } = state;
+  const { steps, verdict } = state;
   const writesOnFailure = steps.some((step) => isWrite(step) && isInFailurePath(step));
   for (const step of steps.filter(isPublish)) askAboutCompensation(state, step);
   const isHandled = via === undefined && CATCHING_BUSES.test(bus);

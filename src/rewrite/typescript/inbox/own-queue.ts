@@ -31,7 +31,7 @@ export function guardSharedQueue(code: Code, subscriber: Subscriber): void {
 
 /** Whether the broker may hand each message to every replica, where the runtime cannot tell that from the message. */
 export function isBroadcast(code: Code, { bus, via }: Subscriber): boolean {
-  const { workspace, service } = code.context;
+  const { service } = code.context;
   // NATS Streaming takes the group between the subject and the options.
   const hasGroup = (call: ts.CallExpression): boolean =>
     findOption(call, 'queue') !== undefined || (call.arguments.length === 3 && !call.arguments.some(ts.isFunctionLike));

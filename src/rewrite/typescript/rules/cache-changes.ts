@@ -8,7 +8,7 @@
  * filler is a function that loads rows into such a cache.
  */
 import { ts } from '../../../core/typescript.js';
-import { isAssignment, type FunctionNode, enclosingFunction, findIn, isFunctionNode } from '../../../editing/ast.js';
+import { isAssignment, enclosingFunction, findIn, isFunctionNode } from '../../../editing/ast.js';
 import { outlineOf, assignmentsOf } from '../../../editing/outline.js';
 import { assignedNames, findVariable } from '../../../editing/scope.js';
 import { mayGuess } from '../../engine/guesses.js';
@@ -39,13 +39,6 @@ export function findCacheChanges(state: PlanState): readonly StateChange[] {
     .filter(([node]) => changesCache(state.code, node))
     .map(([node, calls]) => ({ node, calls }));
   return [...changes, ...findMemoizedWrites(state).map((node) => ({ node, calls: [] }))];
-}
-
-/** Returns the changes to in-memory caches that a function makes, also through its callees. */
-export function findCacheChangesIn(code: Code, fn: FunctionNode): readonly ts.Node[] {
-  const { found, search } = createSearch(code, []);
-  search(fn, 0, []);
-  return [...found.keys()].filter((node) => changesCache(code, node));
 }
 
 /** True if a node clears or fills a cache. A function that fills one with what it has just read counts as that read, not as a change. */

@@ -34,7 +34,7 @@ function describeSendsInCatch(drafts: readonly Draft[]): readonly Note[] {
 
 /** After any error in a transaction, PostgreSQL answers its COMMIT with a rollback, and most libraries report success. */
 function describeCaughtQuery({ draft: { state, coverage }, protections }: Part): readonly Note[] {
-  const { workspace, service } = state.code.context;
+  const { service } = state.code.context;
   if (service.database !== 'postgresql') return [];
   return coverage.messages.flatMap(({ send, lastWrites }) => {
     const isBeside = (write: QueryStep): boolean =>

@@ -177,13 +177,6 @@ function findPendingSend(state: PlanState, sends: readonly Send[], write: QueryS
   return last.step;
 }
 
-/** True if no run reaches a step without having published a message. */
-export function followsSend(state: PlanState, sends: readonly Send[], later: TraceStep): boolean {
-  return sends.some(
-    ({ step }) => precedes(state.steps, step, later) && isPassedFirst(state, { level: step, step }, later),
-  );
-}
-
 /**
  * True if the code waits for a write before it publishes. A query builder that is kept in a variable has a second step,
  * where it is awaited.

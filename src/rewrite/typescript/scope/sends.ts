@@ -168,7 +168,7 @@ export function runsBeside({ frame, node }: Level, later: Level): boolean {
  */
 function chooseScopeBlock(state: ScopeState, step: PublishStep, isInTransaction: boolean): SendBlock | null {
   const block = chooseBlock(state, step);
-  if (block !== null && throwsAtOnce(step, block)) return withGuard(state, step, block);
+  if (block !== null && throwsAtOnce(step, block)) return withGuard(step, block);
   if (block !== null) {
     const passesEffect = state.steps.some((each) => isBetweenSetUpAndCall(step, block, each) && hasEffect(state, each));
     return passesEffect ? null : block;
@@ -189,7 +189,7 @@ function throwsAtOnce({ frame }: PublishStep, { setUp, statements }: SendBlock):
 }
 
 /** The runtime can make the one check `if (!client) throw …` itself, and then stores the message of a client that is missing. */
-function withGuard({ edits }: ScopeState, { client, call, bus }: PublishStep, block: SendBlock): SendBlock | null {
+function withGuard({ client, call, bus }: PublishStep, block: SendBlock): SendBlock | null {
   const [guard, ...others] = block.setUp;
   if (guard === undefined || others.length > 0 || block.statements.length > 1 || bus.needsClient === true) return null;
   const isPlainGuard =

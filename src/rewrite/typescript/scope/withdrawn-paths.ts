@@ -27,7 +27,7 @@ export interface Separation {
 
 /** `needing` are the sends whose error the code has to get. Returns null if the whole scope has to withdraw. */
 export function separatePaths(state: ScopeState, sends: readonly Send[], needing: readonly Send[]): Separation | null {
-  const { steps, edits } = state;
+  const { steps } = state;
   const isApart = ({ step }: Send): boolean =>
     needing.every(
       (other) => other.step !== step && !mayPrecede(steps, step, other.step) && !mayPrecede(steps, other.step, step),

@@ -49,7 +49,7 @@ export interface Captured {
 
 /** Captures every publish of the region. */
 export function capturePublishes(state: ScopeState): Captured {
-  const { steps, edits, verdict } = state;
+  const { steps, verdict } = state;
   const modes = new Map<PublishStep, SendMode>();
   const deferred = new Set<TraceStep>();
   const publishes = steps.filter(isPublish);

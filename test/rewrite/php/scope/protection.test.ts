@@ -1,15 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { analyse } from '../../../../src/analysis/analyse.js';
-import { findRewritesToRedo } from '../../../../src/cli/status/redo.js';
 import { contextFor } from '../../../../src/rewrite/engine/context.js';
 import { findingsOfHandler, planRewrite } from '../../../../src/rewrite/planner.js';
 import { defaultConfig } from '../../../../src/workspace/config.js';
 import { memoryWorkspace } from '../../../../src/workspace/workspace.js';
 import { outboxify } from '../../../cli/in-process.js';
-import { repetitions, skipRerun, withoutRerun } from '../../../repetitions.js';
+import { skipRerun } from '../../../repetitions.js';
 import { onMariadb } from '../../../symfony/accounts.js';
-import { ownOutbox, type Shop } from '../../../symfony/rewrites.js';
-import { base, closing, edited, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from '../../../symfony/rules.js';
+import type { Shop } from '../../../symfony/rewrites.js';
+import { base, edited, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from '../../../symfony/rules.js';
 
 const INSERT = "$this->db->insert('log', []);";
 const PERSIST = '$this->em->persist(new Order());';
@@ -399,136 +398,5 @@ skipRerun();
 
     expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish'))).toBe('');
     expect(shop.read('Subject')).toContain('$this->outbox->dualPublish(');
-  });
-});
-
-describe('the rewrites to redo', () => {
-  it('include a default scope whose message a rollback always drops', async () => {
-    skipRerun();
-    const shop = subject(`${FLUSH} ${SEND} $this->check();`, IN_TRANSACTION);
-    await shop.rewrite('Subject.run', 'dual-publish');
-    const env = { DATABASE_URL: 'postgres://127.0.0.1:1/shop' };
-    const run = async (...args: string[]) => (await outboxify(args, { cwd: shop.folder, env })).stdout;
-    expect(await run('status')).not.toContain('lose a message');
-    const before = shop.read('Subject');
-    shop.write([
-      { file: 'src/Service/Subject.php', before, after: before.replace('check() {}', `check() { ${THROW} }`) },
-    ]);
-
-    const text = await run('status');
-
-    expect(text).toMatch(
-      /Move the dispatch .* --undo'\.\n {2}src\/Service\/Subject\.php:\d+: .* no longer sent .*\w\.\n/,
-    );
-    expect(text).not.toContain('Redo these');
-    expect(JSON.parse(await run('status', '--format', 'json'))).toMatchObject({ redo: [{ dropsNotice: true }] });
-    await run('rewrite', 'Subject.run', '--undo', '--write');
-    expect(shop.read('Subject')).not.toContain('scope(');
-  });
-
-  const port = (reaction: string): Rule['files'] => ({
-    'src/Bus/AmqpPublisher.php': (base['src/Bus/AmqpPublisher.php'] ?? '')
-      .replace(
-        /\$exchange->publish.*/,
-        (call) => `try { ${call} } catch (\\AMQPException $e) { ${reaction} throw $e; }`,
-      )
-      .replace('    public function', '    function __construct(private \\Doctrine\\DBAL\\Connection $db) {}\n$&'),
-  });
-  const THROUGH_PORT = `${FLUSH} $this->publisher->publish(new StockChanged('a', 1));`;
-
-  it.each([
-    ...withoutRerun(['recover', `${FLUSH} ${SEND}`, {}], ['withdraw', `${FLUSH} $sent = ${SEND}`, {}]),
-    ...repetitions(['recover', `${FLUSH} ${FLUSH} ${SEND}`, {}], ['recover', THROUGH_PORT, port('')]),
-    ...withoutRerun(['withdraw', THROUGH_PORT, port(INSERT)]),
-  ])('include a released default scope, which gets `%s` as a new one does: %s', async (option, body, files) => {
-    const shop = subject(body, files);
-    const answers = { 'duplicates:App\\Message\\StockChanged': 'yes' };
-    expect((await shop.rewrite('Subject.run', 'dual-publish', { answers })).reasons).toEqual([]);
-    const before = shop.read('Subject');
-    const released = before.replace('->scope(', '->quiet(').replace(/withdraw: true(?:, )?/, '');
-    expect(before.includes('withdraw: true')).toBe(option === 'withdraw');
-    expect(released).not.toMatch(/recover|withdraw/);
-    shop.write([{ file: 'src/Service/Subject.php', before, after: released }]);
-    const env = { DATABASE_URL: 'postgres://127.0.0.1:1/shop' };
-    const run = async (...args: string[]) => (await outboxify(args, { cwd: shop.folder, env })).stdout;
-    expect(JSON.parse(await run('status', '--format', 'json'))).toMatchObject({
-      throwsAndRecovers: [{ name: 'Subject.run' }],
-    });
-
-    await run('rewrite', 'Subject.run', '--to', 'dual-publish', '--write');
-
-    expect(shop.read('Subject')).toContain(`${option}: true`);
-    expect(await run('status')).not.toContain('is also sent later');
-    await run('rewrite', 'Subject.run', '--undo', '--write');
-    expect(shop.read('Subject')).toBe(released);
-  });
-
-  it('include an explicit form under a catch that writes, which is no longer written', async () => {
-    skipRerun();
-    const work = `\n${FLUSH}\n${SEND}\n`;
-    const undoing = subject(`try {${work}} catch (\\RuntimeException) { ${INSERT} }`);
-    const refused = await undoing.rewrite('Subject.run', 'dual-publish', { form: 'explicit' });
-    expect(refused.reasons).toMatchObject([{ message: expect.stringContaining('may undo or repeat the work') }]);
-
-    const shop = subject(work);
-    shop.write(Object.entries(ownOutbox).map(([file, after]) => ({ file, before: null, after })));
-    expect((await shop.rewrite('Subject.run', 'dual-publish', { form: 'explicit' })).reasons).toEqual([]);
-    expect(await findRewritesToRedo(inputOf(shop))).toEqual([]);
-    const [[file = '', after = ''] = []] = Object.entries(
-      caller(`try { ${RUN} } catch (\\Exception) { ${INSERT} }`) ?? {},
-    );
-    shop.write([{ file, before: null, after }]);
-
-    expect(await findRewritesToRedo(inputOf(shop))).toMatchObject([
-      { reason: expect.stringContaining('is sent later') },
-    ]);
-  });
-
-  it.each([
-    ['writes', INSERT, [{ reason: expect.stringMatching(/no longer throws.*catch/) }]],
-    ['logs', "$this->logger->error('a');", []],
-  ])('with the explicit form of 0.4.0 on this runtime, under a catch that %s', async (_, reaction, expected) => {
-    skipRerun();
-    const body = String.raw`try {
-      $envelope = $this->em->wrapInTransaction(function () {
-        ${FLUSH}
-        return $this->outbox->store(new OrderPaid(1), alsoSends: true);
-      });
-      $this->bus->dispatch($envelope);
-    } catch (\RuntimeException) { ${reaction} }`;
-    const shop = subject(`${FLUSH} ${SEND}`);
-    await shop.rewrite('Subject.run', 'dual-publish');
-    const before = shop.read('Subject');
-    const after = before.replace(/(?<=function run\(.*\n\s*\{)[^]*?(?=\n {4}\}\n)/, () => body);
-    shop.write([{ file: 'src/Service/Subject.php', before, after }]);
-
-    expect(await findRewritesToRedo(inputOf(shop))).toMatchObject(expected);
-  });
-
-  const guarded = (reaction: string): string =>
-    `try { ${INSERT} ${SEND} } catch (\\Exception $e) { ${reaction} throw $e; }`;
-
-  it.each([
-    ['a scope under a catch that writes', guarded(INSERT), closing(), ['may undo them a second time']],
-    ['a scope under a catch that logs', guarded("$this->logger->error('a');"), closing(), []],
-    ['a default scope under a catch that writes', guarded(INSERT), {}, []],
-    [
-      'a call that was moved without a stored answer',
-      `${FLUSH} $this->post->send($order); ${SEND}`,
-      { answers: { 'external:src/Service/Subject.php:Subject.run:post.send': 'after' } },
-      ['moved after the commit'],
-    ],
-  ])('with %s', async (_, body, wishes, reasons) => {
-    skipRerun();
-    const shop = subject(body);
-    expect((await shop.rewrite('Subject.run', 'dual-publish', wishes)).reasons).toEqual([]);
-
-    expect(await findRewritesToRedo(inputOf(shop))).toEqual(
-      reasons.map((reason) => ({
-        file: 'src/Service/Subject.php',
-        line: expect.any(Number),
-        reason: expect.stringContaining(reason),
-      })),
-    );
   });
 });

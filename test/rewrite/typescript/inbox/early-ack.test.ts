@@ -129,7 +129,7 @@ test.each([
   });
 });
 
-test('check and update name such an inbox, unless its loss was accepted', async () => {
+test('check names such an inbox, unless its loss was accepted', async () => {
   const { run, read, write } = await inboxProject(nestService([server('RMQ')]), {
     packages: ['@nestjs/microservices'],
   });
@@ -142,12 +142,6 @@ test('check and update name such an inbox, unless its loss was accepted', async 
 
   write('outboxify.json', config);
   expect(await listRules()).toEqual(['inbox-early-ack']);
-  expect((await run('update')).reasons).toEqual([]);
-  const record = 'src/outbox/.generated.json';
-  write(record, read(record).replace(/"apiLevel": \d+/, '"apiLevel": 10'));
-  expect((await run('update')).reasons).toEqual([
-    { code: 'inbox-early-ack', message: expect.stringMatching(/'Mailer.greet'.*noAck: false.*--undo/) },
-  ]);
   await run('check', '--update-baseline');
   expect(await listRules()).toEqual([]);
 });

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { outboxify } from '../../../cli/in-process.js';
@@ -46,8 +46,8 @@ ${source}
 const save = "await db('bills').insert({ id: 1 });";
 const markFailed = "await db('failures').insert({ id: 1 });";
 
-test('a job that records its failure keeps its work, but not with older generated code', async () => {
-  const { cwd, run, write } = await service(`async function bill(job: Job): Promise<{ note?: string | undefined }> {
+test('a job that records its failure keeps its work', async () => {
+  const { write } = await service(`async function bill(job: Job): Promise<{ note?: string | undefined }> {
   try {
     ${save}
     return { note: job.name };
@@ -57,11 +57,6 @@ test('a job that records its failure keeps its work, but not with older generate
   }
 }
 new Worker('bills', bill);`);
-  const file = path.join(cwd, 'src/outbox/.generated.json');
-  const current = readFileSync(file, 'utf8');
-  writeFileSync(file, current.replace(/(?<="apiLevel": )\d+/, '2'));
-  expect(JSON.stringify((await run('inbox', '--transaction', 'bill')).reasons)).toContain('outboxify update');
-  writeFileSync(file, current);
   const { asked, code } = await write('inbox', '--transaction', 'bill');
   expect(asked).toEqual(['result']);
   expect(code).toMatch(/withInbox<.*\(\{[^}]*keep: true[^]*catch[^]* as Promise</);

@@ -77,7 +77,7 @@ test('a wrapper passes on where a body came from, for as long as an inbox needs 
 });
 
 test('the gates wait for each inbox that cannot read an id beside the body', async () => {
-  const { cwd, run, read, edit, causes } = await project({ amqplib: '0.10' }, rabbit);
+  const { cwd, run, edit, causes } = await project({ amqplib: '0.10' }, rabbit);
   await run('rewrite', 'ring', '--to', 'dual-publish', '--write');
   await run('inbox', '--transaction', 'keep', '--write');
   expect(await causes()).toEqual([]);
@@ -87,11 +87,6 @@ test('the gates wait for each inbox that cannot read an id beside the body', asy
   const blind = [{ ...subscribers[0], readsHeaders: undefined }];
   writeFileSync(path.join(cwd, 'other.json'), JSON.stringify({ ...scan, root: '/other', subscribers: blind }));
   expect(await causes('--subscribers', 'other.json')).toEqual(['elsewhere']);
-
-  const record = read('src/outbox/.generated.json');
-  edit('src/outbox/.generated.json', /(?<="apiLevel": )\d+/, '4');
-  expect(await causes()).toEqual(['older-inbox']);
-  writeFileSync(path.join(cwd, 'src/outbox/.generated.json'), record);
 
   edit('src/broker.js', 'fromMessage(msg, body)', 'body');
   expect(await causes()).toEqual(['wrapper']);

@@ -1,13 +1,37 @@
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { outboxify } from '../../../cli/in-process.js';
-import { fixtures, readTree } from '../../../codemods/harness.js';
+import { readTree, root } from '../../../codemods/harness.js';
 import { setUp } from '../explicit/kit.js';
 
 const subscriber = 'OrderEventsController.onOrderPaid';
-const base = readTree(path.join(fixtures, '_base'));
+const base = readTree(path.join(root, 'fixtures/nest-parcels'));
 const files = {
-  ...Object.fromEntries(readTree(path.join(fixtures, 'inbox-event-pattern/skip-publishes-on/input'))),
+  'src/order-events.controller.ts': `import { Controller, Inject } from '@nestjs/common';
+import { ClientProxy, EventPattern, Payload } from '@nestjs/microservices';
+import { InjectRepository } from '@nestjs/typeorm';
+import { Repository } from 'typeorm';
+import { Parcel } from './parcel.entity.js';
+
+export interface OrderPaid {
+  readonly orderNumber: string;
+  readonly weight: number;
+}
+
+@Controller()
+export class OrderEventsController {
+  constructor(
+    @InjectRepository(Parcel) private readonly parcels: Repository<Parcel>,
+    @Inject('LOGISTICS') private readonly client: ClientProxy,
+  ) {}
+
+  @EventPattern('order.paid')
+  async onOrderPaid(@Payload() event: OrderPaid): Promise<void> {
+    await this.parcels.save({ orderNumber: event.orderNumber, weight: event.weight });
+    this.client.emit('parcel.paid', { orderNumber: event.orderNumber });
+  }
+}
+`,
   'src/parcel.entity.ts': base.get('src/parcel.entity.ts'),
   'tsconfig.json': base.get('tsconfig.json'),
   'src/app.module.ts': `import { Module } from '@nestjs/common';

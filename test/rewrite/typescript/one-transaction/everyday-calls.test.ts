@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { closeGaps, closedProject, plannedProject, project, script } from '../publish-kit.js';
+import { closeGaps, closedProject, plannedProject, script } from '../publish-kit.js';
 
 const head = `const { Queue } = require('bullmq');
 const axios = require('axios');
@@ -173,17 +173,4 @@ async function tell(id) {
   ]);
   expect(await rewrite('lend')).toMatchObject({ outcome: 'written' });
   expect(read('src/loans.js')).toMatch(/captureCall\([^]*await ensure\('loans'\);\s*await \S*producer/);
-});
-
-it('does not hand a client with a callback to a runtime that cannot repeat one', async () => {
-  const source = `const { producer } = require('./producer');`;
-  const send =
-    "await new Promise((resolve, reject) => producer.publish('loans', JSON.stringify({ id }), (error) => (error ? reject(error) : resolve())));";
-  const client = "exports.producer = require('mqtt').connect(process.env.MQTT_URL);\n";
-  const { obstacles, read, write } = await project({ ...script(source, { lend: send }), 'src/producer.js': client }, [
-    'mqtt',
-  ]);
-  expect((await obstacles())['lend']).not.toContain('no-outbox');
-  write('src/outbox/.generated.json', read('src/outbox/.generated.json').replace(/"apiLevel": \d+/, '"apiLevel": 2'));
-  expect((await obstacles())['lend']).toContain('no-outbox');
 });

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { toSourcePath } from '../../../../src/workspace/runtime-modules.js';
 import { outboxify } from '../../../cli/in-process.js';
 import { closedProject, plannedProject, project, script } from '../publish-kit.js';
 
@@ -306,25 +305,18 @@ it.each([
     "const { drizzle } = require('drizzle-orm/postgres-js');\nconst postgres = require('postgres');\nconst sql = postgres('');\nconst db = drizzle(sql);",
     { file: "await sql.file('lend.sql', [id]);" },
   ],
-])(
-  'finds the indirect writes that pool/%s joins, and asks for an update of older code',
-  async (stem, packages, head, writes) => {
-    const each = (value: (body: string) => unknown) =>
-      Object.fromEntries(Object.entries(writes).map(([name, body]) => [name, value(body)]));
-    const { obstacles, read, write, run } = await service(
-      head,
-      each((body) => `${body}\n  ${add}`),
-      packages,
-    );
-    if (packages.includes('mysql2'))
-      await run('migration', 'outbox', '--form', 'captured', '--database', 'mysql', '--write');
-    expect(await obstacles()).toEqual(each(() => expect.stringMatching(/^(?:conflict)?$/)));
-    const file = `src/outbox/runtime/${toSourcePath(`pool/${stem}.js`)}`;
-    write(file, read(file).replace(/prepare|BulkOp|file/g, 'other'));
-    write('src/outbox/.generated.json', read('src/outbox/.generated.json').replace(/"apiLevel.*/, ''));
-    expect(await obstacles()).toEqual(each(() => expect.stringContaining('query-unsupported')));
-  },
-);
+])('finds the indirect writes that pool/%s joins', async (_, packages, head, writes) => {
+  const each = (value: (body: string) => unknown) =>
+    Object.fromEntries(Object.entries(writes).map(([name, body]) => [name, value(body)]));
+  const { obstacles, run } = await service(
+    head,
+    each((body) => `${body}\n  ${add}`),
+    packages,
+  );
+  if (packages.includes('mysql2'))
+    await run('migration', 'outbox', '--form', 'captured', '--database', 'mysql', '--write');
+  expect(await obstacles()).toEqual(each(() => expect.stringMatching(/^(?:conflict)?$/)));
+});
 
 it('warns of the secrets in a whole model, and says nothing about a payload of ids', async () => {
   const head = `const { Sequelize } = require('sequelize');

@@ -1,5 +1,3 @@
-import { existsSync } from 'node:fs';
-import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { plannedProject, save, saveAnswers, script } from '../publish-kit.js';
 
@@ -125,17 +123,6 @@ describe('the marker of a call that is awaited during a hold', () => {
     const { run } = await open({ lend: `await ${name}(await db('keys').first());\n  ${add}` });
     expect((await run('scan')).findings).toMatchObject([{ rewrite: { protection } }]);
   });
-
-  it('is left out where the runtime holds no output', async () => {
-    const { cwd, rewrite, read, write } = await open({ lend: `await readRate();\n  ${add}` });
-    const record = 'src/outbox/.generated.json';
-    write(record, read(record).replace(/"apiLevel": \d+/, '"apiLevel": 8'));
-
-    expect(await rewrite('lend')).toMatchObject({ outcome: 'written' });
-
-    expect(read(file)).not.toMatch(/harmless|commitSoFar|'gap'/);
-    expect(existsSync(path.join(cwd, 'src/outbox/runtime/scope/harmless.js'))).toBe(false);
-  });
 });
 
 it('marks a call in strict TypeScript, unless it would lose a narrowed type', async () => {
@@ -163,36 +150,4 @@ ${handler('renew', 'loan.key && (await redis.get(loan.key))')}
   expect((await run('scan')).findings.map(({ rewrite }) => rewrite.protection)).toEqual(['all-writes', 'conditional']);
   await rewrite('lend');
   expect(listMarked(read('src/loans.ts'))).toEqual(["redis.get('rate'))) ?? 1;"]);
-});
-
-it('update names each scope that awaits a call without a marker, when the runtime begins to hold output', async () => {
-  const { run, rewrite, read, write } = await open({
-    cache: `await readRate();\n  ${add}`,
-    declared: `await sample(id);\n  ${add}`,
-    patient: add,
-    usual: add,
-    unawaited: `sample(id);\n  ${add}`,
-    committed: `await fetch('/hook', { method: 'POST' });\n  await readRate();\n  ${save}\n  ${add}`,
-    marked: `await readRate();\n  ${add}`,
-  });
-  await rewrite('marked');
-  const record = 'src/outbox/.generated.json';
-  write(record, read(record).replace(/"apiLevel": \d+/, '"apiLevel": 8'));
-  for (const name of ['cache', 'declared', 'patient', 'usual', 'unawaited', 'committed']) await rewrite(name);
-  write(file, read(file).replace(/(function patient[^]*?Route,)/, '$1 { idleMs: 500 },'));
-  const line =
-    read(file)
-      .split('\n')
-      .findIndex((text) => text.includes('await readRate()')) + 1;
-
-  const { reasons } = await run('update', '--write');
-
-  expect(reasons).toEqual(
-    [
-      new RegExp(`^'cache' .* 'readRate\\(\\)' \\(${file}:${line}\\).*rewrite cache --undo`),
-      /^'declared' .* 'sample\(id\)'/,
-      /^'patient' .* has 'idleMs'/,
-    ].map((text) => ({ code: 'unmarked-call', message: expect.stringMatching(text) })),
-  );
-  expect(await run('update')).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
 });

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { outboxify } from '../../../cli/in-process.js';
 import { kafka, nest, nestPackages, plannedProject, save, saveAnswers, script } from '../publish-kit.js';
-import { spellOut } from '../released-spelling.js';
 
 // These tests are about verdicts, options and stages. The oracle runs such rewrites on real databases.
 
@@ -341,29 +340,6 @@ it('moves dualPublish to storeOnly one handler at a time, imports only what is u
   expect(await stages()).toEqual(['lend dual-publish', 'renew outbox-only']);
   for (const name of ['renew', 'lend', 'renew']) await run('rewrite', name, '--undo', '--write');
   expect(read('src/loans.js')).toBe(original);
-});
-
-it('names the scopes of earlier releases that have to be redone', async () => {
-  const { run, rewrite, read, write } = await plannedProject(script(head, { plain: add }), packages);
-  await rewrite('plain');
-  const released = spellOut(read('src/loans.js'), ['recover: true']);
-  const reasons = async (text) => {
-    write('src/loans.js', text);
-    return ((await run('status')).redo ?? []).map(({ reason }) => reason);
-  };
-  expect(await reasons(released)).toEqual([]);
-  const caller =
-    "exports.book = async (id) => { try { await exports.plain(id); } catch { await db('loans').del(); } };";
-  expect(await reasons(released + caller)).toEqual([expect.stringContaining('may take back a write')]);
-  expect(await reasons(read('src/loans.js').replace('stage:', 'quiet: true, stage:'))).toEqual([]);
-  const moved = released
-    .replace(save, `${save} await afterCommit(() => axios.post('/hook'));`)
-    .replace('withOutbox,', 'withOutbox, afterCommit,');
-  write(
-    'src/outbox/index.js',
-    `${read('src/outbox/index.js')}\nexports.afterCommit = require('./runtime/scope').afterCommit;\n`,
-  );
-  expect(await reasons(moved)).toEqual([expect.stringContaining('was moved after the commit')]);
 });
 
 it('takes a listener that starts in the next turn, and leaves its emitter and options as they are', async () => {

@@ -39,11 +39,3 @@ it.for(['explicit', 'captured'])('writes the short form, and takes it like the l
   };
   expect(await observe(false)).toEqual(await observe(true));
 });
-
-it('writes the long form for an older runtime', async () => {
-  const { read, write, rewrite } = await project(script(head, handlers), ['bullmq']);
-  const record = 'src/outbox/.generated.json';
-  write(record, read(record).replace(/"apiLevel": \d+/, '"apiLevel": 11'));
-  expect(await rewrite('lend', '--form', 'captured', '--answer', 'entry=yes')).toMatchObject({ outcome: 'written' });
-  expect(read(FILE)).toContain('(...args) => tell(...args)');
-});

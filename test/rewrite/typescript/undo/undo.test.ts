@@ -5,9 +5,6 @@ import { runRewrite } from '../../../../src/cli/rewrite/index.js';
 import type { RewriteOptions } from '../../../../src/cli/options.js';
 import { analysingOnce } from '../../../analyse-once.js';
 import { parcelsProject } from '../../../cli/parcels-project.js';
-import { preparedProject } from '../../../cli/prepared.js';
-import { twoHandlers } from '../../../cli/project.js';
-import { writeReleasedPatches } from '../../../cli/released-patch.js';
 import { openProject, readTree, root } from '../../../codemods/harness.js';
 
 let folder: string;
@@ -148,19 +145,6 @@ describe.each([
     expect(await undo('GateService.enter')).toBe(0);
     expect(tree()).toEqual(before);
   });
-});
-
-it('gives a released patch that publishes again the client that a later step to outbox-only removed', async () => {
-  folder = await preparedProject(twoHandlers, [['migration', 'outbox', '--manual', '--write']]);
-  symlinkSync(path.join(root, 'node_modules'), path.join(folder, 'node_modules'), 'junction');
-  writeReleasedPatches(folder);
-  const before = tree();
-  for (const method of ['place', 'pay']) await run(`OrderService.${method}`, { to: 'outbox-only', force: 'test' });
-  expect(read('src/order.service.ts')).not.toContain('client');
-  expect(await undo('OrderService.place'), printed.join('')).toBe(0);
-  expect(storing()).toEqual(['OrderService.place']);
-  expect(await undo('OrderService.pay'), printed.join('')).toBe(0);
-  expect(tree()).toEqual(before);
 });
 
 it('refuses where the lines of the rewrite were edited', async () => {

@@ -81,8 +81,8 @@ test('publishes of one type keep their own ways to treat an error, and can be un
   expect(read('src/loans.js')).toBe(before);
 });
 
-test('generated code of an earlier release gets no rewrite that it cannot run', async () => {
-  const { rewrite, read, write, obstacles } = await closedProject(
+test('mixed send modes and version 2 of the AWS SDK are no obstacle', async () => {
+  const { rewrite, obstacles } = await closedProject(
     script(`${kafka}\nconst AWS = require('aws-sdk');\nconst sns = new AWS.SNS();`, {
       plain: "await tell('a', { id });",
       mixed: "await tell('b', { id });\n  void tell('b', { id });",
@@ -93,8 +93,6 @@ test('generated code of an earlier release gets no rewrite that it cannot run', 
   );
   await rewrite('plain');
   expect(await obstacles()).toMatchObject({ mixed: '', old: '' });
-  write('src/outbox/.generated.json', read('src/outbox/.generated.json').replace(/(?<="apiLevel": )\d+/, '2'));
-  expect(await obstacles()).toMatchObject({ mixed: 'no-outbox', old: 'no-outbox' });
 });
 
 test('each destination or routing key that the source shows gets its route', async () => {

@@ -168,8 +168,6 @@ test('one event goes to two clients on a route each', async () => {
   ]);
   await run('rewrite', 'Loans.both', '--undo', '--write');
   expect(read('src/loans.ts')).toBe(before);
-  write('src/outbox/.generated.json', read('src/outbox/.generated.json').replace(/(?<="apiLevel": )\d+/, '2'));
-  expect(await agree('Loans.both')).toContain('too old');
 });
 
 test('a client without a bus is repeated, and a wrapper around any other is captured at its entry', async () => {

@@ -72,7 +72,7 @@ export function planCompletion(state: Plan, findings: HandlerFindings): CodemodR
   const messages = checkMessages({ ...plan, findings: stored }, NO_CALLS);
   const entries = dispatches.map(({ finding, publish }) => {
     const { protection, writes } = findProtection(plan, handler, publish);
-    return { ...recordMessage(finding, protection, findSender(plan, finding)), writes: writes.slice(-1).map(cite) };
+    return { ...recordMessage(finding, protection, findSender(finding)), writes: writes.slice(-1).map(cite) };
   });
   const left = findings.filter((each) => !stored.includes(each));
   const notes = [

@@ -25,19 +25,13 @@ export function withRecord(
 }
 
 /** For a form that holds all writes in one transaction, or all that follow its commit before `cut`. */
-export function recordTransaction(
-  plan: Plan,
-  findings: readonly Finding[],
-  form: Planned['form'],
-  cut?: CitedCode,
-): Planned {
+export function recordTransaction(findings: readonly Finding[], form: Planned['form'], cut?: CitedCode): Planned {
   const protection = cut === undefined ? 'all-writes' : 'last-write';
   const cause = { calls: cut === undefined ? [] : [cut], facts: [] };
-  const messages = findings.map((each) => ({ ...recordMessage(each, protection, findSender(plan, each)), cause }));
+  const messages = findings.map((each) => ({ ...recordMessage(each, protection, findSender(each)), cause }));
   return { form, options: cut === undefined ? [] : ['commitSoFar'], protection, messages };
 }
 
-export function findSender({ code }: Plan, finding?: Finding): Sender {
-  if (finding !== undefined && needsOnlyTransaction(finding)) return 'same-database';
-  return 'recovery';
+export function findSender(finding: Finding): Sender {
+  return needsOnlyTransaction(finding) ? 'same-database' : 'recovery';
 }

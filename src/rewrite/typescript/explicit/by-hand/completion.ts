@@ -179,7 +179,7 @@ function completeEvent(shared: Shared, event: WrittenEvent): PlannedEdits {
   return { state, events, write };
 }
 
-function addImports({ edits, host }: Shared, { call, steps, discards }: WrittenEvent): void {
+function addImports({ edits, host }: Shared, { call, steps }: WrittenEvent): void {
   edits.need(call, 'outboxEvent', 'outbox-event');
   const calls = [...callsIn(host), ...steps.flatMap(levelsOf).map(({ node }) => node)];
   for (const each of calls.filter(isUnimportedTransaction)) edits.need(each, 'transaction', 'outbox-event');

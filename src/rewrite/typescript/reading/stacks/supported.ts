@@ -17,15 +17,6 @@ import { findHookObstacle } from '../../../engine/php-hooks.js';
 import { capturedBuses } from './buses.js';
 import { repeatedBuses } from './repeated-clients.js';
 
-/** Buses that adapters know, and the explicit codemods don't. */
-const unroutable: ReadonlySet<string> = new Set(
-  adapters.flatMap(({ effects }) =>
-    (effects ?? []).flatMap((effect) =>
-      effect.effect === 'publish' && effect.route === undefined ? [effect.bus] : [],
-    ),
-  ),
-);
-
 const knownBuses: ReadonlySet<string> = new Set(
   adapters.flatMap(({ effects = [] }) => effects.flatMap((effect) => (effect.effect === 'publish' ? effect.bus : []))),
 );
@@ -61,19 +52,6 @@ export function hasCodemod(finding: Finding): boolean {
     ormRewriters.some(({ id, modules }) => [id, ...modules].some((name) => name.replace(/2$/, '') === orm));
   return isCapturable && writes.every(isEnlistable);
 }
-
-/** True if the explicit form cannot write a route, which tells the relay where to send, for a publish. */
-export function isUnroutable({ bus, route }: Publish): boolean {
-  return route.transport === 'unknown' && (unroutable.has(bus) || bus === OUTBOX);
-}
-
-/** Buses whose subscribers a codemod gives an inbox of the explicit form, with its id. */
-export const inboxCodemods: Readonly<Record<string, string>> = {
-  'nest-clientproxy': 'inbox-event-pattern',
-  'golevelup-rabbitmq': 'inbox-rabbit-subscribe',
-  amqplib: 'inbox-amqp-consume',
-  'amqp-connection-manager': 'inbox-amqp-consume',
-};
 
 /** Whether a codemod exists that may give a subscriber its inbox. */
 export function hasInboxCodemod({ bus }: Subscriber): boolean {

@@ -5,8 +5,6 @@
  */
 import { ts } from '../../../../core/typescript.js';
 
-export const CANNOT_TELL = "so 'ops cut-over' cannot tell these events from those that were never sent, and will ask.";
-
 export function isNoteSend(node: ts.Node): node is ts.CallExpression {
   return ts.isCallExpression(node) && node.expression.getText() === 'noteSend' && node.arguments.length === 1;
 }
