@@ -92,16 +92,6 @@ export class EditSet {
     this.collected.splice(0, this.collected.length, ...kept);
   }
 
-  /** Moves lines that were inserted in a range to the depth that the range is moved to. */
-  shift(file: string, range: { readonly start: number; readonly end: number }, indent: string): void {
-    const shifted = this.collected.map((edit) =>
-      edit.file === file && edit.start > range.start && edit.end < range.end
-        ? { ...edit, text: edit.text.replace(/\n(?=[^\r\n])/g, `\n${indent}`) }
-        : edit,
-    );
-    this.collected.splice(0, this.collected.length, ...shifted);
-  }
-
   all(): readonly Edit[] {
     return [...this.collected, ...this.closing];
   }

@@ -2,7 +2,7 @@ import { randomBytes } from 'crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { inTransaction, run, type Transaction } from './store/shared/database.js';
 import { integrationEvent } from './message/integration-event.js';
-import { store } from './frozen/store.js';
+import { store } from './manual/store.js';
 import { openDatabase } from './dispatch/relay/open-database.js';
 
 /** A database that the migrations were run on, and that no relay works on. */

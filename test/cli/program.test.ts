@@ -206,7 +206,7 @@ describe('a command line and the options it becomes', () => {
     ['relay --repeat a b#c', 'relay', { ...usual, repeat: ['a', 'b#c'] }],
     ['relay --no-repeat', 'relay', { ...usual, repeat: false }],
     ['relay --inside', 'relay', { ...usual, inside: true }],
-    ['migration outbox --with monitoring', 'migration', { ...usual, table: 'outbox', tests: true, with: 'monitoring' }],
+    ['migration outbox --with monitoring', 'migration', { ...usual, table: 'outbox', with: 'monitoring' }],
     ['relay --leader etcd', 'relay', { ...usual, leader: 'etcd' }],
     [
       'relay --module src/app.module.ts#AppModule --force tested',

@@ -181,13 +181,13 @@ describe.skipIf(!database.available)('status, check and the gate on a database',
     const evidence = readFileSync(path.join(root, '.outboxify/evidence.json'), 'utf8');
     expect(evidence).toContain('"inbox-figures"');
     expect(evidence).not.toContain(secret);
+    // The gate is met, and the last step of a plain `store` is its owner's.
+    const byHand = { code: 'no-codemod', message: expect.stringContaining('delete the publish by hand') };
     expect(JSON.parse((await outboxify(args, { cwd: root })).stdout)).toMatchObject({
-      outcome: 'dry-run',
-      reasons: [],
+      reasons: [byHand],
     });
     expect(JSON.parse((await outboxify([...args, '--db', readOnlyUrl], { cwd: root })).stdout)).toMatchObject({
-      outcome: 'dry-run',
-      reasons: [],
+      reasons: [byHand],
     });
   });
 });

@@ -8,7 +8,7 @@ import { inLanguage } from '../../src/outbox-code/node/javascript/convert.js';
 import { importsOf, placeTemplate, placeWithImports } from '../../src/outbox-code/node/place.js';
 import { variantOf } from '../../src/outbox-code/node/variants.js';
 import type * as Capture from '../../packages/runtime/src/core/capture/capture.js';
-import type * as Enlist from '../../packages/runtime/src/frozen/enlist/enlist.js';
+import type * as Enlist from '../../packages/runtime/src/scope/enlist/enlist.js';
 import type * as Scope from '../../packages/runtime/src/scope/api.js';
 import type * as Notes from '../../packages/runtime/src/core/sends/mark-sent.js';
 import type * as Inbox from '../../packages/runtime/src/inbox/with-inbox.js';

@@ -7,7 +7,7 @@ import { requireTable } from '../../src/ops/table.js';
 import { defaultTables } from '../../src/sql/tables.js';
 import { integrationEvent } from '../../packages/runtime/src/message/integration-event.js';
 import { isFirstDelivery } from '../../packages/runtime/src/inbox/first-delivery.js';
-import { store } from '../../packages/runtime/src/frozen/store.js';
+import { store } from '../../packages/runtime/src/manual/store.js';
 import { connect, connectWithTables } from '../services/generated-tables.js';
 import { createTestRelay, eventually, fakePublisher, type StartedRelay } from '../services/relay/relay-kit.js';
 import { kafkaConnect, service } from '../services/service.js';

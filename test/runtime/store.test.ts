@@ -1,7 +1,7 @@
 import type { DataSource, EntityManager } from 'typeorm';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { integrationEvent } from '../../packages/runtime/src/message/integration-event.js';
-import { store, storeAll } from '../../packages/runtime/src/frozen/store.js';
+import { store, storeAll } from '../../packages/runtime/src/manual/store.js';
 import { connectWithTables, outboxRows } from '../services/generated-tables.js';
 import { freshDatabase } from '../services/service.js';
 

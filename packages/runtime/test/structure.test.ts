@@ -54,7 +54,7 @@ test('the explicit form imports nothing of the scope, whichever library a servic
   for (const stem of reached)
     for (const { from, to } of [...imports, ...selections]) if (from === stem) reached.add(to);
   expect(reached).toContain('orms/mongoose/library');
-  expect([...reached].filter((stem) => /^(?:scope|frozen|output)\//.test(stem))).toEqual([]);
+  expect([...reached].filter((stem) => /^(?:scope|manual|output)\//.test(stem))).toEqual([]);
 });
 
 // In a cycle, a CommonJS copy and the package's selectors would see exports that are still empty.

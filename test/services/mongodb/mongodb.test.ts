@@ -7,7 +7,7 @@ import type { Document } from 'bson';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type * as Inbox from '../../../packages/runtime/src/inbox/first-delivery.js';
 import { integrationEvent } from '../../../packages/runtime/src/message/integration-event.js';
-import type * as Store from '../../../packages/runtime/src/frozen/store.js';
+import type * as Store from '../../../packages/runtime/src/manual/store.js';
 import { problemsOf, strict } from '../../outbox-code/problems.js';
 import { repetitions } from '../../repetitions.js';
 import { connect, place, stacks, type MongodbProject } from './project.js';

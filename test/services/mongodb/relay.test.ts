@@ -13,7 +13,7 @@ import type { RelayOptions } from '../../../packages/runtime/src/dispatch/relay/
 import type { OutboxMessage } from '../../../packages/runtime/src/brokers/shared/publisher.js';
 import type * as RelayModule from '../../../packages/runtime/src/dispatch/relay/relay.js';
 import type * as Rows from '../../../packages/runtime/src/store/relay-rows.js';
-import type * as Store from '../../../packages/runtime/src/frozen/store.js';
+import type * as Store from '../../../packages/runtime/src/manual/store.js';
 import { repetitions, withoutRerun } from '../../repetitions.js';
 import { connect, stacks, type MongodbProject } from './project.js';
 import { eventually, fakePublisher, quickOptions } from '../relay/relay-kit.js';

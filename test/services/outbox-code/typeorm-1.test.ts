@@ -5,7 +5,7 @@ import { createStatements } from '../../../src/sql/create.js';
 import { defaultTables, specOf } from '../../../src/sql/tables.js';
 import { isFirstDelivery } from '../../../packages/runtime/src/inbox/first-delivery.js';
 import { integrationEvent } from '../../../packages/runtime/src/message/integration-event.js';
-import { store } from '../../../packages/runtime/src/frozen/store.js';
+import { store } from '../../../packages/runtime/src/manual/store.js';
 import { createTestRelay, eventually, fakePublisher } from '../relay/relay-kit.js';
 import { freshDatabase } from '../service.js';
 

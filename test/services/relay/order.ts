@@ -4,7 +4,7 @@ import { afterEach, expect, it } from 'vitest';
 import { integrationEvent } from '../../../packages/runtime/src/message/integration-event.js';
 import type { RelayOptions } from '../../../packages/runtime/src/dispatch/relay/read-options.js';
 import type { OutboxMessage } from '../../../packages/runtime/src/brokers/shared/publisher.js';
-import { storeAll } from '../../../packages/runtime/src/frozen/store.js';
+import { storeAll } from '../../../packages/runtime/src/manual/store.js';
 import { createTestRelay, eventually, fakePublisher, type StartedRelay } from './relay-kit.js';
 
 const routes = { 'order.changed': { transport: 'nest', client: 'ORDERS', pattern: 'order.changed' } } as const;

@@ -12,7 +12,7 @@ import { readRelayOptions, type RelayOptions } from '../../../packages/runtime/s
 import type { OutboxMessage, Publisher } from '../../../packages/runtime/src/brokers/shared/publisher.js';
 import { Relay } from '../../../packages/runtime/src/dispatch/relay/relay.js';
 import type { Route } from '../../../packages/runtime/src/message/route-types.js';
-import { store } from '../../../packages/runtime/src/frozen/store.js';
+import { store } from '../../../packages/runtime/src/manual/store.js';
 
 /** The id that every release has derived from the name 'example-service'. */
 export const leadId = 'acac0a3c-fc65-9b93-92c4-2a643065965e';

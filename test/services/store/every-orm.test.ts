@@ -25,7 +25,7 @@ import { integrationEvent } from '../../../packages/runtime/src/message/integrat
 import { RelayMetrics } from '../../../packages/runtime/src/telemetry/relay-metrics.js';
 import type { OutboxMessage } from '../../../packages/runtime/src/brokers/shared/publisher.js';
 import type * as RelayModule from '../../../packages/runtime/src/dispatch/relay/relay.js';
-import type * as Store from '../../../packages/runtime/src/frozen/store.js';
+import type * as Store from '../../../packages/runtime/src/manual/store.js';
 import { repetitions } from '../../repetitions.js';
 import { eventually, fakePublisher, quickOptions } from '../relay/relay-kit.js';
 import { service } from '../service.js';

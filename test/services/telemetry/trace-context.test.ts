@@ -20,7 +20,7 @@ import type { OpenDatabase } from '../../../packages/runtime/src/orms/shared/ope
 import type { OutboxMessage, Publisher } from '../../../packages/runtime/src/brokers/shared/publisher.js';
 import type { Relay, RelayParts } from '../../../packages/runtime/src/dispatch/relay/relay.js';
 import type { Route } from '../../../packages/runtime/src/message/route-types.js';
-import type { OutboxEntry } from '../../../packages/runtime/src/frozen/store.js';
+import type { OutboxEntry } from '../../../packages/runtime/src/manual/store.js';
 import { eventually, quickOptions } from '../relay/relay-kit.js';
 import { service } from '../service.js';
 import { mariadb, postgres, target } from '../target.js';

@@ -1,7 +1,7 @@
 // Implements `withInbox`, which records a message's id in the subscriber's transaction and skips duplicates.
 
 import { afterCommit } from '../scope/api.js';
-import { inOwnTurn } from '../frozen/enlist/turns.js';
+import { inOwnTurn } from '../scope/enlist/turns.js';
 import { runScope } from '../scope/one-transaction/run.js';
 import { leaveQuiet, openScope } from '../scope/open.js';
 import { driver } from '../scope/orm-transaction/driver.js';

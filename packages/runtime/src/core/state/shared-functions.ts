@@ -27,7 +27,7 @@ export interface SharedFunctions {
   /** From `core/capture`. */
   readonly capture?: AnyFunction;
   readonly captureCall?: AnyFunction;
-  /** From `frozen/enlist`, or else from `scope/join/activate`. */
+  /** From `scope/enlist`, or else from `scope/join/activate`. */
   readonly enlist?: (target: unknown) => unknown;
   /** From `scope/join/activate`. */
   readonly recordInScope?: RecordInScope;

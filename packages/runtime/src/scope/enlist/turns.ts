@@ -1,5 +1,5 @@
 // Without a joined pool, the queries of a scope take turns on its one connection.
-import type { ScopeTransaction } from '../../scope/orm-transaction/transaction.js';
+import type { ScopeTransaction } from '../orm-transaction/transaction.js';
 import { frames, openFrame, runIn } from '../../core/state/frames.js';
 import { countWrite, fail, ormTransactionOf, track } from '../../core/state/scope.js';
 import type { Frame, Queue } from '../../core/state/scope.js';

@@ -1,9 +1,9 @@
 import type { Transaction } from '../../store/shared/database.js';
 import { log } from '../../telemetry/logger.js';
-import { commandOf, lastStep, recordedQueries, replay, unsupported } from '../../scope/orm-transaction/driver-types.js';
-import type { Query, Session } from '../../scope/orm-transaction/driver-types.js';
-import { driver } from '../../scope/orm-transaction/driver.js';
-import type { Savepoint, ScopeTransaction } from '../../scope/orm-transaction/transaction.js';
+import { commandOf, lastStep, recordedQueries, replay, unsupported } from '../orm-transaction/driver-types.js';
+import type { Query, Session } from '../orm-transaction/driver-types.js';
+import { driver } from '../orm-transaction/driver.js';
+import type { Savepoint, ScopeTransaction } from '../orm-transaction/transaction.js';
 import { openFrame } from '../../core/state/frames.js';
 import { isPoolJoined } from '../../core/state/join-link.js';
 import { countWrite, discard, fail, hasOrmTransaction, ormTransactionOf } from '../../core/state/scope.js';
