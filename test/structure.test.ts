@@ -37,6 +37,7 @@ const sharedLayers = {
     ...within('reading', 'stacks code values calls pools queries region trace'),
     'rules',
     ...within('writing', 'recovery edits capture project-tests'),
+    'sending',
     'transaction-rules',
     'subscriber-rules',
   ],
@@ -173,10 +174,7 @@ test('no folder of the rewrite imports a kind of scope other than its own', () =
   const folderOf = (file) => /^src\/rewrite\/(?:typescript|php)\/([^/]+)\//.exec(file)?.[1];
   const intoKinds = ownImports.filter(({ target }) => kinds.includes(folderOf(target)));
   expect(new Set(intoKinds.map(({ target }) => folderOf(target)))).toEqual(new Set(kinds));
-  // In both languages, the explicit form sends as a default scope does.
-  const mayImport = ({ file, target }) =>
-    [undefined, folderOf(target)].includes(folderOf(file)) ||
-    (folderOf(file) === 'explicit' && folderOf(target) === 'scope');
+  const mayImport = ({ file, target }) => [undefined, folderOf(target)].includes(folderOf(file));
   expect(intoKinds.filter((each) => !mayImport(each))).toEqual([]);
 });
 

@@ -8,6 +8,7 @@ import { outboxify } from './in-process.js';
 import { temporaryProject } from '../project.js';
 import { connectWithTables } from '../services/generated-tables.js';
 import { freshDatabase } from '../services/service.js';
+import { editFile } from '../files.js';
 
 const database = await freshDatabase();
 const reader = `reader_${database.name}`;
@@ -26,12 +27,16 @@ describe.skipIf(!database.available)('status, check and the gate on a database',
     root = temporaryProject({ ...orderProject, 'src/mail.controller.ts': subscriberSource });
     expect(await outboxify(['migration', 'outbox', '--manual', '--write'], { cwd: root })).toMatchObject({ code: 0 });
     writeStoresByHand(root);
-    for (const args of [
-      ['migration', 'inbox'],
-      ['inbox', 'MailController.onPlaced'],
-    ]) {
-      expect(await outboxify([...args, '--write'], { cwd: root })).toMatchObject({ code: 0 });
-    }
+    expect(await outboxify(['migration', 'inbox', '--manual', '--write'], { cwd: root })).toMatchObject({ code: 0 });
+    editFile(root, 'src/mail.controller.ts', (text) =>
+      text.replace("from './order';\n", "$&import { isFirstDelivery } from './outbox';\n").replace(
+        'await this.orders.update(event.orderId, {});',
+        `await this.orders.manager.transaction(async (manager) => {
+      if (!(await isFirstDelivery(manager, event, 'orders.MailController.onPlaced'))) return;
+      await manager.withRepository(this.orders).update(event.orderId, {});
+    });`,
+      ),
+    );
     await (await connectWithTables(database.url)).destroy();
     await query(
       `CREATE ROLE ${reader} LOGIN PASSWORD '${secret}'; GRANT SELECT ON ALL TABLES IN SCHEMA public TO ${reader}`,

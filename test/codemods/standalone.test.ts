@@ -68,10 +68,7 @@ describe('a codemod alone', () => {
     expect(readFileSync(path.join(cwd, 'src/loans.js'), 'utf8')).toMatch(/\.store\(\s*trx,/);
   });
 
-  it.each([
-    ['withInbox', ''],
-    ['skipDuplicates', "await fetch('https://mail.example', { method: 'POST' });\n    "],
-  ])('inbox-amqp-consume writes %s, and leaves the subscribers of other clients alone', async (inbox, call) => {
+  it('inbox-amqp-consume writes the default inbox, and leaves the subscribers of other clients alone', async () => {
     const worker = `const { Worker } = require('bullmq');
 const { db } = require('./db');
 new Worker('loans', async function renew({ data: { id } }) {
@@ -84,7 +81,7 @@ exports.start = async () => {
   const channel = await (await amqp.connect(process.env.AMQP_URL)).createChannel();
   await channel.consume('loans', async function lend(message) {
     const { id } = JSON.parse(message.content.toString());
-    ${call}${write}
+    ${write}
     channel.ack(message);
   });
 };
@@ -93,7 +90,7 @@ exports.start = async () => {
     const { cwd } = await plannedProject({ ...db, ...files }, ['amqplib', 'bullmq']);
     await runOk(cwd, ['migration', 'inbox', '--write']);
     const printed = runCommand('inbox-amqp-consume', ...Object.keys(files).map((file) => path.join(cwd, file)));
-    expect(readText(cwd, 'src/consumer.js'), printed).toContain(`await ${inbox}(`);
+    expect(readText(cwd, 'src/consumer.js'), printed).toContain('await skipDuplicates(');
     expect(readText(cwd, 'src/worker.js')).toBe(worker);
   });
 });

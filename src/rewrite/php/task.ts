@@ -26,8 +26,8 @@ import { needsOnlyTransaction } from './rules/own-database.js';
 import { describeSubject } from './rules/plan-state.js';
 import { requireMethod } from './rules/implementations.js';
 import { checkGeneratedCode } from './rules/service.js';
-import { findCallsInMiddleware } from './scope/barriers.js';
-import { toHandlerPlan } from './scope/scope.js';
+import { findCallsInMiddleware } from './rules/barriers.js';
+import { toHandlerPlan } from './rules/handler-plan.js';
 import { checkMessages, readFunction } from './writing/capture/scope.js';
 import { renderDoubles } from './writing/project-tests/doubles.js';
 

@@ -11,7 +11,7 @@ import type { CodemodContext, HandlerCodemod, HandlerFindings, Planned } from '.
 import { guarded, refuse } from '../engine/refusal.js';
 import { questionId } from '../engine/verdict.js';
 import { guardAbsentWrites } from './scope/absent-writes.js';
-import { checkMessages } from './scope/unfit-messages.js';
+import { checkMessages } from './rules/unfit-messages.js';
 import { planWithStoredCalls } from './scope/stored-calls.js';
 import { completeHandPatch, needsCompletion } from './explicit/by-hand/completion.js';
 import { planOutboxEvents } from './explicit/dual-publish.js';

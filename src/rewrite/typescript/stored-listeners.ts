@@ -10,7 +10,7 @@ import type { CodemodContext, HandlerFindings, Planned } from '../engine/codemod
 import { planAfterEdits } from '../engine/publish-first.js';
 import { countProtected, isMove, isRefused } from '../engine/results.js';
 import { questionId } from '../engine/verdict.js';
-import { canStoreListener } from './scope/publishers.js';
+import { canStoreListener } from './sending/publishers.js';
 import { Code, oncePerView } from './reading/code/code.js';
 import { fileOf } from './reading/code/steps.js';
 import { splitListener, type ListenerSplit } from './writing/edits/listener-split.js';

@@ -2,7 +2,7 @@
 import type { Finding } from '../../../core/finding.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { refuse } from '../../engine/refusal.js';
-import { findNeedForError } from '../scope/failed-sends.js';
+import { findNeedForError } from '../rules/failed-sends.js';
 import { isBlock } from '../reading/source/flow.js';
 import {
   ancestorsOf,

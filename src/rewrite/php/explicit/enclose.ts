@@ -2,7 +2,7 @@
 import { applyEdits, type Edit } from '../../../core/edit.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { refuse } from '../../engine/refusal.js';
-import { needsCommitFirst } from '../scope/selects.js';
+import { needsCommitFirst } from '../rules/selects.js';
 import { checkMovable, closureHead, planCaptures, surround } from '../reading/source/closure.js';
 import { isBlock } from '../reading/source/flow.js';
 import { indentAt, insert, replace, startsLine, withComments } from '../reading/source/layout.js';

@@ -8,7 +8,7 @@ import { resolveServices } from '../../../workspace/services.js';
 import { contextFor, type RewriteInput } from '../../engine/context.js';
 import type { ScopeFault } from '../../engine/scope-faults.js';
 import { Verdict } from '../../engine/verdict.js';
-import { findRowWrites } from '../scope/barriers.js';
+import { findRowWrites } from '../rules/barriers.js';
 import {
   ancestorsOf,
   argumentValues,

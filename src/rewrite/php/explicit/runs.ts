@@ -4,7 +4,7 @@
  */
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { refuse } from '../../engine/refusal.js';
-import { findRowWrites } from '../scope/barriers.js';
+import { findRowWrites } from '../rules/barriers.js';
 import { branchesOf, isBlock, leavesFunction, outcomesOf, statementsOf } from '../reading/source/flow.js';
 import { startsLine } from '../reading/source/layout.js';
 import {

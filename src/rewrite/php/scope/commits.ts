@@ -23,9 +23,9 @@ import {
   type Level,
   type TraceStep,
 } from '../reading/trace/steps.js';
-import { isUnresolved } from './barriers.js';
-import { isResultUsed } from './failed-sends.js';
-import { leadsTo } from './order.js';
+import { isUnresolved } from '../rules/barriers.js';
+import { isResultUsed } from '../rules/failed-sends.js';
+import { leadsTo } from '../rules/order.js';
 import { sendsInPlace, statementOf, type Pairing } from './pairings.js';
 
 export interface Commits {

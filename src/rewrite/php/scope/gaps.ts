@@ -20,9 +20,9 @@ import { isToOwnDatabase, needsOnlyTransaction } from '../rules/own-database.js'
 import { describeSubject, idOf, type ScopePlan } from '../rules/plan-state.js';
 import { describe } from '../reading/source/nodes.js';
 import { rootOf, viaText, type TraceStep } from '../reading/trace/steps.js';
-import { findCallsInMiddleware } from './barriers.js';
+import { findCallsInMiddleware } from '../rules/barriers.js';
 import { isIn, type Commits } from './commits.js';
-import type { SendOutcome } from './failed-sends.js';
+import type { SendOutcome } from '../rules/failed-sends.js';
 import { findFlushObserver } from '../reading/trace/observing-bundles.js';
 import type { MessageProtection } from './protection.js';
 import type { Pairing } from './pairings.js';

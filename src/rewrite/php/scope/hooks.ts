@@ -15,7 +15,7 @@ import { describe, type Located } from '../reading/source/nodes.js';
 import { flushListeners } from '../reading/trace/flush-listeners.js';
 import { isWrite, rootOf, type TraceStep } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
-import { findBarriers } from './barriers.js';
+import { findBarriers } from '../rules/barriers.js';
 import { isFlushObserved } from '../reading/trace/observing-bundles.js';
 import { findPairings } from './pairings.js';
 import type { Protected } from './protection.js';

@@ -8,7 +8,7 @@ import { isBlock, isExclusive, isJump, jumpTarget } from '../reading/source/flow
 import { ancestorsOf, contains, findAll, findOwn, isLoop, unwrap } from '../reading/source/nodes.js';
 import { isInside, loopsAround, rootOf, type Level, type TraceStep } from '../reading/trace/steps.js';
 import type { Commits } from './commits.js';
-import { leadsTo, liesBetween } from './order.js';
+import { leadsTo, liesBetween } from '../rules/order.js';
 import type { Pairing } from './pairings.js';
 
 /** Whether no run has a barrier between the last write and the publish of a pairing. */

@@ -38,9 +38,9 @@ import {
   rootOf,
   type TraceStep,
 } from '../reading/trace/steps.js';
-import { findRowWrites, isUnresolved } from './barriers.js';
-import { isNoticeBefore } from './failure-notices.js';
-import { alwaysPrecedes, leadsTo, liesBetween, mustFollow, runsWith } from './order.js';
+import { findRowWrites, isUnresolved } from '../rules/barriers.js';
+import { isNoticeBefore } from '../rules/failure-notices.js';
+import { alwaysPrecedes, leadsTo, liesBetween, mustFollow, runsWith } from '../rules/order.js';
 import { isOnOtherBranch } from './other-branches.js';
 import { isUnrelatedWrite } from './unrelated-writes.js';
 

@@ -9,7 +9,7 @@ import type { ScopePlan } from '../rules/plan-state.js';
 import type { Region } from '../reading/source/region.js';
 import { isInside, isSameUnit, loopsAround, unitOf, type TraceStep } from '../reading/trace/steps.js';
 import { isIn, repeats, type Commits } from './commits.js';
-import { alwaysPrecedes, leadsTo, liesBetween, runsWith } from './order.js';
+import { alwaysPrecedes, leadsTo, liesBetween, runsWith } from '../rules/order.js';
 import { findEarlyCommits, isOnOtherBranch } from './other-branches.js';
 import { listClasses, mayOverlap, sendsInPlace, type Pairing } from './pairings.js';
 

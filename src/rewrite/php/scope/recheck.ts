@@ -28,12 +28,12 @@ import {
   writesAmong,
   type TraceStep,
 } from '../reading/trace/steps.js';
-import { findBarriers } from './barriers.js';
+import { findBarriers } from '../rules/barriers.js';
 import { isIn, toOpenWriteTest, type Commits } from './commits.js';
 import { findHook, withHeldFlush } from './hooks.js';
 import { findPairings, listClasses, sendsInPlace, toWaiting, type Pairing } from './pairings.js';
 import { findProtections } from './protection.js';
-import { toHandlerPlan } from './scope.js';
+import { toHandlerPlan } from '../rules/handler-plan.js';
 import { findWrittenScopes, withoutScopes, type WrittenScope } from './written-scopes.js';
 
 type PlannedScope = WrittenScope & Commits;

@@ -3,7 +3,7 @@ import type { Protection } from '../../../core/outcome.js';
 import type { ScopeMethod } from '../writing/capture/scope.js';
 import type { Wrapper } from '../reading/source/closure.js';
 import type { Imports } from '../reading/source/imports.js';
-import type { SendOutcome } from './failed-sends.js';
+import type { SendOutcome } from '../rules/failed-sends.js';
 
 export interface ScopeOptions {
   readonly messages: readonly string[];

@@ -54,19 +54,18 @@ import { checkGeneratedCode } from '../rules/service.js';
 import { checkMovedSend } from '../rules/workers.js';
 import { checkMovable, planCaptures, wrapRegion } from '../reading/source/closure.js';
 import { Imports } from '../reading/source/imports.js';
-import { bodyOf, contains, describe, type Located } from '../reading/source/nodes.js';
+import { contains, describe, type Located } from '../reading/source/nodes.js';
 import { classAround } from '../reading/source/project.js';
 import { referenceTakers } from '../reading/source/references.js';
-import { toRegion, type Region } from '../reading/source/region.js';
+import type { Region } from '../reading/source/region.js';
 import { reachesBus } from '../reading/trace/external-calls.js';
 import { messageClass } from '../reading/trace/message-class.js';
-import { anchorOf, hasOuterTransaction, isInInbox } from '../reading/trace/regions.js';
-import { levelsOf, publishesAmong, rootOf, type TraceStep } from '../reading/trace/steps.js';
-import { surveyFrom } from '../reading/trace/traces.js';
-import { findBarriers } from './barriers.js';
+import { anchorOf } from '../reading/trace/regions.js';
+import { levelsOf, publishesAmong, type TraceStep } from '../reading/trace/steps.js';
+import { findBarriers } from '../rules/barriers.js';
 import { isIn, planCommits, type Commits } from './commits.js';
-import { chooseOutcome } from './failed-sends.js';
-import { checkAbortedTransaction, checkFailureNotice, explainLoss } from './failure-notices.js';
+import { chooseOutcome } from '../rules/failed-sends.js';
+import { checkAbortedTransaction, checkFailureNotice, explainLoss } from '../rules/failure-notices.js';
 import { askAboutGap, describeLimit, describeUnstored, listDeclarable, refuseUseless } from './gaps.js';
 import { checkHookProtection, describeHook, findHook, prepareHook, withHeldFlush } from './hooks.js';
 import {
@@ -90,6 +89,7 @@ import {
 import { listByFinding, recordMessages, recordOptions } from './record.js';
 import { renderScopeCall, type ScopeOptions } from './scope-call.js';
 import { listDelayed, planWaiting } from './waiting.js';
+import { toHandlerPlan, hasUntracedWrites } from '../rules/handler-plan.js';
 
 /**
  * Puts default scopes around the last writes and the publishes of a handler. It traces the handler, chooses the regions
@@ -211,24 +211,6 @@ function refuseAsScattered(plan: Plan): CodemodResult {
   return blocked(plan);
 }
 
-/** Traces the whole handler. Returns null if its body cannot be wrapped, or a publish is not reached from it. */
-export function toHandlerPlan(plan: Plan, handler: Located, findings: HandlerFindings): ScopePlan | null {
-  const { code } = plan;
-  const region = toRegion(handler.file, handler.node, bodyOf(handler.node));
-  const anchors = findings.flatMap(({ publish }) => anchorOf(code, handler, publish) ?? []);
-  if (region === null || anchors.length < findings.length) return null;
-  const first = Math.min(...anchors.map(({ start }) => start));
-  const writes = findings.flatMap((each) =>
-    each.writes.flatMap((write) => anchorOf(code, handler, write)?.start ?? []),
-  );
-  const earlier = writes.filter((start) => start < first);
-  const steps = surveyFrom(code, handler, earlier.length === 0 ? first : Math.max(...earlier));
-  const isAlwaysInTransaction =
-    anchors.every((anchor) => isInInbox({ ...region, statements: [anchor] })) ||
-    hasOuterTransaction(handler, findings, steps);
-  return { ...plan, region, findings, steps, isAlwaysInTransaction, isSubscriber: false };
-}
-
 /** Lowers `all-writes` to `last-write` if some writes were not traced. */
 function withUntracedWrites(
   plan: ScopePlan,
@@ -240,15 +222,6 @@ function withUntracedWrites(
     each.protection === 'all-writes'
       ? { ...each, protection: 'last-write', places: listLastWrites(each.pairing.earlier, each.pairing.publish) }
       : each,
-  );
-}
-
-/** Whether the handler was too large to trace, and a write lies before the traced part. */
-export function hasUntracedWrites(plan: ScopePlan, handler: Located): boolean {
-  const [first] = plan.steps;
-  const start = (first && rootOf(first).frame.statements[0]?.start) ?? 0;
-  return plan.findings.some(({ writes }) =>
-    writes.some((write) => (anchorOf(plan.code, handler, write)?.start ?? start) < start),
   );
 }
 

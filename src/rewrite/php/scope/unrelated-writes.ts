@@ -8,7 +8,7 @@ import { findAll, isMethodCall, ownPropertyName, type Located } from '../reading
 import { declaredClass } from '../reading/source/project.js';
 import { feedsPublish, isInside, levelsOf, swallowersOf, type TraceStep } from '../reading/trace/steps.js';
 import { parameterOf } from '../reading/trace/types.js';
-import { leadsTo } from './order.js';
+import { leadsTo } from '../rules/order.js';
 
 /** `write` is the first one after the publish, and none precedes that. */
 export function isUnrelatedWrite(steps: readonly TraceStep[], publish: TraceStep, write: TraceStep): boolean {

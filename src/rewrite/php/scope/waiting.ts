@@ -6,10 +6,10 @@
 import type { ScopePlan } from '../rules/plan-state.js';
 import type { Region } from '../reading/source/region.js';
 import { publishesAmong, rootOf, type TraceStep } from '../reading/trace/steps.js';
-import { findRowWrites } from './barriers.js';
+import { findRowWrites } from '../rules/barriers.js';
 import { isIn } from './commits.js';
-import { isNoticeBefore } from './failure-notices.js';
-import { leadsTo } from './order.js';
+import { isNoticeBefore } from '../rules/failure-notices.js';
+import { leadsTo } from '../rules/order.js';
 import { isCertainFlush, isPostponedWithFlush, listClasses, mayOverlap, toWaiting, type Pairing } from './pairings.js';
 
 export interface Layout {

@@ -8,7 +8,7 @@ import { methodOf } from '../reading/code/method-name.js';
 import { oncePerService, sourcesWith } from '../reading/code/sources.js';
 import { describe } from '../reading/code/steps.js';
 import { findDefaultIsolation } from '../reading/queries/typeorm-transactions.js';
-import { mayTimeOut } from '../scope/outside.js';
+import { mayTimeOut } from '../sending/outside.js';
 import { findSequelizeRetry } from './single-statement.js';
 
 const OBJECTION_CALLBACKS = /^(?:onError|runBefore|runAfter)$/;

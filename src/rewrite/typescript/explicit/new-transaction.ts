@@ -7,9 +7,9 @@ import { findIn, isInside, type FunctionNode } from '../../../editing/ast.js';
 import { moduleNames } from '../../../editing/scope.js';
 import { isJavaScript } from '../../engine/languages.js';
 import { refuse } from '../../engine/refusal.js';
-import { catchesAt, findErrorName, statementsOf, type Catch } from '../scope/catches.js';
-import { loopsAround, runsWith } from '../scope/order.js';
-import { describeHook, findUnreadHook, listWriteHooks, mayTrigger } from '../scope/triggered-hooks.js';
+import { catchesAt, findErrorName, statementsOf, type Catch } from '../rules/catches.js';
+import { loopsAround, runsWith } from '../rules/order.js';
+import { describeHook, findUnreadHook, listWriteHooks, mayTrigger } from '../rules/triggered-hooks.js';
 import { sourcesWith } from '../reading/code/sources.js';
 import {
   describe,

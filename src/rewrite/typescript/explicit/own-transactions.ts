@@ -3,8 +3,8 @@ import { ts } from '../../../core/typescript.js';
 import { callsIn, isFunctionNode, isInside, statementOf, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { refuse } from '../../engine/refusal.js';
-import { catchesAt } from '../scope/catches.js';
-import { loopsAround } from '../scope/order.js';
+import { catchesAt } from '../rules/catches.js';
+import { loopsAround } from '../rules/order.js';
 import { methodOf } from '../reading/code/method-name.js';
 import {
   callerOf,

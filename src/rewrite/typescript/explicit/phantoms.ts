@@ -5,11 +5,11 @@
 import { ts } from '../../../core/typescript.js';
 import { isInside, isInTry, isStatementList, unwrap } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
-import { describeCallInWay } from '../scope/broker-calls.js';
-import { describeHookBeforeSend } from '../scope/commit-hooks.js';
-import { describeLockedValue } from '../scope/locked-values.js';
-import { catchesAt, passesOn } from '../scope/catches.js';
-import { loopsAround, precedes, runsWith } from '../scope/order.js';
+import { describeCallInWay } from '../sending/broker-calls.js';
+import { describeHookBeforeSend } from '../sending/commit-hooks.js';
+import { describeLockedValue } from '../rules/locked-values.js';
+import { catchesAt, passesOn } from '../rules/catches.js';
+import { loopsAround, precedes, runsWith } from '../rules/order.js';
 import { describe, fileOf, isWrite, rangeOf } from '../reading/code/steps.js';
 import { seesOtherValues } from '../rules/changed-values.js';
 import { makeAsync } from '../writing/edits/wrap.js';

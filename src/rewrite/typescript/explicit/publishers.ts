@@ -5,8 +5,8 @@
 import { ts } from '../../../core/typescript.js';
 import { callsIn, decoratorsOf, findIn, isAsync, isInside, statementOf } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
-import { loopsAround } from '../scope/order.js';
-import type { Send } from '../scope/sends.js';
+import { loopsAround } from '../rules/order.js';
+import type { Send } from '../sending/sends.js';
 import { isTelemetry } from '../reading/calls/observing-calls.js';
 import {
   describe,

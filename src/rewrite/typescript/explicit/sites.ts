@@ -5,7 +5,7 @@
 import { ts } from '../../../core/typescript.js';
 import { isAsync, isInside, statementOf } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
-import type { Send } from '../scope/sends.js';
+import type { Send } from '../sending/sends.js';
 import {
   describe,
   fileOf,

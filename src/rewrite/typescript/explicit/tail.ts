@@ -11,7 +11,7 @@ import { ts } from '../../../core/typescript.js';
 import { isInside, isStatementList, statementOf } from '../../../editing/ast.js';
 import { declaredNames, findVariable, identifiersIn } from '../../../editing/scope.js';
 import { refuse } from '../../engine/refusal.js';
-import { isSeenByLaterCode } from '../scope/publishers.js';
+import { isSeenByLaterCode } from '../sending/publishers.js';
 import { describe, isInFailurePath } from '../reading/code/steps.js';
 import { alwaysExits, findExits } from '../reading/values/exits.js';
 import { canThrow, findLastingChange, isLogStatement, isPresent, isPure, isStable } from './inert-code.js';

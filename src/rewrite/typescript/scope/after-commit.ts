@@ -26,10 +26,10 @@ import { indexOf } from '../reading/trace/step-index.js';
 import { seesOtherValues } from '../rules/changed-values.js';
 import { readsChangingVariable } from '../rules/deferral.js';
 import { isInFinally } from '../rules/lock-shapes.js';
-import { findChangeByCaller } from './commit-hooks.js';
-import { findCatchWithEffects, levelAt } from './compensation.js';
-import { precedes } from './order.js';
-import type { Send } from './sends.js';
+import { findChangeByCaller } from '../sending/commit-hooks.js';
+import { findCatchWithEffects, levelAt } from '../sending/compensation.js';
+import { precedes } from '../rules/order.js';
+import type { Send } from '../sending/sends.js';
 
 /** How Sequelize and typeorm-transactional register such a callback. */
 const LIBRARY_METHODS = /^(?:afterCommit|runOnTransactionCommit)$/;

@@ -9,7 +9,7 @@ import { isInCatch } from '../reading/trace/flow.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import type { PlanState } from '../rules/plan-state.js';
-import { catchesAt, statementsOf, type Catch } from './catches.js';
+import { catchesAt, statementsOf, type Catch } from '../rules/catches.js';
 import type { Draft } from './draft.js';
 import type { Part } from './regions.js';
 

@@ -10,13 +10,13 @@
  * A call is left to held output only if it is unknown, or awaited where a commit would also hit runs that do not make it.
  */
 import { isUnder, type ExternalStep, type Level, type TraceStep } from '../reading/code/steps.js';
-import { findExactPlace, findPlace } from './commit-places.js';
+import { findExactPlace, findPlace } from '../sending/commit-places.js';
 import { mayWriteUnseen, type CommitPoint, type Commits } from './commits.js';
 import { classifyCall, findCleanUp, listHeldWrites, listOutsideCalls, type CallKind, type Hold } from './holds.js';
-import { runsWith } from './order.js';
+import { runsWith } from '../rules/order.js';
 import { findGaps, listRegularSends } from './protection.js';
-import { isAwaitedBy } from './sends.js';
-import { listCalls } from './waits.js';
+import { isAwaitedBy } from '../sending/sends.js';
+import { listCalls } from '../rules/waits.js';
 
 /** Returns `commits` with what the outside calls of the hold add to them. */
 export function withCommitsFirst({ state, sends }: Pick<Hold, 'state' | 'sends'>, commits: Commits): Commits {

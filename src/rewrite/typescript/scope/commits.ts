@@ -29,13 +29,13 @@ import type { PlanState } from '../rules/plan-state.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { indexOf, stepsUnder } from '../reading/trace/step-index.js';
 import { calleeFunctions } from '../reading/values/origins.js';
-import { findPlace } from './commit-places.js';
-import { isFirstUse } from './first-use.js';
-import { dominates, leadsTo, mayPrecede, precedes, runsWith } from './order.js';
-import { isObservable } from './outside.js';
-import { isAwaitedBy, type Send } from './sends.js';
-import { hasUnseenOutput } from './unseen-output.js';
-import { classifyWait, listCalls } from './waits.js';
+import { findPlace } from '../sending/commit-places.js';
+import { isFirstUse } from '../rules/first-use.js';
+import { dominates, leadsTo, mayPrecede, precedes, runsWith } from '../rules/order.js';
+import { isObservable } from '../sending/outside.js';
+import { isAwaitedBy, type Send } from '../sending/sends.js';
+import { hasUnseenOutput } from '../sending/unseen-output.js';
+import { classifyWait, listCalls } from '../rules/waits.js';
 
 export interface Commits {
   /** The writes that it holds and that the code waits for. */

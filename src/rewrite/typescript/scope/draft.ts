@@ -36,17 +36,17 @@ import { traceRegion } from '../reading/trace/trace-region.js';
 import { Tracer } from '../reading/trace/tracer.js';
 import { withCommitsFirst } from './commits-first.js';
 import { listAwaitedWrites, planCommits, type Commits } from './commits.js';
-import { planSends } from './deferral.js';
-import { checkFailureNotices } from './failure-notices.js';
+import { planSends } from '../sending/deferral.js';
+import { checkFailureNotices } from '../sending/failure-notices.js';
 import { planLateCalls, type LateCall } from './late-calls.js';
-import { cannotBeMarked } from './marker-places.js';
+import { cannotBeMarked } from '../rules/marker-places.js';
 import { findMovableNotice } from './moves.js';
 import { withNamedQueriesInPlace } from './named-queries.js';
 import { findObstacles } from './obstacles.js';
 import { findProbe, needsProbe } from './outer-transactions.js';
-import { withSharedState } from './outside.js';
+import { withSharedState } from '../sending/outside.js';
 import { findCoverage, type Coverage } from './protection.js';
-import { findUnreadPublisher, type Send } from './sends.js';
+import { findUnreadPublisher, type Send } from '../sending/sends.js';
 import { isDeadEnd, listBranchChoices, withoutBranches, withoutWritesIn } from './unheld-branches.js';
 
 export interface Draft {

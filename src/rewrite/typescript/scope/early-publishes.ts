@@ -22,11 +22,11 @@ import { fileOf, isInFailurePath, rangeOf, type Level } from '../reading/code/st
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { anchorsOf } from '../reading/region/region.js';
 import { indexOf } from '../reading/trace/step-index.js';
-import { precedes, runsWith } from './order.js';
+import { precedes, runsWith } from '../rules/order.js';
 import { findProbe } from './outer-transactions.js';
-import { mayOvertake } from './races.js';
+import { mayOvertake } from '../sending/races.js';
 import { isEarlier } from './regions.js';
-import type { Send } from './sends.js';
+import type { Send } from '../sending/sends.js';
 
 export interface EarlyPublish {
   readonly publish: Place;

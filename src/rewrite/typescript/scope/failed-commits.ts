@@ -17,10 +17,10 @@ import { assignedBy } from '../rules/changed-values.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { indexOf, stepsUnder } from '../reading/trace/step-index.js';
 import { calleeFunctions, endsOf } from '../reading/values/origins.js';
-import { catchesAround, findErrorName, statementsOf, type Catch } from './catches.js';
+import { catchesAround, findErrorName, statementsOf, type Catch } from '../rules/catches.js';
 import { classifyCall, findCleanUp, type Hold } from './holds.js';
-import { isInSeparateScope } from './inner-scopes.js';
-import { listCalls } from './waits.js';
+import { isInSeparateScope } from '../sending/inner-scopes.js';
+import { listCalls } from '../rules/waits.js';
 import { isPlainFailure } from './wrapped-errors.js';
 
 /** Returns a held write whose failed commit would miss the handling that its own error gets. */

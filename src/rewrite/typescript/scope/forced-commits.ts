@@ -30,10 +30,10 @@ import { stepsOf } from '../rules/hooks.js';
 import { findDefaultIsolation } from '../reading/queries/typeorm-transactions.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
-import { hasOrmTransaction, isAfterHook } from './hook-effects.js';
-import { endsBefore, isInLoop, loopsAround, precedes, runsWith } from './order.js';
-import type { Send } from './sends.js';
-import { listNestedHooks, listWriteHooks } from './triggered-hooks.js';
+import { hasOrmTransaction, isAfterHook } from '../sending/hook-effects.js';
+import { endsBefore, isInLoop, loopsAround, precedes, runsWith } from '../rules/order.js';
+import type { Send } from '../sending/sends.js';
+import { listNestedHooks, listWriteHooks } from '../rules/triggered-hooks.js';
 import type { WeakSpot } from './weak-spots.js';
 import { hasFailingConcern } from './write-concerns.js';
 

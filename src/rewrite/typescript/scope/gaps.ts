@@ -14,17 +14,17 @@ import { findChain, isInvocation } from '../reading/code/chains.js';
 import { describe, isQuery, isUnder, levelsOf, type Level, type TraceStep } from '../reading/code/steps.js';
 import { listDeclarableCalls } from '../rules/harmless-calls.js';
 import { indexOf } from '../reading/trace/step-index.js';
-import { classifyCursor } from './cursors.js';
-import { findWaitForJob } from './awaited-jobs.js';
-import { describeCallInWay } from './broker-calls.js';
-import { describeLockedValue } from './locked-values.js';
+import { classifyCursor } from '../rules/cursors.js';
+import { findWaitForJob } from '../rules/awaited-jobs.js';
+import { describeCallInWay } from '../sending/broker-calls.js';
+import { describeLockedValue } from '../rules/locked-values.js';
 import type { Draft } from './draft.js';
 import { classifyCall } from './holds.js';
-import { describeObservableReadHook } from './hook-effects.js';
-import { cannotBeMarked } from './marker-places.js';
-import { mayTimeOut } from './outside.js';
-import { findUnseenOutput, hasUnseenOutput } from './unseen-output.js';
-import { listCalls } from './waits.js';
+import { describeObservableReadHook } from '../sending/hook-effects.js';
+import { cannotBeMarked } from '../rules/marker-places.js';
+import { mayTimeOut } from '../sending/outside.js';
+import { findUnseenOutput, hasUnseenOutput } from '../sending/unseen-output.js';
+import { listCalls } from '../rules/waits.js';
 
 export interface Gap {
   readonly node: ts.Node;

@@ -17,12 +17,12 @@ import { alwaysFails, useOf } from '../reading/code/uses.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import { indexOf, stepsUnder } from '../reading/trace/step-index.js';
-import { catchesAround } from './catches.js';
+import { catchesAround } from '../rules/catches.js';
 import { commitsBetween, isBarrier, isFlushedBefore, type CommitPoint } from './commits.js';
-import { mayPrecede } from './order.js';
-import { isAwaitedBy, type Send } from './sends.js';
-import { hasUnseenOutput } from './unseen-output.js';
-import { classifyWait, isNeverAwaited } from './waits.js';
+import { mayPrecede } from '../rules/order.js';
+import { isAwaitedBy, type Send } from '../sending/sends.js';
+import { hasUnseenOutput } from '../sending/unseen-output.js';
+import { classifyWait, isNeverAwaited } from '../rules/waits.js';
 
 /** A scope that is planned, or that stands in the code. */
 export interface Hold {

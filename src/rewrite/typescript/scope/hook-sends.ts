@@ -17,12 +17,12 @@ import type { PlanState } from '../rules/plan-state.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { findExits } from '../reading/values/exits.js';
 import { calleeFunctions, endsOf } from '../reading/values/origins.js';
-import { levelAt } from './compensation.js';
+import { levelAt } from '../sending/compensation.js';
 import { findsOrCreates } from './forced-commits.js';
-import { hasOrmTransaction, isAfterHook } from './hook-effects.js';
-import { runsWith } from './order.js';
-import { listNestedHooks, listOwnHooks, listWriteHooks } from './triggered-hooks.js';
-import { classifyWait, listCalls } from './waits.js';
+import { hasOrmTransaction, isAfterHook } from '../sending/hook-effects.js';
+import { runsWith } from '../rules/order.js';
+import { listNestedHooks, listOwnHooks, listWriteHooks } from '../rules/triggered-hooks.js';
+import { classifyWait, listCalls } from '../rules/waits.js';
 
 /** Returns the calls by which a hook or a callback commits the last writes before a message. */
 export function listHookCommits(state: PlanState, lastWrites: readonly QueryStep[]): readonly Level[] {

@@ -14,7 +14,7 @@ import { fileOf, rangeOf, type Level } from '../reading/code/steps.js';
 import { isContinuation } from '../reading/code/uses.js';
 import type { ScopeEdits } from '../writing/edits/scope-edits.js';
 import { assignedBy, findLater } from '../rules/changed-values.js';
-import { isChangingState, listPaths } from './changing-state.js';
+import { isChangingState, listPaths } from '../rules/changing-state.js';
 
 /** Returns the expressions to evaluate in place, in order. Null if one of them cannot be put into a constant. */
 export function findEarlyValues(code: Code, late: Level): readonly ts.Expression[] | null {

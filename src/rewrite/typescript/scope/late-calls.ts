@@ -35,13 +35,13 @@ import { isUndoneWith } from '../rules/own-transactions.js';
 import { isIndependentOfEvents } from '../reading/trace/background.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { indexOf, stepsUnder } from '../reading/trace/step-index.js';
-import { isPrivate } from './commit-places.js';
+import { isPrivate } from '../sending/commit-places.js';
 import { classifyCall, findCleanUp, listHeldWrites, listOutsideCalls, type Hold } from './holds.js';
 import { findEarlyValues, writeLateCall } from './late-arguments.js';
 import { canRunLate } from './late-guards.js';
-import { leadsTo, mayPrecede } from './order.js';
-import { hasUnseenOutput } from './unseen-output.js';
-import { listCalls, mayBeAwaited } from './waits.js';
+import { leadsTo, mayPrecede } from '../rules/order.js';
+import { hasUnseenOutput } from '../sending/unseen-output.js';
+import { listCalls, mayBeAwaited } from '../rules/waits.js';
 
 /** Its node is the expression that moves, with its `.then(…)` and `.catch(…)`. */
 export interface LateCall extends Level {

@@ -29,13 +29,13 @@ import { changedBy, changedByHelper, changesArgument, findLater } from '../rules
 import { stepsUnder } from '../reading/trace/step-index.js';
 import { parameterOf } from '../reading/values/function-values.js';
 import { calleeFunctions } from '../reading/values/origins.js';
-import { catchesAround, passesOn } from './catches.js';
-import { isCallee, isChangingState, listPaths, overlaps, toPathText } from './changing-state.js';
-import { isPrivate } from './commit-places.js';
-import { levelAt } from './compensation.js';
+import { catchesAround, passesOn } from '../rules/catches.js';
+import { isCallee, isChangingState, listPaths, overlaps, toPathText } from '../rules/changing-state.js';
+import { isPrivate } from '../sending/commit-places.js';
+import { levelAt } from '../sending/compensation.js';
 import { classifyCall, listOutsideCalls, type Hold } from './holds.js';
 import type { LateCall } from './late-calls.js';
-import { listCalls } from './waits.js';
+import { listCalls } from '../rules/waits.js';
 
 /** A start with more functions than this is not read, and its call stays in place. */
 const MAX_FUNCTIONS = 60;

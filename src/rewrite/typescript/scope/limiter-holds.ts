@@ -8,7 +8,7 @@ import { isUndoneWith } from '../rules/own-transactions.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { indexOf } from '../reading/trace/step-index.js';
-import { precedes } from './order.js';
+import { precedes } from '../rules/order.js';
 
 /** Returns why a limiter keeps a scope from holding its writes, or null. */
 export function findLimiterObstacle(state: PlanState): string | null {

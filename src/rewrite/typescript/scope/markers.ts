@@ -12,10 +12,10 @@ import { isUndoneWith } from '../rules/own-transactions.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { commitsBetween } from './commits.js';
 import type { Draft } from './draft.js';
-import { findMarkerPlace, lacksMarker } from './marker-places.js';
-import { mayPrecede, runsWith } from './order.js';
-import { isObservable, readsCache } from './outside.js';
-import { isAwaitedBy, type Send } from './sends.js';
+import { findMarkerPlace, lacksMarker } from '../rules/marker-places.js';
+import { mayPrecede, runsWith } from '../rules/order.js';
+import { isObservable, readsCache } from '../sending/outside.js';
+import { isAwaitedBy, type Send } from '../sending/sends.js';
 
 /** What decides whether a write is held at a step. */
 interface Hold {

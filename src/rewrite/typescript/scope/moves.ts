@@ -15,10 +15,10 @@ import { useOf } from '../reading/code/uses.js';
 import { seesOtherValues } from '../rules/changed-values.js';
 import { isDeferrable, readsChangingVariable } from '../rules/deferral.js';
 import type { PlanState } from '../rules/plan-state.js';
-import { catchesAround } from './catches.js';
-import { findCompensation } from './compensation.js';
-import { loopsAround, mayPrecede } from './order.js';
-import type { Send } from './sends.js';
+import { catchesAround } from '../rules/catches.js';
+import { findCompensation } from '../sending/compensation.js';
+import { loopsAround, mayPrecede } from '../rules/order.js';
+import type { Send } from '../sending/sends.js';
 
 /**
  * Returns the notice if it is the only gap, stands in the handler itself and is followed by nothing but sends.

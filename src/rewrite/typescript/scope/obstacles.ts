@@ -27,13 +27,13 @@ import type { Draft } from './draft.js';
 import { findHandledWrite } from './failed-commits.js';
 import { findSavedFlag } from './saved-flags.js';
 import type { Hold } from './holds.js';
-import { describeObservableHook, describeUnseenHook } from './hook-effects.js';
+import { describeObservableHook, describeUnseenHook } from '../sending/hook-effects.js';
 import { listDroppedWork } from './late-calls.js';
 import { findLimiterObstacle } from './limiter-holds.js';
-import { endsBefore, mayPrecede, runsWith } from './order.js';
+import { endsBefore, mayPrecede, runsWith } from '../rules/order.js';
 import { findCoverage } from './protection.js';
 import type { Part } from './regions.js';
-import { hasUnseenOutput } from './unseen-output.js';
+import { hasUnseenOutput } from '../sending/unseen-output.js';
 
 type Plan = Pick<Draft, 'state' | 'sends' | 'commits' | 'coverage' | 'unclear' | 'traced'>;
 

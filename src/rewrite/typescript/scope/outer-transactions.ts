@@ -29,7 +29,7 @@ import type { PlanState } from '../rules/plan-state.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { follow, type Bound } from '../reading/values/constants.js';
 import { endsOf } from '../reading/values/origins.js';
-import { precedes, runsWith } from './order.js';
+import { precedes, runsWith } from '../rules/order.js';
 
 /** Picks the handle in an expression such as `dbOrTx(this.db, trx)`. */
 const HANDLE_NAME = /^(?:trx|txn?|transaction|(?:entity)?manager|client|conn(?:ection)?)$/i;

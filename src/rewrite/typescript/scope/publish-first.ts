@@ -35,7 +35,7 @@ import { findSharedValue } from './dependence.js';
 import type { Draft } from './draft.js';
 import { isWaitingConnect, type Gap } from './gaps.js';
 import type { MessageCoverage } from './protection.js';
-import { runsHiddenQueries } from './waits.js';
+import { runsHiddenQueries } from '../rules/waits.js';
 
 interface Move {
   readonly draft: Draft;

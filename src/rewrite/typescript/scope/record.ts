@@ -18,9 +18,10 @@ import {
 } from '../reading/code/steps.js';
 import type { FindSender } from '../writing/edits/finish.js';
 import { isInCatch } from '../reading/trace/flow.js';
-import { listLaterHookWrites, type MessageCoverage } from './protection.js';
+import { type MessageCoverage } from './protection.js';
+import { listLaterHookWrites } from '../sending/one-write.js';
 import type { Part } from './regions.js';
-import { describeHook } from './triggered-hooks.js';
+import { describeHook } from '../rules/triggered-hooks.js';
 
 /** Returns the protection of each finding, by its id. */
 export function listProtections(part: Part): readonly (readonly [string, Protection])[] {

@@ -14,8 +14,8 @@ import { methodOf } from '../reading/code/method-name.js';
 import { ancestorsOf, isInFailurePath, levelsOf, nodeIn, type Level } from '../reading/code/steps.js';
 import { alwaysFails } from '../reading/code/uses.js';
 import { assignedBy, changedBy, findLater } from '../rules/changed-values.js';
-import { listPaths, overlaps, toPathText } from './changing-state.js';
-import { isDelivery } from './deliveries.js';
+import { listPaths, overlaps, toPathText } from '../rules/changing-state.js';
+import { isDelivery } from '../rules/deliveries.js';
 import type { Hold } from './holds.js';
 import { findLocal, isInLog } from './late-guards.js';
 

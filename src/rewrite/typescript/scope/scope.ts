@@ -38,7 +38,7 @@ import { findCatchNotes } from './catch-notes.js';
 import { listOfferedCalls } from './gaps.js';
 import { chooseParts } from './parts.js';
 import { planPublishFirst } from './publish-first.js';
-import { findPublisher } from './publishers.js';
+import { findPublisher } from '../sending/publishers.js';
 import { listProtections, recordMessages } from './record.js';
 import { endOf, startsOf, type Part } from './regions.js';
 import { refuseSecondConnection, refuseUseless } from './useless-scopes.js';

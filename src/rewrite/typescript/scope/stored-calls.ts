@@ -15,8 +15,8 @@ import { findHeldBack, lacksBus, passesThrough } from '../reading/calls/repeated
 import { Code } from '../reading/code/code.js';
 import { describe, rangeOf } from '../reading/code/steps.js';
 import { useOf } from '../reading/code/uses.js';
-import { findPublisher, hasChangingGuard, maySkipReplay, type Publisher } from './publishers.js';
-import { storedCallId } from './stored-call-edits.js';
+import { findPublisher, hasChangingGuard, maySkipReplay, type Publisher } from '../sending/publishers.js';
+import { storedCallId } from '../sending/stored-call-edits.js';
 
 interface Candidate {
   readonly call: ts.CallExpression;

@@ -18,8 +18,8 @@ import { isUndoneWith } from '../rules/own-transactions.js';
 import { leadsTo } from '../reading/trace/background.js';
 import { cannotFollow } from '../reading/trace/branches.js';
 import { indexOf } from '../reading/trace/step-index.js';
-import { canCommitAt } from './commit-places.js';
-import { loopsAround, precedes, runsWith } from './order.js';
+import { canCommitAt } from '../sending/commit-places.js';
+import { loopsAround, precedes, runsWith } from '../rules/order.js';
 
 /** Each one costs a further plan. */
 const MAX_BRANCHES = 3;

@@ -5,15 +5,15 @@ import type { Culprit, FaultCause, ScopeFault } from '../../engine/scope-faults.
 import { describe, fileOf } from '../reading/code/steps.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { listSharedLimiters } from '../writing/capture/shared-limiters.js';
-import { findWaitForJob } from './awaited-jobs.js';
-import { describeCallInWay, describeDoubledEvent, MOVE_BOTH } from './broker-calls.js';
-import { findChangeByCaller } from './commit-hooks.js';
+import { findWaitForJob } from '../rules/awaited-jobs.js';
+import { describeCallInWay, describeDoubledEvent, MOVE_BOTH } from '../sending/broker-calls.js';
+import { findChangeByCaller } from '../sending/commit-hooks.js';
 import { findStoredAhead, isEarlyPublish } from './early-publishes.js';
-import { failsInPlace } from './failed-sends.js';
-import { describeLostNotice, MOVE_NOTICE } from './failure-notices.js';
-import { describeLockedValue } from './locked-values.js';
-import type { Send } from './sends.js';
-import { describeUnfitMessages } from './unfit-messages.js';
+import { failsInPlace } from '../sending/failed-sends.js';
+import { describeLostNotice, MOVE_NOTICE } from '../sending/failure-notices.js';
+import { describeLockedValue } from '../rules/locked-values.js';
+import type { Send } from '../sending/sends.js';
+import { describeUnfitMessages } from '../rules/unfit-messages.js';
 import { isBesideTransaction } from './useless-scopes.js';
 import { isInCallOf, readOption, type WrittenScope } from './written-scopes.js';
 

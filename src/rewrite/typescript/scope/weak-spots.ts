@@ -30,8 +30,8 @@ import { isUndoneWith } from '../rules/own-transactions.js';
 import { runsInSeries } from '../reading/trace/callbacks.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { findEmptyTransaction, findForcedCommit } from './forced-commits.js';
-import { runsWith } from './order.js';
-import { pausesFirst, type Send } from './sends.js';
+import { runsWith } from '../rules/order.js';
+import { pausesFirst, type Send } from '../sending/sends.js';
 
 export interface WeakSpot {
   readonly level: Level;

@@ -16,7 +16,7 @@ import { rangeOf } from '../reading/code/steps.js';
 import { alwaysFails, hasExit } from '../reading/code/uses.js';
 import { rootFrame } from '../reading/region/sync-region.js';
 import { endsOf } from '../reading/values/origins.js';
-import { catchesAt, findErrorName, statementsOf, type Catch } from './catches.js';
+import { catchesAt, findErrorName, statementsOf, type Catch } from '../rules/catches.js';
 
 /** Errors that only fail the request, as the commit's own does. The framework answers either way. */
 const PLAIN_FAILURE =

@@ -21,8 +21,8 @@ import { withoutHarmlessCalls } from '../rules/harmless-calls.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { Tracer } from '../reading/trace/tracer.js';
 import { withNamedQueriesInPlace } from './named-queries.js';
-import { isObservable, withSharedState } from './outside.js';
-import { listCalls } from './waits.js';
+import { isObservable, withSharedState } from '../sending/outside.js';
+import { listCalls } from '../rules/waits.js';
 
 export interface WrittenScope {
   /** The call that opens it, or that of its decorator. */

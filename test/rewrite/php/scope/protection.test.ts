@@ -368,26 +368,15 @@ skipRerun();
     expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish'))).toBe('');
   });
 
-  it("writes quiet() for a runtime without scope(), unless the bus's transaction would then commit the write", async () => {
-    const rewrite = async (files: Rule['files']) => {
-      const shop = open({ name: '', outcome: '', body: `${FLUSH} ${SEND}`, files }, 'dual-publish', 'split');
-      const file = 'src/Outbox/Runtime/Outbox.php';
-      const before = shop.files().get(file) ?? '';
-      shop.write([{ file, before, after: before.replace('function scope(', 'function other(') }]);
-      return outcomeOf(await shop.rewrite('Subject.run', 'dual-publish')) || shop.read('Subject');
-    };
-    expect(await rewrite({})).toContain('->quiet(recover: true)->');
-    expect(await rewrite(FLUSHING_BUS)).toBe('no-outbox');
-  });
-
-  it('needs a runtime that has the default scope', async () => {
-    const shop = open({ name: '', outcome: '', body: `${FLUSH} ${SEND}` }, 'dual-publish', 'split');
-    const file = 'src/Outbox/Runtime/Outbox.php';
-    const before = shop.files().get(file) ?? '';
-    shop.write([{ file, before, after: before.replace(/function (scope|quiet)\(/g, 'function no$1(') }]);
+  it("is refused if the project's own outbox has no 'scope'", async () => {
+    const own = '<?php namespace App; abstract class Own implements \\Outboxify\\Bundle\\OutboxInterface {}';
+    const shop = open(
+      { name: '', outcome: '', body: `${FLUSH} ${SEND}`, files: { 'src/Own.php': own } },
+      'dual-publish',
+    );
 
     expect((await shop.rewrite('Subject.run', 'dual-publish')).reasons).toMatchObject([
-      { code: 'no-outbox', message: expect.stringContaining("Run 'outboxify update --write'") },
+      { code: 'no-outbox', message: expect.stringContaining("without the method 'scope'") },
     ]);
   });
 

@@ -14,9 +14,9 @@ import { mayPrecede, publishesAmong, rootOf, viaText, type TraceStep } from '../
 import { expectsDispatch, findStores } from '../../reading/trace/store-calls.js';
 import { describeSubject, type Plan, type ScopePlan } from '../../rules/plan-state.js';
 import { checkGeneratedCode } from '../../rules/service.js';
-import { findRowWrites, isUnresolved } from '../../scope/barriers.js';
-import { describeOutage } from '../../scope/failed-sends.js';
-import { hasUntracedWrites, toHandlerPlan } from '../../scope/scope.js';
+import { findRowWrites, isUnresolved } from '../../rules/barriers.js';
+import { describeOutage } from '../../rules/failed-sends.js';
+import { hasUntracedWrites, toHandlerPlan } from '../../rules/handler-plan.js';
 import { findSender, withRecord } from '../../writing/capture/record.js';
 import {
   blocked,

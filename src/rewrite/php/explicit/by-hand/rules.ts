@@ -3,8 +3,8 @@ import { fieldOf } from '../../../../frontends/php/syntax.js';
 import { ancestorsOf, contains, findOwn, isLoop, ofType, type Located } from '../../reading/source/nodes.js';
 import { catchAround, levelsOf, rootOf, type TraceStep } from '../../reading/trace/steps.js';
 import { needsOnlyTransaction } from '../../rules/own-database.js';
-import { findRowWrites } from '../../scope/barriers.js';
-import { findNeedForError } from '../../scope/failed-sends.js';
+import { findRowWrites } from '../../rules/barriers.js';
+import { findNeedForError } from '../../rules/failed-sends.js';
 import { MYSQL_RISK } from '../mysql.js';
 import { findEnclosed, listBlockedWork, locate, locateAll, type TaskSite, type TaskSubject } from './sites.js';
 

@@ -7,8 +7,8 @@ import { ancestorsOf, cite, contains, isLoop, spanOf, type Located } from '../..
 import { anchorOf } from '../../reading/trace/regions.js';
 import { catchAround, feedsPublish, publishesAmong, rootOf, type TraceStep } from '../../reading/trace/steps.js';
 import type { ScopePlan } from '../../rules/plan-state.js';
-import { findBarriers, findRowWrites } from '../../scope/barriers.js';
-import { leadsTo } from '../../scope/order.js';
+import { findBarriers, findRowWrites } from '../../rules/barriers.js';
+import { leadsTo } from '../../rules/order.js';
 import { listConditions } from './last-commit.js';
 import { findObstacleIn, type Obstacle } from './work.js';
 

@@ -20,10 +20,10 @@ import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js
 import { isJavaScript } from '../../../engine/languages.js';
 import { findRefusal, refuse } from '../../../engine/refusal.js';
 import { toChanges } from '../../../engine/verification.js';
-import { planSends } from '../../scope/deferral.js';
-import { describeLostNotice } from '../../scope/failure-notices.js';
-import { findPublisher } from '../../scope/publishers.js';
-import type { Send } from '../../scope/sends.js';
+import { planSends } from '../../sending/deferral.js';
+import { describeLostNotice } from '../../sending/failure-notices.js';
+import { findPublisher } from '../../sending/publishers.js';
+import type { Send } from '../../sending/sends.js';
 import { passesThrough } from '../../reading/calls/repeated-calls.js';
 import { Code } from '../../reading/code/code.js';
 import { fileOf, isInFailurePath, isUnder, rangeOf, type TraceStep } from '../../reading/code/steps.js';

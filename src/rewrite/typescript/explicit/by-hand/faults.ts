@@ -2,8 +2,8 @@
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction } from '../../../../editing/ast.js';
 import { describe } from '../../reading/code/steps.js';
-import { describeCallInWay, MOVE_BOTH } from '../../scope/broker-calls.js';
-import { describeLostNotice, MOVE_NOTICE } from '../../scope/failure-notices.js';
+import { describeCallInWay, MOVE_BOTH } from '../../sending/broker-calls.js';
+import { describeLostNotice, MOVE_NOTICE } from '../../sending/failure-notices.js';
 import { describeCondition, listConditions, listMissing } from './conditions.js';
 import { findChangedConditions } from './earlier-publish.js';
 import { findWayFaults } from './helper-ways.js';

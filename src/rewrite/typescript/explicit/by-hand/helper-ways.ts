@@ -5,7 +5,7 @@
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isInside, lineOf, statementOf } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
-import { isRetryLoop } from '../../scope/failed-sends.js';
+import { isRetryLoop } from '../../sending/failed-sends.js';
 import {
   describe,
   fileOf,

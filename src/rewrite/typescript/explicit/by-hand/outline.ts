@@ -6,7 +6,7 @@ import { ts } from '../../../../core/typescript.js';
 import { callsIn, findIn, findNode, isFunctionNode, isInside, isStatementList } from '../../../../editing/ast.js';
 import type { HandlerFindings } from '../../../engine/codemod.js';
 import { findAnnouncedWrite, type Quote } from '../../../engine/hand-task.js';
-import { listCertainAfter } from '../../scope/certain-statements.js';
+import { listCertainAfter } from '../../rules/certain-statements.js';
 import { onlyObserves } from '../../reading/calls/observing-calls.js';
 import type { Code } from '../../reading/code/code.js';
 import { cite, rangeOf } from '../../reading/code/steps.js';

@@ -5,7 +5,7 @@
 import { ts } from '../../../../core/typescript.js';
 import { callsIn, enclosingFunction, findIn, isInside, lineOf, nodesBelow } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
-import { findCatchWithEffects } from '../../scope/compensation.js';
+import { findCatchWithEffects } from '../../sending/compensation.js';
 import { startsWork } from '../../reading/calls/outside-effects.js';
 import { methodOf } from '../../reading/code/method-name.js';
 import {

@@ -13,8 +13,8 @@ import {
   statementOf,
 } from '../../../../editing/ast.js';
 import { findVariable, freeName, identifiersIn, takenNames } from '../../../../editing/scope.js';
-import { MOVE_NOTICE } from '../../scope/failure-notices.js';
-import { isUnstorable, listGivenValues } from '../../scope/stored-arguments.js';
+import { MOVE_NOTICE } from '../../sending/failure-notices.js';
+import { isUnstorable, listGivenValues } from '../../rules/stored-arguments.js';
 import { cite, fileOf, isQuery, rangeOf } from '../../reading/code/steps.js';
 import { rootFrame } from '../../reading/region/sync-region.js';
 import { describeCondition, listConditions, listMissing } from './conditions.js';

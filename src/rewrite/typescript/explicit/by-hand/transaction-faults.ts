@@ -4,7 +4,7 @@ import { ts } from '../../../../core/typescript.js';
 import { isInside } from '../../../../editing/ast.js';
 import type { RefusalCode } from '../../../engine/reasons.js';
 import { Verdict } from '../../../engine/verdict.js';
-import { describeHook, listOwnHooks } from '../../scope/triggered-hooks.js';
+import { describeHook, listOwnHooks } from '../../rules/triggered-hooks.js';
 import { startsWork } from '../../reading/calls/outside-effects.js';
 import type { Code } from '../../reading/code/code.js';
 import {

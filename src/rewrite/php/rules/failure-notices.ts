@@ -3,9 +3,9 @@
  * announce no write, so a write that fails must not drop them.
  */
 import { fieldOf } from '../../../frontends/php/syntax.js';
-import { findRethrowingCaller, findOuterTransactions, methodAround } from '../rules/callers.js';
-import { isToOwnDatabase } from '../rules/own-database.js';
-import type { ScopePlan } from '../rules/plan-state.js';
+import { findRethrowingCaller, findOuterTransactions, methodAround } from './callers.js';
+import { isToOwnDatabase } from './own-database.js';
+import type { ScopePlan } from './plan-state.js';
 import { leavesFunction } from '../reading/source/flow.js';
 import { describe } from '../reading/source/nodes.js';
 import {

@@ -15,7 +15,7 @@ import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { isPrivate } from './commit-places.js';
 import { findCompensation } from './compensation.js';
 import { isSentByHelper } from './inner-scopes.js';
-import { mayPrecede } from './order.js';
+import { mayPrecede } from '../rules/order.js';
 import type { Send } from './sends.js';
 
 export interface Separation {

@@ -39,7 +39,7 @@ import type { PlanState } from '../rules/plan-state.js';
 import { cannotFollow, commonFrameOf } from '../reading/trace/branches.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { indexOf } from '../reading/trace/step-index.js';
-import { mayPrecede, precedes, runsWith } from './order.js';
+import { mayPrecede, precedes, runsWith } from '../rules/order.js';
 
 /**
  * Returns the outermost statement that leads to a barrier and begins after all the open work has ended, or undefined if

@@ -9,7 +9,7 @@ import { oncePerView, type Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { findInSources, oncePerService } from '../reading/code/sources.js';
 import { useOf } from '../reading/code/uses.js';
-import { assignedBy, changedBy } from '../rules/changed-values.js';
+import { assignedBy, changedBy } from './changed-values.js';
 
 /** Returns the whole paths in a node. */
 export function listPaths(root: ts.Node): readonly ts.Expression[] {

@@ -41,9 +41,9 @@ import { callBusRewriter } from '../reading/stacks/buses.js';
 import type { Detached, Flow } from '../reading/trace/flow.js';
 import { indexOf, stepsUnder } from '../reading/trace/step-index.js';
 import { calleeFunctions } from '../reading/values/origins.js';
-import { catchesAround, isLogOnly, passesOn } from './catches.js';
+import { catchesAround, isLogOnly, passesOn } from '../rules/catches.js';
 import { listInnerScopes } from './inner-scopes.js';
-import { isRepeatedWith, precedes } from './order.js';
+import { isRepeatedWith, precedes } from '../rules/order.js';
 import { isObservable } from './outside.js';
 
 export interface Send {

@@ -40,8 +40,8 @@ import { readForeignCall } from '../reading/trace/actions.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { Tracer } from '../reading/trace/tracer.js';
 import { calleeFunctions } from '../reading/values/origins.js';
-import { catchesAt, isLogOnly, passesOn, type Catch } from './catches.js';
-import { isCount, isReport, onlyReports } from './reports.js';
+import { catchesAt, isLogOnly, passesOn, type Catch } from '../rules/catches.js';
+import { isCount, isReport, onlyReports } from '../rules/reports.js';
 import type { Send } from './sends.js';
 
 /** Returns the code that reacts to a failed send, or null if that error is at most logged, reported or passed on. */

@@ -10,9 +10,9 @@ import { fileOf, isQuery, type QueryStep, type TraceStep } from '../reading/code
 import { isUnresolved } from '../reading/queries/inferred-queries.js';
 import { findModelOfHook, nameOfModel } from '../reading/queries/model-definitions.js';
 import { findReach, mentionsRelations, type Reach } from '../reading/queries/model-reach.js';
-import { isOfOtherOperation, isOfOtherSchema, mayWrite, narrowHooks } from '../rules/hook-owners.js';
-import { findHooks, hookNames, listHooks, stepsOf, listRegistrations, namesAt, resolveHook } from '../rules/hooks.js';
-import type { PlanState } from '../rules/plan-state.js';
+import { isOfOtherOperation, isOfOtherSchema, mayWrite, narrowHooks } from './hook-owners.js';
+import { findHooks, hookNames, listHooks, stepsOf, listRegistrations, namesAt, resolveHook } from './hooks.js';
+import type { PlanState } from './plan-state.js';
 import { injectionsOf } from '../reading/values/constants.js';
 import { endsOf } from '../reading/values/origins.js';
 

@@ -6,9 +6,9 @@
  */
 import { note, type Note } from '../../../core/note.js';
 import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
-import { findSendReaction } from '../rules/reactions.js';
-import { useOf } from '../rules/sends.js';
-import { lacksWorker } from '../rules/workers.js';
+import { findSendReaction } from './reactions.js';
+import { useOf } from './sends.js';
+import { lacksWorker } from './workers.js';
 import { describe, findAll, isCall, nameOf, type Located } from '../reading/source/nodes.js';
 import { oncePerService, type PhpCode } from '../reading/trace/code.js';
 import { ownMiddleware } from '../reading/trace/middleware.js';

@@ -34,11 +34,11 @@ import { assignedBy } from '../rules/changed-values.js';
 import { runsInSeries } from '../reading/trace/callbacks.js';
 import type { Detached } from '../reading/trace/flow.js';
 import { stepsUnder } from '../reading/trace/step-index.js';
-import { catchesAt, isLog, isLogOnly, passesOn, type Catch } from './catches.js';
+import { catchesAt, isLog, isLogOnly, passesOn, type Catch } from '../rules/catches.js';
 import { canCommitAt } from './commit-places.js';
-import { loopsAround, mayPrecede, precedes, runsWith } from './order.js';
+import { loopsAround, mayPrecede, precedes, runsWith } from '../rules/order.js';
 import { findParallelCall } from './parallel-sends.js';
-import { callbackOnlyReports, onlyReports } from './reports.js';
+import { callbackOnlyReports, onlyReports } from '../rules/reports.js';
 import { hasEffect, type Send } from './sends.js';
 
 type ErrorRoute = Pick<Send, 'mode' | 'flushAfter'>;

@@ -12,7 +12,7 @@ import { oncePerPair } from '../../../core/memo.js';
 import { isInFrame, isUnder, levelsOf, type Level, type TraceStep } from '../reading/code/steps.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { indexOf, stepsUnder } from '../reading/trace/step-index.js';
-import { loopsAround, precedes, runsWith } from './order.js';
+import { loopsAround, precedes, runsWith } from '../rules/order.js';
 import { pausesFirst, runsBeside, type Send } from './sends.js';
 
 /** True if a step that follows a send in the trace may run first, after the write that the message announces. */

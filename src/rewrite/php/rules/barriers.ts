@@ -4,13 +4,13 @@
  * `$em->flush(); $http->request(…); $bus->dispatch(…);`.
  */
 import { sourceOf } from '../../../frontends/php/syntax.js';
-import { findBlindReads } from '../rules/blind-reads.js';
-import { needsOwnTransaction } from '../rules/connection.js';
-import { isDeclaredHarmless } from '../rules/harmless-calls.js';
-import { findMiddlewareRelease } from '../rules/lock-middleware.js';
-import { isToOwnDatabase } from '../rules/own-database.js';
-import type { ScopePlan } from '../rules/plan-state.js';
-import { isSetting } from '../rules/tenants.js';
+import { findBlindReads } from './blind-reads.js';
+import { needsOwnTransaction } from './connection.js';
+import { isDeclaredHarmless } from './harmless-calls.js';
+import { findMiddlewareRelease } from './lock-middleware.js';
+import { isToOwnDatabase } from './own-database.js';
+import type { ScopePlan } from './plan-state.js';
+import { isSetting } from './tenants.js';
 import { argumentValues, nameOf } from '../reading/source/nodes.js';
 import { isUnknownCall, mayWriteUnseen } from '../reading/trace/external-calls.js';
 import { ownMiddleware, traceAtDispatch } from '../reading/trace/middleware.js';

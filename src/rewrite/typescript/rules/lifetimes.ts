@@ -7,7 +7,7 @@ import { callsIn, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import type { Code } from '../reading/code/code.js';
 import { levelsOf, type PublishStep } from '../reading/code/steps.js';
-import { moduleOf } from '../rules/expected-messages.js';
+import { moduleOf } from './expected-messages.js';
 
 const AMQP_CLIENT = /^(?:amqplib|amqp-connection-manager|@golevelup\/nestjs-rabbitmq)\b/;
 

@@ -12,7 +12,7 @@ import { fitsInCallback } from '../writing/capture/send-modes.js';
 import { ancestorsOf, fileOf, isPublish, isUnder, levelsOf, nodeIn, type Level } from '../reading/code/steps.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { stepsUnder } from '../reading/trace/step-index.js';
-import { loopsAround } from './order.js';
+import { loopsAround } from '../rules/order.js';
 import { hasEffect, type Send } from './sends.js';
 
 /** Returns the awaited `Promise.all` or `allSettled` around a send, if each of its branches only reads and sends once. */

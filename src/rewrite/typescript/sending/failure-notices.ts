@@ -18,7 +18,7 @@ import {
 import { alwaysFails, hasExit, useOf } from '../reading/code/uses.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import type { PlanState } from '../rules/plan-state.js';
-import { listCertainAfter } from './certain-statements.js';
+import { listCertainAfter } from '../rules/certain-statements.js';
 import { findLinkedFailure } from './linked-failures.js';
 import type { Send } from './sends.js';
 

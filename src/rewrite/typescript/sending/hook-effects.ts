@@ -23,7 +23,13 @@ import { isUnresolved } from '../reading/queries/inferred-queries.js';
 import { mayWrite } from '../rules/hook-owners.js';
 import { hookNames, findCommitHooks, stepsOf, isCommitHook } from '../rules/hooks.js';
 import type { PlanState } from '../rules/plan-state.js';
-import { describeHook, listNestedHooks, listReadHooks, listWriteHooks, findUnreadHook } from './triggered-hooks.js';
+import {
+  describeHook,
+  listNestedHooks,
+  listReadHooks,
+  listWriteHooks,
+  findUnreadHook,
+} from '../rules/triggered-hooks.js';
 import { findUnseenOutput } from './unseen-output.js';
 
 /** A call or a write in a hook. */

@@ -7,7 +7,7 @@ import { externalRole } from '../reading/calls/external-calls.js';
 import { describe, levelsOf, rangeOf, type TraceStep } from '../reading/code/steps.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { indexOf } from '../reading/trace/step-index.js';
-import { precedes } from './order.js';
+import { precedes } from '../rules/order.js';
 import type { Send } from './sends.js';
 
 /** Returns what an outage does to such a handler, or null if every connect belongs to a send. */

@@ -27,8 +27,8 @@ import {
 import { cannotFollow } from '../reading/trace/branches.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { follow, type Bound } from '../reading/values/constants.js';
-import { isUndoneWith } from '../rules/own-transactions.js';
-import type { PlanState } from '../rules/plan-state.js';
+import { isUndoneWith } from './own-transactions.js';
+import type { PlanState } from './plan-state.js';
 import { runsWith } from './order.js';
 
 const AGGREGATE = /\b(?:count\w*|sum|max|min|avg|exists?\w*|aggregate|getCount|findAndCount\w*)\b ?[(<]|\b_count\b/i;

@@ -9,7 +9,7 @@ import { findInSources, oncePerService } from '../reading/code/sources.js';
 import { describe } from '../reading/code/steps.js';
 import { findGivenHandle } from '../reading/values/handles.js';
 import { endsOf, keyOf, propertiesOf } from '../reading/values/origins.js';
-import { hasIdInBody, needsIdInBody } from '../rules/id-place.js';
+import { hasIdInBody, needsIdInBody } from './id-place.js';
 import { ID } from './locked-values.js';
 import { checkBodyReaders, checkSweep } from './neighbours.js';
 

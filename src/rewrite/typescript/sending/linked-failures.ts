@@ -13,9 +13,9 @@ import type { Level } from '../reading/code/steps.js';
 import { isRejection } from '../reading/code/uses.js';
 import { cannotFollow } from '../reading/trace/branches.js';
 import { listGuards, toPresence, type Guard } from '../reading/values/guards.js';
-import { listCertainAfter } from './certain-statements.js';
+import { listCertainAfter } from '../rules/certain-statements.js';
 import { levelAt } from './compensation.js';
-import { endsTransaction, listOpenStretches, type Stretch } from './open-stretches.js';
+import { endsTransaction, listOpenStretches, type Stretch } from '../rules/open-stretches.js';
 
 /**
  * The text of an expression, and its value once the message is published: the text of a constant, or else whether it is

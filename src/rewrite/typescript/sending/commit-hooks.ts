@@ -17,8 +17,8 @@ import { changedBy, changedByHelper, findLater } from '../rules/changed-values.j
 import { localsIn } from '../rules/deferral.js';
 import { findCommitHooks } from '../rules/hooks.js';
 import { levelAt } from './compensation.js';
-import { isId } from './locked-values.js';
-import { listOpenStretches, type Stretch } from './open-stretches.js';
+import { isId } from '../rules/locked-values.js';
+import { listOpenStretches, type Stretch } from '../rules/open-stretches.js';
 
 function registersHook(call: ts.CallExpression): boolean {
   return ts.isPropertyAccessExpression(call.expression) && methodOf(call) === 'afterCommit';

@@ -22,10 +22,10 @@ import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { findHome, mayBeMadeLate, runsInRequest } from '../writing/recovery/offer.js';
 import { findRecipe } from '../writing/recovery/recipe.js';
 import { importOf } from '../reading/values/client-source.js';
-import { assignsOuterState } from './outer-state.js';
+import { assignsOuterState } from '../rules/outer-state.js';
 import { findPublisher, type Publisher, type Work } from './publishers.js';
 import type { Send } from './sends.js';
-import { listGivenValues } from './stored-arguments.js';
+import { listGivenValues } from '../rules/stored-arguments.js';
 
 export function storedCallId({ fn }: Publisher, call: ts.CallExpression): string {
   return questionId('entry', fileOf(fn ?? call), methodOf(call));

@@ -11,7 +11,7 @@ import { onlyObserves } from '../reading/calls/observing-calls.js';
 import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { ancestorsOf, levelsOf, type Level } from '../reading/code/steps.js';
-import { onlyLogs } from '../rules/deferral.js';
+import { onlyLogs } from './deferral.js';
 
 /** Code that gets an error: the `catch` of a `try`, or a callback of a promise. */
 export interface Catch extends Level {

@@ -39,13 +39,13 @@ import { commonFrameOf } from '../reading/trace/branches.js';
 import { usesOtherPool } from '../reading/trace/separate-work.js';
 import { framesOf, indexOf } from '../reading/trace/step-index.js';
 import { keyOf } from '../reading/values/origins.js';
-import { findHiddenWrite } from './blind-reads.js';
-import { classifyCursor } from './cursors.js';
-import { withAcknowledgements } from './deliveries.js';
-import { isFirstUse } from './first-use.js';
+import { findHiddenWrite } from '../rules/blind-reads.js';
+import { classifyCursor } from '../rules/cursors.js';
+import { withAcknowledgements } from '../rules/deliveries.js';
+import { isFirstUse } from '../rules/first-use.js';
 import { describeObservableReadHook } from './hook-effects.js';
-import { cannotBeMarked } from './marker-places.js';
-import type { Wait } from './waits.js';
+import { cannotBeMarked } from '../rules/marker-places.js';
+import type { Wait } from '../rules/waits.js';
 
 /**
  * Returns the steps with those added that a trace does not list: the release of a lock, a change to a cache in memory, and a

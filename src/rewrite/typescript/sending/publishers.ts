@@ -41,13 +41,13 @@ import { flowOf } from '../reading/trace/flow.js';
 import { Tracer } from '../reading/trace/tracer.js';
 import { findExits } from '../reading/values/exits.js';
 import { calleeFunctions } from '../reading/values/origins.js';
-import { catchesAround, passesOn } from './catches.js';
+import { catchesAround, passesOn } from '../rules/catches.js';
 import { findReaction } from './compensation.js';
 import { isRetryLoop, addsToOuterList } from './failed-sends.js';
-import { loopsAround, mayPrecede } from './order.js';
-import { readsChangingState } from './outer-state.js';
+import { loopsAround, mayPrecede } from '../rules/order.js';
+import { readsChangingState } from '../rules/outer-state.js';
 import { returnsValue } from './sends.js';
-import { isUnstorable, listGivenValues, readsRequest } from './stored-arguments.js';
+import { isUnstorable, listGivenValues, readsRequest } from '../rules/stored-arguments.js';
 
 const MAX_TRACED_CALLS = 1_500;
 const MAX_COMPARED_SENDS = 12;

@@ -25,10 +25,10 @@ import { removesMessages } from '../reading/stacks/buses.js';
 import { cannotFollow } from '../reading/trace/branches.js';
 import { calleeFunctions } from '../reading/values/origins.js';
 import { isOtherQueue, moduleOf, readersOf } from '../rules/expected-messages.js';
-import { catchesAt } from './catches.js';
+import { catchesAt } from '../rules/catches.js';
 import { listCommitHooks } from './commit-hooks.js';
 import { levelAt, mayThrow } from './compensation.js';
-import { listCallers, listOpenStretches } from './open-stretches.js';
+import { listCallers, listOpenStretches } from '../rules/open-stretches.js';
 
 const ON_REDIS = /^(?:bullmq|bull|bee-queue|ioredis|redis)$/;
 /** On a closed channel of amqplib, the first throw at once, and the others reject. */
