@@ -9,9 +9,7 @@ export default {
     'codemods/*/index.ts!',
     'templates/**/*.ts!',
     'packages/preload/index.cjs!',
-    'packages/runtime/build/{index.ts,main.mjs,stubs.mjs}!',
-    // Earlier releases export these, and the runtime itself no longer uses them.
-    'packages/runtime/src/{dispatch/recovery/signals,orms/mongodb/twin-session}.ts!',
+    'packages/runtime/build/{index.ts,lend.ts,prepack.ts,main.mjs,stubs.mjs}!',
     ...modules.map((name) => `packages/runtime/src/${sources[name]}.ts!`),
   ],
   project: ['{src,codemods}/**/*.ts!', 'packages/{preload,runtime/src,runtime/build}/**/*.{ts,mjs,cjs}!'],

@@ -2,7 +2,7 @@
 // option has no comment. `--print` prints the page instead.
 import { readFileSync, writeFileSync } from 'node:fs';
 import ts from 'typescript';
-import { entryPoints, movedExports, sources, variantsByModule } from '../packages/runtime/build/modules.mjs';
+import { entryPoints, sources, variantsByModule } from '../packages/runtime/build/modules.mjs';
 
 const page = 'docs/runtime-api.md';
 const marker = '<!-- The rest is written by scripts/runtime-api.mjs. -->';
@@ -22,8 +22,7 @@ const groups = {
 /** @type {(module: string) => string[]} Returns the files that define a module's exports, the default variant first. */
 function listFiles(module) {
   const names = variantsByModule.get(module)?.map((variant) => `${module}.${variant}`) ?? [module];
-  const stems = [...names.map((name) => sources[name]), ...Object.keys(movedExports[module] ?? {})];
-  return stems.map((stem) => `packages/runtime/src/${stem}.ts`);
+  return names.map((name) => `packages/runtime/src/${sources[name]}.ts`);
 }
 
 // Comments need no packages, so only relative imports are followed.

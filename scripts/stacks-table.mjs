@@ -10,7 +10,7 @@ import { ormRewriters } from '../dist/src/rewrite/typescript/reading/stacks/orms
 import { repeatedBuses } from '../dist/src/rewrite/typescript/reading/stacks/repeated-clients.js';
 import { hasInboxCodemod } from '../dist/src/rewrite/typescript/reading/stacks/supported.js';
 import { triedVersions, versionGroups } from '../dist/src/rewrite/typescript/reading/stacks/tried-versions.js';
-import { hasCodeFor, hasScopeFor } from '../dist/src/outbox-code/node/variants.js';
+import { hasCodeFor } from '../dist/src/outbox-code/node/variants.js';
 
 /** Where the id does not say enough. */
 const labels = {
@@ -31,7 +31,7 @@ const word = (isSupported) => (isSupported ? 'yes' : 'no');
 
 function ormRow(orm) {
   const isPhp = orm === 'doctrine';
-  const rewrites = word(isPhp || (ormRewriters.some(({ id }) => id === orm) && hasScopeFor({ orm, database: null })));
+  const rewrites = word(isPhp || ormRewriters.some(({ id }) => id === orm));
   const migrates = orm.startsWith('mongo') || migrationTools.some(({ id }) => id === orm);
   const relay = word(isPhp || hasCodeFor({ orm }));
   return [

@@ -27,8 +27,3 @@ export function copyOfProject(original: string): string {
 afterAll(() => {
   for (const root of made.splice(0)) rmSync(root, { recursive: true, force: true });
 });
-
-/** The record of an earlier release, without files. Commands write the flat layout into such a folder. */
-export const flatLayout = {
-  'src/outbox/.generated.json': JSON.stringify({ schemaVersion: 1, tables: {}, module: null, files: {} }),
-};

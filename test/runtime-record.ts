@@ -1,10 +1,10 @@
-import { API_LEVEL } from '../src/workspace/generated.js';
+import { version } from '../src/workspace/package.js';
 
-/** For generated code that is only planned. Without a record, the runtime is analysed like the project's own code, which takes seconds. */
+/** For generated code that is only planned. */
 export const runtimeRecord = {
   'src/outbox/.generated.json': JSON.stringify({
-    schemaVersion: 2,
-    apiLevel: API_LEVEL,
+    schemaVersion: 3,
+    version: version(),
     tables: {},
     module: null,
     files: {},

@@ -62,7 +62,7 @@ const isSharing = picomatch([
   'test/services/cli/{to-outbox-only,wizard}.test.ts',
   'test/services/mongodb/{mongodb,mongoose-5,operations,typeorm}.test.ts',
   'test/services/outbox-code/{compiles,floor,older-compilers,runtime-package,self-test,shared-pool}.test.ts',
-  'test/services/outbox-code/{tests-for-users,type-stripping}.test.ts',
+  'test/services/outbox-code/type-stripping.test.ts',
   'test/services/output/{hooks,hooks-page}.test.ts',
   'test/services/recovery/{clients,recover-with}.test.ts',
   'test/services/relay/{back-pressure,fifo,parts,purge,shared-outbox,standalone,start,two-connections}.test.ts',

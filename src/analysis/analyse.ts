@@ -10,7 +10,7 @@ import { phaseCounter, type OnProgress } from '../core/progress.js';
 import { withoutRecordedFiles } from '../workspace/generated.js';
 import { brokenManifests } from '../workspace/manifests.js';
 import { isPrismaClientFile } from '../workspace/prisma.js';
-import { runtimeFileTest } from '../workspace/shared-runtimes.js';
+import { isInRuntime } from '../workspace/layout.js';
 import { findStacks } from '../workspace/stacks.js';
 import { isBeside, readingOnce, type Workspace } from '../workspace/workspace.js';
 import { analysePhp, isPhpWrapper, type PhpAnalysis } from './analyse-php.js';
@@ -116,7 +116,7 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
   const isOfDocs = (file: string): boolean =>
     applies(DOCS_FOLDER, file, disabled) && basename(workspace.root) !== 'src';
   const { onProgress } = options;
-  const isRuntime = runtimeFileTest(workspace);
+  const isRuntime = isInRuntime;
   const countRead = phaseCounter(onProgress, 'reading', () => sources.length);
   const candidates = candidatesAmong(
     sources.filter((file) => {

@@ -10,6 +10,7 @@ import { isInFolder, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { CommonOptions } from './options.js';
 import { createUi, type Ui } from './ui.js';
+import { assertNoCopy } from './runtime-version.js';
 import { openShared } from './same-state.js';
 
 /** What a command works with. */
@@ -85,11 +86,17 @@ export function assertProject({ workspace, cwd }: Pick<CommandContext, 'workspac
   });
 }
 
+/** Throws unless the code of the project's services can be analysed. */
+export function assertServices(context: Pick<CommandContext, 'workspace' | 'config' | 'configFile'>): void {
+  assertServiceRoots(context);
+  assertNoCopy(context);
+}
+
 /**
  * Throws unless every service that the configuration names is there: a misspelt root would leave its handlers to no service.
  * Not asked by commands that only talk to the database: they run where the code need not be.
  */
-export function assertServices({
+export function assertServiceRoots({
   workspace,
   config,
   configFile,

@@ -6,16 +6,14 @@ import { findOldestVersion, findVersion } from '../workspace/versions.js';
 import { recordName } from '../workspace/generated.js';
 import { editJson, parseLooseJson, toObject, toStrings } from '../workspace/json.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
-import { generatedFolders } from '../workspace/services.js';
+import { outboxFolders } from '../workspace/services.js';
 import type { Change } from '../workspace/sink.js';
 import { eslintSetup, findBiomeConfig, prettierFolders } from '../workspace/style-tools.js';
 import { readingOnce, type Workspace } from '../workspace/workspace.js';
 import type { CommandContext } from './context.js';
 import { declareGeneratedImports } from './runtime-dependencies.js';
-import { unignoreRuntimes } from '../set-up/add-table/runtime-ignores.js';
-import { findRuntimeAround } from '../workspace/shipped.js';
 import { chain } from '../workspace/changes.js';
-import { isSettingsFile } from '../workspace/layout.js';
+import { findRuntimeAround, isSettingsFile } from '../workspace/layout.js';
 import { findBundleAround } from '../workspace/bundle.js';
 
 type Project = Pick<CommandContext, 'workspace' | 'config'> & Partial<Pick<CommandContext, 'out'>>;
@@ -43,10 +41,7 @@ export async function withExemptions(project: Project, given: readonly Change[])
 
 async function addExemptions(project: Project, given: readonly Change[]): Promise<readonly Change[]> {
   const declared = chain(given, declareGeneratedImports(project, given));
-  const changes = [
-    ...(await withLintIgnores(project.workspace, declared)),
-    ...unignoreRuntimes(project.workspace, given),
-  ];
+  const changes = await withLintIgnores(project.workspace, declared);
   const workspace = readingOnce(project.workspace);
   const written = changes.filter(({ before, after }) => after !== null && after !== before);
   const isChecked = (file: string): boolean =>
@@ -62,11 +57,11 @@ async function addExemptions(project: Project, given: readonly Change[]): Promis
   const records = checked.map(({ file }) => file).filter((file) => path.posix.basename(file) === recordName);
   const created = checked.filter(({ file, before }) => before === null && !isOwn(file)).map(({ file }) => file);
   const folders = [
-    ...generatedFolders(workspace, project.config),
+    ...outboxFolders(workspace, project.config),
     ...new Set(created.flatMap((file) => findBundleAround(file) ?? [])),
   ];
   const placeOf = (file: string): string => folders.find((folder) => isInFolder(file, folder)) ?? file;
-  const unformatted = checked.flatMap(({ file }) => findRuntimeAround(workspace, file) ?? []);
+  const unformatted = checked.flatMap(({ file }) => findRuntimeAround(file) ?? []);
   for (const file of created)
     if (readByPrettier.test(file) && !records.includes(file) && !(await hasPrettier(workspace, file)))
       unformatted.push(placeOf(file));

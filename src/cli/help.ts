@@ -143,7 +143,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   update: {
     usage: 'update [flags]',
     about:
-      'Replaces the runtime, and merges your own generated files with the templates of this version. Without --write, it only prints the patch.\nWhere you and the template changed the same lines, the file gets conflict markers as in git, and the exit code is 1.',
+      'Brings the runtime to this version, and replaces a copy of it with the package or the bundle. Merges your own generated files with the templates of this version. Without --write, it only prints the patch.\nWhere you and the template changed the same lines, the file gets conflict markers as in git, and the exit code is 1.',
     examples: ['update', 'update --service orders --write'],
   },
   status: {
@@ -189,12 +189,11 @@ const gitFlags = 'commit branch pr allow-dirty';
 
 /** The flags that a first migration does not need, by command. */
 const advancedFlags: Readonly<Record<string, string>> = {
-  init: 'shared-runtime no-shared-runtime',
   migration:
-    'table schema key index columns two-columns partial-index partitions traceparent storage form manual upgrade no-tests concurrently db',
+    'table schema key index columns two-columns partial-index partitions traceparent storage form manual upgrade concurrently db',
   rewrite: 'force event form integration-event aggregate-type aggregate-id',
   relay: 'module transport leader force cdc rows switch db connect',
-  update: 'join move-runtime',
+  update: 'join',
   status: 'connect',
   check: 'probe scratch',
   ops: 'to-recovery unnoted force batch',

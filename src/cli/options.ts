@@ -53,9 +53,8 @@ export interface ExplainOptions extends CommonOptions {
 export interface InitOptions extends CommonOptions, GitOptions {
   /** Replaces an existing `outboxify.json`. */
   readonly force?: boolean;
-  /** Whether services get a copy of the runtime, or depend on its package. Missing: as configured, or else a copy. */
+  /** These two have no effect. */
   readonly runtime?: 'copy' | 'package';
-  /** A new folder for one runtime of several services; false: each gets its own. */
   readonly sharedRuntime?: string | false;
   /** Database of the services whose code does not show it. */
   readonly database?: MigrationOptions['database'];
@@ -135,7 +134,7 @@ export interface UpdateOptions extends WriteOptions {
   readonly service?: string;
   /** Joins the pool, and takes `enlist` out. */
   readonly join?: boolean;
-  /** Moves a flat outbox folder to the layout with the runtime apart. */
+  /** These two have no effect. */
   readonly moveRuntime?: boolean;
   readonly bundle?: boolean;
   /** Replaces edited files of the runtime. */

@@ -120,20 +120,18 @@ function addReading(program: Command, commands: Commands, run: Run): void {
     });
 }
 
+/** A flag for a copy of the runtime. Scripts may still pass it, and its command says what became of it. */
+function retired(flags: string): Option {
+  return new Option(flags).hideHelp();
+}
+
 function addWriting(program: Command, commands: Commands, run: Run): void {
   common(program.command('init'), dataFormats)
     .option('--force', 'detect the services again and overwrite outboxify.json, keeping its other settings')
     .addOption(databaseOption())
-    .addOption(
-      new Option(
-        '--runtime <kind>',
-        'copy the runtime into the project (the default on Node), or depend on it as a package (the default on Symfony); choose before the first migration',
-      )
-        .choices(['copy', 'package'])
-        .conflicts('sharedRuntime'),
-    )
-    .option('--shared-runtime <folder>', 'put the runtime of similar services into this new package or folder')
-    .option('--no-shared-runtime', 'give each service a runtime of its own')
+    .addOption(retired('--runtime <kind>').choices(['copy', 'package']))
+    .addOption(retired('--shared-runtime <folder>'))
+    .addOption(retired('--no-shared-runtime'))
     .action(run(commands.init));
   addMigration(program, commands, run);
   common(program.command('ci'), dataFormats)
@@ -260,11 +258,8 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
       '--join',
       "also join the connection pool, so that every query in a scope uses its transaction, and remove the calls of 'enlist'",
     )
-    .option(
-      '--move-runtime',
-      "move the runtime out of an earlier release's flat outbox folder, into a folder of its own",
-    )
-    .option('--bundle', "replace a Symfony service's copy of the runtime with the Composer bundle")
+    .addOption(retired('--move-runtime'))
+    .addOption(retired('--bundle'))
     .option('--overwrite', 'replace files of the runtime even if they were edited')
     .action(run(commands.update));
 }
@@ -332,8 +327,8 @@ function addMigration(program: Command, commands: Commands, run: Run): void {
       ).choices(['explicit', 'captured']),
     )
     .option('--manual', "Node: also generate 'store' or 'isFirstDelivery', for code that you change by hand")
-    .option('--upgrade', "add the column 'delivery' and the code of withOutbox to an older outbox")
-    .option('--no-tests', 'do not generate the test that checks the code against your database')
+    .option('--upgrade', "add the column 'delivery' to an outbox that lacks it")
+    .addOption(retired('--no-tests'))
     .option('--concurrently', 'PostgreSQL: build the index of an existing table without blocking writes')
     .option('--db <url>', 'database that already has the table; the migration adds only what it lacks')
     .action((role, { table: tableName, tests, ...options }) =>

@@ -1,23 +1,20 @@
 import { isBuiltin } from 'node:module';
 import { findSpecifiers } from '../core/import-specifiers.js';
 import { packageName } from '../ir/modules.js';
-import { editJson, parseLooseJson, toObject } from '../workspace/json.js';
-import { packageOf } from '../workspace/libraries.js';
+import { editJson } from '../workspace/json.js';
 import { foldersUp, isInFolder, joinPath } from '../workspace/paths.js';
 import { findRange } from '../workspace/ranges.js';
 import type { Change } from '../workspace/sink.js';
 import type { CommandContext } from './context.js';
-import { usesPackage } from '../workspace/runtime-package.js';
-import { chain, withChanges } from '../workspace/changes.js';
+import { withChanges } from '../workspace/changes.js';
 import { findLockedVersions } from '../workspace/lock-files.js';
-import { generatedFolders } from '../workspace/services.js';
+import { outboxFolders } from '../workspace/services.js';
 
 type Project = Pick<CommandContext, 'workspace' | 'config'> & Partial<Pick<CommandContext, 'out'>>;
 
 /** Returns the edits of manifests that follow the given changes, so that each package declares what its new generated files import. */
 export function declareGeneratedImports(project: Project, changes: readonly Change[]): readonly Change[] {
-  const shared = declareRuntimeImports(project, changes);
-  const all = chain(shared, declareLockedImports(project, chain(changes, shared)));
+  const all = declareLockedImports(project, changes);
   for (const { file } of all)
     project.out?.note(`'${file}' gets new dependencies. Install again, and commit the lock file.`);
   return all;
@@ -28,7 +25,7 @@ function declareLockedImports({ workspace: given, config }: Project, changes: re
   const created = changes.filter(({ file, before }) => before === null && /\.[jt]s$/.test(file));
   if (created.length === 0) return [];
   const workspace = withChanges(given, changes);
-  const folders = generatedFolders(workspace, config);
+  const folders = outboxFolders(workspace, config);
   const texts = new Map<string, string>();
   for (const { file, after } of created.filter((each) => folders.some((folder) => isInFolder(each.file, folder)))) {
     const root = foldersUp(joinPath(file, '..')).find(
@@ -44,38 +41,6 @@ function declareLockedImports({ workspace: given, config }: Project, changes: re
       if (locked === undefined) continue;
       const text = texts.get(manifest) ?? workspace.read(manifest) ?? '{}';
       texts.set(manifest, editJson(text, ['dependencies', name], declared?.range ?? `^${locked.version}`));
-    }
-  }
-  return [...texts].map(([file, after]) => ({ file, before: workspace.read(file), after }));
-}
-
-/** The package of a shared runtime has to declare what its new files import. It gets the ranges that the services have. */
-function declareRuntimeImports(
-  { workspace, config: { services } }: Project,
-  changes: readonly Change[],
-): readonly Change[] {
-  const texts = new Map<string, string>();
-  for (const { root, runtime, runtimeImport } of services) {
-    if (runtime === undefined || runtimeImport === undefined || usesPackage({ runtime })) continue;
-    const manifest = joinPath(packageOf(workspace, runtime)?.root ?? '.', 'package.json');
-    if (changes.some(({ file }) => file === manifest)) continue;
-    const imported = changes
-      .filter(({ file }) => isInFolder(file, runtime))
-      .flatMap(({ after }) => findSpecifiers(after ?? ''))
-      .filter((specifier) => /^[@\w][\w./-]+$/.test(specifier))
-      .map(packageName);
-    for (const name of new Set(imported.flatMap((each) => [each, `@types/${each}`]))) {
-      const text = texts.get(manifest) ?? workspace.read(manifest) ?? '{}';
-      const { dependencies, devDependencies, peerDependencies } = toObject(parseLooseJson(text));
-      const range = findRange(workspace, root, name)?.range;
-      if (
-        range !== undefined &&
-        ![dependencies, devDependencies, peerDependencies].some((each) => name in toObject(each))
-      )
-        texts.set(
-          manifest,
-          editJson(text, [name.startsWith('@types/') ? 'devDependencies' : 'dependencies', name], range),
-        );
     }
   }
   return [...texts].map(([file, after]) => ({ file, before: workspace.read(file), after }));

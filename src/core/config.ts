@@ -134,10 +134,6 @@ export interface ServiceConfig {
   readonly migrations: { readonly tool: MigrationToolId | null; readonly directory: string } | null;
   /** Directory of the generated outbox code, relative to the project root. */
   readonly outbox: string;
-  /** Directory of the runtime, relative to the project root. Missing: it lies in `outbox`, among the team's files. */
-  readonly runtime?: string;
-  /** The specifier by which the service imports a shared `runtime`. Missing: a relative path. */
-  readonly runtimeImport?: string;
   /** Name of the environment variable that holds the connection string; never the string itself. */
   readonly databaseUrlEnv: string;
   /** Where set-up finds the pool or client, such as `src/db.ts#database.getPool()`. Missing: it looks for that itself. */

@@ -6,7 +6,7 @@ import { warnOfStyleTool } from '../workspace/style-warnings.js';
 import { withLintHeader } from './lint-header.js';
 import { prettierFormatter } from './prettier.js';
 import { directoriesUp } from './style.js';
-import { findRuntimeAround } from '../workspace/shipped.js';
+import { findRuntimeAround } from '../workspace/layout.js';
 import { withLintFixes } from '../workspace/eslint.js';
 
 /**
@@ -39,7 +39,7 @@ export async function lintChanges(workspace: Workspace, changes: readonly Change
 
 /** Returns the formatted text, or null if no formatter takes care of the file. */
 async function formatChange(workspace: Workspace, { file, before, after }: Change): Promise<string | null> {
-  if (before === null || after === null || findRuntimeAround(workspace, file) !== null) return null;
+  if (before === null || after === null || findRuntimeAround(file) !== null) return null;
   for (const [tool, open] of [
     ['Prettier', () => prettierFormatter(workspace, file, false)],
     ['Biome', () => biomeFormatter(workspace, file)],
@@ -59,7 +59,7 @@ const FORMATTED_FILE = /\.(?:[cm]?[jt]sx?|json)$/;
 
 async function formatNewText(workspace: Workspace, file: string, text: string): Promise<string | null> {
   try {
-    const format = findRuntimeAround(workspace, file) === null ? await prettierFormatter(workspace, file) : null;
+    const format = findRuntimeAround(file) === null ? await prettierFormatter(workspace, file) : null;
     // Prettier does not always settle in one pass, and its check would then fail.
     return format === null ? null : await format(await format(text));
   } catch (error) {

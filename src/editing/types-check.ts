@@ -6,7 +6,6 @@ import type { Workspace } from '../workspace/workspace.js';
 import { compilerOptions, programOf } from './compiler.js';
 import { acceptedByOwnCompiler, errorsOfOwnCompiler } from './own-compiler.js';
 import { directoriesUp, parseJson, property } from './style.js';
-import { runtimesByImport } from '../workspace/shared-runtimes.js';
 import { packageName } from '../workspace/runtime-package.js';
 
 /** Messages of the syntax errors of a file. */
@@ -87,7 +86,7 @@ function checkUnder(
   files: readonly Change[],
 ): TypesCheck | null {
   const absolute = (file: string): string => path.resolve(workspace.root, file);
-  const options = withRuntimeSources(workspace, compilerOptions(absolute(tsconfig)));
+  const options = compilerOptions(absolute(tsconfig));
   if (!hasInstall(workspace, own[0]?.file ?? '')) return null;
   const texts = (when: 'before' | 'after'): ReadonlyMap<string, string> =>
     new Map(files.map((change) => [absolute(change.file), change[when] ?? '']));
@@ -109,21 +108,6 @@ function checkUnder(
       surplus(messages(before, absolute(file)), found).map((message) => `${file}: ${message}`),
     ),
     reserved,
-  };
-}
-
-/** The build of a shared runtime lacks what a rewrite adds to it, so its sources are checked. */
-function withRuntimeSources(workspace: Workspace, options: ts.CompilerOptions): ts.CompilerOptions {
-  const paths = [...runtimesByImport(workspace)].map(([specifier, folder]): [string, string[]] => [
-    `${specifier}/*`,
-    [path.resolve(workspace.root, folder, '*')],
-  ]);
-  if (paths.length === 0) return options;
-  return {
-    pathsBasePath: workspace.root,
-    ...options,
-    rootDir: path.parse(workspace.root).root,
-    paths: { ...options.paths, ...Object.fromEntries(paths) },
   };
 }
 

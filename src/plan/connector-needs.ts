@@ -5,7 +5,7 @@ import { projectOf } from '../editing/project.js';
 import { propertyNameOf } from '../editing/reachable.js';
 import { readRouteFiles } from '../outbox-code/node/captured-routes.js';
 import { listDiscards } from '../rewrite/typescript/reading/code/discards.js';
-import { isRuntimeCode } from '../workspace/layout.js';
+import { isInRuntime } from '../workspace/layout.js';
 import { isOfTests } from '../workspace/paths.js';
 import { serviceOf } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
@@ -37,7 +37,7 @@ export function readCapturedNeeds(
   const files = workspace
     .files()
     .filter((file) => /\.(?:[cm]?[jt]sx?|php)$/.test(file) && !isOfTests(file))
-    .filter((file) => (serviceOf(services, file) ?? service).name === service.name && !isRuntimeCode(service, file));
+    .filter((file) => (serviceOf(services, file) ?? service).name === service.name && !isInRuntime(file));
   const findLines = (code: RegExp, message: string): readonly ConnectorProblem[] =>
     files.flatMap((file) =>
       findMatchingLines(project.text(file) ?? '', code).map((line) => unservable(file, line, message)),

@@ -9,7 +9,6 @@ import type { MigrationSource } from '../set-up/migrations/tool.js';
 import { parseCommitCounts, type CommitCount } from '../ops/commit-notes.js';
 import type { TableRole } from '../sql/tables.js';
 import { extensionOf, outboxLanguage } from '../outbox-code/common/language.js';
-import { hasScope } from '../outbox-code/node/delivery.js';
 import { readRecovery } from '../outbox-code/node/recovery.js';
 import type { RouteEntry } from '../outbox-code/node/routes.js';
 import { readServiceRecovery, type ServiceRecovery } from '../set-up/relay/service-recovery.js';
@@ -51,8 +50,6 @@ export interface ServiceFacts {
   readonly obstacle?: string;
   readonly outbox: TableFacts;
   readonly inbox: TableFacts;
-  /** Set if its outbox is of a release without the column `delivery`, which every rewrite needs. */
-  readonly needsUpgrade?: true;
   /** Of its generated code; missing: `.ts`. */
   readonly extension?: '.ts' | '.js';
   /** What `migration` needs besides `--service`, such as ` --tool sql`. */
@@ -134,7 +131,6 @@ export function factsOf({
       ...obstacleFacts(workspace, service),
       outbox: tableFacts(workspace, config, { service, role: 'outbox' }),
       inbox: tableFacts(workspace, config, { service, role: 'inbox' }),
-      ...(needsUpgrade(workspace, service) && { needsUpgrade: true }),
       extension: extensionOf(outboxLanguage(workspace, service)),
       migrationFlags: migrationFlags?.(service) ?? '',
       hasRelay: hasRelay(workspace, service),
@@ -192,10 +188,6 @@ function consumerIn(
     [...fed, span, forwardsTo?.span ?? span].flatMap(({ start, end }) => findConsumers(text.slice(start, end)))[0] ??
     null
   );
-}
-
-function needsUpgrade(workspace: Workspace, service: ServiceConfig): boolean {
-  return service.orm !== 'doctrine' && hasTableCode(workspace, service, 'outbox') && !hasScope(workspace, service);
 }
 
 function obstacleFacts(workspace: Workspace, service: ServiceConfig): Pick<ServiceFacts, 'obstacle'> {

@@ -28,8 +28,7 @@ import { toUnconfirmedReasons } from './unconfirmed-routes.js';
 import { findUnusedRoutes } from './unused-drivers.js';
 import type { RouteEntry } from '../outbox-code/node/routes.js';
 import { missingTableCode } from '../outbox-code/node/table-code.js';
-import { describeMissingOutbox, placedName } from '../outbox-code/common/php-layout.js';
-import { usesBundle } from '../workspace/bundle.js';
+import { MISSING_OUTBOX } from '../outbox-code/common/php-layout.js';
 
 export type GateId =
   /** The service has the outbox's code and its migration. */
@@ -157,7 +156,7 @@ function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reas
     return [
       gateReason(
         'no-outbox',
-        `${known.config.orm === 'doctrine' ? describeMissingOutbox(known.config) : missingTableCode(known.config, 'outbox', known.extension)}: run '${command}'.`,
+        `${known.config.orm === 'doctrine' ? MISSING_OUTBOX : missingTableCode(known.config, 'outbox')}: run '${command}'.`,
       ),
     ];
   if (outboxFigures(facts, service) === null)
@@ -358,8 +357,8 @@ function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
   if (known !== null && !known.hasRelay) {
     const command = `'${invocation} relay --service ${shellWord(service)} ${facts.saving ?? '--write'}'`;
     const message =
-      known.recovery === null && !usesBundle(known.config)
-        ? `'${known.config.outbox}/${known.config.orm === 'doctrine' ? placedName(known.config, 'Relay') : 'relay'}' is missing: run ${command}.`
+      known.recovery === null && known.config.orm !== 'doctrine'
+        ? `'${known.config.outbox}/relay' is missing: run ${command}.`
         : `'${service}' has no relay, and recovery sends only unconfirmed rows: run ${command}, with '--inside' for one in the service itself.`;
     return [gateReason('no-relay', message)];
   }

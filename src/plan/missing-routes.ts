@@ -30,7 +30,7 @@ export function findMissingRoutes(
   const file = codeFile(workspace, service, 'routes');
   const routeFiles = readRouteFiles(workspace, service);
   const recovery = readServiceRecovery(workspace, service);
-  const hasRelay = recovery?.relay !== 'inside' && findCodeFile(workspace, service, 'relay/relay') !== null;
+  const hasRelay = recovery?.relay !== 'inside' && findCodeFile(workspace, service, 'relay/publishers') !== null;
   const text = workspace.read(file);
   const routed = text === null ? [] : readRoutedTypes(text);
   const unresolved = (readRoutes(text ?? '') ?? []).filter(({ transport }) => transport === 'unresolved');

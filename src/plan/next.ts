@@ -19,7 +19,6 @@ export type StepId =
   | 'baseline'
   | 'outbox-table'
   | 'dual-publish'
-  | 'upgrade'
   | 'inbox-table'
   | 'inbox'
   | 'cut-over'
@@ -85,7 +84,7 @@ export function describeRest(facts: ProjectFacts): string {
   return `Recovery sends what the rewritten handlers have stored. ${limits.join(' ')} ${later}`;
 }
 
-const firstHalf: readonly StepId[] = ['init', 'plan', 'baseline', 'outbox-table', 'dual-publish', 'upgrade'];
+const firstHalf: readonly StepId[] = ['init', 'plan', 'baseline', 'outbox-table', 'dual-publish'];
 const secondHalf: readonly StepId[] = [
   'cut-over',
   'relay',
@@ -149,12 +148,6 @@ export function* eachStep(progress: Progress): Generator<NextStep, undefined> {
         )
         .map((service) => forTable(service, 'outbox')),
     'dual-publish': () => rewritable(progress, 'legacy', 'dual-publish'),
-    upgrade: () =>
-      services
-        .filter(
-          ({ needsUpgrade, handlers }) => needsUpgrade === true && handlers.some(({ stage }) => stage === 'legacy'),
-        )
-        .map((service) => forService(service, ['migration', 'outbox', '--upgrade'], ['--write'])),
     'inbox-table': () =>
       services
         .filter(
@@ -218,10 +211,6 @@ const texts: Readonly<Record<StepId, { readonly title: string; readonly why: str
   'dual-publish': {
     title: 'Rewrite to dual-publish',
     why: 'The handler stores its event in the outbox, and still publishes it directly.',
-  },
-  upgrade: {
-    title: 'Upgrade the outbox',
-    why: "Adds the column 'delivery' and the code that further rewrites need. Run the migration afterwards.",
   },
   'inbox-table': {
     title: 'Add the inbox table',

@@ -10,13 +10,12 @@ import { readRoutes } from '../outbox-code/node/routes.js';
 import { readSymfonyRoutes } from '../outbox-code/symfony/whitelist.js';
 import { checksumOf } from '../workspace/checksum.js';
 import { parseLooseJson, toObject } from '../workspace/json.js';
-import { isRuntimeCode, isSettingsFile, nameInLayout, pathInLayout } from '../workspace/layout.js';
+import { isRuntimeFile, isSettingsFile, nameInLayout, pathInLayout } from '../workspace/layout.js';
 import { joinPath } from '../workspace/paths.js';
-import { toModuleName } from '../workspace/runtime-modules.js';
-import { packageName } from '../workspace/runtime-package.js';
+import { ANY_PACKAGE_NAME } from '../workspace/runtime-package.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { HandlerState } from './handlers.js';
-import { bundlePackage, usesBundle } from '../workspace/bundle.js';
+import { bundlePackage } from '../workspace/bundle.js';
 import { describeBundle } from '../outbox-code/symfony/bundle-files.js';
 
 export interface ProjectCode {
@@ -66,7 +65,7 @@ function functionsBelow(project: ProjectCode, { file, line, name }: HandlerState
         ...deliveries.flatMap(({ listeners }) => listeners),
       ]);
     for (const { span } of reached)
-      if (!found.some((each) => isWithin(span, each)) && !services.some((each) => isRuntimeCode(each, span.file)))
+      if (!found.some((each) => isWithin(span, each)) && !services.some((each) => isRuntimeFile(each, span.file)))
         found.push(span);
   }
   return found;
@@ -116,14 +115,14 @@ const runtimeOf = oncePerPair((project: ProjectCode, service: ServiceConfig): Re
   const checksums = new Map<string, string>();
   for (const file of project.workspace.files()) {
     const isSettings = isSettingsFile(file) && file.startsWith(pathInLayout(service, 'runtime-settings'));
-    const name = isSettings || isRuntimeCode(service, file) ? nameInLayout(service, file) : null;
-    if (name !== null && !/^(?:relay|check|routes)\/|^index\./i.test(toModuleName(name)))
-      checksums.set(name, checksumOf(textOf(project, file)));
+    if (isSettings || isRuntimeFile(service, file))
+      checksums.set(nameInLayout(service, file), checksumOf(textOf(project, file)));
   }
-  if (usesBundle(service)) checksums.set(bundlePackage, checksumOf(describeBundle(project.workspace, service)));
+  if (service.orm === 'doctrine') checksums.set(bundlePackage, checksumOf(describeBundle(project.workspace, service)));
   for (const manifest of ['package.json', joinPath(service.root, 'package.json')]) {
-    const version = toObject(toObject(parseLooseJson(textOf(project, manifest)))['dependencies'])[packageName];
-    if (typeof version === 'string') checksums.set(packageName, version);
+    const dependencies = toObject(toObject(parseLooseJson(textOf(project, manifest)))['dependencies']);
+    for (const [name, version] of Object.entries(dependencies))
+      if (ANY_PACKAGE_NAME.test(name)) checksums.set(name, String(version));
   }
   return checksums;
 });

@@ -19,7 +19,7 @@ const PHASES: readonly { readonly title: string; readonly about: string; readonl
   {
     title: 'Rewrite',
     about: 'each handler stores its event, and the service resends a lost one',
-    steps: ['dual-publish', 'upgrade'],
+    steps: ['dual-publish'],
   },
   { title: 'Check', about: 'your own tests prove a rewrite, and the CI job guards it', steps: [] },
   {

@@ -1,4 +1,3 @@
-import type { RuntimeChoice } from '../set-up/add-table/runtime-form.js';
 import type { Question as RewriteQuestion, Reason } from '../core/outcome.js';
 import type { ProjectFacts } from '../plan/facts.js';
 import type { NextStep, Target } from '../plan/next.js';
@@ -70,8 +69,6 @@ export interface ProjectView {
   readonly unplanned: number;
   /** `ask`: the project shows no CI provider, or both. `cannot-run`: a runner could not install outboxify. */
   readonly ci: 'present' | 'cannot-run' | 'github' | 'gitlab' | 'ask';
-  /** Null without a Node service. */
-  chooseRuntime(): RuntimeChoice | null;
   /** Why the CI job that is present would fail. */
   readonly ciWarnings: readonly string[];
   /** Branches that hold a rewrite and are not merged yet. */

@@ -1,3 +1,4 @@
+import { hasCodeFor } from '../outbox-code/node/variants.js';
 import { POOL_PLACE } from '../core/config.js';
 import type { NextStep, StepId } from '../plan/next.js';
 import { count } from '../report/figures.js';
@@ -37,13 +38,12 @@ async function chooseServices({ asker }: Session, { steps, facts }: ProjectView)
   });
 }
 
-function tasksOf(view: ProjectView, takesPackage: boolean): readonly Task[] {
-  return SET_UP.flatMap((id) => view.steps.filter((step) => step.id === id)).flatMap(({ id, title, targets }) => {
-    const flags = id === 'init' && takesPackage ? ['--runtime', 'package'] : [];
-    return targets.map(({ name, args }) =>
-      name === '' ? { id, title, args: [...args, ...flags] } : { id, service: name, title: `${title} (${name})`, args },
-    );
-  });
+function tasksOf(view: ProjectView): readonly Task[] {
+  return SET_UP.flatMap((id) => view.steps.filter((step) => step.id === id)).flatMap(({ id, title, targets }) =>
+    targets.map(({ name, args }) =>
+      name === '' ? { id, title, args } : { id, service: name, title: `${title} (${name})`, args },
+    ),
+  );
 }
 
 /** Runs the one-time set-up, as one commit for each service and one for the check. */
@@ -53,15 +53,13 @@ export async function setUp(session: Session, view: ProjectView): Promise<void> 
   if (pending !== null && (await resumeOnBranch(session, pending))) return;
   const services = await chooseServices(session, view);
   if (services === null) return;
-  const runtime = view.steps.some(({ id }) => id === 'init') ? view.chooseRuntime() : null;
-  const takesPackage = runtime?.form === 'package';
-  const chosen = tasksOf(view, takesPackage).filter(
-    ({ service }) => service === undefined || services.includes(service),
-  );
+  const chosen = tasksOf(view).filter(({ service }) => service === undefined || services.includes(service));
   const all = [...chosen, ...(await ciTask(session, view))];
   print(['The set-up changes no handler and no database:', ...all.map(({ title }) => `  - ${title}`)].join('\n'));
-  if (runtime !== null) print(runtime.explanation);
-  if (takesPackage) print('If there is a lock file, your package manager updates it, and installs nothing.');
+  if (view.facts.services.some(({ config }) => services.includes(config.name) && hasCodeFor(config)))
+    print(
+      'The runtime comes as a package. If there is a lock file, your package manager updates it, and installs nothing.',
+    );
   const saving = await chooseSaving(session, { message: 'Set it up?', offered: ['commit', 'pr', 'branch', 'write'] });
   if (saving === null) return;
   const complete: Task[] = [];
@@ -69,7 +67,7 @@ export async function setUp(session: Session, view: ProjectView): Promise<void> 
     const args = [...(await withDatabase(session, task.args)), ...(await askForPool(session, view, task)), ...flags];
     complete.push({ ...task, args });
   }
-  // Services share the configuration and perhaps the runtime, so each branch stays checked out and the next starts from it.
+  // Services share the configuration and perhaps the runtime's tarball, so each branch stays checked out and the next starts from it.
   for (const { service, branch, tasks } of toCommits(complete, view.facts.services.length > 1)) {
     const title = `Set-up of ${service ?? 'the project'}`;
     print(`\n${style.bold(title)}`);

@@ -1,17 +1,10 @@
-// A Symfony service has the runtime as a Composer bundle, or as a copy in its own namespace. The bundle's folder is a
-// dependency, so a workspace does not list its files.
-import path from 'node:path';
-import type { ServiceConfig } from '../core/config.js';
+// A Symfony service has the runtime as a Composer bundle. Its folder is a dependency, so a workspace does not list its files.
 
 export const bundlePackage = 'outboxify/symfony-bundle';
 export const bundleNamespace = 'Outboxify\\Bundle';
 
 /** The path repository, beside the service's composer.json. */
 export const bundleFolder = 'outboxify-bundle';
-
-export function usesBundle({ runtime }: Pick<ServiceConfig, 'runtime'>): boolean {
-  return runtime !== undefined && path.posix.basename(runtime) === bundleFolder;
-}
 
 /** Returns the bundle's folder if the file is in one. */
 export function findBundleAround(file: string): string | null {

@@ -8,7 +8,7 @@ export interface Answers {
   /** Fields of one service. `among`: all services, as the configuration names all or none. */
   readonly service: {
     readonly name: string;
-    readonly fields: Partial<Pick<ServiceConfig, 'database' | 'form' | 'pool' | 'runtime' | 'runtimeImport'>>;
+    readonly fields: Partial<Pick<ServiceConfig, 'database' | 'form' | 'pool'>>;
     readonly among: readonly ServiceConfig[];
   } | null;
 }

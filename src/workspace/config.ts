@@ -10,7 +10,12 @@ import type { Workspace } from './workspace.js';
 export const configFileName = 'outboxify.json';
 
 /** A service as the file has it: what is missing is detected. */
-export type PartialServiceConfig = Pick<ServiceConfig, 'name' | 'root'> & Partial<Omit<ServiceConfig, symbol>>;
+export type PartialServiceConfig = Pick<ServiceConfig, 'name' | 'root'> &
+  Partial<Omit<ServiceConfig, symbol>> & {
+    /** These two named the place of a copied runtime. They have no effect, and `update` removes them. */
+    readonly runtime?: string;
+    readonly runtimeImport?: string;
+  };
 
 /** `outboxify.json` as it was read and checked, before detection. */
 export interface ConfigDraft extends Omit<Config, 'services'> {

@@ -38,9 +38,8 @@ export function isEntry(file: string, text: string | null): boolean {
   );
 }
 
-/** Returns the entry of a service; null in the flat layout, and before the first set-up. */
-export function findEntry(workspace: Files, { outbox, runtime }: Layout): string | null {
-  if (runtime === undefined) return null;
+/** Returns the entry of a service; null before the first set-up. */
+export function findEntry(workspace: Files, { outbox }: Layout): string | null {
   const files = ['outboxify.ts', 'outboxify.js', 'index.ts', 'index.js'].map((name) => joinPath(outbox, name));
   return files.find((file) => isEntry(file, workspace.read(file))) ?? null;
 }

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { LintRequest } from './eslint-process.js';
 import { parseLooseJson, toObject } from './json.js';
-import { findRuntimeAround } from './shipped.js';
+import { findRuntimeAround } from './layout.js';
 import type { Change } from './sink.js';
 import { eslintSetup, findEslintFolder } from './style-tools.js';
 import { warnOfStyleTool } from './style-warnings.js';
@@ -13,9 +13,7 @@ import { readingOnce, type Workspace } from './workspace.js';
 /** Returns the changes with the fixes of the project's installed ESLint in their new lines. If that fails, a change stays as it is, with a warning. */
 export function withLintFixes(workspace: Workspace, changes: readonly Change[]): readonly Change[] {
   const settings = readingOnce(workspace);
-  const sources = changes.filter(
-    ({ file, before, after }) => after !== null && after !== before && isLinted(settings, file),
-  );
+  const sources = changes.filter(({ file, before, after }) => after !== null && after !== before && isLinted(file));
   const fixed = new Map<Change, string>();
   for (const [folder, group] of Map.groupBy(sources, ({ file }) => findEslintFolder(workspace, file))) {
     const results = folder === null ? [] : runEslint(workspace, folder, group);
@@ -33,14 +31,14 @@ export function withLintFixes(workspace: Workspace, changes: readonly Change[]):
 
 /** Returns a generated text with the fixes that it gets as a new file, or unchanged if ESLint cannot run. */
 export function toLintedText(workspace: Workspace, file: string, after: string): string {
-  const folder = isLinted(workspace, file) ? findEslintFolder(workspace, file) : null;
+  const folder = isLinted(file) ? findEslintFolder(workspace, file) : null;
   if (folder === null) return after;
   const { text } = toObject(runEslint(workspace, folder, [{ file, before: null, after }])[0]);
   return typeof text === 'string' ? text : after;
 }
 
-function isLinted(workspace: Workspace, file: string): boolean {
-  return /\.[cm]?[jt]sx?$/.test(file) && findRuntimeAround(workspace, file) === null;
+function isLinted(file: string): boolean {
+  return /\.[cm]?[jt]sx?$/.test(file) && findRuntimeAround(file) === null;
 }
 
 function runEslint(workspace: Workspace, folder: string, changes: readonly Change[]): readonly unknown[] {

@@ -6,19 +6,15 @@ import { checksumOf, isChecksum } from './checksum.js';
 import { defaultConfig } from './config.js';
 import { checkConfig } from './config-check.js';
 import { isObject, parseLooseJson, toObject } from './json.js';
-import { sharesRuntime, isRuntimeFile, isSettingsFile } from './layout.js';
+import { isRuntimeFile } from './layout.js';
 import { joinPath } from './paths.js';
 import type { Change } from './sink.js';
 import type { Workspace } from './workspace.js';
-import { isPackageSource } from './runtime-package.js';
-
-/** The API level of this version's runtime. Raise it when rewrites come to rely on something new in it. */
-export const API_LEVEL = 12;
 
 /** What a service was given as whole files. A newer template is merged with what the service has made of them since. */
 export interface GeneratedCode {
-  /** Set only when the whole runtime was written or updated by one version. */
-  readonly apiLevel?: number | undefined;
+  /** The version of outboxify that wrote or last updated the code. Records before schema 3 have none. */
+  readonly version?: string | undefined;
   /** What it was written for: flags may have said it. */
   readonly stack: Pick<ServiceConfig, 'orm' | 'database'>;
   readonly tables: TablesConfig;
@@ -34,7 +30,9 @@ export interface GeneratedCode {
 /** Name of the record of a service. */
 export const recordName = '.generated.json';
 
-type Placed = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime' | 'runtimeImport'>;
+const SCHEMA_VERSION = 3;
+
+type Placed = Pick<ServiceConfig, 'root' | 'outbox'>;
 
 /** Where the record of a service is: beside its code, so that it is one, whether a command runs in the service's folder or in that of a whole workspace. */
 export function generatedFile({ outbox }: Pick<Placed, 'outbox'>): string {
@@ -52,7 +50,7 @@ export function readGenerated(workspace: Pick<Workspace, 'read'>, service: Place
   const text = workspace.read(file);
   if (text === null) return null;
   try {
-    return { ...parse(text, service), apiLevel: readApiLevel(workspace, service) };
+    return parse(text, service);
   } catch (cause) {
     throw new ToolError(`'${file}' is not a record of generated code that this version can read.`, {
       code: 'bad-generated',
@@ -63,9 +61,17 @@ export function readGenerated(workspace: Pick<Workspace, 'read'>, service: Place
   }
 }
 
-/** True if the service is set up. Only one with code lacks a `runtime`, and that code may be older than records. */
-export function hasGeneratedCode(workspace: Pick<Workspace, 'read'>, service: Placed): boolean {
-  return service.runtime === undefined || workspace.read(generatedFile(service)) !== null;
+/** True if the service is set up. */
+export function hasGeneratedCode(workspace: Pick<Workspace, 'read'>, service: Pick<Placed, 'outbox'>): boolean {
+  return workspace.read(generatedFile(service)) !== null;
+}
+
+/** Returns the fields of a record as they are stored, without unpacking its files. Empty if there is none. */
+export function peekRecord(
+  workspace: Pick<Workspace, 'read'>,
+  service: Pick<Placed, 'outbox'>,
+): Readonly<Record<string, unknown>> {
+  return toObject(parseLooseJson(workspace.read(generatedFile(service)) ?? '{}'));
 }
 
 /** The same workspace, with records that list no files. Saving a rewrite adds to these lists after its verification. */
@@ -77,25 +83,20 @@ export function withoutRecordedFiles(workspace: Workspace): Workspace {
   return { ...workspace, read };
 }
 
-/** Returns the recorded API level, without unpacking the record's files. */
-export function readApiLevel(workspace: Pick<Workspace, 'read'>, service: Pick<Placed, 'outbox'>): number | undefined {
-  const { apiLevel } = toObject(parseLooseJson(workspace.read(generatedFile(service)) ?? '{}'));
-  return typeof apiLevel === 'number' ? apiLevel : undefined;
-}
-
 function parse(text: string, { root, outbox }: Placed): GeneratedCode {
-  const { schemaVersion, orm, database, tables, module, files } = toObject(JSON.parse(text));
+  const { schemaVersion, version, orm, database, tables, module, files } = toObject(JSON.parse(text));
   const known = {
     orm: ormIds.find((id) => id === orm) ?? null,
     database: (['postgresql', 'mysql', 'mariadb', 'sqlite', 'mongodb'] as const).find((id) => id === database) ?? null,
   };
   if (
-    (schemaVersion !== 1 && schemaVersion !== 2) ||
+    ![1, 2, SCHEMA_VERSION].includes(schemaVersion as number) ||
     !isObject(files) ||
     (module !== null && typeof module !== 'string')
   )
     throw new Error('not of this form');
   return {
+    version: typeof version === 'string' ? version : undefined,
     stack: known,
     tables: checkConfig({ tables }, generatedFile({ outbox })).tables ?? defaultConfig.tables,
     module: module === null ? null : joinPath(root, module),
@@ -107,7 +108,7 @@ function parse(text: string, { root, outbox }: Placed): GeneratedCode {
 export function writeGenerated(
   workspace: Pick<Workspace, 'read'>,
   service: Placed,
-  { apiLevel, stack, tables, module, files }: GeneratedCode,
+  { version, stack, tables, module, files }: GeneratedCode,
 ): Change {
   const file = generatedFile(service);
   const before = workspace.read(file);
@@ -116,19 +117,13 @@ export function writeGenerated(
   const packed = toObject(present['files']);
   const stored = (name: string, text: string): unknown => {
     if (isChecksum(text)) return text;
-    if (isRuntimeFile(service, joinPath(service.outbox, name)) && !isSettingsFile(name)) return checksumOf(text);
+    if (isRuntimeFile(service, joinPath(service.outbox, name))) return checksumOf(text);
     return packed[name] !== undefined && unpack(packed[name]) === text ? packed[name] : pack(text);
   };
-  const texts = [...files]
-    .filter(([name]) => !isPackageSource(joinPath(service.outbox, name)))
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, text]) => [name, stored(name, text)]);
+  const texts = [...files].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, text]) => [name, stored(name, text)]);
   const record = {
-    schemaVersion: service.runtime === undefined ? 1 : 2,
-    apiLevel,
-    ...(sharesRuntime(service)
-      ? { runtime: path.posix.relative(service.outbox, service.runtime ?? ''), runtimeImport: service.runtimeImport }
-      : {}),
+    schemaVersion: SCHEMA_VERSION,
+    version,
     orm: stack.orm,
     database: stack.database,
     tables,

@@ -4,13 +4,11 @@ import { lineIn, type Place } from '../core/place.js';
 import { isExported } from './entry.js';
 import { SCOPE_CALL, type PoolCall } from '../core/scope-names.js';
 import { isInFolder, isOfTests } from './paths.js';
-import { toSourcePath } from './runtime-modules.js';
 import { filesIn, type Workspace } from './workspace.js';
 import { libraryOutboxes } from './library-outboxes.js';
 import { assumeSharedPool, sharedPoolOf } from './shared-pools.js';
-import { pathInLayout } from './layout.js';
 
-type Service = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
+type Service = Pick<ServiceConfig, 'root' | 'outbox'>;
 
 /** Matches a call, or a provider of Nest that names the function, outside a comment. */
 const toCall = (name: string): RegExp =>
@@ -26,14 +24,13 @@ const SCOPE = new RegExp(String.raw`^(?!\s*(?://|/?\*)).*${SCOPE_CALL.source}`, 
 
 const knownOf = oncePerObject((_: Workspace) => new Map<string, boolean>());
 
-/** Whether a service has the generated `joinPool`, and its own code uses that, or its entry lets `registerDatabase` do so. */
+/** Whether a service's own code calls `joinPool`, or its entry lets `registerDatabase` do so. */
 export function isJoined(workspace: Workspace, service: Service): boolean {
   return knownOf(workspace).getOrInsertComputed(
     `${service.root} ${service.outbox}`,
     () =>
-      hasJoinCode(workspace, service) &&
-      (callsJoin(workspace, service) ||
-        (isExported(workspace, service, 'joinsPool') && isRegistered(workspace, service))),
+      callsJoin(workspace, service) ||
+      (isExported(workspace, service, 'joinsPool') && isRegistered(workspace, service)),
   );
 }
 
@@ -109,11 +106,6 @@ export function isNameAssumed(workspace: Workspace, service: Service): boolean {
 
 const assumedIn = oncePerObject((_: Workspace) => new Map<string, boolean>());
 
-export function hasJoinCode(workspace: Pick<Workspace, 'read'>, service: Pick<Service, 'outbox' | 'runtime'>): boolean {
-  const files = ['join.ts', 'join.js'].flatMap((name) => [name, toSourcePath(name)]);
-  return files.some((file) => workspace.read(pathInLayout(service, file))?.includes('joinPool') === true);
-}
-
 /** Returns the first place where a service opens a scope, or null. */
 export function findScope(workspace: Workspace, service: Service): Place | null {
   return findUse(workspace, service, SCOPE);
@@ -133,15 +125,9 @@ export const hasOnlyMongooseClient = oncePerPair((workspace: Workspace, { orm }:
   return orm === 'mongoose' && !workspace.files().some(makesClient);
 });
 
-function findUse(workspace: Workspace, { root, outbox, runtime = outbox }: Service, pattern: RegExp): Place | null {
+function findUse(workspace: Workspace, { root, outbox }: Service, pattern: RegExp): Place | null {
   for (const file of workspace.files()) {
-    if (
-      !/\.[cm]?[jt]sx?$/.test(file) ||
-      !isInFolder(file, root) ||
-      isInFolder(file, outbox) ||
-      isInFolder(file, runtime) ||
-      isOfTests(file)
-    )
+    if (!/\.[cm]?[jt]sx?$/.test(file) || !isInFolder(file, root) || isInFolder(file, outbox) || isOfTests(file))
       continue;
     const text = workspace.read(file) ?? '';
     const found =

@@ -6,7 +6,6 @@ import { findManifests, type Manifest } from './manifests.js';
 import { foldersUp, isInFolder, joinPath } from './paths.js';
 import { resolveServices, sourceFolder } from './services.js';
 import { filesIn, isBeside, type Workspace } from './workspace.js';
-import { withoutRuntime } from './layout.js';
 
 /** Files that make their folder a package or a project of a monorepo. */
 export const PROJECT_FILES = ['package.json', 'project.json', 'tsconfig.lib.json', 'tsconfig.json'];
@@ -48,7 +47,7 @@ export function findLibrary(
     );
   return outbox === undefined
     ? `'${source}' has its own 'outbox' and 'outbox-scope' folders. Rename one: the rewrite needs it for generated code.`
-    : { ...withoutRuntime(service), root, outbox };
+    : { ...service, root, outbox };
 }
 
 /** Returns the folders around a file, the innermost first, without the project's root. */

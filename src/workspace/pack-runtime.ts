@@ -9,19 +9,21 @@ import { cacheForUser } from './cache.js';
 import { toObject } from './json.js';
 import { packageRoot, runtimeSources } from './package.js';
 import { runCommand } from './run-command.js';
-import { packCommand } from './runtime-package.js';
+import { packageName, packCommand } from './runtime-package.js';
 
 /** The text of each file, by its path in the package. */
 type Files = Readonly<Record<string, string>>;
 
+type PeerTest = (name: string) => boolean;
+
 /**
  * Builds the tarball of the runtime's package as this file of a project. Returns false if it exists already.
- * `isPeer` chooses among the optional peers.
+ * `name` is what the package is called, and `isPeer` chooses among its optional peers.
  */
 export async function packRuntime(
   root: string,
   tarball: string,
-  isPeer: (name: string) => boolean = () => true,
+  { name = packageName, isPeer = () => true }: { readonly name?: string; readonly isPeer?: PeerTest } = {},
 ): Promise<boolean> {
   const target = path.resolve(root, tarball);
   if (existsSync(target)) return false;
@@ -29,7 +31,7 @@ export async function packRuntime(
   const sources = readFiles(folder, ['src', 'build', 'package.json', 'README.md', 'LICENSE']);
   const compiler = createRequire(import.meta.url).resolve('ts-morph/package.json');
   const inputs = [JSON.stringify(sources), readFileSync(compiler)];
-  const manifest = keepPeers(sources['package.json'] ?? '{}', isPeer);
+  const manifest = renderManifest(sources['package.json'] ?? '{}', name, isPeer);
   const bytes = await cacheForUser([...inputs, manifest], async () => {
     const built = await cacheForUser(inputs, () => compile(sources, path.dirname(compiler)));
     return pack({ ...sources, ...(JSON.parse(built.toString()) as Files), 'package.json': manifest }, tarball);
@@ -44,10 +46,10 @@ function readFiles(cwd: string, patterns: readonly string[]): Files {
   return Object.fromEntries(files.map((file) => [file, readFileSync(path.join(cwd, file), 'utf8')]));
 }
 
-function keepPeers(text: string, isPeer: (name: string) => boolean): string {
+function renderManifest(text: string, name: string, isPeer: PeerTest): string {
   const manifest = toObject(JSON.parse(text));
-  const peers = Object.entries(toObject(manifest['peerDependencies'])).filter(([name]) => isPeer(name));
-  return `${JSON.stringify({ ...manifest, peerDependencies: Object.fromEntries(peers) }, null, 2)}\n`;
+  const peers = Object.entries(toObject(manifest['peerDependencies'])).filter(([peer]) => isPeer(peer));
+  return `${JSON.stringify({ ...manifest, name, peerDependencies: Object.fromEntries(peers) }, null, 2)}\n`;
 }
 
 /** Runs the scripts of the package's `prepack`. Returns the JSON of the files that they write. */

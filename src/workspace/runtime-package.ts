@@ -1,57 +1,51 @@
-// A project may have the runtime as a dependency. Commands treat it as a shared runtime that has every file already. They read
-// its sources from outboxify itself, so it need not be installed.
+// The Node runtime is a dependency of the project. Commands read its sources from outboxify itself, so it need not be installed.
 import path from 'node:path';
 import { shellWord } from '../core/invocation.js';
-import type { ServiceConfig } from '../core/config.js';
-import { readObject, toObject } from './json.js';
-import { foldersUp, joinPath } from './paths.js';
+import { packageRoot, runtimeSources, version } from './package.js';
 import { readRuntimeModule } from './runtime-modules.js';
-import type { Workspace } from './workspace.js';
-import { packageRoot, runtimeSources } from './package.js';
 
 export const packageName = '@outboxify/runtime';
 
-/** The `runtime` and `runtimeImport` of a service that uses the package. */
-export const packagePlace = { runtime: `node_modules/${packageName}/src`, runtimeImport: packageName } as const;
+/** Matches that name, and the one under which a service has the package to itself, such as `@outboxify/runtime-billing`. */
+export const ANY_PACKAGE_NAME = /@outboxify\/runtime(?:-[a-z\d-]+)?/;
+
+const SUBPATH = new RegExp(`^${ANY_PACKAGE_NAME.source}/(.+)`);
+
+/** The folder in which a workspace shows the package's modules. It is not on the disk. */
+export const packageSources = `node_modules/${packageName}/src`;
+
+/** Returns the name that `npm pack` gives this version's tarball. */
+export function tarballName(name = packageName): string {
+  return `${name.slice(1).replace('/', '-')}-${version()}.tgz`;
+}
 
 /** Returns the command that builds the package's tarball. */
 export function packCommand(): string {
   return `npm pack ${shellWord(path.join(packageRoot(), runtimeSources, '..'))}`;
 }
 
-export function usesPackage({ runtime }: Pick<ServiceConfig, 'runtime'>): boolean {
-  return runtime === packagePlace.runtime;
-}
-
-/** Returns the API level of the package that a service has installed, or else of the one that it asks for. Infinity without an older one. */
-export function readPackageLevel(
-  workspace: Pick<Workspace, 'read'>,
-  service: Pick<ServiceConfig, 'root' | 'runtime'>,
-): number {
-  if (!usesPackage(service)) return Infinity;
-  const read = (folder: string, file: string) => readObject(workspace, joinPath(folder, file));
-  const folders = foldersUp(service.root);
-  const version = [
-    ...folders.map((folder) => read(folder, `node_modules/${packageName}/package.json`)['version']),
-    ...folders.map((folder) => toObject(read(folder, 'package.json')['dependencies'])[packageName]),
-  ].find((each) => typeof each === 'string');
-  // Releases 0.4 to 0.11 have the levels 4 to 11.
-  return Number(/(?<![\d.])0\.([4-9]|1[01])\.\d/.exec(version ?? '')?.[1] ?? Infinity);
-}
-
 export function isPackageSource(file: string): boolean {
-  return file.startsWith(`${packagePlace.runtime}/`);
+  return file.startsWith(`${packageSources}/`);
+}
+
+/** Whether a file is one of the package's modules of these names. */
+export function isPackageModule(file: string, ...names: readonly string[]): boolean {
+  return names.some((name) => file === `${packageSources}/${name}.ts`);
 }
 
 /** Returns the text of one of the package's TypeScript files, or null if there is no such file. */
 export function readPackageSource(file: string): string | null {
-  const name = file.slice(packagePlace.runtime.length + 1);
+  const name = file.slice(packageSources.length + 1);
   return name.endsWith('.ts') ? readRuntimeModule(name) : null;
 }
 
-/** Returns the source that a specifier such as `@outboxify/runtime/scope` stands for, or null. */
+/** Returns the module that a specifier such as `@outboxify/runtime/scope` names, or null for another package. */
+export function findPackageModule(specifier: string): string | null {
+  return SUBPATH.exec(specifier)?.[1] ?? null;
+}
+
+/** Returns the source that such a specifier stands for, or null. */
 export function findPackageSource(specifier: string): string | null {
-  if (!specifier.startsWith(`${packageName}/`)) return null;
-  const name = `${specifier.slice(packageName.length + 1)}.ts`;
-  return readRuntimeModule(name) !== null ? `${packagePlace.runtime}/${name}` : null;
+  const module = findPackageModule(specifier);
+  return module !== null && readRuntimeModule(`${module}.ts`) !== null ? `${packageSources}/${module}.ts` : null;
 }

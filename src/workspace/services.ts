@@ -21,12 +21,10 @@ import {
   type Detected,
 } from './storage.js';
 import { filesIn, readingOnce, type Workspace } from './workspace.js';
-import { withoutRuntime, ownRuntime, withLayout } from './layout.js';
 import { listCopiedPaths, listDockerfiles } from './dockerfile.js';
 import { libraryOutboxes } from './library-outboxes.js';
 import { oncePerObject } from '../core/memo.js';
 import { outerFolders, phpOutboxFolder } from './php-sources.js';
-import { recordedRuntime } from './shared-runtimes.js';
 import { connectsToMongodb } from './typeorm-mongodb.js';
 
 /** The services of a project: as configured, else as detected. Never empty. */
@@ -68,12 +66,17 @@ export function completeServices(
     const found = describe(workspace, { root, name, manifest: manifestOf(manifests, root) }, service.orm);
     // A driver that was named after `init` tells the database that was left open then.
     const isTold = service.database === null && /^(?:pg|mysql2|mongodb)$/.test(service.orm ?? '');
-    const complete = { ...withoutRuntime(found), ...service, ...(isTold && { database: found.database }) };
-    return withLayout(
-      workspace,
-      isUnusedNodeFolder(workspace, complete) ? { ...complete, outbox: found.outbox } : complete,
-    );
+    const complete = { ...found, ...withoutRuntimeSettings(service), ...(isTold && { database: found.database }) };
+    return isUnusedNodeFolder(workspace, complete) ? { ...complete, outbox: found.outbox } : complete;
   });
+}
+
+function withoutRuntimeSettings({
+  runtime: _,
+  runtimeImport: __,
+  ...service
+}: PartialServiceConfig): PartialServiceConfig {
+  return service;
 }
 
 /** `init` of 0.1.0 wrote `src/outbox` for PHP too, and generated nothing there. It would make the namespace `App\outbox`. */
@@ -103,22 +106,6 @@ export function outboxFolders(workspace: Workspace, { services }: Config): reado
   return services.length > 0
     ? services.map(({ outbox }) => outbox)
     : findCandidates(workspace).map(({ root }) => outboxOf(workspace, root));
-}
-
-/** The outbox folders, and those in which a Node service's runtime may lie. */
-export function generatedFolders(workspace: Workspace, config: Config): readonly string[] {
-  const outboxes = outboxFolders(workspace, config);
-  const places =
-    config.services.length > 0
-      ? config.services
-      : outboxes.flatMap((outbox) => recordedRuntime(workspace, outbox) ?? []);
-  return [
-    ...new Set([
-      ...outboxes,
-      ...outboxes.map((outbox) => ownRuntime({ outbox })),
-      ...places.flatMap(({ runtime }) => runtime ?? []),
-    ]),
-  ];
 }
 
 /** An outbox folder in the root stays there, because earlier versions did not look at the entry point. */
@@ -346,7 +333,7 @@ function describe(
   const [variable] = variables.size === 1 ? variables : [];
   const database = detectDatabase(workspace, { root, orm }, dependencies).value;
   const outer = orm === 'doctrine' ? outerFolders(workspace, root) : [];
-  return withLayout(workspace, {
+  return {
     ...(outer.length === 0 ? {} : { [OUTER_FOLDERS]: outer }),
     name,
     root,
@@ -361,7 +348,7 @@ function describe(
         : { tool: orm, directory: detectMigrationDirectory(workspace, root).value ?? joinPath(source, 'migrations') },
     outbox: outboxOf(workspace, root),
     databaseUrlEnv: variable ?? findDatabaseVariable(workspace, root) ?? 'DATABASE_URL',
-  });
+  };
 }
 
 /** A package that names no ORM may get it from its `devDependencies`, if it is bundled, or from a package around it. */

@@ -35,22 +35,15 @@ const NOT_SERVED = /(?:^|[/.-])(?:migrat\w*|seed\w*|scripts?|vendor)(?:[/.-]|$)/
 
 export const findTenantSwitches = oncePerPair(
   (workspace: Workspace, service: ServiceConfig): readonly TenantSwitch[] => {
-    const { root, outbox, runtime = outbox, database } = service;
+    const { root, outbox, database } = service;
     if (database === 'mongodb' || database === 'sqlite') return [];
     return [...new Set([root, sharedPoolOf(workspace, service) ?? root])]
       .flatMap((folder) => filesIn(workspace, folder))
       .filter((file) => /\.(?:[cm]?[jt]s|php)$/.test(file) && !isOfTests(file) && !NOT_SERVED.test(file))
-      .filter((file) => !isInFolder(file, outbox) && !isInFolder(file, runtime))
-      .filter((file) => !isGeneratedSession(workspace, file))
+      .filter((file) => !isInFolder(file, outbox))
       .flatMap((file) => switchesIn(file, workspace.read(file) ?? ''));
   },
 );
-
-/** The runtime restores a search path itself. A library or a nested service may have a copy of it. */
-function isGeneratedSession(workspace: Workspace, file: string): boolean {
-  const sibling = file.replace(/(\/(?:pool|scope\/connection))\/session\./, '$1/shared-connection.');
-  return sibling !== file && workspace.read(sibling) !== null;
-}
 
 function switchesIn(file: string, text: string): readonly TenantSwitch[] {
   // Without a query or a pool in the file, these words are prose or a path on disk.

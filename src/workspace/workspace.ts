@@ -2,6 +2,7 @@ import type { SkippedFile } from '../core/report.js';
 import type { Cache } from './cache.js';
 import { isDeclaration } from './paths.js';
 import { findBundleAround } from './bundle.js';
+import { isPackageSource, readPackageSource } from './runtime-package.js';
 
 /** What lies beside a project that is a member of a workspace, or a part of a package: its code may be what the project runs. */
 export interface Surroundings {
@@ -129,7 +130,7 @@ export function memoryWorkspace(files: Readonly<Record<string, string>>, root = 
         .filter((file) => !isDeclaration(file) && findBundleAround(file) === null)
         .sort(),
     declarations: () => Object.keys(files).filter(isDeclaration).sort(),
-    read: (file) => files[file] ?? null,
+    read: (file) => (isPackageSource(file) ? readPackageSource(file) : (files[file] ?? null)),
     links: () => new Map(),
     surroundings: null,
     skipped: () => [],

@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace App\Outbox;
 
-use App\Outbox\Runtime\EventId;
+use Outboxify\Bundle\EventId;
 use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
 
 /** Identifies an event for the inbox. Only its id is sent, so no consumer needs this class. */

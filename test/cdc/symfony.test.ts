@@ -27,11 +27,7 @@ const delivered = () =>
 
 function allow(messages: readonly string[], ports: readonly string[]): void {
   mkdirSync(path.join(root, 'src/Outbox/Routes'), { recursive: true });
-  const { newFiles } = symfonyRuntimeChanges(
-    workspace(),
-    { root: '.', outbox: 'src/Outbox', runtime: 'src/Outbox/Runtime' },
-    { messages, ports },
-  );
+  const { newFiles } = symfonyRuntimeChanges(workspace(), { root: '.', outbox: 'src/Outbox' }, { messages, ports });
   for (const { file, content } of newFiles) writeFileSync(path.join(root, file), content);
 }
 
@@ -65,7 +61,7 @@ test.each([
 
 test('tells the limits, and counts a type as delivered only with its serializer and topic, and without a port', async () => {
   const routing = { 'App\\Order\\*': 'events' };
-  const serializer = 'App\\Outbox\\Runtime\\Messenger\\DebeziumSerializer';
+  const serializer = 'Outboxify\\Bundle\\Messenger\\DebeziumSerializer';
   configure(routing);
   expect((await connector('--write')).stdout).toMatch(/DebeziumSerializer\.php[^]*Set its 'serializer'[^]*DelayStamp/);
   expect((await connector('--write')).stdout).toContain('nothing to do');

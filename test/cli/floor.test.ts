@@ -3,7 +3,7 @@ import { readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { formatVersion, parseRange } from '../../src/core/version-range.js';
-import { admitTarball } from '../../src/set-up/sharing/tarball.js';
+import { admitTarball } from '../../src/set-up/package/tarball.js';
 import { findNodeVersions } from '../../src/workspace/node-version.js';
 import { detectServices } from '../../src/workspace/services.js';
 import { findVersion } from '../../src/workspace/versions.js';

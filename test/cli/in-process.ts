@@ -7,7 +7,6 @@ import { analysingOnce } from '../analyse-once.js';
 import { temporaryProject } from '../project.js';
 import '../no-fsync.js';
 import '../parse-once.js';
-import '../convert-once.js';
 
 /** `main`: the command line of the sources, for a test that mocks one of them. */
 type Options = Pick<RunOptions, 'cwd' | 'env'> & { readonly main?: typeof runCommandLine };

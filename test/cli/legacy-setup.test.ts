@@ -71,12 +71,6 @@ describe('an old Mongoose', () => {
     const { run } = open({ ...project('^5.13.0'), 'src/promises.ts': setUp });
     expect(codes((await run('scan')).findings[0].rewrite).includes('database-unsupported')).toBe(isRefused);
   });
-
-  test("gets the driver's types from the driver in version 6", async () => {
-    const { run, read } = open(project('^6.2.0'));
-    await run('migration outbox --write');
-    expect(read('src/outbox/runtime/store/shared/database.ts')).toContain("import type * as mongo from 'mongodb';");
-  });
 });
 
 describe('the type check', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { admitTarball, findUnmended } from '../../src/set-up/sharing/tarball.js';
+import { admitTarball, findUnmended } from '../../src/set-up/package/tarball.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { temporaryProject } from '../project.js';
 

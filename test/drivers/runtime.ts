@@ -1,12 +1,11 @@
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { OrmId, ServiceConfig } from '../../src/core/config.js';
 import { defaultTables } from '../../src/sql/tables.js';
-import { inLanguage } from '../../src/outbox-code/node/javascript/convert.js';
-import { importsOf, placeTemplate, placeWithImports } from '../../src/outbox-code/node/place.js';
-import { variantOf } from '../../src/outbox-code/node/variants.js';
+import { renderSettings } from '../../src/outbox-code/node/settings.js';
+import { builtRuntime } from '../../scripts/installed-runtime.mjs';
 import type * as Capture from '../../packages/runtime/src/core/capture/capture.js';
 import type * as Enlist from '../../packages/runtime/src/scope/enlist/enlist.js';
 import type * as Scope from '../../packages/runtime/src/scope/api.js';
@@ -16,7 +15,7 @@ import { linkPackages, type InstalledTool } from '../tools/link.js';
 import type { Engine } from './server.js';
 import { forgetRuntimes } from '../new-process.js';
 import { transpile } from '../transpile.js';
-import '../convert-once.js';
+import { onTestFinished } from 'vitest';
 
 export const repository = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -69,72 +68,44 @@ export function toCommonJs(text: string): string {
   return transpile(text, { compilerOptions });
 }
 
-function writeFiles(folder, files, style): void {
-  for (const { file, content } of files) {
-    const text = inLanguage([{ file, content }], style)[0]?.content ?? '';
-    mkdirSync(path.join(folder, file, '..'), { recursive: true });
-    writeFileSync(path.join(folder, file.replace(/\.ts$/, '.js')), text);
-  }
+/** Puts the package's build into a folder. Each module can be required from there by its name, and finds these settings. */
+export function writeRuntime(
+  folder: string,
+  stack: Pick<ServiceConfig, 'orm' | 'database'>,
+  style = {},
+  tables = defaultTables,
+) {
+  cpSync(builtRuntime, folder, { recursive: true, filter: (file) => !file.endsWith('.d.ts') });
+  const manifest = JSON.parse(readFileSync(path.join(builtRuntime, '../package.json'), 'utf8'));
+  writeFileSync(path.join(folder, 'package.json'), JSON.stringify({ name: manifest.name, version: manifest.version }));
+  const index = path.join(folder, 'index.js');
+  writeFileSync(index, readFileSync(index, 'utf8').replace("'../package.json'", "'./package.json'"));
+  const settings = renderSettings(stack as ServiceConfig, tables, { importExtension: '', quotes: 'single', ...style });
+  const local = settings.replace("'@outboxify/runtime'", "'./index.js'").replaceAll('@outboxify/runtime/', './');
+  writeFileSync(path.join(folder, 'runtime-settings.js'), toCommonJs(local));
+  appendFileSync(index, "require('./runtime-settings.js');\n");
 }
 
-/** Returns a folder with the runtime of a service that has only the explicit form. The caller removes it. */
+/** Returns a `require` for the modules of a new instance of the package, such as `./relay/rows.js`. */
+export function openRuntime(stack: Pick<ServiceConfig, 'orm' | 'database'>, style = {}, tables = defaultTables) {
+  const folder = createFolder();
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeRuntime(folder, stack, style, tables);
+  forgetRuntimes();
+  return createRequire(path.join(folder, 'package.json'));
+}
+
+/** Returns a folder with the runtime of a service. The caller removes it. */
 export function placeExplicitRuntime(orm: OrmId, database: Engine, { tool = undefined, ...versions } = {}): string {
   const folder = createFolder(tool);
-  const service = { orm, database, outbox: '.', databaseUrlEnv: 'DATABASE_URL' } as ServiceConfig;
-  const style = { ...versions, importExtension: '', quotes: 'single', language: 'cjs' } as const;
-  const names = [
-    'outbox-event',
-    'register-database',
-    'scope',
-    'capture',
-    'skip-duplicates',
-    'buses/call',
-    'recovery/start',
-    'recovery/resend/call',
-  ];
-  const files = placeWithImports(
-    { service, tables: defaultTables, style },
-    names.map((name) => `${name}.ts`),
-  );
-  writeFiles(folder, files, style);
+  writeRuntime(folder, { orm, database }, versions);
   return folder;
 }
 
-/** The files are those that a JavaScript service gets. */
-export function placeRuntime(
-  orm: OrmId,
-  database: Engine,
-  tool?: InstalledTool,
-  hasPostgresJs = false,
-  hasOldTypeorm = false,
-  hasRelay = false,
-): Runtime {
+/** Loads a new instance of the package. */
+export function placeRuntime(orm: OrmId, database: Engine, tool?: InstalledTool, hasPostgresJs = false): Runtime {
   const folder = createFolder(tool);
-  const service = { orm, database, outbox: '.', databaseUrlEnv: 'DATABASE_URL' } as ServiceConfig;
-  const style = { importExtension: '', quotes: 'single', language: 'cjs', hasPostgresJs, hasOldTypeorm } as const;
-  const names = [
-    'scope.ts',
-    'enlist.ts',
-    'capture.ts',
-    'with-inbox.ts',
-    'skip-duplicates.ts',
-    'harmless.ts',
-    'join.ts',
-    'outbox-event.ts',
-    'recovery/start.ts',
-  ];
-  const surroundings = { service, tables: defaultTables, style };
-  const variants = (hasRelay ? ['rows.ts', 'open-database.ts'] : []).map((name) =>
-    placeTemplate(surroundings, { template: `outbox/relay/${variantOf(name, service)}`, target: `relay/${name}` }),
-  );
-  if (hasRelay)
-    names.push(
-      'relay/relay.ts',
-      'relay/in-order.ts',
-      ...variants.flatMap(({ file, content }) => importsOf(file, content)),
-    );
-  const has = (name: string): boolean => variants.some(({ file }) => file === name);
-  writeFiles(folder, [...variants, ...placeWithImports({ ...surroundings, has }, names)], style);
+  writeRuntime(folder, { orm, database }, { hasPostgresJs });
   forgetRuntimes();
   const load = createRequire(path.join(folder, 'package.json'));
   return {

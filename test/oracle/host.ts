@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -9,6 +9,7 @@ import { compileFunction } from 'node:vm';
 import type { CapturedRoute } from '../../packages/runtime/src/message/delivery.js';
 import { CallPublisher } from '../../packages/runtime/src/brokers/call/publisher.js';
 import { generateClient } from '../drivers/prisma-client.js';
+import { builtRuntime } from '../../scripts/installed-runtime.mjs';
 import { forgetRuntimes } from '../new-process.js';
 import { createFolder, toCommonJs } from '../drivers/runtime.js';
 import type { Row, TestDatabase } from '../drivers/server.js';
@@ -196,7 +197,23 @@ export async function createHost(
     return { ...(loadModule({ ...base, 'src/plugin.ts': text }, 'src/plugin', shared)['plugin'] as object), toPeer };
   };
   const timeoutOf = (step: string): number => statementTimeoutsMs[step === slowStep ? 'slow' : 'other'];
+  /** Each host has its own instance of the runtime, which sees the globals above. */
+  const loadRuntime = (file: string): unknown => {
+    if (file.endsWith('.json')) return requirePackage(file);
+    const known = shared.get(file);
+    if (known !== undefined) return known.exports;
+    const module = { exports: {} as Exports };
+    shared.set(file, module);
+    const require = (specifier: string): unknown =>
+      specifier.startsWith('.') ? loadRuntime(path.join(file, '..', specifier)) : loadPackage(specifier);
+    const scope = { module, exports: module.exports, require, ...globals };
+    compileFunction(readFileSync(file, 'utf8'), Object.keys(scope), { filename: file })(...Object.values(scope));
+    return module.exports;
+  };
+  forgetRuntimes();
   const loadPackage = (name: string): unknown => {
+    if (name.startsWith('@outboxify/runtime'))
+      return loadRuntime(path.join(builtRuntime, `${name.split('/').slice(2).join('/') || 'index'}.js`));
     if (name.startsWith('@nestjs/')) return decorators;
     if (name === 'ioredis') return { Redis: redis.Redis };
     if (name === 'nodemailer') return { createTransport: () => ({ sendMail }) };
@@ -222,7 +239,6 @@ export async function createHost(
       specifier.startsWith('.')
         ? loadModule(files, path.posix.join(file, '..', specifier.replace(/\.js$/, '')), own)
         : loadPackage(specifier);
-    if (name.endsWith('/process-wide')) forgetRuntimes();
     const scope = { module, exports: module.exports, require, ...globals };
     const code = file.endsWith('.ts') ? toCommonJs(text) : text;
     // The runtime reads a handler's file to see whether a publish is in a `catch` or `finally`.
@@ -241,7 +257,9 @@ export async function createHost(
 
   const flushNotes = (): Promise<unknown> =>
     Promise.all(
-      [...shared.values()].map(({ exports }) => (exports['flushSendNotes'] as (() => unknown) | undefined)?.()),
+      [
+        ...new Set([...shared.values()].map(({ exports }) => exports['flushSendNotes'] as (() => unknown) | undefined)),
+      ].map((flush) => flush?.()),
     );
 
   if (setting.engine === 'postgresql')

@@ -6,10 +6,7 @@ import { analyse } from '../../src/analysis/analyse.js';
 import { planMigration } from '../../src/set-up/add-table/plan.js';
 import { planJoin } from '../../src/set-up/join/plan-join.js';
 import { findingsOfHandler, planInbox, planRewrite } from '../../src/rewrite/planner.js';
-import { codeStyleOf } from '../../src/outbox-code/node/code-style.js';
 import { planEntry } from '../../src/outbox-code/node/entry.js';
-import { renderJoinFiles } from '../../src/outbox-code/node/join.js';
-import { renderWithImports } from '../../src/outbox-code/node/place.js';
 import { tableExports } from '../../src/outbox-code/node/table-code.js';
 import type { Protection } from '../../src/core/outcome.js';
 import { defaultConfig } from '../../src/workspace/config.js';
@@ -139,8 +136,8 @@ export function withSetUp(legacy: Files, { syntax, engine, isJoined }: Setting, 
   const join = planJoin({ ...project, workspace: withCode }, service);
   if (typeof join === 'string') throw new Error(`The pool is not joined: ${join}`);
   for (const { file, after } of join.changes) files[file] = after ?? '';
-  for (const { file, content } of renderJoinFiles(withCode, { ...service, database: engine }, defaultConfig.tables))
-    files[file] = content;
+  const exported = planEntry(withCode, service, [{ stem: 'join', names: ['joinPool'] }]);
+  for (const { file, after } of exported) files[file] = after;
   return files;
 }
 
@@ -268,16 +265,10 @@ function choiceOf({ answerSeed, contentions }: Program, id: string, count: numbe
 }
 
 /** Puts each whole handler in a scope, without the tool. This tests the runtime on programs that the tool refuses. */
-export const byHand: Rewriter = ({ syntax, engine, isJavaScript, isJoined }, base) => {
-  const workspace = memoryWorkspace(base);
-  const service = { ...resolveServices(workspace, defaultConfig)[0], database: engine };
-  const style = codeStyleOf(workspace, service);
-  const names = ['enlist.ts', 'capture.ts', 'with-inbox.ts', 'buses/amqplib.ts', 'buses/kafkajs.ts'];
-  const files = renderWithImports({ service, tables: defaultConfig.tables, style }, names);
-  const runtime = Object.fromEntries(files.map(({ file, content }) => [file, content]));
-  return (program) => ({
+export const byHand: Rewriter =
+  ({ syntax, isJavaScript, isJoined }) =>
+  (program) => ({
     codemod: 'by-hand',
     answers: {},
-    changes: { ...runtime, ...render(program, { syntax, isJavaScript, isScoped: true, isJoined }) },
+    changes: render(program, { syntax, isJavaScript, isScoped: true, isJoined }),
   });
-};

@@ -318,21 +318,26 @@ const sources: Readonly<Record<string, readonly string[]>> = {
   '../size': ['sizeOf'],
   './events': ['events'],
   './items': ['early', 'earlyLater', 'itemPort', 'itemStore', 'saveItem', 'saveItemIn'],
-  '../outbox/runtime/scope': ['afterCommit', 'waitFor', 'withOutbox'],
-  '../outbox/runtime/with-inbox': ['withInbox'],
-  '../outbox/runtime/enlist': ['enlist'],
-  '../outbox/runtime/capture': ['capture', 'captureCall'],
-  '../outbox/runtime/legacy-send': ['noteSend'],
-  '../outbox/runtime/buses/amqplib': ['amqpBus'],
-  '../outbox/runtime/buses/kafkajs': ['kafkaBus'],
+  '@outboxify/runtime/scope': ['afterCommit', 'waitFor', 'withOutbox'],
+  '@outboxify/runtime/with-inbox': ['withInbox'],
+  '@outboxify/runtime/enlist': ['enlist'],
+  '@outboxify/runtime/capture': ['capture', 'captureCall'],
+  '@outboxify/runtime/legacy-send': ['noteSend'],
+  '@outboxify/runtime/buses/amqplib': ['amqpBus'],
+  '@outboxify/runtime/buses/kafkajs': ['kafkaBus'],
 };
+
+const SETTINGS = "import '../outbox/runtime-settings';\n";
 
 function importsOf(text: string, own: string): string {
   const isUsed = (name: string): boolean => new RegExp(`(?<![.'\\w]|readonly )${name}\\b(?!:)`).test(text);
   return Object.entries(sources)
     .map(([source, names]) => [source, names.filter(isUsed)] as const)
     .filter(([source, names]) => names.length > 0 && source !== `./${own}`)
-    .map(([source, names]) => `import { ${names.join(', ')} } from '${source}';`)
+    .map(
+      ([source, names]) =>
+        `${source.startsWith('@outboxify/') ? SETTINGS : ''}import { ${names.join(', ')} } from '${source}';`,
+    )
     .join('\n');
 }
 

@@ -5,7 +5,6 @@ import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { openContext } from '../../src/cli/context.js';
 import { renderRouteFile } from '../../src/outbox-code/node/route-file.js';
-import { renderSupportFiles } from '../../src/outbox-code/node/support-files.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { temporaryProject } from '../project.js';
 import { run, runOk } from '../command-line.js';
@@ -17,7 +16,6 @@ const database = await freshDatabase();
 
 const imports = {
   knex: 'knex',
-  '{ kafkaBus }': './outbox/runtime/buses/kafkajs.js',
   '{ capture }': './outbox/index.js',
   '{ enlist }': './outbox/index.js',
   '{ isFirstDelivery }': './outbox/index.js',
@@ -25,6 +23,7 @@ const imports = {
   '{ orderPlaced }': './outbox/routes/order-placed.js',
   '{ withOutbox }': './outbox/index.js',
   '{ store }': './outbox/index.js',
+  '{ kafkaBus }': '@outboxify/runtime/buses/kafkajs',
 };
 
 const main = `
@@ -77,13 +76,9 @@ describe.each(['module', 'commonjs'])('a service in JavaScript of the type %s', 
         transport: 'kafka',
         destinations: ['orders'],
       };
-      for (const { file, content } of [
-        renderRouteFile(workspace, service, route),
-        ...renderSupportFiles(workspace, service, config.tables, 'buses/kafkajs.ts'),
-      ]) {
-        mkdirSync(path.dirname(path.join(root, file)), { recursive: true });
-        writeFileSync(path.join(root, file), content);
-      }
+      const { file, content } = renderRouteFile(workspace, service, route);
+      mkdirSync(path.dirname(path.join(root, file)), { recursive: true });
+      writeFileSync(path.join(root, file), content);
       editFile(root, 'src/outbox/routes.js', (text) =>
         text.replace('= {}', "= { 'order.paid': { transport: 'kafka', topic: 'payments' } }"),
       );

@@ -109,8 +109,12 @@ describe('outboxLanguage', () => {
     ['type: module', { 'package.json': '{ "type": "module" }', 'src/a.js': imported }, 'esm'],
     ['imports that Babel compiles', { 'package.json': '{}', 'src/a.js': imported }, 'esm'],
     ['.mjs files without type: module', { 'package.json': '{}', 'src/a.mjs': imported }, 'cjs'],
-    ['generated JavaScript beside TypeScript', { 'src/outbox/rows.js': required, 'a.ts': '', 'b.ts': '' }, 'cjs'],
-    ['generated TypeScript beside JavaScript', { 'src/outbox/rows.ts': '', 'a.js': '', 'b.js': '' }, 'ts'],
+    [
+      'generated JavaScript beside TypeScript',
+      { 'src/outbox/runtime-settings.js': required, 'a.ts': '', 'b.ts': '' },
+      'cjs',
+    ],
+    ['generated TypeScript beside JavaScript', { 'src/outbox/runtime-settings.ts': '', 'a.js': '', 'b.js': '' }, 'ts'],
   ])('follows %s', (_, files, expected) => {
     expect(outboxLanguage(memoryWorkspace(files), { root: '.', outbox: 'src/outbox' })).toBe(expected);
   });

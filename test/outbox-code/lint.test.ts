@@ -8,7 +8,7 @@ import { inLanguage } from '../../src/outbox-code/node/javascript/convert.js';
 import { relayParts } from '../../src/outbox-code/node/relay-parts.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { repetitions, withoutRerun } from '../repetitions.js';
-import { renderApart } from './render-apart.js';
+import { renderService } from './render.js';
 import { shippedNames } from './shipped.js';
 
 const templates = shippedNames.map((file) => ({ file, content: readTemplate(`outbox/${file}`) }));
@@ -19,7 +19,7 @@ it.each([...withoutRerun('ts'), ...repetitions('cjs', 'esm')] as const)(
   (language) => {
     const style = { language, importExtension: '.js', quotes: 'single' } as const;
     const whole = templates.filter(({ file }) => language === 'ts' || !file.endsWith('.module.ts'));
-    const files = [...inLanguage(whole, style), ...renderApart({}, { style, parts: relayParts, leaders: ['etcd'] })];
+    const files = [...inLanguage(whole, style), ...renderService({}, { style, parts: relayParts, leaders: ['etcd'] })];
     const config = [
       js.configs.recommended,
       // These forbid `require`.
@@ -36,13 +36,10 @@ it.each([...withoutRerun('ts'), ...repetitions('cjs', 'esm')] as const)(
   },
 );
 
-it("turns ESLint off in the runtime and in the flat layout, but not in the team's files", () => {
-  const files = [
-    ...renderApart({ orm: 'prisma' }, { parts: relayParts }).map(({ file }) => file),
-    'source/outbox/routes/run.ts',
-  ];
-  const optedOut = (present: Record<string, string>): string[] =>
-    files.filter((file) => withLintHeader(memoryWorkspace({ 'eslint.config.js': '', ...present }), file, '') !== '');
-  expect(optedOut({})).toEqual(files.filter((file) => file.includes('/runtime/')));
-  expect(optedOut({ 'source/outbox/.generated.json': '{}', 'source/outbox/rows.ts': '' })).toEqual(files);
+it("turns ESLint off in the files of a shared pool and of a library, but not in the team's files", () => {
+  const ours = ['source/outbox/runtime/join-shared.ts', 'lib/outbox/capture.ts', 'lib/outbox-scope/buses/bullmq.js'];
+  const theirs = renderService({ orm: 'prisma' }, { parts: relayParts }).map(({ file }) => file);
+  const workspace = memoryWorkspace({ 'eslint.config.js': '' });
+  const files = [...ours, ...theirs, 'source/outbox/routes/join.ts'];
+  expect(files.filter((file) => withLintHeader(workspace, file, '') !== '')).toEqual(ours);
 });

@@ -43,10 +43,8 @@ describe('placing templates', () => {
     const files = renderAll(defaultCodeStyle, ['nest', 'amqp']).map(({ file }) => file);
     expect(files).toEqual(
       expect.arrayContaining([
-        'source/outbox/store.ts',
-        'source/outbox/integration-event.ts',
+        'source/outbox/runtime-settings.ts',
         'source/outbox/routes.ts',
-        'source/outbox/inbox.ts',
         'source/outbox/relay/main.ts',
         'source/outbox/relay/publishers.ts',
       ]),
@@ -82,10 +80,7 @@ describe('placing templates', () => {
 
   it('takes over the quotes, where no escape is needed', () => {
     const files = renderAll({ importExtension: '', quotes: 'double' }, ['nest']);
-    expect(textOf(files, 'source/outbox/database.ts')).toContain(
-      'import type { DataSource, EntityManager, QueryRunner } from "typeorm";',
-    );
-    expect(textOf(files, 'source/outbox/rows.ts')).toContain(`new SqlNames('"')`);
+    expect(textOf(files, 'source/outbox/relay/find-database.ts')).toContain('import { DataSource } from "typeorm";');
     expect(
       files.flatMap(({ content }) => stringsOf(content)).filter((text) => text.startsWith("'") && !text.includes('"')),
     ).toEqual([]);
@@ -99,15 +94,14 @@ describe('placing templates', () => {
     } as const;
     const main = textOf(renderRelayFiles(service, defaultTables, plan), 'source/outbox/relay/main.ts');
     expect(main).toContain('import { LedgerModule } from "../../ledger/root.module.js";');
-    expect(main).toContain('NestProviders.scan(LedgerModule)');
+    expect(main).toContain('runRelay(LedgerModule,');
   });
 
   it('leaves the client of RabbitMQ out where no route needs it', () => {
-    const all = renderAll(defaultCodeStyle, ['nest']);
-    expect(all.some(({ content }) => content.includes('amqplib'))).toBe(false);
-    expect(renderAll(defaultCodeStyle, ['amqp']).some(({ content }) => content.includes('@nestjs/microservices'))).toBe(
-      false,
-    );
+    const publishersOf = (transport) =>
+      textOf(renderAll(defaultCodeStyle, [transport]), 'source/outbox/relay/publishers.ts');
+    expect(publishersOf('nest').match(/[\w-]+-publisher/g)).toEqual(['nest-publisher']);
+    expect(publishersOf('amqp').match(/[\w-]+-publisher/g)).toEqual(['amqp-publisher']);
   });
 });
 
@@ -222,7 +216,6 @@ describe('deployment units', () => {
       ...['sh', 'service', 'timer', 'supervisord.conf', 'yaml'].map(
         (end) => `services/billing/deploy/outbox-purge.${end}`,
       ),
-      'services/billing/src/outbox/README.md',
     ]);
     for (const { content } of files) {
       expect(content).not.toContain('example-service');

@@ -3,7 +3,6 @@ import { chooseTransports } from '../../src/set-up/relay/transports.js';
 import { defaultCodeStyle } from '../../src/outbox-code/node/code-style.js';
 import { readTemplate } from '../../src/outbox-code/common/files.js';
 import { chooseLeaders, leaders, leadersIn } from '../../src/outbox-code/common/leaders.js';
-import { keepLeaders } from '../../src/outbox-code/older-layouts/flat-leaders.js';
 import { withPublishers } from '../../src/outbox-code/node/own-publishers.js';
 import {
   onlyPublishers,
@@ -14,11 +13,11 @@ import {
 } from '../../src/outbox-code/node/publishers.js';
 import { renderAll } from './render.js';
 
-const routes = readTemplate('older-layouts/routes.ts');
+const routes = readTemplate('outbox/route-types.ts');
 const all = readTemplate('outbox/relay/publishers.ts');
 
 describe('the publishers of a relay', () => {
-  it('are in the template, each with its class, and serve a transport that routes.ts has', () => {
+  it('are in the template, each with its class, and serve a transport that a route can have', () => {
     expect(publishersIn(all)).toEqual(relayTransports);
     for (const { className, file } of Object.values(publishers))
       expect(readTemplate(`outbox/relay/${file}`)).toMatch(
@@ -32,41 +31,31 @@ describe('the publishers of a relay', () => {
 
   it('bring what reads their settings, where they have any', () => {
     const hasIt = (transport: RelayTransport): boolean =>
-      renderAll(defaultCodeStyle, [transport]).some(({ file }) => file.endsWith('/relay/setting.ts'));
+      renderAll(defaultCodeStyle, [transport]).some(({ content }) => content.includes('/relay/setting'));
     expect([hasIt('kafkajs'), hasIt('nest')]).toEqual([true, false]);
     expect(onlyPublishers(all, ['kafkajs'])).toContain("import { setting } from './setting.js';");
     expect(onlyPublishers(all, ['nest'])).not.toContain('setting');
   });
 
-  it.each(relayTransports)('come with their own client alone: %s', (transport) => {
-    const files = renderAll(defaultCodeStyle, [transport]);
-    const clients = new Set(
-      files.flatMap(({ content }) => [...content.matchAll(/from '([^.'][^']*)'/g)].map(([, name]) => name)),
+  it.each(relayTransports)('are imported alone, so that no other client is loaded: %s', (transport) => {
+    const imported = renderAll(defaultCodeStyle, [transport]).flatMap(
+      ({ content }) => content.match(/[\w-]+-publisher/g) ?? [],
     );
-    const own: readonly string[] = publishers[transport].packages;
-    const others = relayTransports
-      .flatMap((other) => publishers[other].packages)
-      .filter((name) => !own.includes(name) && name !== '@nestjs/microservices');
-    expect(others.filter((name) => clients.has(name))).toEqual([]);
-    expect(files.filter(({ file }) => /(?<!base)-publisher\.ts$/.test(file))).toHaveLength(1);
+    expect(imported).toEqual([publishers[transport].file.replace('.ts', '')]);
   });
 });
 
 describe('the servers by which relays agree on who leads', () => {
-  const template = readTemplate('older-layouts/relay/leader.ts');
-
-  it('are in the template, each with its class', () => {
-    expect(leadersIn(template)).toEqual(Object.keys(leaders));
+  it('are in the relay, each with its class', () => {
+    const files = renderAll(defaultCodeStyle, ['amqp'], undefined, Object.keys(leaders));
+    expect(leadersIn(files.find(({ file }) => file.endsWith('/parts.ts')).content)).toEqual(Object.keys(leaders));
     for (const { className, file } of Object.values(leaders))
       expect(readTemplate(`outbox/relay/${file}`)).toContain(`export class ${className} implements Lead`);
   });
 
   it('are none, and bring no client, unless one is asked for', () => {
-    expect(keepLeaders(template, [])).toMatch(/= \[\];\n$/);
     const files = renderAll(defaultCodeStyle, ['amqp']);
-    expect(
-      files.filter(({ file, content }) => /-lead\.ts$/.test(file) || /from '(?:ioredis|redis|etcd3)'/.test(content)),
-    ).toEqual([]);
+    expect(files.filter(({ content }) => /-lead'|from '(?:ioredis|redis|etcd3)'/.test(content))).toEqual([]);
   });
 
   it.each([

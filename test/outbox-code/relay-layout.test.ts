@@ -1,45 +1,36 @@
 import { describe, expect, it } from 'vitest';
-import { importsOf } from '../../src/outbox-code/node/place.js';
+import { findSpecifiers } from '../../src/core/import-specifiers.js';
 import { relayTransports } from '../../src/outbox-code/node/publishers.js';
 import { relayParts } from '../../src/outbox-code/node/relay-parts.js';
-import { renderApart } from './render-apart.js';
+import { isNamedModule } from '../../src/workspace/runtime-modules.js';
+import { findPackageModule } from '../../src/workspace/runtime-package.js';
+import { renderService } from './render.js';
 
 describe.each([
   ['typeorm', 'postgresql'],
   ['prisma', 'mysql'],
+  ['kysely', 'mysql'],
+  ['sequelize', 'postgresql'],
   ['mongoose', 'mongodb'],
 ] as const)('a relay for %s on %s', (orm, database) => {
-  const shared = { orm, database, runtime: 'shared' };
-  const small = renderApart({ ...shared, name: 'small', outbox: 'small/outbox' }, { transports: ['kafkajs'] });
-  const full = (name: string) =>
-    renderApart(
-      { ...shared, name, outbox: `${name}/outbox`, databaseUrlEnv: `${name}_URL` },
-      {
-        transports: relayTransports,
-        parts: relayParts,
-        leaders: ['redis', 'etcd'],
-        appModule: { file: `${name}/app.ts`, name },
-        variables: { AMQP_URL: name },
-      },
-    );
-  const runtime = [...small, ...full('one'), ...full('other')].filter(({ file }) => file.startsWith('shared/'));
-  const texts = new Map(runtime.map(({ file, content }) => [file, content]));
-
-  it('has the same runtime for services that differ in name, transports and parts', () => {
-    expect(runtime.filter(({ file, content }) => texts.get(file) !== content).map(({ file }) => file)).toEqual([]);
-  });
-
-  it('has a runtime that imports no file outside itself', () => {
-    expect(runtime.flatMap(({ file, content }) => importsOf(file, content)).filter((file) => !texts.has(file))).toEqual(
-      [],
-    );
-  });
+  it.each([null, { file: 'source/app.ts', name: 'App' }])(
+    'imports only what the package exports, in %j',
+    (appModule) => {
+      const plan = { transports: relayTransports, parts: relayParts, leaders: ['redis', 'etcd'], appModule };
+      const modules = renderService({ orm, database }, plan)
+        .filter(({ file }) => !file.endsWith('runtime-settings.ts'))
+        .flatMap(({ content }) => findSpecifiers(content))
+        .flatMap((specifier) => findPackageModule(specifier) ?? []);
+      expect(modules.length).toBeGreaterThan(20);
+      expect(modules.filter((name) => !isNamedModule(name))).toEqual([]);
+    },
+  );
 
   it('leaves the team at most 85 lines, and no optional code', () => {
-    const own = small.filter(({ file }) => !texts.has(file));
+    const own = renderService({ orm, database }, { transports: ['kafkajs'] }).filter(({ file }) =>
+      /\/relay\//.test(file),
+    );
     expect(own.flatMap(({ content }) => content.split('\n')).length).toBeLessThanOrEqual(85);
-    expect(
-      small.filter(({ content }) => /function (?:leadByRow|headsOf|listen|watchOutbox|isDropped)\b/.test(content)),
-    ).toEqual([]);
+    expect(own.filter(({ content }) => /leadByRow|ordering }|listen|lowPriority/.test(content))).toEqual([]);
   });
 });

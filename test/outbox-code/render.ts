@@ -1,15 +1,13 @@
 import type { ServiceConfig } from '../../src/core/config.js';
 import type { NewFile } from '../../src/core/outcome.js';
 import { defaultTables } from '../../src/sql/tables.js';
-import { readTemplate } from '../../src/outbox-code/common/files.js';
-import type { CodeStyle } from '../../src/outbox-code/node/code-style.js';
-import type { RelayLeader } from '../../src/outbox-code/common/leaders.js';
-import { adapt, placeWithImports, renderInboxFiles, renderOutboxFiles } from '../../src/outbox-code/node/place.js';
-import { renderRelayFiles } from '../../src/outbox-code/node/relay-files.js';
-import { publishers, type RelayTransport } from '../../src/outbox-code/node/publishers.js';
-import { withRouteTypes } from '../../src/outbox-code/older-layouts/route-types.js';
-import { renderTests } from '../../src/set-up/update/older-layouts/flat-tests.js';
-import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { defaultCodeStyle, type CodeStyle } from '../../src/outbox-code/node/code-style.js';
+import { inLanguage } from '../../src/outbox-code/node/javascript/convert.js';
+import { inLayout } from '../../src/outbox-code/node/layout.js';
+import { adapt, renderWithImports } from '../../src/outbox-code/node/place.js';
+import { renderRelayFiles, type RelayPlan } from '../../src/outbox-code/node/relay-files.js';
+import type { RelayTransport } from '../../src/outbox-code/node/publishers.js';
+import { relayParts } from '../../src/outbox-code/node/relay-parts.js';
 
 export const service: ServiceConfig = {
   name: 'ledger',
@@ -22,75 +20,55 @@ export const service: ServiceConfig = {
   databaseUrlEnv: 'DATABASE_URL',
 };
 
-/** Everything that a service can get, as it is placed. */
+/** What a service gets that stores its events by hand. */
+const ENTRY = `export { inTransaction } from './database.js';
+export { isFirstDelivery } from './inbox.js';
+export { integrationEvent } from './integration-event.js';
+export { withOutbox } from './scope.js';
+export { store, storeAll } from './store.js';
+`;
+
+/** The settings, an entry, `routes.ts` and a relay. */
+export function renderService(
+  own: Partial<ServiceConfig>,
+  {
+    style = defaultCodeStyle,
+    tables = defaultTables,
+    ...plan
+  }: Partial<RelayPlan> & { tables?: typeof defaultTables } = {},
+): NewFile[] {
+  const target = { ...service, ...own };
+  const entry = { file: `${target.outbox}/index.ts`, content: adapt(ENTRY, style) };
+  return [
+    ...renderWithImports({ service: target, tables, style }, ['routes.ts']),
+    ...inLayout(target, inLanguage([entry], style), style),
+    ...renderRelayFiles(target, tables, { style, transports: ['http'], appModule: null, ...plan }),
+  ];
+}
+
+/** A Nest service on TypeORM, with every part of the relay. */
 export function renderAll(
   style: CodeStyle,
   transports: readonly RelayTransport[],
   tables = defaultTables,
-  leaders: readonly RelayLeader[] = [],
-): NewFile[] {
-  const plan = { style, transports, leaders, appModule: { file: 'source/ledger.module.ts', name: 'LedgerModule' } };
-  const files = [
-    ...withRoutes(renderOutboxFiles(service, tables, style), style, transports),
-    ...renderInboxFiles(service, tables, style),
-    ...renderRelayFiles(service, tables, plan),
-  ];
-  // Outbox and inbox share some.
-  return [...new Map(files.map((file) => [file.file, file])).values()];
+  leaders = [],
+) {
+  const appModule = { file: 'source/ledger.module.ts', name: 'LedgerModule' };
+  return renderService({}, { style, transports, tables, leaders, parts: relayParts, appModule });
 }
 
-/** With the types of the routes that these transports have. */
-function withRoutes(
-  files: readonly NewFile[],
-  style: CodeStyle,
-  transports: readonly RelayTransport[],
-): readonly NewFile[] {
-  return files.map(({ file, content }) => ({
-    file,
-    content: file.endsWith('/routes.ts')
-      ? withRouteTypes(
-          content,
-          transports.map((name) => publishers[name].transport),
-          adapt(readTemplate('older-layouts/routes.ts'), style),
-        )
-      : content,
-  }));
-}
-
-/** Outbox, inbox and a relay of its own, for a service that is no application of Nest. */
+/** A service that is no application of Nest, with every part that its relay can have. */
 export function renderStandalone(
   stack: Pick<ServiceConfig, 'orm' | 'database'>,
   style: CodeStyle,
   transports: readonly RelayTransport[] = ['amqp'],
 ): NewFile[] {
-  const own = { ...service, ...stack };
-  const files = [
-    ...withRoutes(renderOutboxFiles(own, defaultTables, style), style, transports),
-    ...renderInboxFiles(own, defaultTables, style),
-    ...renderRelayFiles(own, defaultTables, { style, transports, appModule: null }),
-  ];
-  return [...new Map(files.map((file) => [file.file, file])).values()];
+  const parts = relayParts.filter((part) => part !== 'wake-up' || !/^m(?:ysql|ariadb)$/.test(stack.database ?? ''));
+  return renderService(stack, { style, transports, parts });
 }
 
-/** `joinPool`, the scopes of outbox and inbox, the explicit form, and all that they import. */
-export function renderJoin(stack: Pick<ServiceConfig, 'orm' | 'database'>, style: CodeStyle): NewFile[] {
+/** The files of a pool that several packages share. */
+export function renderSharedPool(stack: Pick<ServiceConfig, 'orm' | 'database'>, style: CodeStyle): NewFile[] {
   const target = { service: { ...service, ...stack }, tables: defaultTables, style };
-  const explicit = ['outbox-event.ts', 'register-database.ts', 'join-registered.ts'];
-  return placeWithImports(target, [
-    'join.ts',
-    'join-shared.ts',
-    'register-shared.ts',
-    'enlist.ts',
-    'capture.ts',
-    'with-inbox.ts',
-    ...explicit,
-  ]);
-}
-
-/** The tests of outbox and inbox that a service with Vitest gets. */
-export function renderTestsOf(stack: Pick<ServiceConfig, 'orm' | 'database'>, style: CodeStyle): NewFile[] {
-  const workspace = memoryWorkspace({ 'package.json': JSON.stringify({ devDependencies: { vitest: '^4.0.0' } }) });
-  return (['outbox', 'inbox'] as const).flatMap((role) =>
-    renderTests(workspace, { ...service, ...stack }, { role, tables: defaultTables, style }),
-  );
+  return renderWithImports(target, ['join-shared.ts', 'register-shared.ts']);
 }

@@ -1,11 +1,8 @@
 import { globSync } from 'tinyglobby';
 import { toModuleName } from '../../src/workspace/runtime-modules.js';
 
-/** The names of all TypeScript files that a Node service can get. */
+/** The names of all templates that a Node service or a library can get. */
 export const shippedNames = [
-  ...new Set(
-    ['packages/runtime/src', 'templates/outbox', 'templates/older-layouts'].flatMap((cwd) =>
-      globSync('**/*.ts', { cwd }).map(toModuleName),
-    ),
-  ),
+  ...globSync('**/*.ts', { cwd: 'templates/outbox' }),
+  ...globSync('orms/*/open-*for-relay.ts', { cwd: 'packages/runtime/src' }).map(toModuleName),
 ];

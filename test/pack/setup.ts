@@ -2,6 +2,7 @@ import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { TestProject } from 'vitest/node';
+import { installInRepository } from '../../scripts/installed-runtime.mjs';
 
 declare module 'vitest' {
   export interface ProvidedContext {
@@ -10,7 +11,8 @@ declare module 'vitest' {
   }
 }
 
-export default function setup(project: TestProject): () => void {
+export default async function setup(project: TestProject): Promise<() => void> {
+  await installInRepository();
   const folder = mkdtempSync(path.join(tmpdir(), 'outboxify-installed-'));
   // Some tests run the tool as another user.
   chmodSync(folder, 0o755);

@@ -7,7 +7,6 @@ failOnDeprecations();
 // A file with a process of its own does not need the compilers that these load.
 if (sharesWorker(expect.getState().testPath ?? '')) {
   await import('../fresh-modules.js');
-  await import('../convert-once.js');
   await import('../no-fsync.js');
   await import('../parse-once.js');
 }

@@ -16,7 +16,6 @@ import { analysingOnce } from '../analyse-once.js';
 import { readTree, root } from '../codemods/harness.js';
 import { temporaryProject } from '../project.js';
 import type { RewriteWishes } from '../../src/rewrite/engine/context.js';
-import { withSymfonyCopy } from '../../src/workspace/layout.js';
 import { toFirstOptions } from '../../src/set-up/bundle/options.js';
 import { planConfiguration } from '../../src/set-up/bundle/install.js';
 import { usualWiring } from '../../src/outbox-code/symfony/wiring.js';
@@ -49,19 +48,13 @@ export function shopFiles(services: readonly string[] | 'all'): Record<string, s
 export class Shop {
   private place: Map<string, string> | string;
 
-  constructor(
-    files: Readonly<Record<string, string>>,
-    roles: readonly ('outbox' | 'inbox')[] = ['outbox', 'inbox'],
-    layout: 'bundle' | 'split' | 'flat' = 'bundle',
-  ) {
+  constructor(files: Readonly<Record<string, string>>, roles: readonly ('outbox' | 'inbox')[] = ['outbox', 'inbox']) {
     this.place = 'outboxify.json' in files ? temporaryProject(files) : new Map(Object.entries(files));
     const { workspace, config } = this.open();
-    const generated = resolveServices(workspace, config).flatMap((found) => {
-      const { runtime: _, ...flat } = found;
-      const service = { flat, split: withSymfonyCopy(found), bundle: found }[layout];
+    const generated = resolveServices(workspace, config).flatMap((service) => {
       const target = { workspace, service, tables: config.tables };
       const code = roles.flatMap((role) => renderSymfonyFiles(target, role));
-      if (layout !== 'bundle' || roles.length === 0) return code;
+      if (roles.length === 0) return code;
       const options = Object.assign(
         {},
         ...roles.map((role) => toFirstOptions(target, role, { stated: {}, hasTable: false })),

@@ -39,7 +39,7 @@ ${code}
 `;
 }
 
-export function open({ body, signature, members = '', files }: Rule, to: Target, layout?: 'split'): Shop {
+export function open({ body, signature, members = '', files }: Rule, to: Target): Shop {
   const head = signature ?? (to === 'inbox' ? '__invoke(OrderPlaced $event): void' : 'run(Order $order, array $rows)');
   const subject = php(`${to === 'inbox' ? "#[AsMessageHandler(bus: 'event.bus')]" : ''}
 class Subject
@@ -59,7 +59,7 @@ class Subject
     }
     ${members}
 }`);
-  return new Shop({ ...shopFiles([]), 'src/Service/Subject.php': subject, ...files }, undefined, layout);
+  return new Shop({ ...shopFiles([]), 'src/Service/Subject.php': subject, ...files });
 }
 
 export function outcomeOf({ reasons, questions = [] }: Prepared): string {

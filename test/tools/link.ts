@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { installRuntime } from '../../scripts/installed-runtime.mjs';
 
 const folder = path.dirname(fileURLToPath(import.meta.url));
 
@@ -28,5 +29,6 @@ export function linkPackages(
     mkdirSync(path.dirname(link), { recursive: true });
     symlinkSync(find(name), link, 'junction');
   }
+  installRuntime(root);
   return find;
 }

@@ -1,4 +1,4 @@
-// The package's entry. A copy of the runtime has none, because it holds only the variants that its project uses.
+// The package's entry.
 import type { RuntimeSettings } from './common/settings.js';
 
 /** A data layer, a dialect, or a library for metrics or traces. It loads its own variants of the runtime's modules. */
@@ -27,9 +27,12 @@ export interface Configuration extends Omit<RuntimeSettings, 'name'> {
 export interface DataLayers {}
 
 // eslint-disable-next-line @typescript-eslint/no-require-imports
-const { version } = require('../package.json') as { readonly version: string };
-/** All instances of the package in a process share their state, so their settings are compared through a global. */
-const firstSettings = Symbol.for('outboxify.settings.v1');
+const manifest = require('../package.json') as { readonly name: string; readonly version: string };
+const { version } = manifest;
+/** A service that has the package under its own name shares no settings and no state with the others. */
+export const instanceName = manifest.name.replace('@outboxify/runtime', 'package');
+/** All instances of one name in a process share their state, so their settings are compared through a global. */
+const firstSettings = Symbol.for(`outboxify.settings.v1${instanceName.slice('package'.length)}`);
 let current: Configuration | undefined;
 
 /** Call this before any other module of the package is loaded. A further call must give the same settings. */
@@ -52,6 +55,8 @@ export function configure(given: Configuration): void {
   Reflect.set(globalThis, firstSettings, first);
   // Services in one process may be updated one by one.
   current = { ...given, insertsAtCommit: insertsAtCommit && current?.insertsAtCommit !== false };
+  // eslint-disable-next-line @typescript-eslint/no-require-imports
+  require('./lent.js');
 }
 
 /** Returns what `configure` was given. */
@@ -67,5 +72,5 @@ export function loadVariant(name: string, fallback?: () => unknown): unknown {
 }
 
 function fail(problem: string): never {
-  throw new Error(`@outboxify/runtime: ${problem}`);
+  throw new Error(`${manifest.name}: ${problem}`);
 }

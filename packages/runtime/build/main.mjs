@@ -5,7 +5,7 @@ import { posix as path } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Project, ts } from 'ts-morph';
 import { kindOf, listAdapters } from './adapters.mjs';
-import { entryPoints, movedExports, sources, variantsByModule } from './modules.mjs';
+import { entryPoints, sources, variantsByModule } from './modules.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 
@@ -30,6 +30,9 @@ const project = new Project({
     isolatedModules: true,
   },
 });
+
+/** It imports Nest, so a bundler must not see `lent.js` load it. In a bundle, it is lent once the service has loaded it. */
+const LATE_BUS = 'buses/nest';
 
 /** A type that an old compiler, @types/node or peer does not have is then `any`, and no error. */
 const unchecked = '// @ts-nocheck\n';
@@ -64,20 +67,28 @@ function locateExports(module) {
 
 /** @type {(module: string) => void} Writes a module under its name. What is not public is marked as deprecated. */
 function writeForwarder(module) {
-  const hasSource = module in sources;
-  const moved = Object.entries(movedExports[module] ?? {}).flatMap(([stem, list]) => list.map((name) => [name, stem]));
-  const movedValues = moved.filter(([name]) => !name.startsWith('type '));
-  write(
-    `${module}.js`,
-    ...(hasSource ? [`module.exports = require(${specifier(module, sources[module])});`] : []),
-    ...movedValues.map(([name, stem]) => `module.exports.${name} = require(${specifier(module, stem)}).${name};`),
-  );
-  const own = hasSource ? [...locateExports(module).keys()].map((name) => [name, sources[module]]) : [];
-  const declarations = [...own, ...moved].map(([name, stem]) => {
+  const source = specifier(module, sources[module]);
+  const lent = module === LATE_BUS ? [`require('../lend.js').lend({ nestBus: () => module.exports });`] : [];
+  write(`${module}.js`, `module.exports = require(${source});`, ...lent);
+  const declarations = [...locateExports(module).keys()].map((name) => {
     const warning = entryPoints[module]?.includes(name) ? '' : '/** @deprecated Not part of the public API. */ ';
-    return `export { ${warning}${name.replace('type ', '')} } from ${specifier(module, stem)};`;
+    return `export { ${warning}${name} } from ${source};`;
   });
-  write(`${module}.d.ts`, ...declarations, hasSource ? `export * from ${specifier(module, sources[module])};` : '');
+  write(`${module}.d.ts`, ...declarations);
+}
+
+/** Writes the table of what shared libraries get from the package. Each module is loaded on its first use. */
+function writeLent() {
+  const modules = Object.keys(entryPoints).filter((name) => name.startsWith('buses/') && name !== LATE_BUS);
+  const homes = modules.flatMap((module) => entryPoints[module].map((name) => [name, module]));
+  homes.push(['recoverWith', 'recover-with'], ['noteSend', 'legacy-send'], ['log', 'logger']);
+  write(
+    'lent.js',
+    "require('./lend.js').lend({",
+    ...homes.map(([name, module]) => `  ${name}: () => require('./${module}.js'),`),
+    `  nestBus: () => { try { return module.require('./${LATE_BUS}.js'); } catch (error) { return undefined; } },`,
+    '});',
+  );
 }
 
 /** @type {(module: string, source?: string) => void} Writes the file that loads the configured variant of `source`. */
@@ -130,7 +141,8 @@ function writeAdapter({ kind, name, path: stem, modules }) {
 }
 
 for (const stem of stems) project.createSourceFile(`/${stem}.ts`, readSource(stem));
-project.createSourceFile('/index.ts', readFileSync('build/index.ts', 'utf8'));
+for (const file of ['index.ts', 'lend.ts', 'prepack.ts'])
+  project.createSourceFile(`/${file}`, readFileSync(`build/${file}`, 'utf8'));
 // Drizzle declares `SQL` once for CommonJS and once for ES modules, and neither is assignable to the other.
 project
   .getSourceFileOrThrow('/orms/drizzle/database.ts')
@@ -145,13 +157,13 @@ rmSync('dist', { recursive: true, force: true });
 for (const { filePath, text } of output.getFiles()) write(filePath, text);
 for (const module of variantsByModule.keys()) writeSelector(module);
 writeSelector('relay/database', 'database');
-for (const module of Object.keys({ ...sources, ...movedExports }))
-  if (sources[module] !== module) writeForwarder(module);
+for (const module of Object.keys(sources)) if (sources[module] !== module) writeForwarder(module);
+writeLent();
 for (const adapter of listAdapters(variantsByModule)) writeAdapter(adapter);
 write(
   'common/settings.js',
-  "const { configuration } = require('../index.js');",
-  "exports.settings = { ...configuration(), name: 'package', get insertsAtCommit() { return configuration().insertsAtCommit; } };",
+  "const { configuration, instanceName } = require('../index.js');",
+  'exports.settings = { ...configuration(), name: instanceName, get insertsAtCommit() { return configuration().insertsAtCommit; } };',
 );
 // The sources are ES modules, and the build is not.
 write('package.json', '{ "type": "commonjs" }');

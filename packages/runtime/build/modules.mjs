@@ -1,10 +1,10 @@
-// The tables that say under which paths the runtime's sources are imported. outboxify reads them too, to write a copy.
+// The tables that say under which paths the runtime's sources are imported. outboxify reads them too.
 import { readFileSync } from 'node:fs';
 
 const read = (name) => JSON.parse(readFileSync(new URL(`${name}.json`, import.meta.url), 'utf8'));
 
 /**
- * The source of each module, by its name. A name is a path that a release has had, so none may be removed.
+ * The source of each module, by its name.
  * `database.knex` is the variant `knex` of the module `database`, whose own source is a selector.
  * @type {Record<string, string>}
  */
@@ -12,12 +12,6 @@ export const sources = read('module-names');
 
 /** @type {Record<string, string[]>} The public API: the names of its modules, and what each exports. */
 export const entryPoints = read('entry-points');
-
-/**
- * Released exports that are no longer defined in their module's source: by module, and then by the file that has them.
- * @type {Record<string, Record<string, string[]>>}
- */
-export const movedExports = read('moved-exports');
 
 /** @type {Map<string, string[]>} The default variant comes first. */
 export const variantsByModule = new Map();

@@ -8,9 +8,9 @@ import type { Frontend } from '../../ir/frontend.js';
 import { readStorage } from '../../workspace/handles.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { findManifests, findParts } from '../../workspace/manifests.js';
-import { toModuleName } from '../../workspace/runtime-modules.js';
-import { generatedFolders } from '../../workspace/services.js';
-import { runtimeFileTest } from '../../workspace/shared-runtimes.js';
+import { outboxFolders } from '../../workspace/services.js';
+import { packageSources } from '../../workspace/runtime-package.js';
+import { isInRuntime, poolFolder } from '../../workspace/layout.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { OBSERVING_SUBSCRIBER } from '../heuristics/observers.js';
 import { createState } from '../interpreter/create-state.js';
@@ -82,21 +82,23 @@ export function analyseProgram({
   /** Files that were not read. */
   readonly skipped: readonly SkippedFile[];
 }): ProgramAnalysis {
-  const outboxes = [...generatedFolders(workspace, config), ...libraryOutboxes(workspace)];
+  const ofServices = outboxFolders(workspace, config);
+  const pools = ofServices.map((outbox) => poolFolder({ outbox }));
+  const outboxes = [...ofServices, ...pools, packageSources, ...libraryOutboxes(workspace)];
   const manifests = findManifests(workspace);
   const packageOf = nearest(manifests.map(({ root }) => root));
   const isDependency = (name: string): boolean => manifests.some(({ dependencies }) => dependencies.has(name));
   const serviceOf = nearest(findParts(workspace));
   const isTogether = togetherIn(program, serviceOf);
   const isGenerated = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/`));
-  const isRuntime = runtimeFileTest(workspace);
+  const isRuntime = isInRuntime;
   const state = createState({
     program,
     catalog,
     model: combineModels(models),
     disabledHeuristics: new Set(config.disabledHeuristics),
     isGenerated,
-    ...specialFunctions({ program, config, outboxes, isRuntime, isDependency }),
+    ...specialFunctions({ program, config, outboxes, libraries: libraryOutboxes(workspace), isRuntime, isDependency }),
     packageOf,
     serviceOf,
     storageOf: readStorage(workspace, config),
@@ -116,10 +118,8 @@ export function analyseProgram({
   const isObserved = observedEvents(state, { trustsNames: !state.disabledHeuristics.has(OBSERVING_SUBSCRIBER.id) });
   const findings = groups.findings({ textOf }, isObserved);
   const isRelay = (file: string): boolean =>
-    outboxes.some(
-      (outbox) => file.startsWith(`${outbox}/`) && toModuleName(file.slice(outbox.length + 1)).startsWith('relay/'),
-    );
-  const joinsAtPool = findJoinedPools(workspace, config, outboxes);
+    outboxes.some((outbox) => file.startsWith(`${outbox}/`) && file.slice(outbox.length + 1).startsWith('relay/'));
+  const joinsAtPool = findJoinedPools(workspace, config, ofServices);
   if (isJavaScript) noteMissedSubscriptions(state);
   const subscribers = subscribersOf(state, { deliver: deliveryOf(state), workspace, frontend, joinsAtPool });
   const findUnseenCaller = unseenCallers(

@@ -1,5 +1,6 @@
 import type { Config, ServiceConfig } from '../../core/config.js';
-import { hasJoinCode, hasOnlyMongooseClient, isJoined, isRegistered } from '../../workspace/joins.js';
+import { findEntry } from '../../workspace/entry.js';
+import { hasOnlyMongooseClient, isJoined, isRegistered } from '../../workspace/joins.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
@@ -27,7 +28,7 @@ export function hasJoinedPool(file: string, joinsAtPool: JoinsAtPool): boolean {
 }
 
 export function findJoinedPools(workspace: Workspace, config: Config, outboxes: readonly string[]): JoinsAtPool {
-  const mayBeJoined = outboxes.some((outbox) => hasJoinCode(workspace, { outbox }));
+  const mayBeJoined = outboxes.some((outbox) => findEntry(workspace, { outbox }) !== null);
   let services: readonly ServiceConfig[] | undefined;
   const findService = (file: string): ServiceConfig | null =>
     serviceOf((services ??= resolveServices(workspace, config)), file);

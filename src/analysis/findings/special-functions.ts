@@ -1,7 +1,6 @@
 import { posix } from 'node:path';
 import type { Config, WrapperConfig } from '../../core/config.js';
 import { packageName } from '../../ir/modules.js';
-import { listModulePaths, toModuleName } from '../../workspace/runtime-modules.js';
 import { functionRef, type InterpreterState, type SpecialFunction } from '../interpreter/state.js';
 import type { Program } from '../symbols/program.js';
 import { wrappedFunctions } from '../symbols/wrappers.js';
@@ -36,10 +35,6 @@ const GENERATED = [
   { file: 'legacy-send', name: 'noteSend', kind: 'note-send' },
 ] as const;
 
-/** The generated files behind the scopes. The analysis has a model of what they do, and they hold no handler. */
-const SCOPE_RUNTIME =
-  /^(?:enlist|capture|capture-quiet|store-ahead|harmless|outside-scope|pending-call|decorator|scope|scope[-/][\w/-]+|(?:core|explicit)\/[\w/-]+|insert-guard|join|join-shared|pool-registry|pool\/[\w-]+|conflicts|with-inbox|skip-duplicates|driver|driver-types|legacy-send|recovered-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
-
 const inBothLanguages = (stem: string): string[] => [`${stem}.ts`, `${stem}.js`];
 
 interface Project {
@@ -47,6 +42,8 @@ interface Project {
   readonly config: Config;
   /** Folders of the generated code. */
   readonly outboxes: readonly string[];
+  /** Those of them that belong to shared libraries. */
+  readonly libraries: readonly string[];
   readonly isRuntime: (file: string) => boolean;
   /** Whether some manifest of the project asks for a package. */
   readonly isDependency: (name: string) => boolean;
@@ -57,6 +54,7 @@ export function specialFunctions({
   program,
   config,
   outboxes,
+  libraries,
   isRuntime,
   isDependency,
 }: Project): Pick<InterpreterState, 'special' | 'specialExternal' | 'isScopeRuntime'> {
@@ -64,8 +62,7 @@ export function specialFunctions({
   const inFile = (file: string): Map<string, SpecialFunction> => byFile.getOrInsertComputed(file, () => new Map());
   for (const outbox of outboxes) {
     for (const { file, name, kind } of GENERATED)
-      for (const each of listModulePaths(file).flatMap(inBothLanguages))
-        inFile(posix.join(outbox, each)).set(name, { kind });
+      for (const each of inBothLanguages(file)) inFile(posix.join(outbox, each)).set(name, { kind });
   }
   const byModule = new Map<string, SpecialFunction>();
   const imported = new Set([...program.importedModules()].map(packageName));
@@ -85,20 +82,9 @@ export function specialFunctions({
     })),
   );
   config.writers.forEach((wrapper, index) => add(wrapper, `writers[${index}]`, (name) => ({ kind: 'write', name })));
-  // A folder of the project's own may have the outbox's name, and some of its file names.
-  const withScopes = outboxes.filter((outbox) =>
-    ['enlist', 'scope-transaction', 'join-shared'].some((name) =>
-      listModulePaths(name)
-        .flatMap(inBothLanguages)
-        .some((file) => program.files.has(posix.join(outbox, file))),
-    ),
-  );
   return {
-    isScopeRuntime: (file) =>
-      isRuntime(file) ||
-      withScopes.some(
-        (outbox) => file.startsWith(`${outbox}/`) && SCOPE_RUNTIME.test(toModuleName(file.slice(outbox.length + 1))),
-      ),
+    // A library's generated files only pass calls on.
+    isScopeRuntime: (file) => isRuntime(file) || libraries.some((outbox) => file.startsWith(`${outbox}/`)),
     special: (file, name) => byFile.get(file)?.get(name),
     specialExternal: (module, name) => byModule.get(`${module}#${name}`),
   };

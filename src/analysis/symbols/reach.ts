@@ -6,8 +6,7 @@ import { isCode, isPath, packageName, type ModuleLinks } from '../../ir/modules.
 import { isDeclaration } from '../../workspace/paths.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
 import { specifiersOf } from './declarations.js';
-import { endsLikeModule } from '../../workspace/runtime-modules.js';
-import { isPackageSource } from '../../workspace/runtime-package.js';
+import { isPackageModule, isPackageSource } from '../../workspace/runtime-package.js';
 
 interface Reach extends Pick<ModuleLinks, 'resolve'>, Pick<Frontend, 'isSource'> {
   /** The analysis has a model of the runtime, so it reads only those of its files that other code imports, through their forwarders. */
@@ -35,11 +34,11 @@ export function readReached(
     const specifiers = specifiersOf(found);
     const mayBeForwarder = specifiers.length === 1;
     const isModelled = isRuntime?.(file) === true && !mayBeForwarder;
-    if (isModelled && !endsLikeModule(file, 'outbox-event')) continue;
+    if (isModelled && !isPackageModule(file, 'outbox-event')) continue;
     for (const specifier of specifiers) {
       const target = resolve(specifier, file);
       // That module passes on the function `transaction`.
-      if (target === null || (isModelled && !endsLikeModule(target, 'scope/explicit/transaction'))) continue;
+      if (target === null || (isModelled && !isPackageModule(target, 'scope/explicit/transaction'))) continue;
       if (own.has(target) || (isBeside(target) && isSource(target)) || isDeclaration(target) || isPackageSource(target))
         asked.add(target);
     }

@@ -8,8 +8,7 @@ import {
   type Subscriber,
 } from '../../core/finding.js';
 import type { Problem } from '../../core/problem.js';
-import { endsLikeModule } from '../../workspace/runtime-modules.js';
-import { runtimeFileTest } from '../../workspace/shared-runtimes.js';
+import { isPackageModule } from '../../workspace/runtime-package.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { relayOf } from './publishes.js';
 import { callsOn } from './read.js';
@@ -127,7 +126,6 @@ export function outboxModel(
   // `outbox.add('order.placed', …)` of a queue that is only called so stores nothing.
   const isOther = ({ callee, effects }: ResolvedCall): boolean =>
     callee.kind === 'project' || (effects.publish && !effects.write && !effects.store);
-  const isRuntime = runtimeFileTest(given.workspace);
   const other = new Set(
     [...analysis.calls()].flatMap((call) =>
       isOther(call) ? [`${call.span.file}:${call.span.start}:${call.span.end}`] : [],
@@ -135,7 +133,7 @@ export function outboxModel(
   );
   // The runtime's function `outboxEvent` is no table.
   const called = files
-    .filter(({ file }) => !isRuntime(file) || !endsLikeModule(file, 'outbox-event'))
+    .filter(({ file }) => !isPackageModule(file, 'outbox-event'))
     .flatMap((facts) =>
       callsOn(facts, candidates, {
         textOf: (e) => (given.workspace.read(facts.file) ?? '').slice(e.start, e.end),

@@ -6,14 +6,14 @@ import { isAsRecorded, isSameCode, withLf } from '../../editing/same-code.js';
 import { runtimeEdited, runtimeOutdated, type CodeRule } from '../../check/code-rules.js';
 import type { KeyedProblem } from '../../plan/ratchet.js';
 import { generatedFile, readGenerated, tablesOf } from '../../workspace/generated.js';
-import { isRuntimeCode, isSettingsFile } from '../../workspace/layout.js';
+import { isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
+import { findOtherRuntime } from '../../workspace/older-runtime.js';
+import { describeOtherRuntime } from '../runtime-version.js';
 import { withSettings } from '../../outbox-code/node/settings.js';
 import { generatedLibraries } from '../../set-up/update/libraries.js';
 import { renderAgain } from '../../set-up/update/render.js';
-import { layoutOf } from '../../outbox-code/older-layouts/layouts.js';
-import { usesBundle } from '../../workspace/bundle.js';
 import { findBundleConfigs, readBundleOptions } from '../../outbox-code/common/bundle-config.js';
 import { displayName } from '../../sql/identifiers.js';
 import type { TableRole } from '../../sql/tables.js';
@@ -23,11 +23,9 @@ import { planRegistration } from '../../set-up/bundle/registration.js';
 export function findRuntimeProblems(context: CommandContext): readonly KeyedProblem[] {
   try {
     const libraries = generatedLibraries(context).map(({ service }) => service);
-    const problems = [...resolveServices(context.workspace, context.config), ...libraries].flatMap((each) =>
+    return [...resolveServices(context.workspace, context.config), ...libraries].flatMap((each) =>
       compareRuntime(context, each),
     );
-    // Services that share a runtime find the same edits.
-    return [...new Map(problems.map((problem) => [problem.file, problem])).values()];
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;
     context.out.note(`The runtime was not checked: ${error.message}`);
@@ -52,13 +50,18 @@ function compareRuntime(context: CommandContext, service: ServiceConfig): readon
       ...text,
     });
   };
+  const other = findOtherRuntime(context.workspace, service);
+  if (other !== null) {
+    report(runtimeOutdated, generatedFile(service), describeOtherRuntime(service, other));
+    return problems;
+  }
   const tables = tablesOf(context.config, generated);
   const { outbox, inbox, schema } = tables;
   const otherTables = {
     message: 'These settings name other tables than outboxify.json does.',
     fix: 'Give both files the names that the database has.',
   };
-  if (usesBundle(service)) {
+  if (service.orm === 'doctrine') {
     const stated = readBundleOptions(context.workspace, service);
     const differs = (role: TableRole): boolean =>
       (stated[`${role}_table`] ?? displayName(tables, role)) !== displayName(tables, role);
@@ -80,13 +83,10 @@ function compareRuntime(context: CommandContext, service: ServiceConfig): readon
     const text = context.workspace.read(file);
     if (isSettingsFile(file) && text !== null && withSettings(text, { outbox, inbox, schema: schema ?? '' }) !== text)
       report(runtimeEdited, file, otherTables);
-    if (!isRuntimeCode(service, file)) continue;
+    if (!isRuntimeFile(service, file) || !/\.(?:[jt]s|php)$/.test(file)) continue;
     const recorded = generated.files.get(path.posix.relative(service.outbox, file));
     if (text !== null && isSameCode(file, withLf(text), content)) continue;
-    // Where the team may edit and delete files, only the record counts.
-    if (!layoutOf(service).separatesRuntime) {
-      if (recorded !== undefined && !isAsRecorded(file, recorded, content)) outdated.push(file);
-    } else if (text === null || recorded === undefined || isAsRecorded(file, recorded, text)) outdated.push(file);
+    if (text === null || recorded === undefined || isAsRecorded(file, recorded, text)) outdated.push(file);
     else
       report(runtimeEdited, file, {
         message: 'This file of the runtime has been edited.',
@@ -95,7 +95,7 @@ function compareRuntime(context: CommandContext, service: ServiceConfig): readon
   }
   if (outdated.length > 0)
     report(runtimeOutdated, generatedFile(service), {
-      message: `The runtime in '${service.runtime ?? service.outbox}' is incomplete, or not that of this version: see '${outdated[0]}'.`,
+      message: `The runtime is incomplete, or not that of this version: see '${outdated[0]}'.`,
       fix: `Run '${invocation} update --write'.`,
     });
   return problems;

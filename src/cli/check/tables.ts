@@ -6,7 +6,6 @@ import { probeUrl } from '../../check/schema/probe/probe.js';
 import { ownStatements } from '../../check/schema/probe/statements.js';
 import { probeRules } from '../../check/schema/rules.js';
 import type { TableRole } from '../../sql/tables.js';
-import { readCodeFile } from '../../outbox-code/common/language.js';
 import type { CommandContext } from '../context.js';
 import { databaseTarget, toMongodbTarget } from '../database.js';
 import type { CheckOptions } from '../options.js';
@@ -30,8 +29,6 @@ export async function checkTables(
     ...(name === undefined ? {} : { service: name }),
     ...(db === true ? {} : { db }),
   });
-  const read = (file: string): string | null =>
-    service === null ? null : readCodeFile(context.workspace, service, file);
   const isDue = (role: TableRole): boolean =>
     service !== null &&
     (service.orm === 'doctrine'
@@ -61,8 +58,7 @@ export async function checkTables(
   const template = (file: string): string => readTemplate(`outbox/${file}`);
   const isMysql = /^(?:mysql|mariadb):/.test(url);
   // The claim of a relay on MySQL is put together while it runs: there, the one for PostgreSQL is tried in its words.
-  const relay = (isMysql ? null : read('relay/rows')) ?? template('relay/rows.ts');
-  const statements = ownStatements(relay, read('rows') ?? template(isMysql ? 'rows.mysql.ts' : 'rows.ts'));
+  const statements = ownStatements(template('relay/rows.ts'), template(isMysql ? 'rows.mysql.ts' : 'rows.ts'));
   const problems = await probeUrl(url, { tables, roles, statements, isScratch: options.scratch === true });
   return {
     problems: [...result.problems, ...problems],

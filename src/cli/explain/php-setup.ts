@@ -3,7 +3,7 @@ import type { Reason } from '../../core/outcome.js';
 import type { TableRole } from '../../sql/tables.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { findPhpObstacle } from '../../set-up/add-table/code.js';
+import { findCodeObstacle } from '../../outbox-code/symfony/kernel-needs.js';
 import { completions } from '../../set-up/add-table/command.js';
 import { withFreeName } from '../../set-up/add-table/free-name.js';
 import { planMigration } from '../../set-up/add-table/plan.js';
@@ -24,7 +24,7 @@ export function planPhpSetup(workspace: Workspace, config: Config, service: Serv
   const request = { ...(completions(plain)[0] ?? plain), name: null, now: Date.now(), live: null, isConcurrent: false };
   const plan = planMigration(request);
   const checked = checkSymfonyCode(request, plan);
-  const why = findPhpObstacle(request);
+  const why = findCodeObstacle(workspace, service);
   const [refusal] = [...plan.refusals, ...checked.refusals, ...findTenantRefusals(plain, service)];
   const cause = why === null ? refusal?.message : `${why}.`;
   if (cause === undefined) return { changes: [...plan.changes, ...checked.changes], obstacle: null };

@@ -6,7 +6,7 @@ import { oncePerObject } from '../../core/memo.js';
 import { canLoseEvent } from '../../core/protection.js';
 import type { RewriteVerdict } from '../../plan/checklist.js';
 import { hasSymfonyCode } from '../../outbox-code/common/php-application.js';
-import { describeMissingOutbox } from '../../outbox-code/common/php-layout.js';
+import { MISSING_OUTBOX } from '../../outbox-code/common/php-layout.js';
 import { hasCodeFor } from '../../outbox-code/node/variants.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
@@ -23,7 +23,6 @@ import { isPhp } from '../../rewrite/engine/languages.js';
 import { findOldLibraries } from '../../outbox-code/node/floor.js';
 import { planEntry } from '../../outbox-code/node/entry.js';
 import { tableExports, hasTableCode, missingTableCode } from '../../outbox-code/node/table-code.js';
-import { outboxLanguage, extensionOf } from '../../outbox-code/common/language.js';
 
 /** What the next rewrite of a finding's handler would do. */
 export interface Preview extends RewriteVerdict {
@@ -116,9 +115,7 @@ export async function createPreview(
       const message = `The database of '${service.name}' is not known, so its outbox cannot be generated. Set 'database' of the service in outboxify.json.`;
       return { possible: false, reasons: [{ code: 'database-unsupported', message }], patch: '' };
     }
-    const missing = isOfPhp
-      ? describeMissingOutbox(service)
-      : missingTableCode(service, 'outbox', extensionOf(outboxLanguage(workspace, service)));
+    const missing = isOfPhp ? MISSING_OUTBOX : missingTableCode(service, 'outbox');
     const command = ['migration', 'outbox', '--service', service.name, ...flagsOf(service), '--write'];
     const { message } = adviseCommand(`${missing}.`, command, ' first');
     return {
@@ -244,7 +241,7 @@ async function expectSetUp(
   role: 'outbox' | 'inbox',
 ): Promise<(service: ServiceConfig) => readonly Reason[]> {
   const { completions } = await import('../../set-up/add-table/command.js');
-  const { findPlatformRefusals } = await import('../../set-up/add-table/runtime-form.js');
+  const { findOldPlatform } = await import('../../outbox-code/node/floor.js');
   const { planMigration } = await import('../../set-up/add-table/plan.js');
   const { findTenantRefusals } = await import('../../set-up/add-table/tenants.js');
   const { withFreeName } = await import('../../set-up/add-table/free-name.js');
@@ -260,7 +257,7 @@ async function expectSetUp(
     // A file in the way only needs another 'outbox' folder, and says nothing about the handler.
     const ofSchema = plan?.refusals.filter(({ code }) => code !== 'file-exists') ?? [];
     return [
-      ...findPlatformRefusals({ workspace, config }, service),
+      ...(hasCodeFor(service) ? findOldPlatform(workspace, service) : []),
       ...(hasCodeFor(service) ? findOldLibraries(workspace, service) : []),
       ...findTenantRefusals({ workspace, config }, service),
       ...ofSchema,
@@ -310,13 +307,8 @@ async function addNodeCode(
 ): Promise<Workspace> {
   const missing = services.filter((service) => hasCodeFor(service) && !hasTableCode(workspace, service, role));
   if (missing.length === 0) return workspace;
-  const [{ renderInboxFiles, renderOutboxFiles }, { codeStyleOf }] = await Promise.all([
-    import('../../outbox-code/node/place.js'),
-    import('../../outbox-code/node/code-style.js'),
-  ]);
-  const files = missing.flatMap((service) =>
-    (role === 'outbox' ? renderOutboxFiles : renderInboxFiles)(service, tables, codeStyleOf(workspace, service)),
-  );
+  const { renderServiceFiles } = await import('../../outbox-code/node/support-files.js');
+  const files = missing.flatMap((service) => renderServiceFiles(workspace, service, tables, []));
   const texts = new Map<string, string | null>(files.map(({ file, content }) => [file, content]));
   for (const service of missing)
     for (const { file, after } of planEntry(workspace, service, tableExports(service, role))) texts.set(file, after);

@@ -10,7 +10,6 @@ import {
   remoteTip,
 } from '../../workspace/branches.js';
 import { commit, createBranch, currentBranch, git, head, ignoredFiles } from '../../workspace/git.js';
-import { assertImportsExist } from '../../workspace/new-imports.js';
 import { stopIfSignalled } from '../../workspace/signals.js';
 import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -80,7 +79,6 @@ export async function applyChanges(
   changes: readonly Change[],
   description: Description,
 ): Promise<Saved> {
-  assertImportsExist(cwd, changes);
   if (!wantsCommit(options)) {
     const outcome = (options.write === true ? diskSink : dryRunSink)(cwd).apply(changes);
     if (outcome.outcome === 'written') getEmbedding().onWrite?.(changes, description);

@@ -12,7 +12,7 @@ function describeConfig(file: string, quote: Quote): string {
   return `${quote(file)} lists the detected services. The application does not read it.`;
 }
 
-export function initSummary(file: string, notes: readonly string[], changed: readonly string[]): Description {
+export function initSummary(file: string, changed: readonly string[]): Description {
   const description = summary('outbox: add the outboxify configuration', 'init', (quote) => [
     describeConfig(file, quote),
     ...changed
@@ -21,7 +21,7 @@ export function initSummary(file: string, notes: readonly string[], changed: rea
   ]);
   return {
     ...description,
-    toDo: [`Check ${file}: its values were detected, and may be guesses.`, ...notes],
+    toDo: [`Check ${file}: its values were detected, and may be guesses.`],
   };
 }
 
@@ -57,20 +57,13 @@ export function ciSummary(
 }
 
 export function updateSummary(
-  { moveRuntime = false, join = false, bundle = false },
+  { join = false },
   packed: readonly { readonly tarball: string | null }[] = [],
 ): Description {
-  if (bundle)
-    return summary('outbox: move the runtime to the Composer bundle', 'update', () => [
-      'The bundle replaces the copied classes, and their constants become its configuration.',
-      'Queued messages and stored rows name no class that moves, so a revert of this change loses none.',
-    ]);
-  const subject = moveRuntime ? 'move the runtime' : `update generated code to outboxify ${version()}`;
-  return summary(`outbox: ${subject}`, 'update', (quote) => [
+  return summary(`outbox: update generated code to outboxify ${version()}`, 'update', (quote) => [
     ...packed.flatMap(({ tarball }) => (tarball === null ? [] : `The runtime's package is now ${quote(tarball)}.`)),
-    ...(moveRuntime ? ["The runtime moves apart from the team's files, and the imports follow it."] : []),
     ...(join ? ['Where the pool could be joined, every query below a scope now takes part in its transaction.'] : []),
-    'A runtime in a folder of its own is replaced whole. Other generated files are merged with the current templates, and keep their edits.',
+    'The runtime is replaced whole. Other generated files are merged with the current templates, and keep their edits.',
   ]);
 }
 

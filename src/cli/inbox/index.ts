@@ -13,6 +13,7 @@ import { previewInbox } from '../../rewrite/execute.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, openContext } from '../context.js';
+import { assertRuntimeVersion } from '../runtime-version.js';
 import { projectFacts, readProject } from '../facts.js';
 import type { InboxOptions } from '../options.js';
 import { assertSelection, runAll } from '../rewrite/all.js';
@@ -75,6 +76,7 @@ export async function runInbox(given: InboxOptions): Promise<ExitCode> {
     });
   assertProject(context);
   assertServices(context);
+  assertRuntimeVersion(context);
   const analysis = await analyseProject(context);
   const { subject, job: onlyJob } = splitSubject(analysis.result.subscribers, name);
   const subscriber = findSubscriber(analysis.result.subscribers, subject);

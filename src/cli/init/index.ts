@@ -7,9 +7,8 @@ import { loadPhpParser } from '../../frontends/php/parse.js';
 import { findMigrationGuesses, withMigrations } from '../../set-up/migrations/detect.js';
 import { count } from '../../report/figures.js';
 import { printable } from '../../report/text.js';
-import { configFileName, defaultConfig, readConfig } from '../../workspace/config.js';
+import { completeConfig, configFileName, defaultConfig, readConfig } from '../../workspace/config.js';
 import { openWorkspace } from '../../workspace/disk.js';
-import { withSymfonyCopy, withoutUsualRuntime } from '../../workspace/layout.js';
 import { brokenManifests } from '../../workspace/manifests.js';
 import { detectServices, findGuesses, serviceAt, type Guess } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -18,28 +17,27 @@ import { withExemptions } from '../exemptions.js';
 import { saveChanges } from '../git/save.js';
 import { initSummary } from '../git/summaries.js';
 import type { InitOptions } from '../options.js';
+import { assertNoCopy } from '../runtime-version.js';
 import { createUi, type Ui } from '../ui.js';
 import { databaseNotes, withDatabases } from './database.js';
 import { messengerNotes } from './messenger.js';
 import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 import { busName } from '../../workspace/bus-names.js';
-import { hasGeneratedCode, generatedFile } from '../../workspace/generated.js';
+import { generatedFile } from '../../workspace/generated.js';
 import { withWrittenOrms } from '../../set-up/add-table/written-orm.js';
 import type { SavingFlag } from '../../core/invocation.js';
 import { nextFirstStep } from '../first-steps.js';
 import { analyseProject } from '../analyse.js';
-import { dependOnRuntime } from '../../set-up/sharing/runtime-dependency.js';
-import { shareRuntimes, withPlace } from '../../set-up/sharing/shared-runtime.js';
-import { usesPackage } from '../../workspace/runtime-package.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { installedSchema } from '../../workspace/package.js';
-import { usesBundle } from '../../workspace/bundle.js';
 import { listSubjects } from '../../core/note.js';
 
 /** `outboxify init`: detects, and writes `outboxify.json`. With `--force`, services are detected anew and the rest is kept. */
 export async function runInit(options: InitOptions): Promise<ExitCode> {
   const file = options.config ?? configFileName;
   const out = createUi(options);
+  if (options.runtime === 'copy' || options.sharedRuntime !== undefined)
+    out.note("'--runtime copy' and '--shared-runtime' have no effect: the runtime is always a package, or the bundle.");
   const { root } = openWorkspace(options.cwd ?? '.', { exclude: [] });
   const before = openWorkspace(root, { exclude: [] }).read(file);
   if (before !== null && !options.force) {
@@ -53,6 +51,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   const workspace = openWorkspace(root, kept);
   if (!isPhpProject(workspace)) assertProject({ workspace, cwd: root });
   assertManifest(workspace);
+  assertNoCopy({ workspace, config: completeConfig(kept, workspace) });
   if (isPhpProject(workspace)) await loadPhpParser();
   const canAsk = out.isTerminal && options.format !== 'json';
   const found = withSetUp(workspace, detectServices(workspace), kept.services);
@@ -63,34 +62,14 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     earlier: kept.services,
     asker: canAsk ? (await import('../../wizard/ask.js')).terminalAsker : null,
   });
-  const complete = detected.map((service) => {
-    const earlier = kept.services.find(({ root }) => root === service.root);
-    const isKept =
-      earlier?.runtime !== undefined &&
-      options.sharedRuntime !== false &&
-      !(options.runtime === 'copy' && usesPackage(earlier));
-    return withMigrations(isKept ? withPlace(service, { ...earlier, runtime: earlier.runtime }) : service, workspace);
-  });
-  const { services, ...sharing } =
-    options.runtime === 'package'
-      ? dependOnRuntime(workspace, complete)
-      : shareRuntimes(workspace, complete, options.sharedRuntime);
-  // Until set-up, only the configuration can tell that a Symfony service is to get a copy.
-  const getsCopy = (service: ServiceConfig): boolean =>
-    service.orm === 'doctrine' &&
-    !hasGeneratedCode(workspace, service) &&
-    (options.runtime === undefined ? !usesBundle(service) : options.runtime === 'copy');
-  const stated = services.map((service) =>
-    getsCopy(service) ? withSymfonyCopy(service) : withoutUsualRuntime(service),
-  );
-  const config: Config = { ...kept, services: stated };
+  const services = detected.map((service) => withMigrations(service, workspace));
+  const config: Config = { ...kept, services };
   const changes = await withExemptions({ workspace, config }, [
     {
       file,
       before,
       after: `${JSON.stringify({ $schema: schemaPath(root, before), ...config }, null, 2)}\n`,
     },
-    ...sharing.changes,
   ]);
   await saveChanges(
     { cwd: root, out, workspace },
@@ -98,7 +77,6 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     changes,
     initSummary(
       file,
-      sharing.notes,
       changes.map((change) => change.file),
     ),
   );
@@ -116,9 +94,6 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   for (const service of services)
     for (const note of [...databaseNotes(workspace, service, file), ...messengerNotes(workspace, service)])
       out.note(note);
-  for (const note of sharing.notes) out.note(note);
-  for (const { name } of options.runtime === 'copy' ? services.filter(usesPackage) : [])
-    out.note(`'${name}' keeps the package, because its generated code imports it.`);
   suggestWrappers(unresolved, { out, file });
   const saving = savingFlag(options);
   const next = await nextFirstStep({ workspace, config }, analysis.result.findings, { hasConfig: true, saving });

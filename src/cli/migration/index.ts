@@ -9,6 +9,9 @@ import { codeStyleOf } from '../../outbox-code/node/code-style.js';
 import { withFileNames } from '../../outbox-code/node/javascript/convert.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { assertServices, openContext, type CommandContext } from '../context.js';
+import { assertRuntimeVersion } from '../runtime-version.js';
+import { bundleFolder } from '../../workspace/bundle.js';
+import { joinPath } from '../../workspace/paths.js';
 import { withExemptions } from '../exemptions.js';
 import { wantsCommit } from '../git/flags.js';
 import { migrationSummary } from '../git/summaries.js';
@@ -19,7 +22,6 @@ import { findOnlyService, nameOne, serviceNamed } from '../service.js';
 import { withDeploySteps } from '../update/deploy-steps.js';
 import { assertForCollections, flaggedTables } from './flags.js';
 import { describeEdits, nextSteps, report } from './report.js';
-import { usesPackage } from '../../workspace/runtime-package.js';
 import { analyseProject, analyserOf } from '../analyse.js';
 import { planSetUp, type SetUp } from '../../set-up/add-table/set-up.js';
 import { lintChanges } from '../../editing/format.js';
@@ -29,6 +31,8 @@ import { runAlerts } from './alerts.js';
 export async function runMigration(options: MigrationOptions, clock: () => number = Date.now): Promise<ExitCode> {
   const context = await openContext(options);
   assertServices(context);
+  assertRuntimeVersion(context);
+  if (options.tests === false) context.out.note("'--no-tests' has no effect: the self-test is part of the runtime.");
   const { db, table: role } = options;
   const chosen = await chooseService(context, options.service);
   if (options.with === 'monitoring') return runAlerts(context, options, chosen);
@@ -43,7 +47,6 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     isConcurrent: options.concurrently === true,
     isUpgrade: options.upgrade === true,
     isManual: options.manual === true,
-    hasTests: options.tests !== false,
     isNamed: options.tableName !== undefined,
     isWritten: options.write === true,
     changedTables(service, known) {
@@ -87,7 +90,7 @@ async function save(context: CommandContext, options: MigrationOptions, setUp: S
     edits: (quote) => describeEdits(plan, service, quote),
     notes: [...packageNotes, ...compilerNotes].map(({ message }) => message),
     configFile: earlier.length === 0 ? undefined : context.configFile,
-    runtime: plan.code.length > 0 && !usesPackage(service) ? service.runtime : undefined,
+    runtime: plan.code.length > 0 && service.orm === 'doctrine' ? joinPath(service.root, bundleFolder) : undefined,
   });
   const toDo = [...(summary.toDo ?? []), ...[...compilerNotes, ...otherNotes].map(({ message }) => message)];
   const saved = await saveWithPackage(

@@ -5,12 +5,9 @@ import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import type { MigrationPlan } from '../../set-up/add-table/plan.js';
 import { count } from '../../report/figures.js';
 import type { TableRole } from '../../sql/tables.js';
-import { isRuntimeFile, ownRuntime } from '../../workspace/layout.js';
-import { usesPackage } from '../../workspace/runtime-package.js';
+import { findRuntimeAround, isRuntimeFile } from '../../workspace/layout.js';
 import type { CommandContext } from '../context.js';
 import type { MigrationOptions } from '../options.js';
-import { layoutOf } from '../../outbox-code/older-layouts/layouts.js';
-import { joinExports } from '../../outbox-code/node/join.js';
 import { hooksNotice, registrationNotice } from '../../outbox-code/node/runtime-notes.js';
 import { adviseNext } from '../embedding.js';
 
@@ -62,7 +59,7 @@ function runtimeLine(service: ServiceConfig, files: ChangeOutcome['files']): rea
   const generated = files.filter(({ path }) => isRuntimeFile(service, path));
   if (generated.length === 0) return [];
   const change = generated.every((each) => each.change === 'created') ? 'created' : 'modified';
-  const folder = usesPackage(service) ? ownRuntime(service) : (service.runtime ?? '');
+  const folder = findRuntimeAround(generated[0]?.path ?? '') ?? '';
   return [`${change}  ${folder}/ (${count(generated.length, 'file')} of the generated runtime)`];
 }
 
@@ -85,7 +82,7 @@ function readablePatch(service: ServiceConfig, { patch, files }: ChangeOutcome):
 
 /** Says what the set-up changes in code that the team wrote. */
 export function describeEdits(
-  { joinedIn = [], followUps, code }: MigrationPlan,
+  { joinedIn = [], followUps, poolExport }: MigrationPlan,
   { outbox }: ServiceConfig,
   quote: (text: string) => string,
 ): readonly string[] {
@@ -96,7 +93,7 @@ export function describeEdits(
       ]
     : [];
   const purpose =
-    joinExports(code)[0]?.names.includes('registerDatabase') === true
+    poolExport?.names.includes('registerDatabase') === true
       ? `registerDatabase, ${registrationNotice}`
       : `joinPool, so that the queries of a rewritten handler can share the outbox's transaction. ${hooksNotice}`;
   const tests = joinedIn.filter(isTestFile);
@@ -111,17 +108,14 @@ export function describeEdits(
 /** `check` is not among the steps: without a baseline, it fails on every dual write. */
 export function nextSteps(
   table: TableRole,
-  { howToMigrate, followUps, code: files }: MigrationPlan,
-  { name, orm, outbox, runtime }: ServiceConfig,
+  { howToMigrate, followUps }: MigrationPlan,
+  { name }: ServiceConfig,
   { isOnlyService, outcome }: { readonly isOnlyService: boolean; readonly outcome: ChangeOutcome },
 ): string {
   const first = `Next: ${describeInstall(outcome)}${howToMigrate}.`;
   const all = `--all${isOnlyService ? '' : ` --service ${shellWord(name)}`}`;
   if (followUps.some(({ code }) => code === 'table-only')) return first;
   if (table === 'inbox') return `${first} Then run 'outboxify inbox ${all}' to see which subscribers can get an inbox.`;
-  // Without withOutbox, the codemods are written for TypeORM.
-  if (orm !== 'typeorm' && orm !== 'doctrine' && !files.some(({ file }) => /\/capture\.[jt]s$/.test(file)))
-    return `${first} Then call 'store' of ${outbox}${layoutOf({ runtime }).hasEntry ? '' : '/store.ts'} in the transaction that saves, and name the type in routes.ts.`;
   return `${first} Then run 'outboxify rewrite ${all}' to see which handlers can be rewritten.`;
 }
 

@@ -1,8 +1,8 @@
 import path from 'node:path';
 import { listSubjects } from '../../core/note.js';
-import { onlyWritesManifest } from '../../set-up/sharing/deploy-scripts.js';
+import { onlyWritesManifest } from '../../set-up/package/deploy-scripts.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
-import type { Packing } from '../../set-up/sharing/runtime-dependency.js';
+import type { Packing } from '../../set-up/package/runtime-dependency.js';
 import { queryGit } from '../../workspace/git.js';
 import { findManifests } from '../../workspace/manifests.js';
 import { packRuntime, removeTarball } from '../../workspace/pack-runtime.js';
@@ -93,16 +93,16 @@ function describeUnmended({ workspace }: CommandContext, { tarball, unmended = [
 
 async function pack(
   { cwd, out, workspace }: CommandContext,
-  { tarball, replaced }: Packing,
+  { name, tarball, replaced }: Packing,
   locks: readonly Lock[],
 ): Promise<Attachment[]> {
   if (tarball === null) return [];
   out.progress(`Packing the runtime as '${tarball}'…`);
   // npm resolves the latest release of every optional peer that is not installed, and its peers in turn. That takes minutes.
   const isForNpm = locks.every(({ manager }) => manager.name === 'npm');
-  const isPeer = (name: string): boolean =>
-    !isForNpm || findManifests(workspace).some(({ dependencies }) => dependencies.has(name));
-  const isNew = await packRuntime(cwd, tarball, isPeer).finally(() => out.progress(null));
+  const isPeer = (peer: string): boolean =>
+    !isForNpm || findManifests(workspace).some(({ dependencies }) => dependencies.has(peer));
+  const isNew = await packRuntime(cwd, tarball, { name, isPeer }).finally(() => out.progress(null));
   const packed = { file: tarball, ...(isNew && { takeBack: () => void removeTarball(cwd, tarball) }) };
   if (replaced === undefined) return [packed];
   // A tarball that git does not have may be the only copy.

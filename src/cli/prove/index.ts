@@ -10,7 +10,7 @@ import { proofRules } from '../../prove/rules.js';
 import { findWrappers } from '../../prove/wrappers.js';
 import { count } from '../../report/figures.js';
 import { readModifiedTime } from '../../workspace/folder.js';
-import { isRuntimeCode } from '../../workspace/layout.js';
+import { isInRuntime } from '../../workspace/layout.js';
 import { createScratchFolder, readLines, removeScratch } from '../../workspace/scratch.js';
 import { createLocator } from '../../workspace/source-maps.js';
 import { renderProblems } from '../check/render.js';
@@ -50,8 +50,7 @@ export async function runProve(options: ProveOptions): Promise<ExitCode> {
   const locate = createLocator(cwd);
   const subjectOf = createMatcher(workspace, all, locate);
   const folder = createScratchFolder();
-  const isOwnCode = (file: string): boolean =>
-    !project.facts.services.some((service) => isRuntimeCode(service.config, file));
+  const isOwnCode = (file: string): boolean => !isInRuntime(file);
   const passes = await runAnnounced(context, {
     command,
     reset,

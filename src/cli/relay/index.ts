@@ -13,7 +13,6 @@ import { findUnconfirmedRoutes } from '../../plan/unconfirmed-routes.js';
 import { formatNewChanges } from '../../editing/format.js';
 import { isAsRecorded } from '../../editing/same-code.js';
 import { readRouteFiles, toRouteEntry } from '../../outbox-code/node/captured-routes.js';
-import { refuseCopy } from '../../outbox-code/node/copy-limits.js';
 import { codeFile, findCodeFile } from '../../outbox-code/common/language.js';
 import { readRecovery } from '../../outbox-code/node/recovery.js';
 import { planRelaySettings } from '../../set-up/relay/settings.js';
@@ -27,6 +26,7 @@ import { writeGenerated } from '../../workspace/generated.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import { assertServices, openContext, type CommandContext } from '../context.js';
+import { assertRuntimeVersion } from '../runtime-version.js';
 import { withExemptions } from '../exemptions.js';
 import { saveChanges } from '../git/save.js';
 import { relaySummary } from '../git/summaries.js';
@@ -39,11 +39,9 @@ import { withJobNames } from '../../plan/route-subscribers.js';
 import { withHeaderReading } from '../../plan/unread-ids.js';
 import { relayGate } from './gate.js';
 import { generateRelay, type Generated } from '../../set-up/relay/generate.js';
-import { olderCode } from '../../set-up/relay/older-code.js';
 import { runInsideRelay } from './inside.js';
 import { connectorGate, planRepeat, type Audience, type RepeatPlan } from './repeat.js';
 import { report } from './report.js';
-import { usesPackage } from '../../workspace/runtime-package.js';
 import { runSymfonyRelay } from './symfony.js';
 import { analyseProject } from '../analyse.js';
 
@@ -51,6 +49,7 @@ import { analyseProject } from '../analyse.js';
 export async function runRelay(options: RelayOptions): Promise<ExitCode> {
   const context = await openContext(options);
   assertServices(context);
+  assertRuntimeVersion(context);
   const isConnector = options.cdc !== undefined || options.switch !== undefined;
   const service = chooseService(context, options.service, isConnector);
   if (service.orm === 'doctrine') return runSymfonyRelay(context, options, service);
@@ -63,12 +62,7 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
   const staysInside = repeats.isAdjustment && readRecovery(context.workspace, service)?.relay === 'inside';
   if (options.inside === true || staysInside) return runInsideRelay(context, options, service, repeats);
   const { module, transport, leader, deploy } = options;
-  const open = [
-    ...(options.force === undefined ? reasons : []),
-    ...repeats.obstacles,
-    ...(await olderCode(context, service)),
-    ...refuseCopy(context.workspace, service),
-  ];
+  const open = [...(options.force === undefined ? reasons : []), ...repeats.obstacles];
   const generated =
     open.length > 0
       ? null
@@ -148,8 +142,8 @@ function chooseService(
 function routesOf({ workspace }: CommandContext, service: ServiceConfig): readonly RouteEntry[] {
   const file = codeFile(workspace, service, 'routes');
   const text = workspace.read(file);
-  if (text === null && !(usesPackage(service) && hasTableCode(workspace, service, 'outbox'))) {
-    throw new ToolError(`The service '${service.name}' has no '${file}'.`, {
+  if (text === null && !hasTableCode(workspace, service, 'outbox')) {
+    throw new ToolError(`The service '${service.name}' has no outbox.`, {
       code: 'outbox-missing',
       hint: "Run 'outboxify migration outbox --write', then bring a handler to dual-publish.",
       file,

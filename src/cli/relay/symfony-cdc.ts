@@ -3,15 +3,10 @@ import type { Reason } from '../../core/outcome.js';
 import { readCapturedNeeds } from '../../plan/connector-needs.js';
 import { planSymfonyConnector } from '../../plan/symfony-connector.js';
 import { connectorNames } from '../../outbox-code/node/connector.js';
-import { connectorClasses } from '../../outbox-code/symfony/optional-parts.js';
-import { placeClasses } from '../../outbox-code/symfony/place.js';
 import { readSymfonyRecoveryMode } from '../../outbox-code/symfony/recovery.js';
-import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generated.js';
 import { resolveServices } from '../../workspace/services.js';
-import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import type { RelayOptions } from '../options.js';
-import { recordFiles } from '../../set-up/update/record.js';
 import type { Delivery } from './cdc.js';
 
 /** Returns what Debezium is to deliver for a Symfony service, with the serializer that its consumers need. */
@@ -27,23 +22,7 @@ export function symfonyDelivery(
   // The serializer can only be configured once it is written.
   if (options.switch !== undefined) return { service, topics, obstacles: [...obstacles, ...undecoded, ...outdated] };
   const warnings = [...undecoded, ...limitsOf(service, topics), ...describeRecovery(context, service)];
-  return { service, topics, obstacles, warnings, code: serializerChanges(context, options, service) };
-}
-
-function serializerChanges(
-  { workspace, config }: CommandContext,
-  options: RelayOptions,
-  service: ServiceConfig,
-): readonly Change[] {
-  const known = readGenerated(workspace, service);
-  const tables = tablesOf(config, known);
-  const files = placeClasses({ workspace, service, tables }, connectorClasses).filter(
-    ({ file }) => workspace.read(file) === null,
-  );
-  const changes = files.map(({ file, content }) => ({ file, before: null, after: content }));
-  if (options.write !== true || files.length === 0) return changes;
-  const generated = recordFiles(workspace, { ...service, ...known?.stack }, { files, tables });
-  return [...changes, writeGenerated(workspace, service, generated)];
+  return { service, topics, obstacles, warnings };
 }
 
 function describeRecovery({ workspace }: CommandContext, service: ServiceConfig): readonly Reason[] {

@@ -17,8 +17,7 @@ import { renderSymfonyRelay } from '../../outbox-code/symfony/place.js';
 import { planRelaySettings } from '../../set-up/relay/settings.js';
 import { listCopies } from '../../plan/copies.js';
 import { readSymfonyRoutes } from '../../outbox-code/symfony/whitelist.js';
-import { describeMissingOutbox, readClass } from '../../outbox-code/common/php-layout.js';
-import { symfonyRelayParts, testClasses } from '../../outbox-code/symfony/optional-parts.js';
+import { MISSING_OUTBOX } from '../../outbox-code/common/php-layout.js';
 import { composerPackages } from '../../workspace/composer.js';
 import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generated.js';
 import { joinPath } from '../../workspace/paths.js';
@@ -32,7 +31,6 @@ import { externalSubscribers } from '../subscribers.js';
 import { recordFiles } from '../../set-up/update/record.js';
 import { runConnector } from './cdc.js';
 import { withoutInbox } from './gate.js';
-import { olderCode } from '../../set-up/relay/older-code.js';
 import { describeOrder, findOrderedKinds } from '../../set-up/relay/order.js';
 import { runInsideRelay } from './inside.js';
 import { connectorGate, planRepeat, type Audience, type RepeatPlan } from './repeat.js';
@@ -41,7 +39,6 @@ import { symfonyDelivery } from './symfony-cdc.js';
 import { readServiceRecovery } from '../../set-up/relay/service-recovery.js';
 import { assertParts } from '../../set-up/relay/parts.js';
 import { analyseProject } from '../analyse.js';
-import { layoutOf } from '../../outbox-code/older-layouts/layouts.js';
 
 /** `outboxify relay` for a Symfony service: `app:outbox:dispatch`, the commands beside it, and the deployment units. */
 export async function runSymfonyRelay(
@@ -50,9 +47,9 @@ export async function runSymfonyRelay(
   service: ServiceConfig,
 ): Promise<ExitCode> {
   assertOptions(options, service);
-  assertParts(service, options.with, [...Object.keys(symfonyRelayParts), 'monitoring']);
+  assertParts(service, options.with, ['leader', 'ordering', 'low-priority', 'monitoring']);
   if (!hasSymfonyCode(context.workspace, service, 'outbox')) {
-    throw new ToolError(`The service '${service.name}' has no outbox. ${describeMissingOutbox(service)}.`, {
+    throw new ToolError(`The service '${service.name}' has no outbox. ${MISSING_OUTBOX}.`, {
       code: 'outbox-missing',
       hint: "Run 'outboxify migration outbox --write', then bring a handler to dual-publish.",
     });
@@ -70,11 +67,7 @@ export async function runSymfonyRelay(
   const repeats = planRepeat(context.workspace, options, audience);
   if (options.inside === true || repeats.isAdjustment) return runInsideRelay(context, options, service, repeats);
   const reasons = repeats.gate;
-  const open = [
-    ...(options.force === undefined ? reasons : []),
-    ...repeats.obstacles,
-    ...(await olderCode(context, service)),
-  ];
+  const open = [...(options.force === undefined ? reasons : []), ...repeats.obstacles];
   const orderedKinds = findOrderedKinds(context.workspace, service, [{ transport: 'messenger' }]);
   const parts = [...(options.with ?? []), ...(orderedKinds.length > 0 ? ['ordering'] : [])];
   const outcome = open.length > 0 ? refused(open) : await write(context, { ...options, with: parts }, service, repeats);
@@ -91,9 +84,7 @@ export async function runSymfonyRelay(
       ...(options.with?.includes('leader') === true && !hasLock(context, service)
         ? ['composer require symfony/lock']
         : []),
-      ...(readClass(context.workspace, service, testClasses.outbox[0]) === null
-        ? []
-        : ['bin/console app:outbox:test   tests commit, rollback, duplicate and relay on your database']),
+      'bin/console app:outbox:test   tests commit, rollback, duplicate and relay on your database',
       ...(options.leader === undefined
         ? []
         : [
@@ -196,9 +187,7 @@ async function write(
   const { workspace, config } = context;
   const known = readGenerated(workspace, service);
   const tables = tablesOf(config, known);
-  // A relay with all parts gets the leader as soon as it can run.
-  const addsLeader = options.leader !== undefined || (!layoutOf(service).choosesParts && hasLock(context, service));
-  const wishes = { deploy: options.deploy, with: [...(options.with ?? []), ...(addsLeader ? ['leader'] : [])] };
+  const wishes = { deploy: options.deploy, with: options.with };
   const files = await formatNewFiles(workspace, renderSymfonyRelay({ workspace, service, tables }, wishes));
   const foreign = files.filter(({ file, content }) => {
     const present = workspace.read(file);

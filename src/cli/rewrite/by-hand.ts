@@ -15,7 +15,6 @@ export const NOT_AS_IT_STANDS = 'There is no ready patch for this code as it sta
 /** The refusals that no patch by hand would lift. */
 const NEED_NO_PATCH: ReadonlySet<string> = new Set([
   'no-outbox',
-  'no-delivery-column',
   'already-there',
   'nothing-to-rewrite',
   'gate-not-met',

@@ -14,6 +14,7 @@ import { hasCodemod } from '../../rewrite/typescript/reading/stacks/supported.js
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, openContext } from '../context.js';
+import { assertRuntimeVersion } from '../runtime-version.js';
 import { projectFacts, readProject } from '../facts.js';
 import type { RewriteOptions } from '../options.js';
 import { assertSelection, runAll } from './all.js';
@@ -70,6 +71,7 @@ export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
   const answers = parseAnswers(options.answer);
   assertProject(context);
   assertServices(context);
+  assertRuntimeVersion(context);
   const analysis = known ?? (await analyseProject(context));
   const finding = findHandler(analysis.result, handler);
   if (options.integrationEvent === true && !isPhp(finding.handler.file))

@@ -19,7 +19,7 @@ export async function checkConnector(context: CommandContext, options: StatusOpt
   const needsAddress = /^(?:mysql|mariadb):/.test(url) && options.connect === undefined;
   if (
     needsAddress &&
-    (findCodeFile(workspace, service, 'relay/relay') !== null || hasSymfonyRelay(workspace, service))
+    (findCodeFile(workspace, service, 'relay/publishers') !== null || hasSymfonyRelay(workspace, service))
   ) {
     out.note("The connector was not checked: give the address of Kafka Connect with '--connect <url>'.");
     return [];

@@ -7,7 +7,8 @@ import { noteNotRead, readProject } from '../facts.js';
 import { liveFigures } from '../figures.js';
 import type { StatusOptions } from '../options.js';
 import { readProgress } from '../progress.js';
-import { olderServices } from '../../set-up/update/render.js';
+import { findOtherRuntime } from '../../workspace/older-runtime.js';
+import { describeOtherRuntime } from '../runtime-version.js';
 import { checkConnector } from './connector.js';
 import { recordFigures } from './record.js';
 import { statusText, toJsonStatus } from './text.js';
@@ -35,8 +36,10 @@ export async function runStatus(options: StatusOptions): Promise<ExitCode> {
   }
   out.print(statusText(progress, out.style));
   if (why !== null) out.note(`No live figures: ${why}`);
-  const older = olderServices(context);
-  if (older.length > 0) out.note(`Newer templates for the generated code of ${older.join(', ')}: outboxify update`);
+  for (const { config } of progress.facts.services) {
+    const other = findOtherRuntime(context.workspace, config);
+    if (other !== null) out.note(Object.values(describeOtherRuntime(config, other)).join(' '));
+  }
   if (options.record === true) out.note(`Recorded in ${evidenceFile}.`);
   return exitCode.ok;
 }

@@ -34,9 +34,7 @@ import { pad, printable, type TextStyle } from '../../report/text.js';
 import { version } from '../../workspace/package.js';
 import { commandLine } from '../../wizard/question.js';
 import { countText, durationText } from '../ops/lag.js';
-import { placedName } from '../../outbox-code/common/php-layout.js';
 import { adviseNext } from '../embedding.js';
-import { usesBundle } from '../../workspace/bundle.js';
 
 /** The status for people. */
 export function statusText(progress: Progress, style: TextStyle): string {
@@ -164,8 +162,7 @@ function recoveryLines(service: ServiceFacts): readonly string[] {
 
 function relayText({ config, hasRelay, recovery }: ServiceFacts): string {
   if (recovery?.relay === 'inside') return 'inside the service';
-  if (hasRelay && usesBundle(config)) return 'in the bundle';
-  if (hasRelay) return `${config.outbox}/${config.orm === 'doctrine' ? placedName(config, 'Relay') : 'relay'}`;
+  if (hasRelay) return config.orm === 'doctrine' ? 'in the bundle' : `${config.outbox}/relay`;
   return recovery?.unrecoveredTypes.length === 0 ? 'none (optional)' : 'no code yet';
 }
 

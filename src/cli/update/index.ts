@@ -1,32 +1,43 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
-import { UsageError, ToolError } from '../../core/errors.js';
+import { ToolError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { joinProblems } from '../../plan/join-problems.js';
-import { generatedFile, readGenerated, recordName, writeGenerated } from '../../workspace/generated.js';
+import {
+  generatedFile,
+  readGenerated,
+  recordName,
+  writeGenerated,
+  type GeneratedCode,
+} from '../../workspace/generated.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { resolveServices } from '../../workspace/services.js';
+import { isInFolder } from '../../workspace/paths.js';
 import { lintChanges } from '../../editing/format.js';
 import type { Change } from '../../workspace/sink.js';
-import { assertServices, openContext, type CommandContext } from '../context.js';
+import { assertServiceRoots, openContext, type CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
 import { updateSummary } from '../git/summaries.js';
 import type { UpdateOptions } from '../options.js';
 import { saveWithPackage } from '../package/save.js';
-import { planTarballUpgrade } from '../../set-up/sharing/tarball-upgrade.js';
-import type { Dependency } from '../../set-up/sharing/runtime-dependency.js';
+import { planBundleMove } from '../../set-up/move/to-bundle.js';
+import { planPackageMove } from '../../set-up/move/to-package.js';
+import { findOtherRuntime } from '../../workspace/older-runtime.js';
+import { toVersionError } from '../runtime-version.js';
+import { planRuntimeSettings } from './runtime-settings.js';
+import type { Project } from '../../set-up/project.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import { planTarballUpgrade } from '../../set-up/package/tarball-upgrade.js';
+import { hasOwnPackageSource, planDependency, type Dependency } from '../../set-up/package/runtime-dependency.js';
 import { serviceNamed } from '../service.js';
 import { findDeploySteps, withDeploySteps } from './deploy-steps.js';
 import { withJoin, withRegistration } from './join.js';
 import { generatedLibraries } from '../../set-up/update/libraries.js';
-import { findMove, offerMove, planMove } from './move.js';
-import { planUpdate } from '../../set-up/update/plan.js';
+import { planUpdate, type UpdatePlan } from '../../set-up/update/plan.js';
 import { followCreatedFiles } from '../../set-up/update/undo-records.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { findPackageUpgrade } from '../../outbox-code/node/package-upgrade.js';
-import { sharesRuntime } from '../../workspace/layout.js';
-import { findOtherKind } from '../../outbox-code/node/runtime-kind.js';
 import { findBundleAround } from '../../workspace/bundle.js';
 
 /** A runtime that is replaced or moved in part may not work, so with one of these reasons nothing is written. */
@@ -35,53 +46,34 @@ const REFUSALS = ['runtime-edited', 'not-movable'];
 /** `outboxify update`: the generated code of each service and shared library, merged with the templates of this version. */
 export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
   const context = await openContext(options);
-  assertServices(context);
+  assertServiceRoots(context);
   const { workspace } = context;
   const services = [
     ...chooseServices(context, options.service),
     ...(options.service === undefined ? generatedLibraries(context) : []),
   ];
-  if (options.bundle === true && services.every(({ service }) => service.orm !== 'doctrine'))
-    throw new UsageError("'--bundle' is for a Symfony service, and none is being updated.", {
-      code: 'option-not-possible',
-      hint: 'Leave it out.',
-    });
+  if (options.moveRuntime === true || options.bundle === true)
+    context.out.note("'--move-runtime' and '--bundle' have no effect: every update replaces a copy of the runtime.");
   const moved = movedRecords(context);
   const plans = [];
-  let planned: readonly Change[] = [];
-  let { config } = context;
-  for (const { service: given, generated } of services) {
-    // Services may share a runtime or the pool of a library, so each sees what the earlier ones did.
-    const current = { ...context, config, workspace: planned.length > 0 ? withChanges(workspace, planned) : workspace };
-    const move = await planMove(current, given, generated, options);
-    const service = move?.service ?? given;
-    if (move !== null)
-      config = { ...config, services: config.services.map((each) => (each === given ? service : each)) };
-    const updated = move ?? (await planUpdate(current, service, generated, options));
-    const plan = await (options.join === true ? withJoin : withRegistration)({ ...current, config }, service, updated);
-    plans.push({ service, ...plan });
+  const dependencies: Dependency[] = [];
+  const settings = planRuntimeSettings(context);
+  let planned: readonly Change[] = settings.changes;
+  for (const { service, generated } of services) {
+    // Services may share a tarball or the pool of a library, so each sees what the earlier ones did.
+    const current = { ...context, workspace: planned.length > 0 ? withChanges(workspace, planned) : workspace };
+    const updated = await planService(current, workspace, { service, generated }, options.overwrite === true);
+    const plan = await (options.join === true ? withJoin : withRegistration)(current, service, updated);
     planned = chain(planned, plan.changes);
+    const dependency = planPackage(withChanges(workspace, planned), workspace, service);
+    plans.push({ service, ...plan });
+    if (dependency === null) continue;
+    dependencies.push(dependency);
+    planned = chain(planned, dependency.changes);
   }
-  const upgrades: Dependency[] = [];
-  const upgraded = plans.filter(({ service }) => planTarballUpgrade(workspace, service) !== null);
-  for (const { service } of upgraded) {
-    // An earlier service may have had the same tarball.
-    const upgrade = planTarballUpgrade(withChanges(workspace, planned), service);
-    if (upgrade === null) continue;
-    upgrades.push(upgrade);
-    planned = chain(planned, upgrade.changes);
-  }
-  const planReasons = plans.flatMap((plan) =>
-    plan.reasons.filter(({ code }) => !upgraded.includes(plan) || code !== 'runtime-outdated'),
-  );
-  // Each service that shares a runtime reports on its files.
-  const reasons = [...new Map(planReasons.map((each) => [each.message, each])).values()];
-  const refusals = [
-    ...reasons.filter(({ code }) => REFUSALS.includes(code)),
-    ...plans.flatMap(({ service, generated }) =>
-      findOtherKind(withChanges(workspace, planned), config.services, { ...service, ...generated.stack }),
-    ),
-  ];
+  // Each service that has shared a copy reports on its files.
+  const reasons = [...new Map(plans.flatMap((plan) => plan.reasons).map((each) => [each.message, each])).values()];
+  const refusals = reasons.filter(({ code }) => REFUSALS.includes(code));
   if (refusals.length > 0) {
     report(context, options, { outcome: 'refused', reasons: refusals, files: [], patch: '' });
     return exitCode.findings;
@@ -100,21 +92,26 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
     options.write === true
       ? plans.map(({ service, generated }): Change => writeGenerated(workspace, service, generated))
       : [];
-  const all = await withExemptions({ ...context, config }, chain(planned, records));
-  const steps = plans.flatMap((plan) => [
-    ...findDeploySteps(workspace, plan.service, plan.changes),
-    ...(upgraded.includes(plan) ? [] : findPackageUpgrade(plan.changes)),
-  ]);
+  const all = await withExemptions(context, chain(planned, records));
+  const steps = [
+    ...plans.flatMap(({ service, changes }) => [
+      ...findDeploySteps(workspace, service, changes),
+      ...(hasOwnPackageSource(workspace, service) ? findPackageUpgrade(changes) : []),
+    ]),
+    ...dependencies.flatMap(({ advice }) =>
+      advice === undefined ? [] : { code: 'dependency-added', message: advice },
+    ),
+  ];
   const saved = await saveWithPackage(
     context,
     { ...options, isLinted: true },
     {
       changes: all,
-      description: withDeploySteps(updateSummary(options, upgrades), [
+      description: withDeploySteps(updateSummary(options, dependencies), [
         ...steps,
         ...reasons.filter(({ code }) => ['runtime-overwritten', 'dependency-added'].includes(code)),
       ]),
-      packings: upgrades,
+      packings: dependencies,
     },
   );
   const outcome = {
@@ -123,14 +120,40 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       ...reasons,
       ...saved.reasons,
       ...moved,
+      ...settings.reasons,
       ...steps,
       ...offers.map(({ rule, message, fix }) => ({ code: rule, message: `${message} ${fix}` })),
     ],
   };
   report(context, options, outcome);
-  for (const target of plans.flatMap(({ service }) => findMove(context, service, options) ?? []))
-    context.out.note(offerMove(target));
   return outcome.reasons.some(({ code }) => code === 'conflict') ? exitCode.findings : exitCode.ok;
+}
+
+interface Recorded {
+  readonly service: ServiceConfig;
+  readonly generated: GeneratedCode;
+}
+
+/** `original` is the project before the update of any service. */
+function planService(
+  project: Project,
+  original: Workspace,
+  { service, generated }: Recorded,
+  overwrite: boolean,
+): Promise<UpdatePlan> {
+  const other = findOtherRuntime(original, service);
+  if (other?.kind === 'flat' || other?.kind === 'newer') throw toVersionError(service, other);
+  if (other?.kind !== 'copy') return planUpdate(project, service, generated, { overwrite });
+  const move = { service, generated, folder: other.folder, overwrite };
+  return service.orm === 'doctrine' ? planBundleMove(project, move) : planPackageMove(project, original, move);
+}
+
+/** Returns the dependency of a Node service that had a copy, or the tarball of an earlier release. */
+function planPackage(updated: Workspace, original: Workspace, service: ServiceConfig): Dependency | null {
+  if (service.orm === 'doctrine' || libraryOutboxes(original).includes(service.outbox)) return null;
+  const upgrade = planTarballUpgrade(updated, service);
+  if (upgrade !== null) return upgrade;
+  return findOtherRuntime(original, service)?.kind === 'copy' ? planDependency(updated, service) : null;
 }
 
 /** Code whose folder was renamed has its record with it. */
@@ -144,14 +167,16 @@ function movedRecords({ workspace, config }: Pick<CommandContext, 'workspace' | 
   }));
 }
 
-function chooseServices(
-  { workspace, config }: CommandContext,
-  name: string | undefined,
-): readonly { readonly service: ServiceConfig; readonly generated: NonNullable<ReturnType<typeof readGenerated>> }[] {
+function chooseServices({ workspace, config }: CommandContext, name: string | undefined): readonly Recorded[] {
   const all = resolveServices(workspace, config);
   const named = name === undefined ? null : serviceNamed(workspace, all, name);
-  // The files of every service on a runtime have to fit its version.
-  const sharers = all.filter((each) => each !== named && sharesRuntime(each) && each.runtime === named?.runtime);
+  const findCopy = (service: ServiceConfig): string | null => {
+    const other = findOtherRuntime(workspace, service);
+    return other?.kind === 'copy' ? other.folder : null;
+  };
+  // The update deletes a copy, so all services that share it move together.
+  const copy = named === null ? null : findCopy(named);
+  const sharers = all.filter((each) => each !== named && copy !== null && findCopy(each) === copy);
   const found = (named === null ? all : [named, ...sharers]).flatMap((service) => {
     const generated = readGenerated(workspace, service);
     return generated === null ? [] : [{ service, generated }];
@@ -166,22 +191,23 @@ function chooseServices(
   );
 }
 
-/** The move to the bundle deletes one folder and creates another, which would bury the team's own files. */
-function toRuntimeFolder(file: string): string {
-  return findBundleAround(file)?.concat('/') ?? file.replace(/(?<=\/Outbox\/Runtime\/).*/, '');
+/** The many files of a runtime would bury the team's own. */
+function toRuntimeFolder(file: string, copies: readonly string[]): string {
+  const folder = findBundleAround(file) ?? copies.find((each) => isInFolder(file, each));
+  return folder === undefined ? file : `${folder}/`;
 }
 
-function report({ out }: CommandContext, { format, bundle }: UpdateOptions, outcome: ChangeOutcome): void {
+function report({ out, workspace, config }: CommandContext, { format }: UpdateOptions, outcome: ChangeOutcome): void {
   if (format === 'json') {
     out.print(JSON.stringify(outcome, null, 2));
     return;
   }
+  const others = resolveServices(workspace, config).map((service) => findOtherRuntime(workspace, service));
+  const copies = others.flatMap((other) => (other?.kind === 'copy' ? other.folder : []));
   if (outcome.outcome === 'nothing-to-do') out.print('The generated code is up to date.');
   else if (outcome.outcome === 'dry-run') out.print(outcome.patch.replace(/\n$/, ''));
   else
-    for (const line of new Set(
-      outcome.files.map(({ path, change }) => `${change}  ${bundle === true ? toRuntimeFolder(path) : path}`),
-    ))
+    for (const line of new Set(outcome.files.map(({ path, change }) => `${change}  ${toRuntimeFolder(path, copies)}`)))
       out.print(line);
   for (const { code, message } of outcome.reasons) out.print(`  ${code}  ${message}`);
   if (outcome.outcome === 'refused') out.note('Nothing was written.');

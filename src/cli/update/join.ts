@@ -2,7 +2,7 @@ import { type PoolCall } from '../../core/scope-names.js';
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
-import { joinCommand, canJoin, canRegister, joinExports } from '../../outbox-code/node/join.js';
+import { joinCommand, canJoin, canRegister } from '../../outbox-code/node/join.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import type { CommandContext } from '../context.js';
 import { chain, withChanges } from '../../workspace/changes.js';
@@ -11,8 +11,6 @@ import type { UpdatePlan } from '../../set-up/update/plan.js';
 import { recordFiles } from '../../set-up/update/record.js';
 import { planEntry } from '../../outbox-code/node/entry.js';
 import { joinPath } from '../../workspace/paths.js';
-import { findFilesBelow } from '../../outbox-code/older-layouts/api-level.js';
-import { layoutOf } from '../../outbox-code/older-layouts/layouts.js';
 import { isExported } from '../../workspace/entry.js';
 import { hasDatabase } from '../../workspace/joins.js';
 import { analyserOf } from '../analyse.js';
@@ -37,8 +35,7 @@ export async function withRegistration(
     canRegister(service) &&
     isExported(workspace, service, 'capture') &&
     !hasDatabase(workspace, service) &&
-    plan.generated.apiLevel !== undefined &&
-    plan.reasons.every(({ code }) => code !== 'conflict' && code !== 'runtime-outdated');
+    plan.reasons.every(({ code }) => code !== 'conflict');
   return isWanted ? addPoolCall(context, service, plan, 'registerDatabase') : plan;
 }
 
@@ -50,9 +47,6 @@ export async function withJoin(context: CommandContext, given: ServiceConfig, pl
   if (service.orm === 'doctrine' || libraryOutboxes(workspace).includes(service.outbox)) return plan;
   if (!canJoin(workspace, service)) return stop("'joinPool' is not written for its ORM and database.");
   if (plan.reasons.some(({ code }) => code === 'conflict')) return stop('Resolve the conflicts, and run this again.');
-  const [older] = plan.generated.apiLevel === undefined ? findFilesBelow(workspace, service, 3) : [];
-  if (older !== undefined)
-    return stop(`'${older}' is not that of this version. Move it away, run this again, and copy your edits.`);
   return addPoolCall(context, service, plan, 'joinPool');
 }
 
@@ -67,6 +61,7 @@ async function addPoolCall(
   const {
     changes,
     code,
+    exported,
     obstacle,
     notes = [],
   } = await prepareJoin(analyserOf(context), { ...context, workspace }, service, tables, call);
@@ -77,7 +72,7 @@ async function addPoolCall(
   );
   const { files } = recordFiles(workspace, service, { files: await formatNewFiles(workspace, missing), tables });
   const called = [...added, ...changes];
-  const joined = chain(called, planEntry(withChanges(workspace, called), service, joinExports(code)));
+  const joined = chain(called, planEntry(withChanges(workspace, called), service, [exported]));
   const removals =
     obstacle === null && call === 'joinPool'
       ? await removeEnlistCalls({ ...context, workspace: withChanges(workspace, joined) }, service)
@@ -102,7 +97,7 @@ function toJoinByHand(service: ServiceConfig, obstacle: string): Reason {
   const why = obstacle.replace(/^./, (first) => first.toUpperCase());
   return notJoined(
     service,
-    `${why}. Pass the pool of the outbox's database to 'joinPool' of '${service.outbox}${layoutOf(service).hasEntry ? '' : '/join'}' where it is made, and run '${joinCommand(service)}' again.`,
+    `${why}. Pass the pool of the outbox's database to 'joinPool' of '${service.outbox}' where it is made, and run '${joinCommand(service)}' again.`,
   );
 }
 

@@ -3,10 +3,10 @@ import type { ServiceConfig } from '../../core/config.js';
 import { count } from '../../report/figures.js';
 import { baselineFile } from '../../workspace/baseline.js';
 import { hooksNotice, registrationNotice } from '../../outbox-code/node/runtime-notes.js';
-import { isRuntimeFile, ownRuntime } from '../../workspace/layout.js';
+import { isRuntimeFile, findRuntimeAround } from '../../workspace/layout.js';
 import { isLockFile } from '../../workspace/lock-files.js';
 import { isInFolder } from '../../workspace/paths.js';
-import { packageName } from '../../workspace/runtime-package.js';
+import { ANY_PACKAGE_NAME } from '../../workspace/runtime-package.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Attachment } from '../embedding.js';
 import { quoteMarkup, quoteProse, type Description, type Quote, type Section } from '../git/description.js';
@@ -91,26 +91,25 @@ function describeJoins({ services, changes }: SetUp, quote: Quote): readonly str
 }
 
 function describeDependency({ changes }: SetUp, quote: Quote): readonly string[] {
-  const isAdded = changes.some(
-    ({ file, before, after }) => file.endsWith('package.json') && hasPackage(after) && !hasPackage(before),
-  );
-  return isAdded ? [`It adds the dependency ${quote(packageName)}, from a tarball in this repository.`] : [];
+  const added = changes
+    .filter(({ file, before }) => file.endsWith('package.json') && findTarballDependency(before) === undefined)
+    .flatMap(({ after }) => findTarballDependency(after) ?? []);
+  return [...new Set(added)].map((name) => `It adds the dependency ${quote(name)}, from a tarball in this repository.`);
 }
 
-function hasPackage(manifest: string | null): boolean {
-  return manifest?.includes(`"${packageName}": "file:`) === true;
+function findTarballDependency(manifest: string | null): string | undefined {
+  return new RegExp(`${ANY_PACKAGE_NAME.source}(?=": "file:)`).exec(manifest ?? '')?.[0];
 }
 
 /** Git lists the files, so the description names only those that nobody has to read. */
-function describeRuntime({ services, changes, attachments }: SetUp, quote: Quote): readonly string[] {
-  const folders = new Set(services.flatMap((service) => [service.runtime ?? [], ownRuntime(service)].flat()));
+function describeRuntime({ changes, attachments }: SetUp, quote: Quote): readonly string[] {
+  const folders = new Set(changes.flatMap(({ file }) => findRuntimeAround(file) ?? []));
   const generated = [
-    ...[...folders].filter((folder) => changes.some(({ file }) => isInFolder(file, folder))).map((each) => `${each}/`),
+    ...[...folders].map((each) => `${each}/`),
     ...attachments.map(({ file }) => file),
     ...changes.map(({ file }) => file).filter((file) => RECORD.test(file)),
   ];
-  const copy = generated.some((each) => each.endsWith('/')) ? " The folder is a copy of outboxify's library." : '';
-  return generated.length === 0 ? [] : [`Generated, not yours to maintain: ${generated.map(quote).join(', ')}.${copy}`];
+  return generated.length === 0 ? [] : [`Generated, not yours to maintain: ${generated.map(quote).join(', ')}.`];
 }
 
 function fileSections({ services, changes, attachments }: SetUp): readonly Section[] {
@@ -120,12 +119,10 @@ function fileSections({ services, changes, attachments }: SetUp): readonly Secti
   const own = changes.filter((change) => ![runtime, records, locks].some((group) => group.includes(change)));
   const list = (label: string, files: readonly { readonly file: string }[]): readonly string[] =>
     files.length === 0 ? [] : [`${label}: ${files.map(({ file }) => file).join(', ')}`];
-  const folders = new Set(services.flatMap((service) => [service.runtime ?? [], ownRuntime(service)].flat()));
-  const ofRuntime = [...folders].flatMap((folder) => {
+  const folders = new Set(changes.flatMap(({ file }) => findRuntimeAround(file) ?? []));
+  const ofRuntime = [...folders].map((folder) => {
     const inside = runtime.filter(({ file }) => isInFolder(file, folder));
-    return inside.length === 0
-      ? []
-      : `${folder}/: ${inside.some(({ file, before }) => before === null && file.endsWith('/README.md')) ? 'the runtime' : 'additions to the runtime'}, ${count(inside.length, 'file')} and ${sizeOf(inside)}. Its README says what it guarantees; outboxify update replaces it whole.`;
+    return `${folder}/: ${count(inside.length, 'file')} of the runtime, with ${sizeOf(inside)}. outboxify update replaces them.`;
   });
   const edited = own.filter(({ before }) => before !== null);
   const created = own.filter(({ before }) => before === null);

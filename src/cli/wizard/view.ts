@@ -2,7 +2,6 @@ import { toSentence } from '../../core/note.js';
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import { onePerFunction, subscriberSubject } from '../../core/subject.js';
 import { isHookless } from '../../outbox-code/node/join.js';
-import { chooseRuntime } from '../../set-up/add-table/runtime-form.js';
 import type { ProjectFacts } from '../../plan/facts.js';
 import { findProtection, OUTAGE_ONLY } from '../../plan/gaps.js';
 import type { HandlerState } from '../../plan/handlers.js';
@@ -79,11 +78,6 @@ export async function readView(context: CommandContext, plansAll = false): Promi
       return progress.unplanned.size;
     },
     ci: ciOf(context),
-    chooseRuntime: () =>
-      chooseRuntime(
-        workspace,
-        facts.services.map(({ config }) => config),
-      ),
     ciWarnings: jobWarnings(context.cwd, findJob(findPlace(context.cwd))?.text ?? null),
     inFlight: branches.map(({ name }) => name),
     describe: (step, target) => describe(context, subjectOf(facts, step, target)),

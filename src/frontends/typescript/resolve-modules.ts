@@ -15,7 +15,7 @@ import {
   type WorkspacePackage,
 } from './package-entries.js';
 import { endingFinder } from './path-endings.js';
-import { findPackageSource, packagePlace } from '../../workspace/runtime-package.js';
+import { ANY_PACKAGE_NAME, findPackageSource, packageSources } from '../../workspace/runtime-package.js';
 
 /** What has code comes before what only declares. */
 const EXTENSIONS = ['.ts', '.tsx', '.mts', '.cts', '.js', '.jsx', '.mjs', '.cjs', '.d.ts'];
@@ -71,7 +71,7 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
     if (specifier.startsWith('.')) {
       const path = posix.join(directory, specifier);
       // Of the package's inner modules, the analysis needs only the one that defines `transaction`.
-      if (path === `${packagePlace.runtime}/scope/explicit/transaction.js`) return path.replace(/js$/, 'ts');
+      if (path === `${packageSources}/scope/explicit/transaction.js`) return path.replace(/js$/, 'ts');
       return relative.getOrInsertComputed(path, () => findFile(find, path));
     }
     if (LAYER.test(specifier)) return endingWith(specifier.replace(LAYER, '${}/'), directory);
@@ -113,7 +113,7 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
       const config = configOf(directory);
       if (config !== null && pathsOf({ ...config, hasBaseUrl: false }, specifier).some(isOut)) return true;
       const name = packageName(specifier);
-      if (name === packagePlace.runtimeImport) return false;
+      if (ANY_PACKAGE_NAME.test(name)) return false;
       const version = versionOf(name);
       if (packages.has(name) || (version === null && config !== null && isMapped(config, specifier))) return true;
       return version === null

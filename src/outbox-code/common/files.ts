@@ -1,6 +1,6 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { hasPackageFile, readPackageFile } from '../../workspace/package.js';
-import { readNodeTemplate, readShipped } from '../../workspace/shipped.js';
+import { readShipped } from '../../workspace/shipped.js';
 
 /** Returns the text of a shipped file. `outbox/<name>` may lie in the runtime; other paths are relative to `templates/`. */
 export function readTemplate(template: string): string {
@@ -12,9 +12,7 @@ export function hasTemplate(template: string): boolean {
 }
 
 function findNodeCode(template: string): string | null {
-  const name = template.slice(template.indexOf('/') + 1);
-  if (template.startsWith('older-layouts/')) return readNodeTemplate('older-layouts', name);
-  return template.startsWith('outbox/') ? readShipped(name) : null;
+  return template.startsWith('outbox/') ? readShipped(template.slice('outbox/'.length)) : null;
 }
 
 /** Names the variable that the service itself has the address of its database from: in one environment for several, another one leads to another database. */

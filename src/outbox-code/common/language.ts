@@ -1,16 +1,14 @@
 import type { ServiceConfig } from '../../core/config.js';
-import { sharesRuntime, isRuntimeFile, pathInCopy, pathInLayout, type Layout } from '../../workspace/layout.js';
+import { pathInLayout, type Layout } from '../../workspace/layout.js';
 import { isNodeModule } from '../../workspace/module-kind.js';
 import { isOfTests, joinPath } from '../../workspace/paths.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import { whileUnchanged } from '../../workspace/while-unchanged.js';
-import { findEntry } from '../../workspace/entry.js';
-import { usesPackage } from '../../workspace/runtime-package.js';
 
 /** TypeScript, or JavaScript as ES modules or as CommonJS. */
 export type Language = 'ts' | 'esm' | 'cjs';
 
-type Placed = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
+type Placed = Pick<ServiceConfig, 'root' | 'outbox'>;
 
 const sampleSize = 60;
 const moduleSyntax = /^(?:import\s+[\w{*'"]|export\s+[\w{*])/m;
@@ -18,10 +16,9 @@ const commonJsSyntax = /\brequire\(|\bmodule\.exports\b|^exports\./m;
 
 /** Returns the language of a service's generated code: that of the code it has already, else that of its sources. */
 export const outboxLanguage = whileUnchanged((workspace: Workspace, service: Placed): Language => {
-  const names = usesPackage(service) ? ['runtime-settings'] : ['rows', 'store', 'inbox'];
-  const present = names.map((name) => findCodeFile(workspace, service, name)).find(Boolean);
+  const present = findCodeFile(workspace, service, 'runtime-settings');
   if (present?.endsWith('.ts') === true) return 'ts';
-  if (present != null) return moduleSyntax.test(workspace.read(present) ?? '') ? 'esm' : 'cjs';
+  if (present !== null) return moduleSyntax.test(workspace.read(present) ?? '') ? 'esm' : 'cjs';
   const files = filesIn(workspace, service.root).filter((file) => /\.[cm]?[jt]sx?$/.test(file));
   const own = files.filter((file) => !isOfTests(file) && !/\.config\.\w+$/.test(file));
   const sources = own.length > 0 ? own : files;
@@ -39,18 +36,9 @@ export const outboxLanguage = whileUnchanged((workspace: Workspace, service: Pla
   return modules.length > scripts.length ? 'esm' : 'cjs';
 });
 
-/** Returns the file with the code of a generated module such as `store` or `relay/rows`, in either language; null if it is missing. */
+/** Returns one of the team's generated files, such as `relay/parts`, in either language; null if it is missing. */
 export function findCodeFile(workspace: Pick<Workspace, 'read'>, service: Layout, name: string): string | null {
-  // A shared runtime also holds what only the other services have.
-  if (sharesRuntime(service) && isRuntimeFile(service, pathInLayout(service, name))) {
-    const own = name.startsWith('relay/')
-      ? findCodeFile(workspace, service, 'relay/publishers')
-      : findEntry(workspace, service);
-    if (own === null) return null;
-  }
-  const files = [pathInCopy, pathInLayout].flatMap((place) =>
-    ['ts', 'js'].map((end) => place(service, `${name}.${end}`)),
-  );
+  const files = ['ts', 'js'].map((extension) => pathInLayout(service, `${name}.${extension}`));
   return files.find((file) => workspace.read(file) !== null) ?? null;
 }
 

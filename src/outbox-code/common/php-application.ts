@@ -3,7 +3,7 @@ import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { joinPath } from '../../workspace/paths.js';
 import { applicationFiles } from '../../workspace/php-sources.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { isInBundle, placedName, readClass, type Placed } from './php-layout.js';
+import { isInBundle, readClass, type Placed } from './php-layout.js';
 import { bundleNamespace } from '../../workspace/bundle.js';
 
 const identifier = /^[\p{L}_][\p{L}\p{N}_]*$/u;
@@ -16,8 +16,8 @@ export function outboxNamespace(workspace: Workspace, { root, outbox }: Placed):
 
 /** Returns the fully qualified name of a generated class, such as `Routing/Route`. */
 export function generatedClassName(workspace: Workspace, service: Placed, name: string): string {
-  if (isInBundle(service, name)) return [bundleNamespace, ...name.split('/')].join('\\');
-  return [outboxNamespace(workspace, service) ?? 'App\\Outbox', ...placedName(service, name).split('/')].join('\\');
+  if (isInBundle(name)) return [bundleNamespace, ...name.split('/')].join('\\');
+  return [outboxNamespace(workspace, service) ?? 'App\\Outbox', ...name.split('/')].join('\\');
 }
 
 /** Whether the service has the generated class `Outbox` or `Inbox`, and not one of its own by that name. */

@@ -12,8 +12,6 @@ export interface SymfonyTarget {
   readonly workspace: Workspace;
   readonly service: ServiceConfig;
   readonly tables: TablesConfig;
-  /** Where its kernels load the configuration. Missing: in config/packages. */
-  readonly wiring?: readonly WiringFile[];
   /** The files in its record of generated code. */
   readonly recorded?: ReadonlyMap<string, string>;
 }

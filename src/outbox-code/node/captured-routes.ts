@@ -4,6 +4,7 @@ import { ts } from '../../core/typescript.js';
 import { isInFolder, isOfTests, joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { readCodeFile } from '../common/language.js';
+import { isRecoverRoute } from './route-recovery.js';
 import { literalOf, unwrap, type RouteEntry } from './routes.js';
 
 /** A route in `<outbox>/routes/`, as far as its text tells. */
@@ -44,7 +45,8 @@ export function routesIn(file: string, text: string): readonly RouteFile[] {
   return source.statements.filter(ts.isVariableStatement).flatMap(({ modifiers, declarationList }) =>
     declarationList.declarations.flatMap((declaration): RouteFile[] => {
       const name = declaration.name.getText();
-      const route = unwrap(declaration.initializer);
+      const value = unwrap(declaration.initializer);
+      const route = value !== undefined && isRecoverRoute(value) ? unwrap(value.arguments[0]) : value;
       const isExported =
         modifiers?.some(({ kind }) => kind === ts.SyntaxKind.ExportKeyword) === true || listed.includes(name);
       if (!isExported || route === undefined || !ts.isObjectLiteralExpression(route)) return [];

@@ -1,6 +1,6 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
-import { hasOlderCopy, type Layout } from '../../workspace/layout.js';
+import type { Layout } from '../../workspace/layout.js';
 import { type Workspace } from '../../workspace/workspace.js';
 import { isBefore, type Version } from '../../core/version-range.js';
 import { findOldestVersion } from '../../workspace/versions.js';
@@ -9,7 +9,7 @@ import { outboxLanguage, type Language } from '../common/language.js';
 import { findNodeVersions } from '../../workspace/node-version.js';
 import { findMainPackage } from '../../workspace/orm.js';
 import { findRange } from '../../workspace/ranges.js';
-import { hasMongoose5 } from './mongoose-5.js';
+import { findPackageName } from './package-name.js';
 import { hasOldTypeorm } from './old-typeorm.js';
 import { whileUnchanged } from '../../workspace/while-unchanged.js';
 import { importStyleOf, type ImportStyle } from '../../editing/import-style.js';
@@ -22,9 +22,6 @@ export interface CodeStyle extends ImportStyle {
   readonly typescript?: Version;
   /** For JavaScript: whether Node or Babel may not read `?.`, `??=` or class fields. */
   readonly needsOldSyntax?: boolean;
-  /** Whether Mongoose may be older than 7, whose typings first export the driver's types. */
-  readonly hasMongooseBefore7?: boolean;
-  readonly hasMongoose5?: boolean;
   /** What the service keeps its own metrics with. */
   readonly metrics?: 'prom-client' | 'opentelemetry';
   /** What it traces with. */
@@ -35,8 +32,8 @@ export interface CodeStyle extends ImportStyle {
   readonly mysqlDriver?: string;
   /** Whether it depends on Postgres.js. */
   readonly hasPostgresJs?: boolean;
-  /** Whether its copy of the runtime has each module under its name, so that new ones have to go there too. */
-  readonly hasOlderCopy?: boolean;
+  /** The name under which it imports the runtime's package. Missing: the usual one. */
+  readonly packageName?: string;
 }
 
 /** @internal For tests that render code without a project. */
@@ -56,9 +53,8 @@ export const codeStyleOf = whileUnchanged(
       ...(language === 'ts' ? {} : { language }),
       ...importStyleOf(workspace, { root, outbox, language }),
       ...librariesOf(workspace, prefix),
-      ...(outbox !== undefined && hasOlderCopy(workspace, { ...service, outbox }) ? { hasOlderCopy: true } : {}),
+      ...(outbox === undefined ? {} : { packageName: findPackageName(workspace, { root, outbox }) }),
       ...(hasOldTypeorm(workspace, service) ? { hasOldTypeorm: true } : {}),
-      ...(hasMongoose5(workspace, root) ? { hasMongoose5: true } : {}),
       ...(findRange(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
       // Below an ORM, mariadb changes nothing in the generated code.
       ...(mysqlDriver === 'mysql' || (mysqlDriver === 'mariadb' && service.orm === 'mysql2') ? { mysqlDriver } : {}),
@@ -77,28 +73,9 @@ function needsOldSyntax(workspace: Workspace, root: string): boolean {
   );
 }
 
-function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 'typescript' | 'hasMongooseBefore7'> {
-  const versionOf = (name: string): Version | null => findOldestVersion(workspace, root, name);
-  const typescript = versionOf('typescript');
-  return {
-    ...(typescript !== null && isBefore(typescript, templateVersion) ? { typescript } : {}),
-    ...([5, 6].includes(versionOf('mongoose')?.[0] ?? 0) ? { hasMongooseBefore7: true } : {}),
-  };
-}
-
-/** The template of a file, or its variant for what the service keeps metrics with, traces with, or connects with. */
-export function forLibraries(template: string, { metrics, tracing, hasPostgresJs, mysqlDriver }: CodeStyle): string {
-  if (mysqlDriver !== undefined && /\/open(?:-database)?\.mysql2\.ts$/.test(template))
-    return template.replace('mysql2', mysqlDriver);
-  if (template === 'outbox/join.pool.ts' && hasPostgresJs === true) return 'outbox/join.postgres-js.ts';
-  if (template === 'outbox/join.pool.ts' && mysqlDriver === 'mariadb') return 'outbox/join.mariadb.ts';
-  const library =
-    template === 'outbox/telemetry/registry.ts'
-      ? metrics
-      : template.endsWith('/trace-context.ts')
-        ? tracing
-        : undefined;
-  return library === undefined ? template : template.replace(/\.ts$/, `.${library}.ts`);
+function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 'typescript'> {
+  const typescript = findOldestVersion(workspace, root, 'typescript');
+  return typescript !== null && isBefore(typescript, templateVersion) ? { typescript } : {};
 }
 
 /** OpenTelemetry's API alone says nothing about metrics: most services have it for traces. */

@@ -10,10 +10,6 @@ import { withFileNames } from './javascript/convert.js';
 import { outboxLanguage } from '../common/language.js';
 import { relayCommand } from './relay-command.js';
 import { packageOf } from './relay-entry.js';
-import { isPackageSource } from '../../workspace/runtime-package.js';
-import { layoutOf } from '../older-layouts/layouts.js';
-import { renderFlatReadme } from '../older-layouts/flat-code.js';
-import { pathInLayout } from '../../workspace/layout.js';
 
 const units = [
   'outbox-relay.service',
@@ -23,7 +19,7 @@ const units = [
   'outbox-relay.dashboard.json',
 ] as const;
 
-/** Units for systemd, supervisord and Kubernetes, alert rules and a dashboard for Grafana in the service's `deploy` directory, and the README beside the code. */
+/** Units for systemd, supervisord and Kubernetes, alert rules and a dashboard for Grafana in the service's `deploy` directory. */
 export function renderDeploymentFiles(workspace: Workspace, service: ServiceConfig): NewFile[] {
   const language = outboxLanguage(workspace, service);
   const words = relayCommand(workspace, service);
@@ -41,11 +37,7 @@ export function renderDeploymentFiles(workspace: Workspace, service: ServiceConf
       content: fill(readTemplate(`deploy/${unit}`) + (unit.endsWith('.alerts.yaml') ? scopeAlerts : '')),
     })),
     ...renderPurgeUnits(service, purgeScript(workspace, service, words), packageOf(workspace, service)),
-    renderFlatReadme(service, fill) ?? {
-      file: pathInLayout(service, 'dispatch/relay/README.md'),
-      content: withFileNames(readTemplate('outbox/dispatch/relay/README.md'), { language }),
-    },
-  ].filter(({ file }) => !isPackageSource(file));
+  ];
 }
 
 /** Alert rules over the metrics that a service with recovery exports itself, so they need no relay. */
@@ -58,7 +50,7 @@ export function renderRecoveryAlerts(service: ServiceConfig): NewFile {
 }
 
 function purgeScript(workspace: Workspace, service: ServiceConfig, relay: readonly string[]): string {
-  const template = readTemplate(layoutOf(service).purgeTemplate);
+  const template = readTemplate('deploy/outbox-purge.sh');
   return withDatabaseVariable(template, service)
     .replace('example-home', path.posix.relative(joinPath(service.root, 'deploy'), packageOf(workspace, service)))
     .replaceAll('example-relay', () => relay.map(shellWord).join(' '))

@@ -34,11 +34,6 @@ export function downlevel(text: string, version: Version): string {
     }, text);
 }
 
-/** Imports the types of MongoDB's driver from the driver itself. */
-export function importDriverTypes(text: string): string {
-  return text.replace(/, mongo \} from 'mongoose';/, " } from 'mongoose';\nimport type * as mongo from 'mongodb';");
-}
-
 function replace(node: ts.Node, text: string): readonly TextEdit[] {
   return [{ start: node.getStart(), end: node.end, text }];
 }

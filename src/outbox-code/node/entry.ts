@@ -1,18 +1,16 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { withLineEndsOf } from '../../core/line-ends.js';
 import { entryExports, exportsIn, findEntry, type EntryExport } from '../../workspace/entry.js';
-import { isRuntimeFile, nameInLayout, pathInLayout } from '../../workspace/layout.js';
+import { findRuntimeAround, nameInLayout, pathInLayout, type Layout } from '../../workspace/layout.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import { extensionOf, outboxLanguage } from '../common/language.js';
 import { importSettings, specifierInLayout, withoutExtension } from './layout.js';
-import { usesPackage } from '../../workspace/runtime-package.js';
-import { layoutOf } from '../older-layouts/layouts.js';
 import { readHeldClient } from './route-file.js';
 
-/** Names that the entry is to export, and their file in the flat layout, without its extension. */
+/** Names that the entry is to export, and the name of their module. */
 export interface Exported {
   readonly stem: string;
   readonly names: readonly string[];
@@ -38,7 +36,7 @@ export function entryFile(workspace: Workspace, service: ServiceConfig): string 
 
 /** Returns the change, if one is needed, after which the entry exports these names. */
 export function planEntry(workspace: Workspace, service: ServiceConfig, wanted: readonly Exported[]): Change[] {
-  if (!layoutOf(service).hasEntry || wanted.length === 0) return [];
+  if (wanted.length === 0) return [];
   const file = entryFile(workspace, service);
   const before = workspace.read(file);
   const style = codeStyleOf(workspace, service);
@@ -47,14 +45,13 @@ export function planEntry(workspace: Workspace, service: ServiceConfig, wanted: 
   const sample = before?.slice(first?.start, first?.end) ?? (quotes === 'double' ? '";' : "';");
   const [quote, semicolon] = [sample.includes('"') ? '"' : "'", sample.includes(';') ? ';' : ''];
   let text = before ?? (language === 'cjs' ? `${quote}use strict${quote};\n\n${HEAD}` : HEAD);
-  if (before === null && usesPackage(service)) text += `${importSettings(service, file, style)}\n`;
-  // An entry that exists gets the logger from `update`, together with a runtime that has one.
+  if (before === null) text += `${importSettings(service, file, style)}\n`;
   for (const { stem, names } of before === null ? [...wanted, loggerExport] : wanted) {
     // The shared join takes the place of the service's own.
     if (stem === 'join-shared') text = withoutExports(text, ({ specifier }) => /\/join(?:\.[jt]s)?$/.test(specifier));
     const missing = names.filter((name) => exportsIn(text).every((each) => !each.names.includes(name)));
     if (missing.length === 0) continue;
-    const specifier = specifierInLayout(service, file, pathInLayout(service, stem + importExtension));
+    const specifier = specifierInLayout(style, file, pathInLayout(service, stem + importExtension));
     const from = quote + specifier + quote;
     const lines =
       language === 'cjs'
@@ -110,15 +107,12 @@ export function withoutExports(text: string, isUnwanted: (statement: EntryExport
     .reduceRight((rest, { start, end }) => rest.slice(0, start) + rest.slice(end), text);
 }
 
-/** Returns the files of the runtime that the entry exports from, named as in `Exported`. */
-export function exportedStems(workspace: Workspace, service: ServiceConfig): readonly string[] {
-  const { outbox, runtimeImport } = service;
-  return entryExports(workspace, service).flatMap(({ specifier }) => {
-    const bare = withoutExtension(specifier);
-    if (runtimeImport !== undefined && bare.startsWith(`${runtimeImport}/`))
-      return bare.slice(runtimeImport.length + 1);
-    return isRuntimeFile(service, joinPath(outbox, bare)) ? nameInLayout(service, joinPath(outbox, bare)) : [];
-  });
+/** Returns the files of a shared pool that the entry exports from, named as in `Exported`. */
+export function exportedPoolFiles(workspace: Workspace, service: Layout): readonly string[] {
+  return entryExports(workspace, service)
+    .map(({ specifier }) => joinPath(service.outbox, withoutExtension(specifier)))
+    .filter((file) => findRuntimeAround(file) !== null)
+    .map((file) => nameInLayout(service, file));
 }
 
 /**

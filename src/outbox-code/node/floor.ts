@@ -71,7 +71,7 @@ function askForUpgrade(name: string, oldest: Version, found: FoundVersion | null
   ];
 }
 
-/** Returns the upgrades of Node and TypeScript that a service needs, whichever form its runtime has. */
+/** Returns the upgrades of Node and TypeScript that a service needs. */
 export function findOldPlatform(workspace: Workspace, service: Stack & Pick<ServiceConfig, 'outbox'>): Reason[] {
   const { root } = service;
   const ofNode = findNodeVersions(workspace, root).flatMap((found) =>

@@ -1,28 +1,20 @@
-import type { ServiceConfig, TablesConfig } from '../../core/config.js';
+import type { ServiceConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { codeStyleOf } from './code-style.js';
 import type { PoolCall } from '../../core/scope-names.js';
-import { isExported } from '../../workspace/entry.js';
-import { findCodeFile } from '../common/language.js';
-import { supports } from '../api-level.js';
+import { findEntry, isExported } from '../../workspace/entry.js';
 import { callsJoinPool, findScope, isJoined } from '../../workspace/joins.js';
 import { findOldestVersion } from '../../workspace/versions.js';
 import type { Exported } from './entry.js';
-import { inLanguage } from './javascript/convert.js';
-import { endsLikeModule } from '../../workspace/runtime-modules.js';
-import { placeWithImports, renderWithImports } from './place.js';
-import { hasScopeFor } from './variants.js';
+import { hasCodeFor } from './variants.js';
 import { sharedPoolOf } from '../../workspace/shared-pools.js';
-import { inLayout } from './layout.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
-import { layoutOf } from '../older-layouts/layouts.js';
 import { shellWord, invocation } from '../../core/invocation.js';
 
 /** Whether `registerDatabase` is written for a service's stack. */
 export function canRegister(service: ServiceConfig): boolean {
   const { orm, database } = service;
-  if (!hasScopeFor(service) || database === null || database === 'sqlite') return false;
+  if (!hasCodeFor(service) || database === null || database === 'sqlite') return false;
   return (database === 'mongodb') === (orm === 'mongoose' || dataLayerOf(service) === 'mongodb');
 }
 
@@ -34,18 +26,16 @@ export function canJoin(workspace: Workspace, service: ServiceConfig): boolean {
 
 /** Returns the function to which set-up passes a service's pool, or null if there is none for it. */
 export function choosePoolCall(workspace: Workspace, service: ServiceConfig): PoolCall | null {
-  const hasHookless =
-    canRegister(service) && layoutOf(service).hasEntry && supports(workspace, service, 'explicitForm');
   const hasScope = (): boolean =>
     canJoin(workspace, service) && (findScope(workspace, service) !== null || callsJoinPool(workspace, service));
   if (hasScope()) return 'joinPool';
-  if (hasHookless && service.form !== 'captured') return 'registerDatabase';
+  if (canRegister(service) && service.form !== 'captured') return 'registerDatabase';
   return canJoin(workspace, service) && service.form !== 'explicit' ? 'joinPool' : null;
 }
 
 /** Whether a service has no generated code yet. */
 export function isFirstSetUp(workspace: Workspace, service: ServiceConfig): boolean {
-  return ['rows', 'scope'].every((name) => findCodeFile(workspace, service, name) === null);
+  return findEntry(workspace, service) === null;
 }
 
 /** Whether a service has its pool registered and not joined, or will after its first set-up. */
@@ -74,41 +64,14 @@ export function hasMikroOrm7(workspace: Workspace, { orm, root }: ServiceConfig)
   return orm === 'mikro-orm' && (findOldestVersion(workspace, root, '@mikro-orm/core')?.[0] ?? 0) >= 7;
 }
 
-/** Returns `joinPool` and all that it imports. With it come the files that scopes load, so that they are of one version. */
-export function renderJoinFiles(
-  workspace: Workspace,
-  service: ServiceConfig,
-  tables: TablesConfig,
-  pool = sharedPoolOf(workspace, service),
-): NewFile[] {
-  const style = codeStyleOf(workspace, service);
-  const files = placeWithImports({ service, tables, style }, [
-    'join.ts',
-    ...(layoutOf(service).choosesParts ? [] : ['enlist.ts']),
-    ...(pool === null ? [] : ['join-shared.ts']),
-  ]);
-  return inLayout(service, inLanguage(pool === null ? files : withPoolName(files, pool), style), style);
-}
+const POOL_CALLS = {
+  joinPool: { own: 'join', shared: 'join-shared' },
+  registerDatabase: { own: 'register-database', shared: 'register-shared' },
+} as const;
 
-/** Returns `registerDatabase` and all that it imports. */
-export function renderRegistrationFiles(
-  workspace: Workspace,
-  service: ServiceConfig,
-  tables: TablesConfig,
-  pool = sharedPoolOf(workspace, service),
-): NewFile[] {
-  const surroundings = { service, tables, style: codeStyleOf(workspace, service) };
-  if (pool === null) return renderWithImports(surroundings, ['register-database.ts']);
-  return withPoolName(renderWithImports(surroundings, ['register-shared.ts']), pool);
-}
-
-/** Returns the export of `joinPool` or else of `registerDatabase`, if these files have it. */
-export function joinExports(code: readonly NewFile[]): readonly Exported[] {
-  const has = (name: string): boolean => code.some(({ file }) => endsLikeModule(file, name));
-  const stem = ['join-shared', 'join'].find(has);
-  if (stem !== undefined) return [{ stem, names: ['joinPool'] }];
-  const ofRegistration = ['register-shared', 'register-database'].find(has);
-  return ofRegistration === undefined ? [] : [{ stem: ofRegistration, names: ['registerDatabase'] }];
+/** Returns the entry's export of the function that gets the pool. A pool that other packages use too has its own modules. */
+export function toPoolExport(call: PoolCall, isShared: boolean): Exported {
+  return { stem: POOL_CALLS[call][isShared ? 'shared' : 'own'], names: [call] };
 }
 
 export function withPoolName(files: readonly NewFile[], pool: string): NewFile[] {

@@ -1,17 +1,14 @@
-// `outbox/recovery.ts` starts recovery in a Node service, and each route file says how its broker is reached.
-import type { ServiceConfig, TablesConfig } from '../../core/config.js';
+// A Node service starts recovery in its entry, or in a file `recovery` whose `recoverOnce` the entry exports.
+import type { ServiceConfig } from '../../core/config.js';
 import { withLineEndsOf } from '../../core/line-ends.js';
-import type { NewFile } from '../../core/outcome.js';
-import { isExported } from '../../workspace/entry.js';
-import type { Layout } from '../../workspace/layout.js';
+import { findEntry, isExported } from '../../workspace/entry.js';
+import { pathInLayout, type Layout } from '../../workspace/layout.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import type { Exported } from './entry.js';
-import { inLanguage } from './javascript/convert.js';
 import { findCodeFile } from '../common/language.js';
-import { inLayout } from './layout.js';
-import { adapt, importsOf, renderWithImports } from './place.js';
+import { specifierInLayout } from './layout.js';
 
 /** The options of `startRecovery`. */
 export interface Recovery {
@@ -21,16 +18,27 @@ export interface Recovery {
   readonly needsCutOver: boolean;
 }
 
-export const recoveryExports: readonly Exported[] = [
-  { stem: 'recovery', names: ['recoverOnce'] },
-  { stem: 'recover-with', names: ['recoverWith'] },
+export const recoveryExport: Exported = { stem: 'recover-with', names: ['recoverWith'] };
+
+const ABOUT = [
+  '// Sends the events that were stored but never sent, as after a crash.',
+  '// OUTBOX_RECOVERY=off turns that off. A cron job can call recoverOnce().',
+  '// Optional later steps, such as `outboxify relay`, set the options.',
 ];
+const START = "recoverOnce = startRecovery({ relay: 'none' });";
 
 const RELAY = /(\brelay:\s*['"])(\w+)/;
 
+/** Returns the file that calls `startRecovery`, or null for a service without recovery. */
+export function findRecoveryFile(workspace: Pick<Workspace, 'read'>, service: Layout): string | null {
+  if (isExported(workspace, service, 'recoverOnce')) return findCodeFile(workspace, service, 'recovery');
+  const entry = findEntry(workspace, service);
+  return entry !== null && /^[^/\n]*\bstartRecovery\(/m.test(workspace.read(entry) ?? '') ? entry : null;
+}
+
 /** Returns null for a service without recovery. */
 export function readRecovery(workspace: Pick<Workspace, 'read'>, service: Layout): Recovery | null {
-  const file = isExported(workspace, service, 'recoverOnce') ? findCodeFile(workspace, service, 'recovery') : null;
+  const file = findRecoveryFile(workspace, service);
   if (file === null) return null;
   const text = (workspace.read(file) ?? '').replace(/^\s*\/\/.*/gm, '');
   const relay = RELAY.exec(text)?.[2];
@@ -40,20 +48,13 @@ export function readRecovery(workspace: Pick<Workspace, 'read'>, service: Layout
   };
 }
 
-/** Returns `recovery.ts` and the runtime behind it, with its self-test if the outbox has one. */
-export function renderRecoveryFiles(
-  workspace: Workspace,
-  service: ServiceConfig,
-  tables: TablesConfig,
-  hasCheck = false,
-): NewFile[] {
-  const names = [...recoveryExports.map(({ stem }) => `${stem}.ts`), ...(hasCheck ? ['check/recovery.ts'] : [])];
-  return renderWithImports({ service, tables, style: codeStyleOf(workspace, service) }, names);
+export function withCutOverNeeded(text: string): string {
+  return text.replace(/\brelay:\s*['"]\w+['"]/, '$&, needsCutOver: true');
 }
 
-/** Returns the edit that lets recovery purge the inbox. The template lacks the option, so that `update` never adds it. */
+/** Returns the edit that lets recovery purge the inbox. */
 export function planInboxDays(workspace: Workspace, service: Layout, days: number): readonly Change[] {
-  const file = readRecovery(workspace, service) === null ? null : findCodeFile(workspace, service, 'recovery');
+  const file = findRecoveryFile(workspace, service);
   const before = file === null ? null : workspace.read(file);
   if (file === null || before === null || /\binboxDays\b/.test(before)) return [];
   const after = before.replace(/\brelay:\s*['"]\w+['"]/, `$&, inboxDays: ${days}`);
@@ -62,51 +63,26 @@ export function planInboxDays(workspace: Workspace, service: Layout, days: numbe
 
 /** Returns the edit that says where the relay runs. */
 export function planRelaySetting(workspace: Workspace, service: Layout, relay: Recovery['relay']): readonly Change[] {
-  const file = readRecovery(workspace, service) === null ? null : findCodeFile(workspace, service, 'recovery');
+  const file = findRecoveryFile(workspace, service);
   const before = file === null ? null : workspace.read(file);
   const after = before?.replace(RELAY, `$1${relay}`) ?? null;
   return file === null || after === before ? [] : [{ file, before, after }];
 }
 
-/** The second argument of `recoverRoute`. */
-export interface RouteWay {
-  /** Its fields, as TypeScript. */
-  readonly fields: readonly string[];
-  /** By module, which is a package or a generated file such as `recovery/resend/jobs`. */
-  readonly imports: readonly { readonly name: string; readonly from: string; readonly isPackage?: boolean }[];
-}
-
-/** Whether a route file hands its route to recovery. */
-export function isRecovered(text: string): boolean {
-  return /^recoverRoute\(/m.test(text);
-}
-
-/** Returns a route file that hands its route to recovery, and the generated files that it imports for that. */
-export function withRecoveredRoute(
-  workspace: Workspace,
-  service: ServiceConfig,
-  route: NewFile & { readonly name: string },
-  way: RouteWay,
-): { readonly content: string; readonly templates: readonly string[] } {
+/** Returns the change after which a service's entry starts recovery. */
+export function planRecoveryStart(workspace: Workspace, service: ServiceConfig): readonly Change[] {
+  const file = findEntry(workspace, service);
+  if (file === null || findRecoveryFile(workspace, service) !== null) return [];
+  const before = workspace.read(file) ?? '';
   const style = codeStyleOf(workspace, service);
-  const imports = [...way.imports, { name: 'recoverRoute', from: 'recovery/routes' }]
-    .map(({ name, from, isPackage }) => `import { ${name} } from '${isPackage === true ? from : `../${from}.js`}';\n`)
-    .join('');
-  const fields = way.fields.map((field) => `  ${field},\n`).join('');
-  const typed = {
-    file: route.file.replace(/\.js$/, '.ts'),
-    content: adapt(`${imports}\nrecoverRoute(${route.name}, {\n${fields}});\n`, style),
-  };
-  const added = inLayout(service, inLanguage([typed], style), style)[0]?.content ?? '';
-  const isLoad = /^(?:import .*|const .* = require\(.*|require\(.*)\r?\n/gm;
-  const head = (added.match(isLoad) ?? []).filter((line) => !route.content.includes(line.trim())).join('');
-  const call = added.slice(added.indexOf('recoverRoute(')).replace(/(?<=^\}\);\n)[^]*/m, '');
-  const text = route.content.replaceAll('\r\n', '\n');
-  const declaration = text.search(new RegExp(String.raw`^(?:/\*\*.*\n)?(?:export )?const ${route.name}\b`, 'm'));
-  const [above, below] = [text.slice(0, Math.max(declaration, 0)).trimEnd(), text.slice(Math.max(declaration, 0))];
-  const gap = above === '' ? '' : /use strict['"];?$/.test(above) ? '\n\n' : '\n';
-  return {
-    content: withLineEndsOf(route.content, `${above}${gap}${head}\n${below.trimEnd()}\n\n${call}`),
-    templates: importsOf('routes/route.ts', imports),
-  };
+  const from = specifierInLayout(style, file, pathInLayout(service, 'recovery/start'));
+  const lines =
+    style.language === 'cjs'
+      ? [`const { startRecovery } = require('${from}');`, '', ...ABOUT, `exports.${START}`]
+      : [`import { startRecovery } from '${from}';`, '', ...ABOUT, `export const ${START}`];
+  const settings = /^.*runtime-settings.*\n/m.exec(before);
+  const at = settings === null ? 0 : settings.index + settings[0].length;
+  const quoted = lines.join('\n').replaceAll("'", settings?.[0].includes('"') === true ? '"' : "'");
+  const code = settings?.[0].includes(';') === false ? quoted.replace(/;$/gm, '') : quoted;
+  return [{ file, before, after: before.slice(0, at) + withLineEndsOf(before, `${code}\n`) + before.slice(at) }];
 }

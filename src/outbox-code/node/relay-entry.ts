@@ -82,8 +82,7 @@ function commonFolder(workspace: Workspace, service: ServiceConfig, tsconfig: Ts
   const compiled = workspace
     .files()
     .filter((file) => source.test(file) && !/(?:^|\/)\./.test(file) && isIncluded(file));
-  const runtime = service.runtimeImport === undefined ? (service.runtime ?? []) : [];
-  const files = [...compiled, ...importedLibraries(workspace, service, tsconfig), runtime].flat();
+  const files = [...compiled, ...importedLibraries(workspace, service, tsconfig)];
   const folders = foldersUp(path.posix.dirname(service.outbox));
   return folders.find((folder) => files.every((file) => isInFolder(file, folder))) ?? '.';
 }

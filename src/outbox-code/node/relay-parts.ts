@@ -4,7 +4,7 @@ import { readTemplate } from '../common/files.js';
 import { leaders, leadersIn, type RelayLeader } from '../common/leaders.js';
 import { unitName } from '../common/units.js';
 
-/** The relay's optional code, as `--with` names it. The flat layout has all of it. */
+/** The relay's optional code, as `--with` names it. */
 export const relayParts = ['ordering', 'leader', 'wake-up', 'low-priority', 'module'] as const;
 export type RelayPart = (typeof relayParts)[number];
 
@@ -29,11 +29,10 @@ export function withRepeatOnRequest(text: string): string {
   return ON_REQUEST.test(text) ? text : text.replace(/\bconst parts\b[^=]*=\s*\{(\s*)/, "$&repeat: 'on-request',$1");
 }
 
-/** Returns the parts of a relay. `read` gives a file such as `relay/parts`. A flat relay keeps all when it moves: any may be in use. */
+/** Returns the parts of a relay. `read` gives a file such as `relay/parts`. */
 export function findParts(read: (name: string) => string | null | undefined): ChosenParts {
   const text = read('relay/parts');
-  if (text == null)
-    return { parts: read('relay/turns') == null ? [] : relayParts, leaders: leadersIn(read('relay/leader') ?? '') };
+  if (text == null) return { parts: [], leaders: [] };
   return {
     parts: relayParts.filter((part) =>
       part === 'module' ? read('relay/relay.module') != null : text.includes(`/relay/${stems[part]}`),
@@ -54,7 +53,7 @@ export function renderParts(service: ServiceConfig, chosen: ChosenParts): string
   };
   const has = (part: RelayPart): boolean => chosen.parts.includes(part);
   const unit = unitName(service.name);
-  // The id and the keys are those of the flat layout, so that old and new relays agree during a deployment.
+  // The id and the keys must not change, so that old and new relays agree during a deployment.
   const leadId = createHash('sha256')
     .update(unit)
     .digest('hex')

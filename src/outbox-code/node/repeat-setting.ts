@@ -5,11 +5,12 @@ import { ts } from '../../core/typescript.js';
 import { findIn } from '../../editing/ast.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { codeFile, readCodeFile } from '../common/language.js';
+import { entryFile } from './entry.js';
+import { findRecoveryFile } from './recovery.js';
 
 /** Returns null if the option is missing, or is not a list of strings. Any event may then be repeated. */
 export function readRepeatSetting(workspace: Workspace, service: ServiceConfig): readonly string[] | null {
-  const property = findOptions(readCodeFile(workspace, service, 'recovery') ?? '').find(isRepeat);
+  const property = findOptions(workspace.read(locate(workspace, service)) ?? '').find(isRepeat);
   if (property === undefined || !ts.isPropertyAssignment(property)) return null;
   if (!ts.isArrayLiteralExpression(property.initializer)) return null;
   const entries = [...property.initializer.elements];
@@ -22,7 +23,7 @@ export function planRepeatSetting(
   entries: readonly string[],
 ): readonly Change[] {
   if (JSON.stringify(readRepeatSetting(workspace, service)) === JSON.stringify(entries)) return [];
-  const file = codeFile(workspace, service, 'recovery');
+  const file = locate(workspace, service);
   const before = workspace.read(file) ?? '';
   const options = findOptions(before);
   const last = options.at(-1);
@@ -42,6 +43,10 @@ export function planRepeatSetting(
       ? `${before.slice(0, last.end)}, ${setting}${before.slice(last.end)}`
       : before.slice(0, present.getStart()) + setting + before.slice(present.end);
   return [{ file, before, after }];
+}
+
+function locate(workspace: Workspace, service: ServiceConfig): string {
+  return findRecoveryFile(workspace, service) ?? entryFile(workspace, service);
 }
 
 function findOptions(text: string): readonly ts.ObjectLiteralElementLike[] {

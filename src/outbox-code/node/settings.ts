@@ -2,22 +2,17 @@
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import { tableName } from '../../sql/identifiers.js';
 import { withOwnColumns } from '../../sql/tables.js';
-import { sharesRuntime } from '../../workspace/layout.js';
 import { version } from '../../workspace/package.js';
 import type { CodeStyle } from './code-style.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { findInlineDatabase } from '../older-layouts/inline-settings.js';
 import { readCodeFile } from '../common/language.js';
-import { packageName, usesPackage } from '../../workspace/runtime-package.js';
-
-/** Takes the place of the library's default settings. */
-export const settingsLink = "export { settings } from './runtime-settings.js';\n";
+import { packageName } from '../../workspace/runtime-package.js';
 
 export function renderSettings(service: ServiceConfig, tables: TablesConfig, style: CodeStyle): string {
   // This rejects a name that would need an escape.
   for (const role of ['outbox', 'inbox'] as const) tableName(tables, role);
-  const name = `${sharesRuntime(service) ? service.runtime : service.name}:${service.orm}`;
+  const name = style.packageName ?? packageName;
   const comment = '// To rename a table, change outboxify.json and run `outboxify update`.';
   const database = dataLayerOf(service) === 'mongodb' ? "  database: '',\n" : '';
   const fields = `  outbox: '${tables.outbox}',
@@ -30,16 +25,9 @@ export function renderSettings(service: ServiceConfig, tables: TablesConfig, sty
   },
   insertsAtCommit: true,
   traceparent: ${tables.traceparent === true},`;
-  if (!usesPackage(service))
-    return `${comment}
-export const settings = {
-${database}  name: '${name.replace(/[^\p{L}\d@/.:-]/gu, '_')}',
-${fields}
-};
-`;
   const adapters = Object.entries(chooseAdapters(service, tables, style));
-  return `import { configure } from '${packageName}';
-${adapters.map(([kind, subpath]) => `import { ${kind} } from '${packageName}/${subpath}';\n`).join('')}
+  return `import { configure } from '${name}';
+${adapters.map(([kind, subpath]) => `import { ${kind} } from '${name}/${subpath}';\n`).join('')}
 ${comment}
 configure({
   minVersion: '${version()}',
@@ -48,7 +36,7 @@ ${adapters.map(([kind]) => `  ${kind},\n`).join('')}${database}${fields}
 `;
 }
 
-/** Returns the subpaths of the package that stand for the variants that a copy would get. */
+/** Returns the subpaths of the package for the service's stack. */
 function chooseAdapters(service: ServiceConfig, tables: TablesConfig, style: CodeStyle): Record<string, string> {
   const dialect = service.database === 'mariadb' ? 'mysql' : (service.database ?? 'postgresql');
   let dataLayer: string = dataLayerOf(service) ?? 'typeorm';
@@ -83,5 +71,5 @@ export function withoutInsertsAtCommit(settings: string): string {
 /** Returns the MongoDB database of a service's collections, if it is not that of the connection string. */
 export function findDatabaseName(workspace: Workspace, service: ServiceConfig): string | undefined {
   const settings = readCodeFile(workspace, service, 'runtime-settings') ?? '';
-  return findInlineDatabase(workspace, service) ?? /\bdatabase: ['"]([\w-]+)['"]/.exec(settings)?.[1];
+  return /\bdatabase: ['"]([\w-]+)['"]/.exec(settings)?.[1];
 }

@@ -5,14 +5,8 @@ import { isExported } from '../../workspace/entry.js';
 import type { Layout } from '../../workspace/layout.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { Exported } from './entry.js';
-import { findCodeFile } from '../common/language.js';
-import { hasScopeFor } from './variants.js';
-import { layoutOf } from '../older-layouts/layouts.js';
-import { mainFile } from '../older-layouts/flat-features.js';
 
 export interface TableWishes {
-  /** Whether the outbox has the column `delivery`, which `withOutbox` needs. Missing: it has. */
-  readonly hasDelivery?: boolean;
   /** Whether the functions of the explicit form are written before a rewrite needs them. */
   readonly isManual?: boolean;
   /** Whether the pool is registered and not joined. A scope then comes only with a rewrite that needs one. */
@@ -52,10 +46,10 @@ const mainFunctions = {
 export function tableExports(
   service: ServiceConfig,
   role: TableRole,
-  { hasDelivery = true, isManual = false, isHookless = false }: TableWishes = {},
+  { isManual = false, isHookless = false }: TableWishes = {},
 ): readonly Exported[] {
   const isExplicit = service.form === 'explicit' && !isHookless;
-  const isCaptured = hasScopeFor(service) && (role === 'outbox' ? hasDelivery : !isExplicit);
+  const isCaptured = role === 'outbox' || !isExplicit;
   const byHand = [...explicitExports[role], { stem: 'database', names: ['inTransaction'] }];
   const enlist = isManual && isCaptured ? [{ stem: 'enlist', names: ['enlist'] }] : [];
   return [
@@ -68,14 +62,10 @@ export function tableExports(
 
 /** Whether `migration` has written the code of a table. */
 export function hasTableCode(workspace: Pick<Workspace, 'read'>, service: Layout, role: TableRole): boolean {
-  return layoutOf(service).hasEntry
-    ? mainFunctions[role].some((name) => isExported(workspace, service, name))
-    : findCodeFile(workspace, service, mainFile[role]) !== null;
+  return mainFunctions[role].some((name) => isExported(workspace, service, name));
 }
 
 /** Says, without a full stop, that a service lacks the code of a table. */
-export function missingTableCode({ outbox, runtime }: Layout, role: TableRole, extension = '.ts'): string {
-  return layoutOf({ runtime }).hasEntry
-    ? `'${outbox}' has no ${role} code yet`
-    : `'${outbox}/${mainFile[role]}${extension}' is missing`;
+export function missingTableCode({ outbox }: Layout, role: TableRole): string {
+  return `'${outbox}' has no ${role} code yet`;
 }

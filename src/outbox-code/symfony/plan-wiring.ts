@@ -13,7 +13,6 @@ import { isBeside, type Workspace } from '../../workspace/workspace.js';
 import { addExclusion, addImport } from '../../editing/symfony/config-edits.js';
 import { checkKernels, type CheckedKernel } from './kernel-needs.js';
 import type { WiringFile } from '../common/php-target.js';
-import { usesBundle } from '../../workspace/bundle.js';
 import { findBundleConfigs } from '../common/bundle-config.js';
 
 /** How the generated services get into every kernel that can run them, and stay out of the others. */
@@ -172,9 +171,8 @@ function importInto(draft: Draft, hosts: readonly string[], fits: (file: string)
 /** The last definition of a class wins, and a kernel that registers the classes without their wiring does not compile. */
 function excludeFromResources(draft: Draft): void {
   const { outbox } = draft.service;
-  const sample = usesBundle(draft.service) ? 'Routes/AnyRoute.php' : 'Messenger/EventIdSubscriber.php';
   const resources = draft.kernels.flatMap((kernel) =>
-    findResources(kernel, classFile(draft.service, sample)).filter(
+    findResources(kernel, classFile(draft.service, 'Routes/AnyRoute.php')).filter(
       ({ file, isAutomatic }) => !kernel.wiringFiles.includes(file) && (kernel.lack !== null || !isAutomatic),
     ),
   );

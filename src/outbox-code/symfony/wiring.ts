@@ -7,8 +7,6 @@ import { readTemplate } from '../common/files.js';
 import { outboxNamespace } from '../common/php-application.js';
 import { mustReplace } from '../common/php-sources.js';
 import type { WiringFile } from '../common/php-target.js';
-import { layoutOf } from '../older-layouts/layouts.js';
-import { usesBundle } from '../../workspace/bundle.js';
 
 /** Returns config/packages/outbox.yaml, or outbox.php for a project without YAML, which may lack the Yaml component. */
 export function usualWiring(workspace: Workspace, { root }: ServiceConfig): WiringFile {
@@ -28,8 +26,7 @@ export function renderWiring(
   const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
   const resource = `${path.posix.relative(folder, service.outbox)}/`;
   const isPhp = file.endsWith('.php');
-  let text = readTemplate(`symfony/${usesBundle(service) ? 'bundle' : 'outbox'}.${isPhp ? 'config.php' : 'yaml'}`);
-  text = layoutOf(service).adaptPhpNames(text);
+  let text = readTemplate(`symfony/bundle.${isPhp ? 'config.php' : 'yaml'}`);
   text = mustReplace(text, 'App\\Outbox', namespace);
   text = mustReplace(text, '../../src/Outbox/', resource.replaceAll("'", isPhp ? "\\'" : "''"));
   if (isPhp) text = mustReplace(text, 'App\\\\Outbox', namespace.replaceAll('\\', '\\\\'));

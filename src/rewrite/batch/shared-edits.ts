@@ -8,7 +8,7 @@ import type { ts } from '../../core/typescript.js';
 import { isFunctionNode, walk } from '../../editing/ast.js';
 import { isSource, projectOf } from '../../editing/project.js';
 import { isInFolder } from '../../workspace/paths.js';
-import { generatedFolders } from '../../workspace/services.js';
+import { outboxFolders } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
 import type { RewriteInput } from '../engine/context.js';
 import type { UnverifiedRewrite } from '../engine/verification.js';
@@ -70,7 +70,7 @@ function createFilter(
   planned: readonly UnverifiedRewrite[],
 ): (rewrite: UnverifiedRewrite) => readonly Change[] {
   const { workspace, config } = input;
-  const folders = generatedFolders(workspace, config);
+  const folders = outboxFolders(workspace, config);
   const inPresentScopes = placesInScopes(workspace, config, () => false);
   const scopes = planned.filter(({ subject }) => isSource(subject.file)).map((each) => readScope(input, each));
   // `capture` acts in every scope, also in one that has no route for the message.

@@ -6,8 +6,6 @@ const explicitOnly = (text: string): string => `${text} Only the explicit form r
 export const refusalReasons = {
   'no-outbox':
     "The service's outbox code is missing, or lacks what the rewrite calls. `migration outbox --write` generates it.",
-  'no-delivery-column':
-    "The rewrite stores each message's destination in the column `delivery`, which this outbox lacks. `migration outbox --upgrade` adds it.",
   unanswered: 'The rewrite depends on a fact that only you know. Answer the question with `--answer id=value`.',
   'query-unsupported':
     'A query between the write and the publish cannot run in a transaction: a stream, DDL, a lock or a session setting.',

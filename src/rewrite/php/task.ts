@@ -29,7 +29,6 @@ import { checkGeneratedCode } from './rules/service.js';
 import { findCallsInMiddleware } from './rules/barriers.js';
 import { toHandlerPlan } from './rules/handler-plan.js';
 import { checkMessages, readFunction } from './writing/capture/scope.js';
-import { renderDoubles } from './writing/project-tests/doubles.js';
 
 export const phpTask: TaskPlanner = { outline, draft, judge };
 
@@ -157,13 +156,7 @@ function draft(findings: HandlerFindings, context: CodemodContext): readonly Edi
   const { plan, handler } = subject;
   if (findStores(handler).length > 0) refuse('already-there', `${describeSubject(plan)} has a 'store' already.`);
   guardExplicit(subject);
-  const { edits } = planPatch(findings, context);
-  if (renderDoubles(plan.code, edits).length > 0)
-    refuse(
-      'constructed-by-hand',
-      `A test builds the class of ${describeSubject(plan)}, and the service has no 'InMemoryOutbox' yet.`,
-    );
-  return edits;
+  return planPatch(findings, context).edits;
 }
 
 /** Plans the explicit form with its work left in place. Each question gets its first choice, since completion asks again. */

@@ -11,17 +11,13 @@ import { sourceOf } from '../../frontends/php/syntax.js';
 import { readSymfonySettings } from '../../frontends/symfony/read-settings.js';
 import { shortName } from '../../ir/php.js';
 import { readClass, type Placed } from '../../outbox-code/common/php-layout.js';
-import { settingFile } from '../../outbox-code/older-layouts/flat-php.js';
-import { symfonyLayout } from '../../workspace/layout.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { findOuterUsers, outerFolders } from '../../workspace/php-sources.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { isPhp } from '../engine/languages.js';
 import { PhpProject } from './reading/source/project.js';
-import { usesBundle } from '../../workspace/bundle.js';
 import { readBundleOptions } from '../../outbox-code/common/bundle-config.js';
 import { toStrings } from '../../workspace/json.js';
-import { withoutPhpComments } from '../../outbox-code/common/php-values.js';
 
 export interface UnstampedMessage extends Place {
   readonly subscriber: Subscriber;
@@ -82,7 +78,6 @@ function findApplications(workspace: Workspace): readonly Placed[] {
       outbox,
       root: roots.find((root) => isInFolder(outbox, root)) ?? findOuterUsers(workspace, outbox)[0] ?? '.',
     }))
-    .map((place) => ({ ...place, ...symfonyLayout(workspace, place) }))
     .sort((a, b) => b.root.length - a.root.length);
 }
 
@@ -151,15 +146,8 @@ function routedTransports(
 }
 
 function readIdSettings(workspace: Workspace, service: Placed): { skipped: readonly string[]; readsOwnId: boolean } {
-  if (usesBundle(service)) {
-    const options = readBundleOptions(workspace, service);
-    return { skipped: toStrings(options['skipped_transports']), readsOwnId: options['event_id_property'] !== null };
-  }
-  const code = withoutPhpComments(workspace.read(settingFile(service, 'SKIPPED_TRANSPORTS')) ?? '');
-  return {
-    skipped: quotedWords(/\bSKIPPED_TRANSPORTS\s*=([^;]*)/.exec(code)?.[1] ?? ''),
-    readsOwnId: !/const \w*PROPERTY = null/.test(workspace.read(settingFile(service, 'EVENT_ID_PROPERTY')) ?? ''),
-  };
+  const options = readBundleOptions(workspace, service);
+  return { skipped: toStrings(options['skipped_transports']), readsOwnId: options['event_id_property'] !== null };
 }
 
 function quotedWords(text: string): string[] {

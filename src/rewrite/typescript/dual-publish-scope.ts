@@ -147,7 +147,7 @@ function findServiceObstacle(code: Code, findings: HandlerFindings, reasons: rea
   }
   const unfit = reasons.find((each) => /^(?:database-unsupported|several-data-sources)$/.test(each.code));
   if (unfit !== undefined) return service.database === null ? unfit : undefined;
-  if (reasons.some((each) => /^(?:no-outbox|no-delivery-column)$/.test(each.code))) return undefined;
+  if (reasons.some((each) => each.code === 'no-outbox')) return undefined;
   const lacksPool = choosePoolCall(workspace, service) === 'registerDatabase' && !hasDatabase(workspace, service);
   return lacksPool ? { code: 'no-data-source', message: describeMissingPool(code) } : undefined;
 }

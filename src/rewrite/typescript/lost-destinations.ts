@@ -5,6 +5,7 @@ import { ts } from '../../core/typescript.js';
 import { callsIn, isFunctionNode, lineOf, type FunctionNode } from '../../editing/ast.js';
 import { readRouteFiles, type RouteFile } from '../../outbox-code/node/captured-routes.js';
 import { readRecovery } from '../../outbox-code/node/recovery.js';
+import { readWay } from '../../outbox-code/node/route-recovery.js';
 import type { CodemodContext, HandlerFindings } from '../engine/codemod.js';
 import { listWrittenEvents, traceAnySize } from './explicit/by-hand/written-event.js';
 import { Code } from './reading/code/code.js';
@@ -81,9 +82,8 @@ function allows(patterns: readonly (string | null)[], destination: string): bool
 /** Returns the name of a route's client if it is lent, but never for this destination. */
 function findUnfitClient(code: Code, { file }: RouteFile, destination: string): string | null {
   const { workspace, service } = code.context;
-  const text = workspace.read(file) ?? '';
-  const client = /^recoverRoute\([^]*?\bclient:\s*['"]([\w$.:-]+)['"]/m.exec(text)?.[1];
-  if (client === undefined || /^\s*takesNewestClient:\s*true\b/m.test(text)) return null;
+  const { client = null, takesNewestClient } = readWay(workspace.read(file) ?? '') ?? {};
+  if (client === null || takesNewestClient === true) return null;
   // A separate relay has clients of its own.
   if (readRecovery(workspace, service)?.relay === 'process') return null;
   const lent = listLentDestinations(code, client);

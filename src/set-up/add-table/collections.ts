@@ -15,7 +15,7 @@ import type { TableRole } from '../../sql/tables.js';
 import { isInFolder, isOfTests } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import { codeBeside, inTheWay, withNewNames } from './code.js';
-import { hasOlderCode, refusedUpgrade } from './delivery.js';
+import { refusedUpgrade } from './delivery.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { composesReplicaSet } from '../../workspace/compose.js';
 import { hasTableCode } from '../../outbox-code/node/table-code.js';
@@ -78,7 +78,7 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
           : writeMigrateMongo(creation, found, project),
       ];
 
-  const code = codeBeside(request, { dialect: 'mongodb', hasDelivery: isUpgrade || !hasOlderCode(request) });
+  const code = codeBeside(request, 'mongodb');
   // Outbox and inbox have to be where the service's own collections are.
   const { literals, hasVariable } = databasesOf(request);
   const [database, other] = literals;

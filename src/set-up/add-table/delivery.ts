@@ -1,3 +1,4 @@
+import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
 import type { PlayedTable } from '../../check/history/table.js';
 import { toNewChanges } from '../migrations/add-column.js';
@@ -7,15 +8,8 @@ import { kindOf } from '../../check/schema/column-kinds.js';
 import type { NewTable } from '../../sql/create.js';
 import { deliveryColumn } from '../../sql/tables.js';
 import { addition } from '../../check/schema/upgrade/columns.js';
-import { hasScope, upgradeCommand } from '../../outbox-code/node/delivery.js';
-import { hasScopeFor } from '../../outbox-code/node/variants.js';
+import { hasCodeFor } from '../../outbox-code/node/variants.js';
 import type { MigrationRequest } from './plan.js';
-import { hasTableCode } from '../../outbox-code/node/table-code.js';
-
-/** Whether the service has a store that was written for a table without the column `delivery`. */
-export function hasOlderCode({ workspace, service }: Pick<MigrationRequest, 'workspace' | 'service'>): boolean {
-  return hasTableCode(workspace, service, 'outbox') && !hasScope(workspace, service);
-}
 
 /** Whether a table has the column. Of one that is not known, the text of the migrations tells. */
 export function hasDeliveryColumn(table: PlayedTable, name: string, files: readonly MigrationSource[]): boolean {
@@ -26,11 +20,11 @@ export function hasDeliveryColumn(table: PlayedTable, name: string, files: reado
   );
 }
 
-/** Returns why the code of `withOutbox` cannot be added. */
+/** Returns why the outbox cannot get the column `delivery`. */
 export function refusedUpgrade({ service, role }: MigrationRequest, table: PlayedTable | null): Reason[] {
   const refuse = (message: string): Reason[] => [{ code: 'option-not-possible', message }];
   if (role !== 'outbox') return refuse("'--upgrade' is for the outbox: the inbox has not changed.");
-  if (!hasScopeFor(service))
+  if (!hasCodeFor(service))
     return refuse(
       `'--upgrade' adds what withOutbox needs, and withOutbox is not written for ${service.orm ?? 'a service without a known ORM'}.`,
     );
@@ -39,7 +33,7 @@ export function refusedUpgrade({ service, role }: MigrationRequest, table: Playe
   return own === undefined || (!own.notNull && ['json', 'text'].includes(kindOf(own.type) ?? ''))
     ? []
     : refuse(
-        `The outbox has a column 'delivery' of your own (${own.type}), and withOutbox needs that name for nullable JSON. Rename yours first.`,
+        `The outbox has a column 'delivery' of your own (${own.type}), and the runtime needs that name for nullable JSON. Rename yours first.`,
       );
 }
 
@@ -72,10 +66,10 @@ export function planDeliveryColumn(
   return { ...plan, followUps: [...plan.followUps, order] };
 }
 
-/** For code that is written now, beside a table that an older version made. */
-export function upgradeHint({ service }: MigrationRequest): Reason {
+/** The runtime cannot run on a table without the column. */
+export function mayLackColumn({ service }: MigrationRequest): Reason {
   return {
     code: 'no-delivery-column',
-    message: `The outbox has no column 'delivery', so the code of withOutbox is left out. To add both, run '${upgradeCommand(service)}'.`,
+    message: `No migration shows the column 'delivery', which the runtime needs. If the outbox lacks it, run 'outboxify migration outbox --upgrade --service ${shellWord(service.name)} --write' before you deploy.`,
   };
 }

@@ -1,12 +1,10 @@
 import { findEventName, isForOutbox, type Finding } from '../../core/finding.js';
-import { supports } from '../../outbox-code/api-level.js';
-import { planEntry, withRouteSection, type Exported } from '../../outbox-code/node/entry.js';
-import { isHookless, joinExports } from '../../outbox-code/node/join.js';
-import { recoveryExports } from '../../outbox-code/node/recovery.js';
+import { planEntry, withRouteSection } from '../../outbox-code/node/entry.js';
+import { canJoin, isHookless } from '../../outbox-code/node/join.js';
+import { planRecoveryStart, recoveryExport } from '../../outbox-code/node/recovery.js';
 import { routeStem } from '../../outbox-code/node/route-file.js';
 import { hasTableCode, tableExports } from '../../outbox-code/node/table-code.js';
 import { chain, withChanges } from '../../workspace/changes.js';
-import { endsLikeModule } from '../../workspace/runtime-modules.js';
 import { findImported } from './imported.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 
@@ -17,16 +15,16 @@ export async function withEntry(
   plan: MigrationPlan,
 ): Promise<MigrationPlan> {
   if (plan.code.length === 0 || service.orm === 'doctrine') return plan;
-  const hasDelivery = plan.code.some(({ file }) => /\/capture\.[jt]s$/.test(file));
-  const recovery = plan.code.some(({ file }) => /\/recovery\.[jt]s$/.test(file)) ? recoveryExports : [];
-  const wishes = { hasDelivery, isManual, isHookless: isHookless(workspace, { ...service, database: plan.database }) };
-  const wanted = [...tableExports(service, role, wishes), ...joinExports(plan.code), ...recovery];
+  const recovery = plan.startsRecovery === true ? [recoveryExport] : [];
+  const stack = { ...service, database: plan.database };
+  const wishes = { isManual, isHookless: isHookless(workspace, stack) };
+  const wanted = [...tableExports(service, role, wishes), ...[plan.poolExport ?? []].flat(), ...recovery];
   const changed = withChanges(workspace, plan.changes);
-  // A runtime that another service has brought may be older.
-  if (wanted.some(({ stem }) => stem === 'scope') && supports(changed, service, 'dualPublish'))
-    wanted.push({ stem: 'scope', names: ['dualPublish', 'storeOnly'] });
-  const isPlanned = ({ stem }: Exported): boolean => plan.code.some(({ file }) => endsLikeModule(file, stem));
-  const [change] = planEntry(changed, service, [...wanted, ...findImported(workspace, service).filter(isPlanned)]);
+  if (wanted.some(({ stem }) => stem === 'scope')) wanted.push({ stem: 'scope', names: ['dualPublish', 'storeOnly'] });
+  const imported = findImported(workspace, service).filter(({ stem }) => stem !== 'join' || canJoin(workspace, stack));
+  const exports = planEntry(changed, service, [...wanted, ...imported]);
+  const start = plan.startsRecovery === true ? planRecoveryStart(withChanges(changed, exports), service) : [];
+  const [change] = chain(exports, start);
   if (change?.after == null) return plan;
   if (role === 'inbox' || hasTableCode(workspace, service, role))
     return { ...plan, changes: chain(plan.changes, [change]) };

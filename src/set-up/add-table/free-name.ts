@@ -6,9 +6,9 @@ import { hasCodeOfTable } from '../../outbox-code/table-code.js';
 import { isLive, type LiveTable } from '../../sql/live.js';
 import { defaultTables, indexName, keyName, secondNames, specOf, type TableRole } from '../../sql/tables.js';
 import { declaredIn } from '../../tables/models/read.js';
-import { generatedFile, recordName } from '../../workspace/generated.js';
+import { generatedFile, hasGeneratedCode, recordName } from '../../workspace/generated.js';
 import { isInFolder, isOfTests } from '../../workspace/paths.js';
-import { generatedFolders } from '../../workspace/services.js';
+import { outboxFolders } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { createsTable } from '../migrations/existing.js';
 import { createsCollection } from '../migrations/mongodb.js';
@@ -47,7 +47,8 @@ export function withFreeName(request: StackRequest): Config {
 /** Returns what shows a table of that name that no release of outboxify has made. */
 function findOwnTable(request: Request): string | null {
   const { workspace, config, service, role, live = null } = request;
-  const generated = generatedFolders(workspace, config).filter((folder) => isGenerated(workspace, config, folder));
+  // A project may have a folder `outbox` of its own.
+  const generated = outboxFolders(workspace, config).filter((outbox) => hasGeneratedCode(workspace, { outbox }));
   const files = workspace
     .files()
     .filter((file) => MAY_NAME_TABLE.test(file) && !isOfTests(file) && !/(?:^|\/)vendor\//.test(file))
@@ -66,14 +67,6 @@ function findOwnTable(request: Request): string | null {
 }
 
 const MAY_NAME_TABLE = /\.(?:[cm]?[jt]sx?|sql|prisma|php|xml|ya?ml)$/;
-
-/** A project may have a folder `outbox` of its own. */
-function isGenerated(workspace: Workspace, config: Config, folder: string): boolean {
-  return (
-    workspace.read(generatedFile({ outbox: folder })) !== null ||
-    config.services.some(({ runtime }) => runtime === folder)
-  );
-}
 
 function hasOtherSetUp(workspace: Workspace, service: ServiceConfig): boolean {
   return workspace.files().some((file) => path.posix.basename(file) === recordName && file !== generatedFile(service));

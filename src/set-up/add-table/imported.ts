@@ -1,15 +1,9 @@
 // Code may be written against the outbox before its set-up. The entry then exports what that code imports.
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
-import { withExplicitCheck } from '../../outbox-code/node/checks.js';
-import { codeStyleOf } from '../../outbox-code/node/code-style.js';
-import { canJoin } from '../../outbox-code/node/join.js';
-import { renderWithImports } from '../../outbox-code/node/place.js';
-import { layoutOf } from '../../outbox-code/older-layouts/layouts.js';
-import type { MigrationPlan, MigrationRequest } from './plan.js';
 import type { Exported } from '../../outbox-code/node/entry.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
-import { endsLikeModule, findEntryPoint } from '../../workspace/runtime-modules.js';
+import { findEntryPoint } from '../../workspace/runtime-modules.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 
 const NAMED_IMPORT = /\b(?:import|const)\s*\{([^}]*)\}\s*(?:from|=\s*require\()\s*['"]([^'"]+)['"]/g;
@@ -35,24 +29,4 @@ export function findImported(workspace: Workspace, { root, outbox }: ServiceConf
     const stem = findEntryPoint(name);
     return stem === null || stem.startsWith('relay/') ? [] : [{ stem, names: [name] }];
   });
-}
-
-/** Adds the modules of those functions to a plan. */
-export function withImported(
-  { workspace, config, service: given }: MigrationRequest,
-  plan: MigrationPlan,
-): MigrationPlan {
-  const service = { ...given, database: plan.database };
-  if (!plan.code.some(({ file }) => endsLikeModule(file, 'capture')) || !layoutOf(service).hasEntry) return plan;
-  const stems = findImported(workspace, service).filter(({ stem }) => stem !== 'join' || canJoin(workspace, service));
-  const surroundings = { service, tables: config.tables, style: codeStyleOf(workspace, service) };
-  const hasCheck = plan.code.some(({ file }) => endsLikeModule(file, 'check/main'));
-  const names = stems.map(({ stem }) => `${stem}.ts`);
-  const code = renderWithImports(surroundings, hasCheck ? withExplicitCheck(names) : names).filter(({ file }) =>
-    plan.code.every((each) => each.file !== file),
-  );
-  const added = code
-    .filter(({ file }) => workspace.read(file) === null)
-    .map(({ file, content }) => ({ file, before: null, after: content }));
-  return { ...plan, changes: [...plan.changes, ...added], code: [...plan.code, ...code] };
 }

@@ -4,20 +4,18 @@ import { chain, withChanges } from '../../workspace/changes.js';
 import { prepareJoin, toRegisterByHand } from '../join/prepare-join.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { hasDatabase } from '../../workspace/joins.js';
-import { isRuntimeFile } from '../../workspace/layout.js';
 import type { Analyser } from '../project.js';
 
 /** The first set-up of a service registers or joins its pool. So does a later one, once the owner has named that. */
 export async function withJoin(
   analyser: Analyser,
-  { workspace, config, service: given, role, isManual }: MigrationRequest,
+  { workspace, config, service: given, isManual }: MigrationRequest,
   plan: MigrationPlan,
 ): Promise<MigrationPlan> {
   const service = { ...given, database: plan.database };
-  const hasCapture = role === 'inbox' || plan.code.some(({ file }) => /\/capture\.[jt]s$/.test(file));
   const isFirst = isFirstSetUp(workspace, service);
   const isNamed = service.pool !== undefined && !hasDatabase(workspace, service);
-  if (!(isFirst ? hasCapture && plan.code.length > 0 : isNamed) || plan.refusals.length > 0) return plan;
+  if (!(isFirst ? plan.code.length > 0 : isNamed) || plan.refusals.length > 0) return plan;
   const call = choosePoolCall(workspace, service);
   if (call === null) return plan;
   const generated = new Set(plan.code.map(({ file }) => file));
@@ -26,6 +24,7 @@ export async function withJoin(
   const {
     changes,
     code,
+    exported,
     obstacle,
     place,
     notes = [],
@@ -40,11 +39,9 @@ export async function withJoin(
     return { ...plan, refusals: [{ code: 'pool-not-joined', message }] };
   }
   const more = code.filter(({ file }) => !generated.has(file));
-  const taken = more.find(({ file }) => workspace.read(file) !== null && !isRuntimeFile(service, file));
-  const isByHand = obstacle !== null && call === 'registerDatabase' && taken === undefined;
-  if (!isByHand && (obstacle !== null || taken !== undefined)) {
-    const why = obstacle ?? `'${taken?.file ?? ''}' exists`;
-    const message = `The pool of '${service.name}' cannot share the outbox's transaction yet: ${why}. Until it does, there is no recovery, more handlers are refused, and rewrites wrap each query in 'enlist'. Before the first rewrite, run '${joinCommand(service)}', and add the call that it names.`;
+  const isByHand = obstacle !== null && call === 'registerDatabase';
+  if (obstacle !== null && !isByHand) {
+    const message = `The pool of '${service.name}' cannot share the outbox's transaction yet: ${obstacle}. Until it does, there is no recovery, more handlers are refused, and rewrites wrap each query in 'enlist'. Before the first rewrite, run '${joinCommand(service)}', and add the call that it names.`;
     return { ...plan, followUps: [...plan.followUps, { code: 'pool-not-joined', message }] };
   }
   const added = more
@@ -54,6 +51,7 @@ export async function withJoin(
     ...plan,
     changes: chain([...plan.changes, ...added], changes),
     code: [...plan.code, ...more],
+    poolExport: exported,
     joinedIn: changes
       .filter(({ before, after }) => before !== null && hasPoolCall(after ?? '', '%'))
       .map(({ file }) => file),

@@ -1,4 +1,4 @@
-// Exempts a new outbox from knip. Exempts a new copy of the runtime, and a folder that it cannot parse, from ESLint.
+// Exempts a new outbox from knip. Exempts a new folder that ESLint cannot parse from that.
 import path from 'node:path';
 import { isCoveredBy } from '../../core/glob.js';
 import { withLineEndsOf } from '../../core/line-ends.js';
@@ -8,10 +8,8 @@ import { indentAt, quoted, styleOf } from '../../editing/style.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { editJson, manifestIn, readObject, toObject, toStrings } from '../../workspace/json.js';
 import { isSettingsFile } from '../../workspace/layout.js';
-import { rejectsIgnoredFiles } from '../../workspace/lint-hooks.js';
+import { ANY_PACKAGE_NAME } from '../../workspace/runtime-package.js';
 import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
-import { packageName } from '../../workspace/runtime-package.js';
-import { findRuntimeAround } from '../../workspace/shipped.js';
 import type { Change } from '../../workspace/sink.js';
 import { dependsOn, findEslintFolder, findIn, flatConfigs, readEslintConfig } from '../../workspace/style-tools.js';
 import { findTsconfig } from '../../workspace/tsconfig.js';
@@ -29,23 +27,19 @@ export function planLintIgnores(project: Workspace, given: readonly Change[]): r
   let changes: readonly Change[] = [];
   const current = (): Workspace => withChanges(project, chain(given, changes));
   const planned = current();
-  const runtimes = [...new Set(created.flatMap((file) => findRuntimeAround(planned, file) ?? []))];
-  const apart = runtimes.filter((runtime) => !outboxes.some((outbox) => isInFolder(runtime, outbox)));
-  const hasPackage = given.some(({ file, after }) => created.includes(file) && after?.includes(packageName) === true);
   const unparsable = created
-    .filter((file) => ![...outboxes, ...runtimes].some((folder) => isInFolder(file, folder)))
+    .filter((file) => !outboxes.some((folder) => isInFolder(file, folder)))
     .filter((file) => isOutsideTypedLint(project, file))
     .map((file) => joinPath(file, '..'));
-  // Each file of a runtime also turns the rules off by a comment.
-  const ignorable = runtimes.filter((runtime) => !rejectsIgnoredFiles(project, runtime));
-  for (const folder of [...ignorable, ...unparsable]) changes = chain(changes, ignoreInEslint(current(), folder));
-  for (const folder of [...outboxes, ...apart]) {
+  for (const folder of unparsable) changes = chain(changes, ignoreInEslint(current(), folder));
+  for (const settings of created.filter(isSettingsFile)) {
+    const folder = joinPath(settings, '..');
     const home = findKnipFolder(planned, folder);
     if (home === null) continue;
     changes = chain(changes, addToKnip(current(), home, 'ignore', `${path.posix.relative(home, folder)}/**`));
     // Until the first rewrite, no file that knip reaches may import the package.
-    if (hasPackage && runtimes.length === 0)
-      changes = chain(changes, addToKnip(current(), home, 'ignoreDependencies', packageName));
+    const name = ANY_PACKAGE_NAME.exec(planned.read(settings) ?? '')?.[0];
+    if (name !== undefined) changes = chain(changes, addToKnip(current(), home, 'ignoreDependencies', name));
   }
   return changes.filter(({ before, after }) => before !== after);
 }
@@ -88,10 +82,10 @@ function addToKnip(workspace: Workspace, home: string, key: string, value: strin
   });
 }
 
-function ignoreInEslint(workspace: Workspace, runtime: string): readonly Change[] {
-  const home = findEslintFolder(workspace, runtime);
+function ignoreInEslint(workspace: Workspace, folder: string): readonly Change[] {
+  const home = findEslintFolder(workspace, folder);
   if (home === null) return [];
-  const pattern = `${path.posix.relative(home, runtime)}/**`;
+  const pattern = `${path.posix.relative(home, folder)}/**`;
   const config = findIn(workspace, home, flatConfigs);
   if (config !== null)
     return editCode(workspace, config, pattern, (exported, literal) => {

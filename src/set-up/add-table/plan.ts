@@ -12,17 +12,17 @@ import { qualifiedFor, tableName } from '../../sql/identifiers.js';
 import { isLive, type LiveTable, type MissingTable } from '../../sql/live.js';
 import { rotationOf } from '../../sql/partitions.js';
 import type { Dialect, TableRole } from '../../sql/tables.js';
-import { hasScope } from '../../outbox-code/node/delivery.js';
-import { hasScopeFor } from '../../outbox-code/node/variants.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeBeside, inTheWay, withNewNames, withoutTrace } from './code.js';
 import { planCollection } from './collections.js';
 import { withAdvice } from './command.js';
-import { hasDeliveryColumn, hasOlderCode, planDeliveryColumn, refusedUpgrade, upgradeHint } from './delivery.js';
+import { hasDeliveryColumn, mayLackColumn, planDeliveryColumn, refusedUpgrade } from './delivery.js';
 import { refusedOptions } from './refusals.js';
 import { chooseStack } from './stack.js';
 import { planUpgrade } from './upgrade.js';
+import type { Exported } from '../../outbox-code/node/entry.js';
+import { hasCodeFor } from '../../outbox-code/node/variants.js';
 import { hasTableCode } from '../../outbox-code/node/table-code.js';
 
 export interface MigrationRequest {
@@ -42,7 +42,7 @@ export interface MigrationRequest {
   readonly live: LiveTable | MissingTable | null;
   /** Whether the index of a table that is in use may not lock it. */
   readonly isConcurrent: boolean;
-  /** Whether an older outbox gets the column `delivery` and the code that uses it. */
+  /** Whether an older outbox gets the column `delivery`. */
   readonly isUpgrade?: boolean;
   /** Whether the functions of the explicit form are wanted. */
   readonly isManual?: boolean;
@@ -60,6 +60,10 @@ export interface MigrationPlan {
   readonly followUps: readonly Reason[];
   /** An instruction without its capital and full stop: `run the migration with …`. */
   readonly howToMigrate: string;
+  /** The entry's export of the function that gets the pool, if this plan adds one. */
+  readonly poolExport?: Exported;
+  /** Whether the entry is to start recovery. */
+  readonly startsRecovery?: boolean;
   /** The team's files that get a call of `joinPool`. */
   readonly joinedIn?: readonly string[];
   /** Whether the project has the table already. */
@@ -89,26 +93,24 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
   const present: PlayedTable =
     request.live !== null && isLive(request.live) ? { kind: 'known', table: request.live } : inMigrations;
   const isUpgrade = request.isUpgrade === true;
-  const notUpgradable = isUpgrade ? refusedUpgrade(request, present) : [];
+  const hasCode = role === 'outbox' && hasTableCode(workspace, service, role);
+  const needsColumn = isUpgrade || (role === 'outbox' && hasCodeFor(service) && !hasCode);
+  const notUpgradable = needsColumn ? refusedUpgrade(request, present) : [];
   if (notUpgradable.length > 0) return refused(...notUpgradable);
-  const isOlder = role === 'outbox' && hasOlderCode(request);
   // Code without a migration: the table is made in another way, such as `db push`.
-  const isMade = present.kind !== 'gone' || (isUpgrade && hasTableCode(workspace, service, 'outbox'));
+  const isMade = present.kind !== 'gone' || (isUpgrade && hasCode);
   const hasColumn = [present, inMigrations].some((table) => hasDeliveryColumn(table, tables[role], found.files));
-  const hasDelivery = isUpgrade || (!isOlder && (!isMade || hasColumn || hasScope(workspace, service)));
+  const isWithoutColumn = role === 'outbox' && hasCodeFor(service) && isMade && !hasColumn;
 
-  const code = codeBeside(request, { dialect, hasDelivery });
+  const code = codeBeside(request, dialect);
   const files = 'code' in code ? [] : toNewChanges(code);
   const beside = { code: 'code' in code ? [] : code, database: dialect };
   const isNew = ({ file, before }: Change): boolean => before !== null || workspace.read(file) === null;
   const table = newTable(tables, role, dialect);
-  const lacksColumn = isUpgrade && isMade && !hasColumn && (present.kind === 'known' || !hasScope(workspace, service));
+  // Nothing is altered unasked in a table that is not known. Code without a migration has a table with the column.
+  const lacksColumn = isWithoutColumn && (isUpgrade ? present.kind !== 'gone' : present.kind === 'known' && !hasCode);
   const addColumn = (earlier: readonly Change[]): ModelPlan =>
     lacksColumn ? planDeliveryColumn(request, { table, tool, found: withFiles(found, earlier), project }) : noModel;
-  const hint =
-    role === 'outbox' && !hasDelivery && !isOlder && files.length > 0 && hasScopeFor(service)
-      ? [upgradeHint(request)]
-      : [];
   if (isMade && present.kind !== 'known') {
     const column = addColumn([]);
     return {
@@ -116,9 +118,9 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
       changes: [...column.changes, ...files.filter(isNew)],
       followUps: [
         ...(present.kind === 'unknown' ? [notCompared(tables[role], present.why)] : []),
+        ...(isWithoutColumn && !isUpgrade && !hasCode ? [mayLackColumn(request)] : []),
         ...column.followUps,
         ...('code' in code && service.orm === 'doctrine' ? [code] : []),
-        ...hint,
       ],
       howToMigrate: howToMigrate(tool, project),
       isThere: true,
@@ -129,7 +131,7 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
   const live = present.kind === 'known' ? present.table : null;
 
   // A table that exists gets the column `delivery` by a migration of its own.
-  const creation = migrationOf(request, live === null && hasDelivery ? table : withoutDelivery(table));
+  const creation = migrationOf(request, live === null ? table : withoutDelivery(table));
   const impossible = refusedOptions(creation.table, tool, { ...request, live });
   if (impossible.length > 0) return refused(...impossible);
   const upgrade =
@@ -159,7 +161,6 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
       ...(upgrade === null ? rotation(creation.table) : []),
       ...('code' in code ? [code] : []),
       ...withoutTrace(request, files),
-      ...hint,
     ],
     howToMigrate: howToMigrate(tool, project),
     isThere: live !== null,

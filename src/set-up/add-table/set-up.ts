@@ -1,13 +1,9 @@
 // Plans all that `migration` changes: the migration itself, the code, the join, the runtime's package and the configuration.
-import path from 'node:path';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
-import { isAsRecorded } from '../../editing/same-code.js';
 import { checkNewFiles } from '../../editing/types-check.js';
-import { renderCheck } from '../../outbox-code/node/checks.js';
-import { codeStyleOf } from '../../outbox-code/node/code-style.js';
-import { findOldLibraries, findOpenNodeRange } from '../../outbox-code/node/floor.js';
+import { findOldLibraries, findOldPlatform, findOpenNodeRange } from '../../outbox-code/node/floor.js';
 import {
   hasGeneratedCode,
   readGenerated,
@@ -21,36 +17,26 @@ import type { Change } from '../../workspace/sink.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { recordFiles } from '../update/record.js';
 import { withEntry } from './entry.js';
-import { withExistingCode } from './existing-code.js';
-import { inImportedLayout } from '../update/older-layouts/flat-imports.js';
 import { noteSharedDatabase } from './shared-database.js';
 import { hasOpenOrm, withWrittenOrms } from './written-orm.js';
 import { configuredName, findFreeName } from './free-name.js';
-import { withImported } from './imported.js';
 import { withJoin } from './join.js';
 import { withListedMigrations } from './migration-lists.js';
 import { withInboxPurge, withRecovery } from './recovery.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from './plan.js';
-import { findPlatformRefusals, takePackage, takePackageIfNeeded, type TakenPackage } from './runtime-form.js';
-import { planDependency, type Dependency } from '../sharing/runtime-dependency.js';
-import { packagePlace, usesPackage } from '../../workspace/runtime-package.js';
-import { WHY_A_COPY, withPossibleRuntime, checkSymfonyCode } from './symfony.js';
+import { planDependency, type Dependency } from '../package/runtime-dependency.js';
+import { checkSymfonyCode } from './symfony.js';
 import { planTenants } from './tenants.js';
 import { withoutUnusedRoutes } from './unused-routes.js';
 import { findUntriedVersions } from './untried-versions.js';
 import { checkMysqlVersion } from './old-mysql.js';
 import { withOrmDependency } from './orm-dependency.js';
-import { isRuntimeFile } from '../../workspace/layout.js';
-import { findOtherKind } from '../../outbox-code/node/runtime-kind.js';
-import { renderSymfonyTest } from '../../outbox-code/symfony/place.js';
 import type { Analyser, Project } from '../project.js';
-import { renderFlatTests } from '../update/older-layouts/flat-tests.js';
 import { keepAnswers, differing } from './answers.js';
 import { ownSchema, wouldRename, wouldMove } from './table-names.js';
 import type { Dialect, TableRole } from '../../sql/tables.js';
 import type { Finding } from '../../core/finding.js';
 import { planOrmSchema } from './orm-schema.js';
-import { usesBundle } from '../../workspace/bundle.js';
 
 export interface SetUpProject extends Project {
   readonly configFile: string;
@@ -64,7 +50,6 @@ export interface SetUpWishes extends Pick<
   readonly form: ServiceConfig['form'];
   readonly pool: ServiceConfig['pool'];
   readonly database: Dialect | undefined;
-  readonly hasTests: boolean;
   /** True if the user names the table, which may then be one of the service's own. */
   readonly isNamed: boolean;
   /** True if the changes will be written. Only then is the code recorded. */
@@ -100,34 +85,10 @@ export async function planSetUp(
   wishes: SetUpWishes,
 ): Promise<SetUp> {
   const written = await withWrittenOrm(analyser, project, chosen);
-  const { form, pool } = wishes;
-  const answers = { ...(form === undefined ? {} : { form }), ...(pool === undefined ? {} : { pool }) };
-  const answered = form === undefined && pool === undefined ? written : { ...written, ...answers };
-  const imported = inImportedLayout(project.workspace, answered);
-  const service = withPossibleRuntime(project.workspace, imported);
-  const plan = (taken: TakenPackage | null): Promise<SetUp> =>
-    planFor(analyser, project, { chosen, service: taken?.service ?? service, taken }, wishes);
-  const first = await plan(takePackageIfNeeded(project, service));
-  const isRejected = first.compilerNotes.some(({ code }) => code === 'type-errors');
-  const instead = isRejected ? takePackage(project, first.service, 'its compiler rejects a copy') : null;
-  return instead === null ? first : plan(instead);
-}
-
-interface Subject {
-  /** As the configuration has it. */
-  readonly chosen: ServiceConfig;
-  readonly service: ServiceConfig;
-  readonly taken: TakenPackage | null;
-}
-
-async function planFor(
-  analyser: Analyser,
-  project: SetUpProject,
-  { chosen, service, taken }: Subject,
-  wishes: SetUpWishes,
-): Promise<SetUp> {
   const { workspace, config } = project;
-  const { form, database, isWritten } = wishes;
+  const { form, pool, database, isWritten } = wishes;
+  const answers = { ...(form === undefined ? {} : { form }), ...(pool === undefined ? {} : { pool }) };
+  const service = form === undefined && pool === undefined ? written : { ...written, ...answers };
   const known = tablesOf(config, readGenerated(workspace, service));
   const given = wishes.changedTables(service, known);
   const named = { ...wishes, workspace, config: { ...config, tables: { ...known, ...given } }, service };
@@ -171,36 +132,25 @@ async function planFor(
     live: live?.table ?? null,
   };
   const findings = (): Promise<readonly Finding[]> => findingsOfService(analyser, project, service);
-  const planned = wishes.hasTests ? withTests(request, planMigration(request)) : planMigration(request);
+  const planned = planMigration(request);
   const joined = withoutUnusedRoutes(request, withRecovery(request, await withJoin(analyser, request, planned)));
-  const listing = await withListedMigrations(
-    request,
-    await withEntry(findings, request, withImported(request, joined)),
-  );
+  const listing = await withListedMigrations(request, await withEntry(findings, request, joined));
   const plan = withOrmDependency(request, withInboxPurge(request, listing));
   const symfony = checkSymfonyCode(request, plan);
-  const code = await withExistingCode(
-    request,
-    await formatNewChanges(workspace, plan.changes),
-    await recordCode({ ...request, workspace: withChanges(workspace, symfony.changes) }, plan),
-  );
+  const changes = await formatNewChanges(workspace, plan.changes);
+  const generated = await recordCode({ ...request, workspace: withChanges(workspace, symfony.changes) }, plan);
   const writesCode = plan.code.length > 0 && plan.changes.length > 0;
   const isForNode = writesCode && service.orm !== 'doctrine';
-  const getsPackage = writesCode && usesPackage(service) && !hasGeneratedCode(workspace, service);
-  const dependency = getsPackage ? planDependency(withChanges(workspace, code.changes), service) : null;
+  const getsPackage = isForNode && !hasGeneratedCode(workspace, service);
+  const dependency = getsPackage ? planDependency(withChanges(workspace, changes), service) : null;
   const toKeep = Object.keys(flagged).length === 0 ? {} : differing(tables, config.tables);
   const mysql = checkMysqlVersion(workspace, { ...service, database: plan.database ?? service.database });
   const refusals = [
     ...mysql.refusals,
     ...plan.refusals,
     ...tenants.refusals,
-    ...(isForNode ? findPlatformRefusals(project, service) : []),
+    ...(isForNode ? findOldPlatform(workspace, service) : []),
     ...(isForNode ? findOldLibraries(workspace, { ...service, database: plan.database }) : []),
-    ...findOtherKind(withChanges(workspace, code.changes), config.services, {
-      ...service,
-      database: plan.database ?? service.database,
-    }),
-    ...code.refusals,
     ...symfony.refusals,
     ...wouldRename(project, service, toKeep),
     ...wouldMove(
@@ -211,7 +161,6 @@ async function planFor(
   // By default the join says which form a service has, so that several can be set up at once without a change of the configuration.
   const fields = {
     ...(service.orm === chosen.orm ? {} : { orm: service.orm }),
-    ...(taken === null || dependency === null ? {} : packagePlace),
     ...(database === undefined || database === service.database ? {} : { database }),
     ...(form === undefined || form === chosen.form ? {} : { form }),
     ...(service.pool === undefined || service.pool === chosen.pool ? {} : { pool: service.pool }),
@@ -224,7 +173,7 @@ async function planFor(
     tables: toKeep,
     service: isKnown && Object.keys(fields).length === 0 ? null : { name: service.name, fields, among },
   });
-  const packageNotes = dependency === null ? [] : [describePackage(service, dependency, taken)];
+  const packageNotes = dependency === null ? [] : [describePackage(service, dependency)];
   const result = { service, isOnlyService: among.length === 1, plan, refusals, dependency, packageNotes };
   if (refusals.length > 0)
     return {
@@ -235,13 +184,13 @@ async function planFor(
       followUps: [],
       otherNotes: [],
     };
-  const records = isWritten && code.generated !== null ? [writeGenerated(workspace, service, code.generated)] : [];
-  const typeErrors = taken === null || dependency === null ? findTypeErrors(project, service, code.changes) : [];
+  const records = isWritten && generated !== null ? [writeGenerated(workspace, service, generated)] : [];
+  const typeErrors = findTypeErrors(project, service, changes);
   return {
     ...result,
     changes: [
       ...symfony.changes,
-      ...chain(code.changes, dependency?.changes ?? []),
+      ...chain(changes, dependency?.changes ?? []),
       ...(await formatNewChanges(workspace, [...kept.changes, ...records])),
     ],
     compilerNotes: typeErrors,
@@ -259,8 +208,6 @@ async function planFor(
     ],
     otherNotes: [
       ...free.notes,
-      ...code.reasons,
-      ...(writesCode && usesBundle(chosen) && !usesBundle(service) ? [WHY_A_COPY] : []),
       ...ownSchema(asked),
       ...kept.followUps,
       ...(writesCode ? findUntriedVersions(workspace, service) : []),
@@ -268,10 +215,9 @@ async function planFor(
   };
 }
 
-function describePackage({ name }: ServiceConfig, { tarball }: Dependency, taken: TakenPackage | null): Reason {
+function describePackage({ name }: ServiceConfig, { tarball }: Dependency): Reason {
   const source = tarball === null ? '' : `, packed as '${tarball}'`;
-  const message = `'${name}' gets the runtime as a package${source}${taken === null ? '' : `, because ${taken.cause}`}.`;
-  return { code: 'dependency-added', message };
+  return { code: 'dependency-added', message: `'${name}' gets the runtime as a package${source}.` };
 }
 
 async function withWrittenOrm(analyser: Analyser, project: Project, service: ServiceConfig): Promise<ServiceConfig> {
@@ -301,40 +247,11 @@ function findTypeErrors({ workspace }: Project, { outbox }: ServiceConfig, chang
   return [{ code: 'type-errors', message }];
 }
 
-/** With a test of the code, for the user's own database; one that is there stays. */
-function withTests({ workspace, config, service, role }: MigrationRequest, plan: MigrationPlan): MigrationPlan {
-  if (plan.code.length === 0) return plan;
-  const target = {
-    service: { ...service, database: plan.database },
-    tables: config.tables,
-    style: codeStyleOf(workspace, service),
-  };
-  const tests =
-    service.orm === 'doctrine'
-      ? renderSymfonyTest({ ...target, workspace }, role).filter(
-          ({ file }) => !plan.code.some((each) => each.file === file),
-        )
-      : (renderFlatTests(workspace, target.service, { ...target, role }) ?? renderCheck(target, role, plan.code));
-  const added = tests
-    .filter(({ file }) => workspace.read(file) === null)
-    .map(({ file, content }): Change => ({ file, before: null, after: content }));
-  return { ...plan, changes: [...plan.changes, ...added], code: [...plan.code, ...tests] };
-}
-
 /** Later templates are merged with what the service makes of this code. */
 async function recordCode(
   { workspace, config: { tables }, service }: MigrationRequest,
-  { code, changes, database }: MigrationPlan,
+  { code, database }: MigrationPlan,
 ): Promise<GeneratedCode | null> {
   if (code.length === 0) return null;
-  // An older runtime gets a table's new name in its text. That is not an edit of the team's.
-  const recorded = readGenerated(workspace, service)?.files;
-  const renamed = changes.filter(({ file, before }) => before !== null && isRuntimeFile(service, file));
-  const extended = renamed
-    .filter(({ file, before }) =>
-      isAsRecorded(file, recorded?.get(path.posix.relative(service.outbox, file)) ?? '', before ?? ''),
-    )
-    .map(({ file, after }) => ({ file, content: after ?? '' }));
-  const files = await formatNewFiles(workspace, code);
-  return recordFiles(withChanges(workspace, renamed), { ...service, database }, { files, tables, extended });
+  return recordFiles(workspace, { ...service, database }, { files: await formatNewFiles(workspace, code), tables });
 }

@@ -1,28 +1,20 @@
 import path from 'node:path';
-import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
 import { isSameCode } from '../../editing/same-code.js';
-import { planTableSettings } from '../../outbox-code/common/php-settings.js';
 import { hasSymfonyCode } from '../../outbox-code/common/php-application.js';
 import { describeStampRisk, hasSendableStamp } from '../../outbox-code/symfony/sendable-stamp.js';
-import { hasGeneratedCode, readGenerated } from '../../workspace/generated.js';
-import { isInFolder, joinPath } from '../../workspace/paths.js';
+import { readGenerated } from '../../workspace/generated.js';
+import { isInFolder } from '../../workspace/paths.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
-import { getsRecovery } from '../../outbox-code/symfony/place.js';
 import { planWiring } from '../../outbox-code/symfony/plan-wiring.js';
 import type { Change } from '../../workspace/sink.js';
-import { supports } from '../../outbox-code/api-level.js';
-import { usesBundle } from '../../workspace/bundle.js';
 import { readBundleOptions } from '../../outbox-code/common/bundle-config.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { planConfiguration, planInstallation, type Installation } from '../bundle/install.js';
 import { toFirstOptions } from '../bundle/options.js';
-import { planRegistration } from '../bundle/registration.js';
-import { withSymfonyCopy } from '../../workspace/layout.js';
+import { bundleClass, planRegistration } from '../bundle/registration.js';
 import { hasOwnBundleSource } from '../../outbox-code/symfony/bundle-files.js';
-import type { ServiceConfig } from '../../core/config.js';
 import type { WiringFile } from '../../outbox-code/common/php-target.js';
-import type { Workspace } from '../../workspace/workspace.js';
 
 interface Checked {
   /** Edits of the project's own configuration. */
@@ -55,7 +47,7 @@ export function checkSymfonyCode(request: MigrationRequest, plan: MigrationPlan)
   const settings = planSettings({ ...request, workspace: withChanges(request.workspace, changes) }, plan, files);
   return {
     changes: chain(changes, settings.changes),
-    refusals: [...foreignFiles(request, plan), ...foreignConfigs(request, files), ...olderSharedCode(request, plan)],
+    refusals: [...foreignFiles(request, plan), ...foreignConfigs(request, files), ...findUnlistedKernels(request)],
     followUps: [...settings.steps, ...problems, ...skipped, ...findManualSteps(request, plan)],
   };
 }
@@ -67,7 +59,6 @@ function planSettings(
 ): Installation {
   const target = { workspace, service, tables };
   const isNew = !hasSymfonyCode(workspace, service, role);
-  if (!usesBundle(service)) return { changes: isNew ? planTableSettings(target, role) : [], steps: [] };
   const options = isNew
     ? toFirstOptions(target, role, { stated: readBundleOptions(workspace, service), hasTable: isThere })
     : {};
@@ -77,21 +68,16 @@ function planSettings(
   return { changes: [...configuration, ...changes], steps };
 }
 
-export const WHY_A_COPY = {
-  code: 'runtime-copied',
-  message:
-    "This application gets a copy of the runtime in place of the bundle, because its code imports the classes of a copy, or a kernel's list of bundles was not found.",
-};
-
-/** A new service gets a copy of the runtime if the bundle cannot be added to each of its kernels. */
-export function withPossibleRuntime(workspace: Workspace, service: ServiceConfig): ServiceConfig {
-  if (!usesBundle(service) || hasGeneratedCode(workspace, service) || hasOwnBundleSource(workspace, service))
-    return service;
-  return planRegistration(workspace, service).unlisted.length === 0 ? service : withSymfonyCopy(service);
+/** A kernel without the bundle would not boot with its configuration. */
+export function findUnlistedKernels({ workspace, service }: Pick<MigrationRequest, 'workspace' | 'service'>): Reason[] {
+  const { unlisted } = hasOwnBundleSource(workspace, service) ? { unlisted: [] } : planRegistration(workspace, service);
+  return unlisted.map((name) => ({
+    code: 'wire-by-hand',
+    message: `The list of bundles of '${name}' was not found. Add '${bundleClass}' in its class or its bundles.php, and run this again.`,
+  }));
 }
 
-function foreignConfigs({ workspace, service }: MigrationRequest, files: readonly WiringFile[]): readonly Reason[] {
-  if (!usesBundle(service)) return [];
+function foreignConfigs({ workspace }: MigrationRequest, files: readonly WiringFile[]): readonly Reason[] {
   return files
     .filter(({ file }) => workspace.read(file)?.includes('stamp_class') === false)
     .map(({ file }) => ({
@@ -118,8 +104,8 @@ function findManualSteps(
     },
   ];
   const ofOutbox = [
-    ...(getsRecovery({ workspace, service, tables: config.tables }) ? [WHERE_RECOVERY_RUNS] : []),
-    ...(supports(workspace, service, 'phpConfirms') ? [CONFIRMS_ARE_ON] : []),
+    ...(readBundleOptions(workspace, service)['mode'] === null ? [] : [WHERE_RECOVERY_RUNS]),
+    CONFIRMS_ARE_ON,
     ...(config.tables.traceparent === true
       ? [
           {
@@ -131,18 +117,6 @@ function findManualSteps(
       : []),
   ];
   return [...deployFirst, ...(role === 'outbox' ? ofOutbox : ofInbox)];
-}
-
-/** With the shared classes of an earlier release, `Outbox` would mark rows as not confirmed and never note their send. */
-function olderSharedCode({ workspace, service }: MigrationRequest, { changes }: MigrationPlan): readonly Reason[] {
-  const addsOutbox = changes.some(({ file }) => file === joinPath(service.outbox, 'Outbox.php'));
-  if (!addsOutbox || supports(workspace, service, 'sendNotes')) return [];
-  return [
-    {
-      code: 'older-code',
-      message: `The generated code of '${service.name}' is older than the templates. Bring it up to date first, your edits stay: outboxify update --service ${shellWord(service.name)} --write`,
-    },
-  ];
 }
 
 /** A generated file that was edited stays. One that outboxify never wrote would leave the other classes broken. */

@@ -9,8 +9,8 @@ import { foldersUp, joinPath } from '../../workspace/paths.js';
 import { listRepositoryFiles } from '../../workspace/repository-files.js';
 import type { Change } from '../../workspace/sink.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
-import { readTransfers, type Transfer } from '../sharing/image-files.js';
-import { ignoreFileNames, unignore } from '../sharing/tarball.js';
+import { readTransfers, type Transfer } from '../package/image-files.js';
+import { ignoreFileNames, unignore } from '../package/tarball.js';
 
 const { basename, dirname, relative } = path.posix;
 

@@ -2,6 +2,7 @@ import { type PoolCall } from '../../core/scope-names.js';
 import type { Analysis } from '../../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
+import { toPoolExport } from '../../outbox-code/node/join.js';
 import { contextFor } from '../../rewrite/engine/context.js';
 import { guarded } from '../../rewrite/engine/refusal.js';
 import { Verdict } from '../../rewrite/engine/verdict.js';
@@ -13,7 +14,6 @@ import { suggestPool } from '../../rewrite/typescript/reading/pools/handle-choic
 import { choosePool, findUnjoinedReplicas } from '../../rewrite/typescript/reading/pools/pool-choice.js';
 import { findOtherKindOf } from '../../rewrite/typescript/reading/pools/pool-kinds.js';
 import { findTenantDatabases } from '../../rewrite/typescript/reading/pools/tenant-pools.js';
-import { findScopes } from '../../rewrite/typescript/reading/region/other-scopes.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 import { canImportOutbox } from '../../workspace/libraries.js';
 import { isInFolder } from '../../workspace/paths.js';
@@ -30,9 +30,6 @@ interface Project {
   readonly config: Config;
   readonly analysis: Analysis;
 }
-
-const STEMS = { joinPool: 'join', registerDatabase: 'register-database' };
-const SHARED_STEMS = { joinPool: 'join-shared', registerDatabase: 'register-shared' };
 
 /** What joins the pool of a service. */
 export interface JoinPlan {
@@ -69,9 +66,8 @@ export function planJoin(project: Project, service: ServiceConfig, wanted: PoolC
     for (const site of [...needed, ...replicas]) {
       const isOwn = canImportOutbox(project.workspace, service, fileOf(site.node));
       addCall(edits.set, site, call);
-      edits.need(site.node, call, (isOwn && sharing.pool !== null ? SHARED_STEMS : STEMS)[call]);
+      edits.need(site.node, call, toPoolExport(call, isOwn && sharing.pool !== null).stem);
     }
-    if (sharing.pool !== null) for (const scope of findScopes(code)) edits.load(scope, 'join-shared');
     return { kind: 'edits', edits: edits.finish(), followUps: [] };
   });
   const [reason] = result.kind === 'skip' ? [result.reason] : verdict.reasons;
@@ -109,7 +105,7 @@ function joinTests(code: Code, joined: readonly Site[], call: PoolCall): readonl
     const result = guarded(() => {
       for (const site of sites) {
         addCall(edits.set, site, call);
-        edits.need(site.node, call, STEMS[call]);
+        edits.need(site.node, call, toPoolExport(call, false).stem);
       }
       return { kind: 'edits', edits: edits.finish(), followUps: [] };
     });

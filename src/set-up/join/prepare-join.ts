@@ -6,19 +6,16 @@ import { formatChanges, formatNewChanges } from '../../editing/format.js';
 import { projectOf } from '../../editing/project.js';
 import { findPoolPlace, findUnsupported, planJoin } from './plan-join.js';
 import { removeEnlist } from './remove-enlist.js';
-import {
-  adviseNamingPool,
-  chooseJoinExport,
-  renderJoinFiles,
-  renderRegistrationFiles,
-} from '../../outbox-code/node/join.js';
+import { adviseNamingPool, chooseJoinExport, toPoolExport, withPoolName } from '../../outbox-code/node/join.js';
 import { callsRegistration, isJoined, isRegistered } from '../../workspace/joins.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
-import { overlay } from '../../workspace/workspace.js';
-import { planEntry } from '../../outbox-code/node/entry.js';
-import { renderSupportFiles } from '../../outbox-code/node/support-files.js';
+import { planEntry, type Exported } from '../../outbox-code/node/entry.js';
+import { codeStyleOf } from '../../outbox-code/node/code-style.js';
+import { renderWithImports } from '../../outbox-code/node/place.js';
+import { isSettingsFile } from '../../workspace/layout.js';
+import { sharedPoolOf } from '../../workspace/shared-pools.js';
 import { recordLibraries } from '../update/libraries.js';
 import { editUndoRecords } from '../update/undo-records.js';
 import { findEntry } from '../../workspace/entry.js';
@@ -28,8 +25,10 @@ import type { Analyser, Project } from '../project.js';
 export interface Join {
   /** Of the service's own code, and of the library that makes its pool. Empty if the call has to be written by hand, or is there. */
   readonly changes: readonly Change[];
-  /** The function that gets the pool and what it imports, be they there or not. */
+  /** The files of a shared pool, be they there or not. */
   readonly code: readonly NewFile[];
+  /** What the service's entry has to export. */
+  readonly exported: Exported;
   /** Why the call has to be written by hand; null if it is there after the changes. */
   readonly obstacle: string | null;
   /** True if no call can serve the service, because it has a database for each tenant, or of another kind than its outbox. */
@@ -39,8 +38,6 @@ export interface Join {
   readonly notes?: readonly Reason[];
 }
 
-const RENDERERS = { joinPool: renderJoinFiles, registerDatabase: renderRegistrationFiles };
-
 export async function prepareJoin(
   analyser: Analyser,
   context: Project,
@@ -49,31 +46,44 @@ export async function prepareJoin(
   call: PoolCall = 'joinPool',
 ): Promise<Join> {
   const { workspace } = context;
+  const ownPool = sharedPoolOf(workspace, service);
+  const withCode = (exported: Exported, pool: string | null): Pick<Join, 'code' | 'exported'> => {
+    const files = renderWithImports({ service, tables, style: codeStyleOf(workspace, service) }, [
+      `${exported.stem}.ts`,
+    ]);
+    return {
+      exported,
+      code:
+        pool === null
+          ? []
+          : withPoolName(
+              files.filter(({ file }) => !isSettingsFile(file)),
+              pool,
+            ),
+    };
+  };
   if (call === 'joinPool' && isRegistered(workspace, service)) {
     const exported = chooseJoinExport(workspace, service);
-    const code = renderSupportFiles(workspace, service, tables, `${exported.stem}.ts`);
-    return { changes: planEntry(workspace, service, [exported]), code, obstacle: null };
+    return { changes: planEntry(workspace, service, [exported]), ...withCode(exported, ownPool), obstacle: null };
   }
-  const code = RENDERERS[call](workspace, service, tables);
-  // The call may have been written before its file.
-  const withCode = overlay(workspace, new Map(code.map(({ file, content }) => [file, content])));
-  if (call === 'joinPool' ? isJoined(withCode, service) : callsRegistration(workspace, service))
-    return { changes: [], code, obstacle: null };
+  const unchanged = { changes: [], ...withCode(toPoolExport(call, ownPool !== null), ownPool) };
+  // The call may have been written before the set-up.
+  if ((call === 'joinPool' ? isJoined : callsRegistration)(workspace, service)) return { ...unchanged, obstacle: null };
   const analysis = await analyser.analyse(context);
   analyser.progress('Looking for the connection pool…');
   const planned = planJoin({ ...context, analysis }, service, call);
   analyser.progress(null);
   const unsupported = findUnsupported({ ...context, analysis }, service);
-  if (unsupported !== null) return { changes: [], code, obstacle: unsupported, isUnsupported: true };
+  if (unsupported !== null) return { ...unchanged, obstacle: unsupported, isUnsupported: true };
   if (typeof planned === 'string')
-    return { changes: [], code, obstacle: planned, place: findPoolPlace({ ...context, analysis }, service) };
+    return { ...unchanged, obstacle: planned, place: findPoolPlace({ ...context, analysis }, service) };
   const added = await formatNewChanges(
     workspace,
     planned.libraryFiles().map(({ file, content }) => ({ file, before: null, after: content })),
   );
   return {
+    ...(planned.sharedPool === null ? unchanged : withCode(toPoolExport(planned.call, true), planned.sharedPool)),
     changes: [...(await formatChanges(workspace, planned.changes)), ...added, ...recordLibraries(context, added)],
-    code: planned.sharedPool === null ? code : RENDERERS[planned.call](workspace, service, tables, planned.sharedPool),
     obstacle: null,
     notes: planned.notes,
   };

@@ -9,27 +9,21 @@ import { isSameCode, isUnedited } from '../../editing/same-code.js';
 import { findAppModule, type AppModule } from '../../outbox-code/node/app-module.js';
 import { findBrokerVariables } from '../../outbox-code/node/broker-variables.js';
 import { isWhitelist, readRouteFiles } from '../../outbox-code/node/captured-routes.js';
-import { hasOutboxCheck } from '../../outbox-code/node/checks.js';
 import { codeStyleOf } from '../../outbox-code/node/code-style.js';
 import { linesOfConnections } from '../../outbox-code/node/connections.js';
-import { hasScope } from '../../outbox-code/node/delivery.js';
 import { renderDeploymentFiles } from '../../outbox-code/node/deployment.js';
-import { readTemplate } from '../../outbox-code/common/files.js';
 import { withFileNames } from '../../outbox-code/node/javascript/convert.js';
 import { codeFile, extensionOf, outboxLanguage, readCodeFile } from '../../outbox-code/common/language.js';
 import { chooseLeaders, leaders, type LeaderServer } from '../../outbox-code/common/leaders.js';
 import { linesOfPublishers, withLines, withPublishers } from '../../outbox-code/node/own-publishers.js';
-import { adapt, renderRoutesFile, renderWithImports } from '../../outbox-code/node/place.js';
 import { relayFrame, renderRelayFiles } from '../../outbox-code/node/relay-files.js';
 import { publishers, publishersIn, settingsIn, type RelayTransport } from '../../outbox-code/node/publishers.js';
 import { relayBuildStep } from '../../outbox-code/node/relay-entry.js';
 import { findParts, relayParts, withRepeatOnRequest } from '../../outbox-code/node/relay-parts.js';
 import { withChosenUnits, type UnitWishes } from '../../outbox-code/common/relay-units.js';
-import { routeTransports, withRouteTypes } from '../../outbox-code/older-layouts/route-types.js';
-import { packageName, usesPackage } from '../../workspace/runtime-package.js';
-import { renderPresentBuses } from '../update/older-layouts/flat-update.js';
+import { packageName } from '../../workspace/runtime-package.js';
 import { relayDriver } from '../../outbox-code/node/variants.js';
-import { renderMissingRoutes } from '../../outbox-code/node/support-files.js';
+import { renderMissingFiles } from '../../outbox-code/node/support-files.js';
 import type { RouteEntry } from '../../outbox-code/node/routes.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { findManifests } from '../../workspace/manifests.js';
@@ -44,7 +38,6 @@ import { findProducerOptions } from './producer-options.js';
 import { readServiceRecovery } from './service-recovery.js';
 import { chooseTransports, findPeers } from './transports.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
-import { layoutOf } from '../../outbox-code/older-layouts/layouts.js';
 import { findMissingClients } from './missing-clients.js';
 
 /** What a relay is to be made for. */
@@ -84,10 +77,7 @@ export async function generateRelay(
   const known = readGenerated(workspace, given);
   const service = { ...given, ...known?.stack };
   const tables = tablesOf(config, known);
-  const [routesFile, publishersFile] = [
-    codeFile(workspace, service, 'routes'),
-    codeFile(workspace, service, 'relay/publishers'),
-  ];
+  const publishersFile = codeFile(workspace, service, 'relay/publishers');
   const own = workspace.read(publishersFile);
   const packages = new Set(
     findManifests(workspace)
@@ -128,8 +118,6 @@ export async function generateRelay(
     skipsCutOver,
     repeatsOnRequest: hasOwnParts ? recorded.repeatsOnRequest === true : repeatsOnRequest,
     appModule: appModuleFor(context, { service, module: module ?? known?.module ?? undefined, transports }),
-    hasCheck: hasOutboxCheck(known?.files.keys()),
-    hasDelivery: hasScope(workspace, service),
     variables: findBrokerVariables(
       workspace,
       service,
@@ -141,7 +129,7 @@ export async function generateRelay(
   assertParts(service, wishes.with, possibleParts(service, plan.appModule));
   const rendered = [
     ...renderRelayFiles(service, tables, plan),
-    ...renderMissingRoutes(workspace, service),
+    ...renderMissingFiles(workspace, service, ['routes']),
     ...withChosenUnits(workspace, service, renderDeploymentFiles(workspace, service), wishes),
   ];
   const formatted = await formatNewFiles(workspace, rendered);
@@ -150,9 +138,7 @@ export async function generateRelay(
   const withConnections = (text: string | null): string | null =>
     text === null ? null : withLines(text, linesOfConnections(text, plan, fresh));
   const first = withConnections(fresh) ?? fresh;
-  const setting = renderWithImports({ service, tables, style }, ['relay/setting.ts']);
-  const connected =
-    first === fresh ? [] : await formatNewFiles(workspace, [{ file: publishersFile, content: first }, ...setting]);
+  const connected = first === fresh ? [] : await formatNewFiles(workspace, [{ file: publishersFile, content: first }]);
   const contents = new Map([...formatted, ...connected].map(({ file, content }) => [file, content]));
   const files = [...contents].map(([file, content]): Change => ({
     file,
@@ -162,7 +148,6 @@ export async function generateRelay(
   const replaced = files.filter((change) =>
     isToReplace(workspace, change, known?.files.get(path.posix.relative(service.outbox, change.file))),
   );
-  const routesText = workspace.read(routesFile) ?? '';
   // Without its export, it is another file that happens to have this name.
   const isOwn = own?.includes('createPublishers') === true;
   const extended = own === null ? null : withConnections(withPublishers(own, transports, fresh));
@@ -171,15 +156,6 @@ export async function generateRelay(
       ? [linesOfPublishers(own, transports, fresh), linesOfConnections(own, plan, fresh)]
       : null;
   const additions: readonly Change[] = [
-    {
-      file: routesFile,
-      before: routesText,
-      after: withRouteTypes(
-        routesText,
-        transports.map((name) => publishers[name].transport),
-        adapt(readTemplate('older-layouts/routes.ts'), style),
-      ),
-    },
     ...(extended === null ? [] : [{ file: publishersFile, before: own, after: extended }]),
     ...replaced
       .filter(({ file }) => file !== publishersFile)
@@ -188,12 +164,7 @@ export async function generateRelay(
   ];
   const opensDatabase = relayFrame(service, plan.appModule) !== 'nest';
   const driver = opensDatabase ? relayDriver(service) : null;
-  const types = [
-    ...routeTransports(known?.files.get(path.posix.basename(routesFile)) ?? ''),
-    ...transports.map((name) => publishers[name].transport),
-  ];
   const afresh = [
-    ...renderRoutesFile(service, style, types),
     ...(extended === null && lines === null ? [] : [{ file: publishersFile, content: fresh }]),
     ...rendered.filter(({ file }) => file !== publishersFile && replaced.some((change) => change.file === file)),
   ];
@@ -236,13 +207,13 @@ export async function generateRelay(
       missing: [...new Set(needed)].filter((name) => !packages.has(name)),
       isEmpty: routes.length === 0,
       build: relayBuildStep(workspace, service),
-      checkedRuntime: findCheckedRuntime(service, known),
+      packageFolder: `node_modules/${style.packageName ?? packageName}`,
       leader,
       variable: opensDatabase ? service.databaseUrlEnv : null,
       appModule: plan.appModule,
     }).map((step) => withFileNames(step, style)),
     generated: recordFiles(workspace, service, {
-      files: [...formatted, ...(await formatNewFiles(workspace, renderPresentBuses(workspace, service, tables)))],
+      files: formatted,
       tables,
       extended: await formatNewFiles(workspace, afresh),
       module: plan.appModule === null ? null : `${plan.appModule.file}#${plan.appModule.name}`,
@@ -250,17 +221,12 @@ export async function generateRelay(
   };
 }
 
-function findCheckedRuntime(service: ServiceConfig, known: GeneratedCode | null): string | undefined {
-  if (usesPackage(service)) return `node_modules/${packageName}`;
-  return hasOutboxCheck(known?.files.keys()) ? service.runtime : undefined;
-}
-
 /** A `relay/parts` that the team has edited stays as it is. */
 function canChooseParts({ workspace }: Project, service: ServiceConfig, known: GeneratedCode | null): boolean {
   const file = codeFile(workspace, service, 'relay/parts');
   const text = workspace.read(file);
   const written = known?.files.get(path.posix.relative(service.outbox, file)) ?? '';
-  return layoutOf(service).choosesParts && (text === null || isUnedited({ workspace, file }, written, text));
+  return text === null || isUnedited({ workspace, file }, written, text);
 }
 
 function editOwnParts({ workspace }: Project, service: ServiceConfig): readonly Change[] {
@@ -287,7 +253,7 @@ function stepsFor({
   missing,
   isEmpty,
   build,
-  checkedRuntime,
+  packageFolder,
   leader,
   variable,
   appModule,
@@ -296,8 +262,7 @@ function stepsFor({
   readonly missing: readonly string[];
   readonly isEmpty: boolean;
   readonly build: string | null;
-  /** The folder of the runtime, if it has the check. */
-  readonly checkedRuntime: string | undefined;
+  readonly packageFolder: string;
   readonly leader: LeaderServer | undefined;
   readonly variable: string | null;
   readonly appModule: AppModule | null;
@@ -322,9 +287,7 @@ function stepsFor({
     ...(leader === undefined
       ? []
       : [`set OUTBOX_LEADER=${leader}, and OUTBOX_LEADER_URL to its address, for every relay`]),
-    ...(checkedRuntime === undefined
-      ? []
-      : [`test commit, rollback and relay on your database: ${checkedRuntime}/README.md has the command`]),
+    `test commit, rollback and relay on your database: ${packageFolder}/README.md has the command`,
   ];
 }
 

@@ -40,9 +40,8 @@ export function findOrderedKinds(
 }
 
 /** Returns the code and configuration of a service and its libraries: with its routes, without tests and other generated code. */
-export function ownSources(workspace: Workspace, { root, outbox, runtime = outbox }: ServiceConfig): string[] {
-  const isGenerated = (file: string): boolean =>
-    (isInFolder(file, outbox) || isInFolder(file, runtime)) && !file.startsWith(`${outbox}/routes`);
+export function ownSources(workspace: Workspace, { root, outbox }: ServiceConfig): string[] {
+  const isGenerated = (file: string): boolean => isInFolder(file, outbox) && !file.startsWith(`${outbox}/routes`);
   return [root, ...librariesOf(workspace, root)]
     .flatMap((folder) => filesIn(workspace, folder))
     .filter((file) => /\.(?:[cm]?[jt]sx?|php|ya?ml)$/.test(file) && !isOfTests(file) && !isGenerated(file));

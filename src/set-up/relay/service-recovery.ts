@@ -4,7 +4,8 @@ import type { Workspace } from '../../workspace/workspace.js';
 import { readRouteFiles } from '../../outbox-code/node/captured-routes.js';
 import { readCodeFile } from '../../outbox-code/common/language.js';
 import { settingsIn } from '../../outbox-code/node/publishers.js';
-import { isRecovered, readRecovery, type Recovery } from '../../outbox-code/node/recovery.js';
+import { readRecovery, type Recovery } from '../../outbox-code/node/recovery.js';
+import { readWay } from '../../outbox-code/node/route-recovery.js';
 import { findParts } from '../../outbox-code/node/relay-parts.js';
 import { readRoutes } from '../../outbox-code/node/routes.js';
 import { needsSymfonyCutOver, readSymfonyRecoveryMode } from '../../outbox-code/symfony/recovery.js';
@@ -43,21 +44,20 @@ export function readServiceRecovery(workspace: Workspace, service: ServiceConfig
   const routes = readRouteFiles(workspace, service).map(({ file, type, name }) => ({
     file,
     type: type ?? name,
-    text: workspace.read(file) ?? '',
+    way: readWay(workspace.read(file) ?? ''),
   }));
   const unrecoveredTypes = [
     ...(readRoutes(readCodeFile(workspace, service, 'routes') ?? '') ?? []).map(({ type }) => type),
-    ...routes.filter(({ text }) => !isRecovered(text)).map(({ type }) => type),
+    ...routes.filter(({ way }) => way === null).map(({ type }) => type),
   ];
-  const unoffered = routes.flatMap(({ file, type, text }) => {
-    const client = /^recoverRoute\([^]*?\bclient:\s*['"]([\w:-]+)['"]/m.exec(text)?.[1];
-    const takesNewest = /^\s*takesNewestClient:\s*true\b/m.test(text);
-    return client === undefined || isOffered(workspace, client)
+  const unoffered = routes.flatMap(({ file, type, way }) => {
+    const { client = null, takesNewestClient: takesNewest = false } = way ?? {};
+    return client === null || isOffered(workspace, client)
       ? []
       : [{ type, client, file, ...(takesNewest && { takesNewest }) }];
   });
-  const unset = routes.flatMap(({ file, type, text }) =>
-    settingsIn(/^recoverRoute\([^]*/m.exec(text)?.[0] ?? '')
+  const unset = routes.flatMap(({ file, type, way }) =>
+    settingsIn(way?.text ?? '')
       .filter((variable) => !isNamed(workspace, service, variable))
       .map((variable) => ({ type, variable, file })),
   );

@@ -1,7 +1,6 @@
 // Reads and edits what recovery's settings say of the relay, in either language.
 import type { ServiceConfig } from '../../core/config.js';
 import { formatChanges } from '../../editing/format.js';
-import { supports } from '../../outbox-code/api-level.js';
 import { planRelaySetting, readRecovery } from '../../outbox-code/node/recovery.js';
 import { planRepeatSetting, readRepeatSetting } from '../../outbox-code/node/repeat-setting.js';
 import {
@@ -17,13 +16,11 @@ import type { Workspace } from '../../workspace/workspace.js';
 /** The events that arrive a second time at dual-publish. An entry is a route's type, or `type#job`. */
 export type Repeat = 'all' | readonly string[];
 
-/** Only recovery knows whether a direct publish is still under way, and an older runtime ignores the list. */
+/** Only recovery knows whether a direct publish is still under way. */
 export function canChooseRepeats(workspace: Workspace, service: ServiceConfig): boolean {
-  const hasRecovery =
-    service.orm === 'doctrine'
-      ? readSymfonyRecoveryMode(workspace, service) !== 'none'
-      : readRecovery(workspace, service) !== null;
-  return hasRecovery && supports(workspace, service, 'repeatOnRequest');
+  return service.orm === 'doctrine'
+    ? readSymfonyRecoveryMode(workspace, service) !== 'none'
+    : readRecovery(workspace, service) !== null;
 }
 
 /** Returns what the service's relay repeats, or what a new one would. */

@@ -1,14 +1,9 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { findLibrary } from '../../workspace/libraries.js';
-import {
-  API_LEVEL,
-  generatedFile,
-  readGenerated,
-  writeGenerated,
-  type GeneratedCode,
-} from '../../workspace/generated.js';
+import { generatedFile, readGenerated, writeGenerated, type GeneratedCode } from '../../workspace/generated.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
+import { version } from '../../workspace/package.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
@@ -30,7 +25,12 @@ export function generatedLibraries({ workspace, config }: Project): readonly Gen
       .find((each) => typeof each !== 'string');
     if (library === undefined) return [];
     const service = { ...library, outbox };
-    const empty = { stack: { orm: null, database: null }, tables: config.tables, module: null, files: new Map() };
+    const empty: GeneratedCode = {
+      stack: { orm: null, database: null },
+      tables: config.tables,
+      module: null,
+      files: new Map(),
+    };
     return [{ service, generated: readGenerated(workspace, service) ?? empty }];
   });
 }
@@ -38,7 +38,7 @@ export function generatedLibraries({ workspace, config }: Project): readonly Gen
 /** Returns the changes that record what a rewrite, or its undo, does to those folders: `update` merges from the record. */
 export function recordLibraries({ workspace, config }: Project, changes: readonly Change[]): readonly Change[] {
   const changed = overlay(workspace, new Map(changes.map(({ file, after }) => [file, after])));
-  const written = generatedLibraries({ workspace: changed, config }).flatMap(({ service, generated }) => {
+  const records = generatedLibraries({ workspace: changed, config }).flatMap(({ service, generated }) => {
     const own = changes.filter(({ file }) => isInFolder(file, service.outbox));
     const files = new Map(generated.files);
     for (const { file, before, after } of own) {
@@ -46,12 +46,12 @@ export function recordLibraries({ workspace, config }: Project, changes: readonl
       if (after === null) files.delete(name);
       else if (before === null) files.set(name, after.replaceAll('\r\n', '\n'));
     }
-    const apiLevel = libraryOutboxes(workspace).includes(service.outbox) ? generated.apiLevel : API_LEVEL;
-    return own.length === 0 ? [] : [writeGenerated(workspace, service, { ...generated, apiLevel, files })];
+    const written = libraryOutboxes(workspace).includes(service.outbox) ? generated.version : version();
+    return own.length === 0 ? [] : [writeGenerated(workspace, service, { ...generated, version: written, files })];
   });
   const removed = libraryOutboxes(workspace)
     .filter((outbox) => !libraryOutboxes(changed).includes(outbox))
     .map((outbox) => generatedFile({ outbox }))
     .map((file) => ({ file, before: workspace.read(file), after: null }));
-  return [...written, ...removed].filter(({ before, after }) => before !== after);
+  return [...records, ...removed].filter(({ before, after }) => before !== after);
 }

@@ -1,4 +1,4 @@
-// Later commands write values into generated files: routes, the mode of recovery, a table's name.
+// Later commands write values into generated files: routes, and a table's name.
 import path from 'node:path';
 import { findRoutes } from '../../outbox-code/node/routes.js';
 
@@ -13,9 +13,7 @@ interface Value {
   readonly text: string;
 }
 
-const NODE_SETTING =
-  /\b(\w+):\s*((['"])[^'"\n]*\3(?:,\s*inboxDays:\s*[\d.]+)?(?:,\s*needsCutOver:\s*true)?(?:,\s*repeat:\s*\[[^\]]*\])?)/g;
-const PHP_SETTING = /\bconst\s+(?:\w+\s+)?(\w+)\s*=\s*([^;]*)/g;
+const SETTING = /\b(\w+):\s*((['"])[^'"\n]*\3)/g;
 
 /** Gives both templates the values that the project's file has, so that a template can change the line around one without a conflict. */
 export function withOwnValues(file: string, texts: Texts): Texts {
@@ -33,15 +31,14 @@ export function withOwnValues(file: string, texts: Texts): Texts {
 
 function findValues(file: string, text: string): ReadonlyMap<string, Value> {
   const name = path.posix.basename(file);
-  if (/^(?:recovery|runtime-settings)\.[jt]s$/.test(name)) return findSettings(text, NODE_SETTING);
-  if (name.endsWith('Settings.php')) return findSettings(text, PHP_SETTING);
+  if (/^runtime-settings\.[jt]s$/.test(name)) return findSettings(text);
   const routes = /^routes\.[jt]s$/.test(name) ? findRoutes(text) : null;
   return new Map(routes === null ? [] : [['routes', { start: routes.getStart(), text: routes.getText() }]]);
 }
 
-function findSettings(text: string, pattern: RegExp): ReadonlyMap<string, Value> {
+function findSettings(text: string): ReadonlyMap<string, Value> {
   return new Map(
-    [...text.matchAll(pattern)].map(({ 0: setting, 1: name = '', 2: value = '', index }) => [
+    [...text.matchAll(SETTING)].map(({ 0: setting, 1: name = '', 2: value = '', index }) => [
       name,
       { start: index + setting.length - value.length, text: value },
     ]),

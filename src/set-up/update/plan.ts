@@ -7,14 +7,15 @@ import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { conflictLines, mergeTexts } from '../../editing/merge.js';
 import { isAsRecorded, isSameCode, isUnedited, withLf } from '../../editing/same-code.js';
 import { isWhitelist, readRouteFiles } from '../../outbox-code/node/captured-routes.js';
-import { loggerExport, planEntry } from '../../outbox-code/node/entry.js';
-import { withChanges } from '../../workspace/changes.js';
-import { findEntry } from '../../workspace/entry.js';
-import { readCodeFile } from '../../outbox-code/common/language.js';
+import { findCodeFile, readCodeFile } from '../../outbox-code/common/language.js';
 import { publishers, publishersIn, relayTransports } from '../../outbox-code/node/publishers.js';
-import { packCommand, readPackageLevel } from '../../workspace/runtime-package.js';
-import { API_LEVEL, readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
-import { isRuntimeCode, isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
+import { tablesOf, type GeneratedCode } from '../../workspace/generated.js';
+import { isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
+import { planEntry } from '../../outbox-code/node/entry.js';
+import { findEntry } from '../../workspace/entry.js';
+import { libraryOutboxes } from '../../workspace/library-outboxes.js';
+import { findRange } from '../../workspace/ranges.js';
+import { findIn } from '../../workspace/style-tools.js';
 import { joinPath } from '../../workspace/paths.js';
 import { version } from '../../workspace/package.js';
 import { toLintedText } from '../../workspace/eslint.js';
@@ -23,9 +24,7 @@ import type { Workspace } from '../../workspace/workspace.js';
 import type { Project } from '../project.js';
 import { withOwnValues } from './own-values.js';
 import { renderAgain } from './render.js';
-import { sharersOf } from '../../outbox-code/node/runtime-kind.js';
-import { insertsAtCommit, withoutInsertsAtCommit, withSettings } from '../../outbox-code/node/settings.js';
-import { findInlineDatabase, withoutInlineDatabase } from '../../outbox-code/older-layouts/inline-settings.js';
+import { insertsAtCommit, withoutInsertsAtCommit } from '../../outbox-code/node/settings.js';
 import { planSymfonyWiring } from './symfony-wiring.js';
 
 /** What brings the generated code of one service up to date. */
@@ -39,8 +38,6 @@ export interface UpdatePlan {
 
 interface UpdateWishes {
   readonly overwrite?: boolean;
-  /** The MongoDB database that the settings have to name, because the file that names it today goes away. */
-  readonly database?: string | undefined;
 }
 
 /** A generated file in its three states, with LF; null: it is not there. */
@@ -66,55 +63,36 @@ export async function planUpdate(
   context: Project,
   service: ServiceConfig,
   generated: GeneratedCode,
-  { overwrite = false, database = findInlineDatabase(context.workspace, service) }: UpdateWishes = {},
+  { overwrite = false }: UpdateWishes = {},
 ): Promise<UpdatePlan> {
   const { workspace } = context;
-  const entry = findEntry(workspace, service) === null ? [] : planEntry(workspace, service, [loggerExport]);
-  // The entry's exports decide which files the runtime has.
-  const exporting = entry.length === 0 ? context : { ...context, workspace: withChanges(workspace, entry) };
   const rendered = new Map(
-    (await formatNewFiles(workspace, renderAgain(exporting, service, generated))).map(({ file, content }) => [
+    (await formatNewFiles(workspace, renderAgain(context, service, generated))).map(({ file, content }) => [
       file,
       content,
     ]),
   );
   const recorded = new Map([...generated.files].map(([name, text]) => [joinPath(service.outbox, name), text]));
+  // A file of its own that starts recovery has no template, and is the team's.
+  recorded.delete(findCodeFile(workspace, service, 'recovery') ?? '');
   const [changes, files, notes]: [
     Change[],
     Map<string, string>,
     { readonly file: string; readonly note: FileUpdate['note'] }[],
   ] = [[], new Map(), []];
   const conflicts: Reason[] = [];
-  const sharers = sharersOf(workspace, context.config.services, service).map((other) => ({
-    other,
-    record: readGenerated(workspace, other),
-  }));
-  const isNeededByOthers = (file: string): boolean =>
-    sharers.some(
-      ({ other, record }) => record !== null && renderAgain(context, other, record).some((each) => each.file === file),
-    );
-  // Another service may have added a file of a shared runtime, or updated it last.
-  const recordedByOthers = (file: string, text: string | null): string | undefined =>
-    sharers
-      .map(({ other, record }) => record?.files.get(path.posix.relative(other.outbox, file)))
-      .find((base) => base !== undefined && text !== null && isAsRecorded(file, base, text));
   for (const file of [...new Set([...rendered.keys(), ...recorded.keys()])].sort()) {
-    if (!rendered.has(file) && isRuntimeFile(service, file) && isNeededByOthers(file)) continue;
     const before = workspace.read(file);
     const states = {
       file,
-      base: recordedByOthers(file, before) ?? recorded.get(file) ?? null,
-      yours: before === null ? null : withoutInlineDatabase(file, withLf(before)),
+      base: recorded.get(file) ?? null,
+      yours: before === null ? null : withLf(before),
       theirs: rendered.get(file) ?? null,
     };
-    const { base, note, ...step } =
-      isRuntimeFile(service, file) && !isSettingsFile(file)
-        ? replace(states, overwrite)
-        : await bringUp(workspace, states);
-    let after =
-      database !== undefined && isSettingsFile(file)
-        ? withSettings(step.after ?? states.yours ?? '', { database })
-        : step.after;
+    const { base, note, ...step } = isRuntimeFile(service, file)
+      ? replace(states, overwrite)
+      : await bringUp(workspace, states);
+    let { after } = step;
     // A patch by hand may read its rows before the commit, so an update does not turn this on.
     if (isSettingsFile(file) && after != null && before !== null && !insertsAtCommit(before))
       after = withoutInsertsAtCommit(after);
@@ -129,38 +107,29 @@ export async function planUpdate(
       })),
     );
   }
-  // A merged file may have lost a part of its template, as when a conflict was resolved for the old lines.
-  const isCurrent = [...rendered].every(([file, content]) => {
-    const text = changes.find((change) => change.file === file)?.after ?? workspace.read(file);
-    return !isRuntimeCode(service, file) || (text !== null && isSameCode(file, withLf(text), content));
-  });
   const wiring =
     service.orm === 'doctrine'
       ? planSymfonyWiring({ workspace, service, tables: tablesOf(context.config, generated) }, generated)
       : { changes: [], problems: [] };
   return {
-    changes: [...(await formatNewChanges(workspace, changes)), ...entry, ...wiring.changes],
+    changes: [...(await formatNewChanges(workspace, changes)), ...wiring.changes, ...planLentBus(workspace, service)],
     generated: {
       ...generated,
-      apiLevel: isCurrent || generated.apiLevel === API_LEVEL ? API_LEVEL : undefined,
+      version: version(),
       tables: tablesOf(context.config, generated),
       files,
     },
-    reasons: [
-      ...conflicts,
-      ...toReasons(notes),
-      ...wiring.problems,
-      ...missingPublishers(workspace, service),
-      ...olderPackage(workspace, service),
-    ],
+    reasons: [...conflicts, ...toReasons(notes), ...wiring.problems, ...missingPublishers(workspace, service)],
   };
 }
 
-function olderPackage(workspace: Workspace, service: ServiceConfig): readonly Reason[] {
-  // From 0.5 on, the settings name the version that they need.
-  if (readPackageLevel(workspace, service) > 4) return [];
-  const message = `'${service.name}' has the runtime's package of 0.4, and new rewrites need that of this version. Run '${packCommand()}', and install that tarball.`;
-  return [{ code: 'runtime-outdated', message }];
+/** In a bundle, a shared library gets Nest's bus only from a service that has loaded it. */
+function planLentBus(workspace: Workspace, service: ServiceConfig): readonly Change[] {
+  const hasBus = (outbox: string): boolean => findIn(workspace, `${outbox}/buses`, ['nest.ts', 'nest.js']) !== null;
+  const isWanted = libraryOutboxes(workspace).some(hasBus) && findEntry(workspace, service) !== null;
+  return isWanted && findRange(workspace, service.root, '@nestjs/microservices') !== null
+    ? planEntry(workspace, service, [{ stem: 'buses/nest', names: ['nestBus'] }])
+    : [];
 }
 
 /** `update` adds route files to the relay's whitelist, but only `relay` adds publishers. */

@@ -2,9 +2,9 @@ import path from 'node:path';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import { isSameCode } from '../../editing/same-code.js';
-import { API_LEVEL, readGenerated, type GeneratedCode } from '../../workspace/generated.js';
+import { readGenerated, type GeneratedCode } from '../../workspace/generated.js';
+import { version } from '../../workspace/package.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { detectApiLevel } from '../../outbox-code/older-layouts/api-level.js';
 
 /** Files that a command writes for a service, as the formatter leaves them. */
 interface Written {
@@ -31,9 +31,8 @@ export function recordFiles(
   const texts = [...ours, ...extended.filter(({ file }) => known?.files.has(nameOf(file)) === true)].map(
     ({ file, content }) => [nameOf(file), content] as const,
   );
-  const isAllNew = known === null && ours.length === files.length && detectApiLevel(workspace, service) === API_LEVEL;
   return {
-    apiLevel: isAllNew ? API_LEVEL : known?.apiLevel,
+    version: known === null ? version() : known.version,
     stack: { orm: service.orm, database: service.database },
     tables,
     module: module === undefined ? (known?.module ?? null) : module,

@@ -1,8 +1,7 @@
 import path from 'node:path';
 import { hasTemplate } from '../../outbox-code/common/files.js';
 import { readGenerated, writeGenerated } from '../../workspace/generated.js';
-import { hasPackageFile } from '../../workspace/package.js';
-import { isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
+import { isRuntimeFile } from '../../workspace/layout.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
@@ -15,17 +14,10 @@ export function recordSupportFiles(project: Project, changes: readonly Change[])
   const services = new Map(resolveServices(workspace, config).map((service) => [service.outbox, service]));
   const records = [...services.values()].flatMap((service) => {
     const own = changes
-      .filter(
-        ({ file, before, after }) =>
-          (isInFolder(file, service.outbox) || isRuntimeFile(service, file)) && (before === null || after === null),
-      )
+      .filter(({ file, before, after }) => isInFolder(file, service.outbox) && (before === null || after === null))
       .map(({ file, after }) => ({ file, name: path.posix.relative(service.outbox, file), after }))
       .filter(
-        ({ file, name }) =>
-          isRuntimeFile(service, file) ||
-          isSettingsFile(file) ||
-          hasTemplate(`outbox/${name.replace(/\.js$/, '.ts')}`) ||
-          hasPackageFile(`packages/runtime-php/src/${name}`),
+        ({ file, name }) => isRuntimeFile(service, file) || hasTemplate(`outbox/${name.replace(/\.js$/, '.ts')}`),
       );
     const generated = own.length === 0 ? null : readGenerated(workspace, service);
     if (generated === null) return [];

@@ -1,7 +1,6 @@
 import { hasSymfonyCode } from '../../outbox-code/common/php-application.js';
 import type { SymfonyTarget } from '../../outbox-code/common/php-target.js';
 import { planWiring, type WiringPlan } from '../../outbox-code/symfony/plan-wiring.js';
-import { usesBundle } from '../../workspace/bundle.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import type { GeneratedCode } from '../../workspace/generated.js';
 import { planConfiguration, planInstallation } from '../bundle/install.js';
@@ -13,7 +12,6 @@ export function planSymfonyWiring(
   generated: GeneratedCode,
 ): Pick<WiringPlan, 'changes' | 'problems'> {
   const wiring = planWiring(workspace, service);
-  if (!usesBundle(service)) return wiring;
   const wired = withChanges(workspace, wiring.changes);
   const roles = (['outbox', 'inbox'] as const).filter((role) => hasSymfonyCode(workspace, service, role));
   // A value that the team has set stays until outboxify.json changes it.

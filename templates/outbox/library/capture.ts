@@ -1,21 +1,26 @@
-import type { Bus, ClientCall } from './brokers/shared/bus.js';
-import { fromService } from './service-scope.js';
+import { fromService, isAvailable } from './service-scope.js';
 
-// The buses of earlier releases take their types from this file.
-export type { Bus, CapturedCall, CapturedMessage, ClientCall, LateCall } from './brokers/shared/bus.js';
+/** One call of a broker's client. */
+export interface ClientCall<Args extends readonly unknown[] = readonly unknown[]> {
+  readonly client?: unknown;
+  readonly method: string;
+  readonly args: Args;
+  readonly notesSend?: boolean;
+  readonly isGuarded?: boolean;
+}
 
 /** Hands the message of one call to the calling service's scope. Outside a scope it returns the client. */
-export function capture<Client>(bus: Bus, client: Client): Client {
+export function capture<Client>(bus: unknown, client: Client): Client {
   const forward = fromService<typeof capture>('capture', 'capture');
-  return forward === null ? client : forward(bus, client);
+  return forward === null || !isAvailable(bus) ? client : forward(bus, client);
 }
 
 /** Like `capture`, for a send that needs more than one call. Outside a scope it sends at once. */
 export function captureCall<Args extends unknown[] | [], Result>(
-  bus: Bus,
+  bus: unknown,
   call: ClientCall<Args>,
   send: (...args: Args) => Result,
 ): Result {
   const forward = fromService<typeof captureCall>('captureCall', 'capture');
-  return forward === null ? send(...call.args) : forward(bus, call, send);
+  return forward === null || !isAvailable(bus) ? send(...call.args) : forward(bus, call, send);
 }

@@ -3,10 +3,6 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../src/core/problem.js';
-import { findUnsafeSymfonyPatches } from '../../../src/set-up/update/symfony-patches.js';
-import { completeConfig, defaultConfig } from '../../../src/workspace/config.js';
-import { openWorkspace } from '../../../src/workspace/disk.js';
-import { resolveServices } from '../../../src/workspace/services.js';
 import { outboxify } from '../../cli/in-process.js';
 import type { Shop } from '../../symfony/rewrites.js';
 import { base, FLUSH, HTTP, open, outcomeOf, php, SEND } from '../../symfony/rules.js';
@@ -149,9 +145,5 @@ describe('a patch with such a fault', () => {
     writeFileSync(path.join(cwd, SUBJECT), readFileSync(path.join(cwd, SUBJECT), 'utf8').replace(from, () => to));
 
     expect(await listRules()).toContain(rule);
-    const workspace = openWorkspace(cwd, defaultConfig);
-    const config = completeConfig(defaultConfig, workspace);
-    const reasons = await findUnsafeSymfonyPatches({ workspace, config }, resolveServices(workspace, config));
-    expect(reasons).toMatchObject([{ code: 'unsafe-scope', message: expect.stringContaining('Subject.run --undo') }]);
   });
 });

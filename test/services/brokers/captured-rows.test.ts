@@ -109,7 +109,7 @@ describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)('captured r
       options: { order: 'aggregate', afterFailed: 'skip' },
     },
   ] as const)('are stored, and sent only where a route allows it: $name', async ({ tables, options }) => {
-    const stack = await open(dialect, tables, true);
+    const stack = await open(dialect, tables);
     await stack.insert(cases.map(([each]) => each));
     const stored = (await stack.read()).map((each) =>
       typeof each['delivery'] === 'string' ? JSON.parse(each['delivery']) : each['delivery'],
@@ -121,7 +121,7 @@ describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)('captured r
 
   it.skipIf(!isHere[dialect])('are read by storedEvents, and cut over and counted by type', async () => {
     const tables = { ...defaultTables, columns: 'debezium' } as const;
-    const { at, insert, load, database } = await open(dialect, tables, true);
+    const { at, insert, load, database } = await open(dialect, tables);
     const own = { ...row('own', delivery), payload: '{"text":"🎁"}', note: 'legacy publish: sent' };
     await insert([own, row('other'), row('other')]);
     expect(await load<typeof StoredEvents>('stored-events').storedEvents(database, 'own')).toEqual([

@@ -1,5 +1,4 @@
 import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import path from 'node:path';
 import pg from 'pg';
 import { describe, expect, it, vi } from 'vitest';
@@ -13,12 +12,12 @@ import { listFailed } from '../../../src/ops/failed.js';
 import { readFigures } from '../../../src/ops/figures.js';
 import { requireTable } from '../../../src/ops/table.js';
 import { tableSpecs } from '../../../src/sql/tables.js';
-import { renderWithImports } from '../../../src/outbox-code/node/place.js';
 import { parseConfig } from '../../../src/workspace/config.js';
 import { temporaryProject } from '../../project.js';
 import { repetitions } from '../../repetitions.js';
 import { isHere, target, type Dialect, type Target } from '../target.js';
 import { withKnex } from '../with-knex.js';
+import { openRuntime } from '../../drivers/runtime.js';
 
 vi.spyOn(process.stdout, 'write').mockReturnValue(true);
 
@@ -128,11 +127,7 @@ describe.skipIf(!isHere.postgresql)('a partial index', () => {
 describe.skipIf(!isHere.postgresql)('the columns of Debezium', () => {
   it('are those that store, relay and operations use', async () => {
     const { at, url, tables } = await made('postgresql', { columns: 'debezium' });
-    const service = { name: 'app', orm: 'pg', database: 'postgresql', outbox: '.', databaseUrlEnv: 'DATABASE_URL' };
-    const style = { quotes: 'single', importExtension: '', language: 'cjs' };
-    const code = renderWithImports({ service, tables, style }, ['rows.ts', 'relay/rows.ts']);
-    const folder = temporaryProject(Object.fromEntries(code.map(({ file, content }) => [file, content])));
-    const load = createRequire(path.join(folder, 'package.json'));
+    const load = openRuntime({ orm: 'pg', database: 'postgresql' }, {}, tables);
     const { insertRows, recordDelivery } = load('./rows.js');
     const event = {
       id: '018f2b6a-0000-7000-8000-000000000001',

@@ -9,13 +9,12 @@ import { memoryWorkspace } from '../../../src/workspace/workspace.js';
 import { planMigration } from '../../../src/set-up/add-table/plan.js';
 import { defaultConfig } from '../../../src/workspace/config.js';
 import { codeStyleOf } from '../../../src/outbox-code/node/code-style.js';
-import { readTemplate } from '../../../src/outbox-code/common/files.js';
 import { renderRelayFiles } from '../../../src/outbox-code/node/relay-files.js';
-import { withRouteTypes } from '../../../src/outbox-code/older-layouts/route-types.js';
 import { resolveServices } from '../../../src/workspace/services.js';
-import { flatLayout } from '../../project.js';
 import { linkPackages } from '../../tools/link.js';
 import { transpile } from '../../transpile.js';
+import { relayParts } from '../../../src/outbox-code/node/relay-parts.js';
+import { forgetRuntimes } from '../../new-process.js';
 
 /** Drivers and Mongoose in the versions that are served. */
 export const stacks = [
@@ -69,7 +68,6 @@ export function place({ orm, tool }: Stack, more: Readonly<Record<string, string
   const files: Record<string, string> = {
     'package.json': JSON.stringify({ name: 'shop', dependencies: { [orm]: '*', amqplib: '*' } }),
     'src/main.ts': 'export {};\n',
-    ...flatLayout,
     ...more,
   };
   for (const role of ['outbox', 'inbox'] as const) {
@@ -97,14 +95,9 @@ export function place({ orm, tool }: Stack, more: Readonly<Record<string, string
     style: codeStyleOf(workspace, service),
     transports: ['http'],
     appModule: null,
-    hasDelivery: true,
+    parts: relayParts,
   }))
     files[file] = content;
-  files['src/outbox/routes.ts'] = withRouteTypes(
-    files['src/outbox/routes.ts'] ?? '',
-    ['http'],
-    readTemplate('older-layouts/routes.ts'),
-  );
   const cache = path.resolve('node_modules/.cache');
   mkdirSync(cache, { recursive: true });
   const folder = mkdtempSync(path.join(cache, `outboxify-${orm}-`));
@@ -131,6 +124,8 @@ export async function connect(stack: Stack, server: string): Promise<MongodbProj
   const url = new URL(server);
   url.pathname = `/shop_${randomBytes(4).toString('hex')}`;
   const load = createRequire(path.join(folder, 'package.json'));
+  forgetRuntimes();
+  load('./src/outbox/runtime-settings');
   const { client, database } =
     stack.orm === 'mongodb' ? await openClient(load, url.href) : await openMongoose(load, url.href);
   ends.push(async () => {
@@ -142,7 +137,7 @@ export async function connect(stack: Stack, server: string): Promise<MongodbProj
     url: url.href,
     client,
     database,
-    load: <Module>(file: string) => load(`./src/outbox/${file}`) as Module,
+    load: <Module>(file: string) => load(`@outboxify/runtime/${file.replace(/\.js$/, '')}`) as Module,
     transaction: (work) => client.withSession((session) => session.withTransaction(work)),
     documents: (collection) => client.db().collection(collection).find().sort({ occurred_at: 1, _id: 1 }).toArray(),
   };

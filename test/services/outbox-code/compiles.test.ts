@@ -12,8 +12,7 @@ import type { RelayLeader } from '../../../src/outbox-code/common/leaders.js';
 import { relayParts } from '../../../src/outbox-code/node/relay-parts.js';
 import { relayTransports, type RelayTransport } from '../../../src/outbox-code/node/publishers.js';
 import { check, problemsOf, strict } from '../../outbox-code/problems.js';
-import { renderApart } from '../../outbox-code/render-apart.js';
-import { renderAll, renderJoin, renderStandalone, renderTestsOf } from '../../outbox-code/render.js';
+import { renderAll, renderService, renderSharedPool, renderStandalone } from '../../outbox-code/render.js';
 import { isLong, repetitions, skipRerun, withoutRerun } from '../../repetitions.js';
 
 const repository = fileURLToPath(new URL('../../..', import.meta.url));
@@ -64,13 +63,11 @@ interface Case {
   readonly traceparent?: boolean;
   /** Servers by which its relays can agree on who leads. */
   readonly leaders?: readonly RelayLeader[];
-  /** With the tests that a service gets: the types of their runner take long to read. */
-  readonly hasTests?: boolean;
   /** The files that also have to pass the type-checked rules of typescript-eslint, and their number. */
   readonly linted?: readonly [pattern: string, count: unknown];
 }
 
-const overThirty: unknown = expect.toSatisfy((count: number) => count > 30);
+const overFive: unknown = expect.toSatisfy((count: number) => count > 5);
 
 const cases: readonly Case[] = [
   ...withoutRerun<Case>({
@@ -79,14 +76,14 @@ const cases: readonly Case[] = [
     style: { importExtension: '', quotes: 'single', metrics: 'opentelemetry', tracing: 'opentelemetry' },
     transports: ['nest', 'amqp'],
     traceparent: true,
-    linted: ['source/**/*.ts', overThirty],
+    linted: ['source/**/*.ts', overFive],
   }),
   ...repetitions<Case>({
     name: 'CommonJS with double quotes, Nest clients only, with prom-client',
     compilerOptions: nestStarter,
     style: { importExtension: '', quotes: 'double', metrics: 'prom-client' },
     transports: ['nest'],
-    linted: ['source/**/*.ts', overThirty],
+    linted: ['source/**/*.ts', overFive],
   }),
   ...repetitions<Case>({
     name: 'CommonJS for an old target, without strict',
@@ -120,8 +117,6 @@ const cases: readonly Case[] = [
     style: { importExtension: '.js', quotes: 'double' },
     transports: ['amqp'],
     esm: true,
-    hasTests: true,
-    linted: ['source/outbox/*{.test,test-database}.ts', 3],
   }),
   // The types of @nats-io are not found by the way in which TypeScript looked for modules before package.json had exports.
   ...repetitions<Case>({
@@ -139,7 +134,7 @@ const cases: readonly Case[] = [
     esm: true,
     traceparent: true,
     leaders: ['ioredis', 'etcd'],
-    linted: ['source/outbox/relay/*.ts', overThirty],
+    linted: ['source/outbox/relay/*.ts', overFive],
   }),
   ...repetitions<Case>({
     name: 'CommonJS with TypeORM 1 and ioredis 6',
@@ -152,7 +147,7 @@ const cases: readonly Case[] = [
 
 /** Writes the project; answers its folder. */
 function place(
-  { compilerOptions, style, transports, esm = false, traceparent = false, hasTests = false, leaders = [] }: Case,
+  { compilerOptions, style, transports, esm = false, traceparent = false, leaders = [] }: Case,
   name: string,
 ): string {
   const root = path.join(directory, name);
@@ -162,11 +157,8 @@ function place(
       content,
     ]),
   );
-  for (const { file, content } of renderJoin({ orm: 'typeorm', database: 'postgresql' }, style))
+  for (const { file, content } of renderSharedPool({ orm: 'typeorm', database: 'postgresql' }, style))
     if (!files.has(file)) files.set(file, content);
-  if (hasTests)
-    for (const { file, content } of renderTestsOf({ orm: 'typeorm', database: 'postgresql' }, style))
-      files.set(file, content);
   files.set('source/ledger.module.ts', 'export class LedgerModule {}\n');
   files.set('nest-10.d.ts', nest10Clients);
   files.set('package.json', JSON.stringify({ name, type: esm ? 'module' : 'commonjs' }));
@@ -209,9 +201,8 @@ function placeEveryOrm({ name, compilerOptions, esm = false, transports = ['amqp
   const stacks = orms.flatMap((orm) => databasesOf(orm).map((database) => ({ orm, database })));
   for (const [at, { orm, database }] of stacks.entries()) {
     for (const { file, content } of [
-      ...renderJoin({ orm, database }, style),
+      ...renderSharedPool({ orm, database }, style),
       ...renderStandalone({ orm, database }, style, at === 0 || isLong() ? transports : ['amqp']),
-      ...renderTestsOf({ orm, database }, style).slice(0, 1),
     ]) {
       const target = path.join(root, `${orm}-${database}`, file);
       mkdirSync(path.dirname(target), { recursive: true });
@@ -242,7 +233,7 @@ describe('the generated code', () => {
     const root = placeEveryOrm({ name: 'every-orm', compilerOptions: nestStarter, orms });
     const { program, problems } = check(root);
     expect(problems).toEqual([]);
-    const pattern = `${root}/*/source/outbox/{,relay/}{database,rows,open-database,main,test-database,join}.ts`;
+    const pattern = `${root}/*/source/outbox/**/*.ts`;
     const count: unknown = expect.toSatisfy((files: number) => files > 4 * orms.length);
     expect(await lint(program, pattern)).toEqual({ count, problems: [] });
   });
@@ -256,7 +247,7 @@ describe('the generated code', () => {
   });
 
   it.each([{ esm: false }, ...repetitions({ esm: true })])(
-    'compiles with the runtime apart, all parts and the checks: %o',
+    'compiles with all parts of the relay: %o',
     async ({ esm }) => {
       const root = path.join(directory, `apart-${esm}`);
       const style = { importExtension: esm ? '.js' : '', quotes: 'single' } as const;
@@ -273,7 +264,7 @@ describe('the generated code', () => {
         ),
       ]) {
         const inNest = orm === 'typeorm' || orm === 'prisma' ? { appModule, transports: ['nest' as const] } : {};
-        const files = renderApart({ orm, database }, { style, parts: relayParts, leaders: ['ioredis'], ...inNest });
+        const files = renderService({ orm, database }, { style, parts: relayParts, leaders: ['ioredis'], ...inNest });
         for (const { file, content } of [...files, { file: appModule.file, content: 'export class App {}\n' }]) {
           mkdirSync(path.dirname(path.join(root, orm, file)), { recursive: true });
           writeFileSync(path.join(root, orm, file), content);
@@ -283,12 +274,7 @@ describe('the generated code', () => {
       writeFileSync(path.join(root, 'tsconfig.json'), JSON.stringify({ compilerOptions: esm ? nodeEsm : nestStarter }));
       const { program, problems } = check(root);
       expect(problems).toEqual([]);
-      expect(
-        await lint(
-          program,
-          `${root}/*/source/outbox/{relay/*,runtime/self-test/*,runtime/dispatch/relay/process/run-*}.ts`,
-        ),
-      ).toEqual({ count: overThirty, problems: [] });
+      expect(await lint(program, `${root}/*/source/outbox/relay/*.ts`)).toEqual({ count: overFive, problems: [] });
     },
   );
 
@@ -304,7 +290,7 @@ describe('the generated code', () => {
       });
       writeFileSync(
         path.join(root, 'pg-postgresql/source/app.js'),
-        esm ? "export { store } from './outbox/store.js';\n" : "exports.store = require('./outbox/store').store;\n",
+        esm ? "export { store } from './outbox/index.js';\n" : "exports.store = require('./outbox').store;\n",
       );
       expect(problemsOf(root)).toEqual([]);
     },

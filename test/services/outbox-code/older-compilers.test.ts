@@ -4,13 +4,12 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import current from 'typescript';
 import { afterAll, expect, it } from 'vitest';
-import { defaultTables } from '../../../src/sql/tables.js';
 import type { CodeStyle } from '../../../src/outbox-code/node/code-style.js';
-import { placeWithImports } from '../../../src/outbox-code/node/place.js';
-import { renderApart } from '../../outbox-code/render-apart.js';
-import { renderAll, renderJoin, renderStandalone, renderTestsOf, service } from '../../outbox-code/render.js';
+import { adapt } from '../../../src/outbox-code/node/place.js';
+import { renderAll, renderService, renderSharedPool, renderStandalone } from '../../outbox-code/render.js';
 import { isLong, repetitions } from '../../repetitions.js';
 import { shippedNames } from '../../outbox-code/shipped.js';
+import { readTemplate } from '../../../src/outbox-code/common/files.js';
 
 const repository = fileURLToPath(new URL('../../..', import.meta.url));
 const cache = path.join(repository, 'node_modules', '.cache');
@@ -21,28 +20,19 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 const require = createRequire(import.meta.url);
 const oldest = require('typescript-4.1') as typeof current;
 
-// compiles.test.ts and runtime-package.test.ts compile the joins of the other ORMs.
-const joinedStacks = [
-  ['typeorm', 'postgresql'],
-  ['mikro-orm', 'postgresql'],
-  ['mongoose', 'mongodb'],
-  ...repetitions(['sequelize', 'mariadb'], ['knex', 'postgresql'], ['prisma', 'postgresql']),
-] as const;
-
 /** Returns the errors in the generated files. Packages are untyped here, because TypeScript 4.1 cannot read today's typings. */
 function compile(ts: typeof current, style: CodeStyle, { node = 16, strictNullChecks = true } = {}): string[] {
   const root = mkdtempSync(path.join(directory, 'project-'));
-  const buses = shippedNames.filter((name) => name.startsWith('buses/'));
+  const library = shippedNames.filter((name) => name.startsWith('library/') || name === 'pool-registry.ts');
   const stack = { orm: 'knex', database: 'postgresql' } as const;
   const projects = {
     nest: renderAll(style, ['nest', 'amqp', 'kafkajs']),
-    ...Object.fromEntries(joinedStacks.map(([orm, database]) => [orm, renderJoin({ orm, database }, style)])),
-    apart: renderApart({ orm: 'prisma' }, { style, transports: ['amqp'], parts: ['ordering', 'leader'] }),
-    plain: [
-      ...renderStandalone(stack, style, ['amqp', 'bull', 'ioredis']),
-      ...renderTestsOf(stack, style),
-      ...placeWithImports({ service: { ...service, ...stack }, tables: defaultTables, style }, buses),
-    ],
+    parts: renderService({ orm: 'prisma' }, { style, transports: ['amqp'], parts: ['ordering', 'leader'] }),
+    plain: [...renderStandalone(stack, style, ['amqp', 'bull', 'ioredis']), ...renderSharedPool(stack, style)],
+    library: library.map((name) => ({
+      file: name.replace('library/', ''),
+      content: adapt(readTemplate(`outbox/${name}`), style),
+    })),
   };
   const files = Object.entries(projects).flatMap(([name, generated]) =>
     generated.map(({ file, content }) => {
@@ -67,7 +57,7 @@ function compile(ts: typeof current, style: CodeStyle, { node = 16, strictNullCh
   const host = ts.createCompilerHost(options);
   host.resolveModuleNames = (names, from) =>
     names.map((name) =>
-      name.startsWith('.') ? ts.resolveModuleName(name, from, options, host).resolvedModule : undefined,
+      /^(?:\.|@outboxify\/)/.test(name) ? ts.resolveModuleName(name, from, options, host).resolvedModule : undefined,
     );
   const program = ts.createProgram([nodeTypes, ...files], options, host);
   // Most files are the same for every ORM. The long tests check each copy.
@@ -106,11 +96,4 @@ it.each([14, ...repetitions(16)])('generates code that TypeScript 4.1 accepts wi
 
 it.runIf(isLong())("generates code for TypeScript 4.1 and the typings of Node 16 that today's accepts too", () => {
   expect(compile(current, { ...style, typescript: [4, 1] })).toEqual([]);
-});
-
-it('has no syntax in the library that TypeScript 4.1 cannot parse', () => {
-  const files = oldest.sys.readDirectory(path.join(repository, 'packages/runtime/src'), ['.ts']);
-  const program = oldest.createProgram(files, { noResolve: true, noLib: true, types: [] });
-  expect(files.length).toBeGreaterThan(100);
-  expect(program.getSyntacticDiagnostics().map(({ file }) => file.fileName)).toEqual([]);
 });

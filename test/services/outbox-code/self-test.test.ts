@@ -2,38 +2,37 @@ import { execFile, execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { globSync } from 'tinyglobby';
 import { describe, expect, it } from 'vitest';
 import type { OrmId } from '../../../src/core/config.js';
 import { createStatements, newTable } from '../../../src/sql/create.js';
 import { defaultTables } from '../../../src/sql/tables.js';
-import { preparedProject } from '../../cli/prepared.js';
 import { generateClient } from '../../drivers/prisma-client.js';
 import { temporaryProject } from '../../project.js';
 import { repetitions, skipRerun, withoutRerun } from '../../repetitions.js';
-import { renderApart } from '../../outbox-code/render-apart.js';
 import { linkPackages, type InstalledTool } from '../../tools/link.js';
 import { service } from '../service.js';
 import { isHere, keepsApart, target, type Target } from '../target.js';
+import { installRuntime } from '../../../scripts/installed-runtime.mjs';
+import { renderService } from '../../outbox-code/render.js';
 
 const [mongodb, prisma] = await Promise.all([service('mongodb'), service('prisma')]);
 
 type Stack = readonly [OrmId, 'postgresql' | 'mariadb' | 'mongodb', 'cjs' | 'esm', InstalledTool?];
 
+const BUILD = 'source/node_modules/@outboxify/runtime/dist';
+
 function place([orm, database, language, tool]: Stack, hasPostgresJs = false): string {
   const style = { language, importExtension: language === 'esm' ? '.js' : '', quotes: 'single' } as const;
-  const files = renderApart(
-    { orm, database },
-    { style: { ...style, hasPostgresJs }, isJoined: tool !== 'mikro-orm-7' },
-  );
+  const files = renderService({ orm, database }, { style: { ...style, hasPostgresJs } });
   const root = temporaryProject({
     'package.json': JSON.stringify({ type: language === 'esm' ? 'module' : 'commonjs' }),
     ...Object.fromEntries(files.map(({ file, content }) => [file, content])),
   });
   symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
+  const folder = installRuntime(path.join(root, 'source'));
   if (tool !== undefined) linkPackages(path.join(root, 'source'), tool);
   if (orm === 'prisma')
-    symlinkSync(path.join(prisma.url, 'node_modules'), path.join(root, 'source/node_modules'), 'junction');
+    symlinkSync(path.join(prisma.url, 'node_modules/@prisma'), path.join(folder, '../../@prisma'), 'junction');
   return root;
 }
 
@@ -60,15 +59,12 @@ function contentsOf(at: Target): Promise<unknown> {
   return Promise.all(['SELECT * FROM outbox', 'SELECT * FROM inbox', tables].map((sql) => at.query(sql)));
 }
 
-function check(
-  cwd: string,
-  url: string,
-  more = {},
-  main = 'source/outbox/runtime/check/main.js',
-): Promise<{ code: unknown; text: string }> {
+/** Runs the command of the manual. */
+function check(cwd: string, url: string, more = {}): Promise<{ code: unknown; text: string }> {
+  const args = ['--import', './source/outbox/runtime-settings.js', `${BUILD}/check/main.js`];
   const env = { OUTBOX_TEST_DATABASE_URL: url, ...more };
   return new Promise((resolve) =>
-    execFile(process.execPath, [main], { cwd, env }, (error, stdout, stderr) =>
+    execFile(process.execPath, args, { cwd, env }, (error, stdout, stderr) =>
       resolve({ code: error?.code ?? 0, text: stdout + stderr }),
     ),
   );
@@ -129,14 +125,14 @@ describe("the check on a team's database", () => {
   it.skipIf(!isHere.postgresql).each([
     ['explicit rollback', 'explicit/outbox-event', 'isOff(options.events)', 'true'],
     ['commit', 'scope/one-transaction/defer', 'run: (onSent) =>', 'run() {}, unused: (onSent) =>'],
-    ['rollback', 'orms/join', 'joinDriverPool(poolBelow(pool));', ''],
+    ['rollback', 'orms/join-driver-pool', /\(0, \w+\.joinDriverPool\)\(.*;/, ''],
     ['quiet', 'scope/one-write/quiet-scope', '.measure(due,', '.measure([],'],
-    ['duplicate', 'store/rows', "String(rows[0]?.first).startsWith('t')", 'true'],
+    ['duplicate', 'store/postgresql/rows', "String(rows[0]?.first).startsWith('t')", 'true'],
     ['relay', 'store/postgresql/row-store', "SET status = 'sent'", "SET status = 'pending'"],
   ])('fails if %s is broken', async (name, stem, right, wrong) => {
     skipRerun();
     const [root, at] = [place(['pg', 'postgresql', 'cjs']), await migrated('postgresql')];
-    const file = path.join(root, `source/outbox/runtime/${stem}.js`);
+    const file = path.join(root, `${BUILD}/${stem}.js`);
     writeFileSync(file, readFileSync(file, 'utf8').replace(right, wrong));
     const before = await contentsOf(at);
     expect(await check(root, at.url)).toEqual({
@@ -165,23 +161,6 @@ describe("the check on a team's database", () => {
     expect(await check(root, at.url)).toEqual({ code: 2, text: expect.stringContaining('migrations') as string });
   });
 
-  it.skipIf(!isHere.postgresql)('runs in a copy that has only the explicit form', async () => {
-    const files = {
-      'package.json': JSON.stringify({ name: 'library', dependencies: { pg: '8', bullmq: '5' } }),
-      'source/db.js': "const { Pool } = require('pg');\nexports.pool = new Pool();\n",
-    };
-    const root = await preparedProject(files, [['init'], ['migration', 'outbox', '--tool', 'sql', '--write']]);
-    symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
-    const [main] = globSync('**/outbox/runtime/check/main.js', { cwd: root, ignore: ['node_modules'] });
-    const at = await migrated('postgresql');
-    const before = await contentsOf(at);
-
-    const text = expect.stringMatching(/^ok +explicit commit.*\nok +explicit rollback.*\n$/) as string;
-    expect(await check(root, at.url, {}, main)).toEqual({ code: 0, text });
-    expect(await contentsOf(at)).toEqual(before);
-    expect(globSync('**/runtime/scope/**', { cwd: root, ignore: ['node_modules'] })).toEqual([]);
-  });
-
   it("does not fall back on the service's own database", async () => {
     const result = await check(place(['pg', 'postgresql', 'cjs']), '', { DATABASE_URL: 'not an address' });
     expect(result).toEqual({ code: 2, text: expect.stringContaining('Set OUTBOX_TEST_DATABASE_URL') as string });
@@ -191,8 +170,9 @@ describe("the check on a team's database", () => {
 // Its queries are promises of a class that nobody else can make.
 it.skipIf(!isHere.postgresql)('the join of Postgres.js passes its self-test, which sends no statement', async () => {
   skipRerun();
-  const script = `const { joinPool } = require('./source/outbox/runtime/join');
-    const { withOutbox } = require('./source/outbox/runtime/scope');
+  const script = `require('./source/outbox/runtime-settings');
+    const { joinPool } = require('./${BUILD}/join');
+    const { withOutbox } = require('./${BUILD}/scope');
     const sql = joinPool(require('postgres')(process.env.URL, { debug: (_, text) => console.log(text) }));
     console.error = console.log;
     withOutbox({ stage: 'dual-publish', events: [], quiet: true }, async () => await sql\`select 2\`).then(() => sql.end());`;
@@ -205,8 +185,9 @@ it.skipIf(!isHere.postgresql)('the join of Postgres.js passes its self-test, whi
 
 it.skipIf(!isHere.postgresql)('the join passes its self-test behind a queue of one query at a time', async () => {
   skipRerun();
-  const script = `const { joinPool } = require('./source/outbox/runtime/join');
-    const { withOutbox } = require('./source/outbox/runtime/scope');
+  const script = `require('./source/outbox/runtime-settings');
+    const { joinPool } = require('./${BUILD}/join');
+    const { withOutbox } = require('./${BUILD}/scope');
     const pool = joinPool(new (require('pg').Pool)({ connectionString: process.env.URL }));
     console.error = console.log;
     pool.connect().then(async (client) => {

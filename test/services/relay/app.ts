@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll } from 'vitest';
 import type { ServiceConfig } from '../../../src/core/config.js';
 import { defaultTables } from '../../../src/sql/tables.js';
-import { renderInboxFiles, renderOutboxFiles } from '../../../src/outbox-code/node/place.js';
+import { renderWithImports } from '../../../src/outbox-code/node/place.js';
 import { renderRelayFiles } from '../../../src/outbox-code/node/relay-files.js';
 import { transpile } from '../../transpile.js';
 
@@ -51,9 +51,10 @@ let marked = false;
 export class AppModule {}
 `;
 
-const publishers = `import { AmqpPublisher } from './amqp-publisher';
-import { NestPublisher } from './nest-publisher';
-import type { Publisher } from './publisher';
+const publishers = `import '../runtime-settings';
+import { AmqpPublisher } from '@outboxify/runtime/relay/amqp-publisher';
+import { NestPublisher } from '@outboxify/runtime/relay/nest-publisher';
+import type { Publisher } from '@outboxify/runtime/relay/publisher';
 
 export type FindProvider = (token: string | symbol | (abstract new (...args: never[]) => unknown)) => unknown;
 const [fault, count = '1'] = (process.env.FAULT ?? '').split(':');
@@ -87,6 +88,7 @@ import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { AppModule } from './app.module';
 import { RelayModule } from './outbox/relay/relay.module';
+import { relayParts } from '../../../src/outbox-code/node/relay-parts.js';
 
 @Module({ imports: [AppModule, RelayModule] })
 class ServiceModule {}
@@ -115,11 +117,11 @@ export function buildRelayApp() {
     style,
     transports: ['nest', 'amqp'],
     leaders: ['ioredis'],
+    parts: relayParts,
     appModule: { file: 'src/app.module.ts', name: 'AppModule' },
   } as const;
   const rendered = [
-    ...renderOutboxFiles(service, defaultTables, style),
-    ...renderInboxFiles(service, defaultTables, style),
+    ...renderWithImports({ service, tables: defaultTables, style }, []),
     ...renderRelayFiles(service, defaultTables, plan),
   ];
   const files = new Map(rendered.map(({ file, content }) => [file, content]));

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -17,8 +17,6 @@ import { DataSource } from 'typeorm';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createStatements } from '../../../src/sql/create.js';
 import { defaultTables, specOf, type Dialect } from '../../../src/sql/tables.js';
-import { placeTemplate, placeWithImports } from '../../../src/outbox-code/node/place.js';
-import { service as ledger } from '../../outbox-code/render.js';
 import type { Database as PrismaDatabase } from '../../../packages/runtime/src/orms/prisma/database.js';
 import type * as Inbox from '../../../packages/runtime/src/inbox/first-delivery.js';
 import { integrationEvent } from '../../../packages/runtime/src/message/integration-event.js';
@@ -30,7 +28,8 @@ import { repetitions } from '../../repetitions.js';
 import { eventually, fakePublisher, quickOptions } from '../relay/relay-kit.js';
 import { service } from '../service.js';
 import { isHere, target, type Target } from '../target.js';
-import { transpile } from '../../transpile.js';
+import { createFolder, writeRuntime } from '../../drivers/runtime.js';
+import { forgetRuntimes } from '../../new-process.js';
 
 const prisma = await service('prisma');
 const require = createRequire(import.meta.url);
@@ -309,34 +308,13 @@ afterAll(async () => {
   for (const end of ends.reverse()) await end();
 });
 
-/** The generated code for one ORM and database, as JavaScript. */
+/** The runtime for one ORM and database. */
 async function generated(orm: string, dialect: Dialect) {
-  const cache = path.resolve('node_modules/.cache');
-  mkdirSync(cache, { recursive: true });
-  const folder = mkdtempSync(path.join(cache, 'outboxify-store-'));
+  const folder = createFolder();
   ends.push(() => rmSync(folder, { recursive: true, force: true }));
-  const layer = orm.startsWith('typeorm') ? 'typeorm' : orm.split(' ')[0];
-  const target = {
-    service: { ...ledger, orm: layer, database: dialect, outbox: '.', runtime: 'runtime' },
-    tables: defaultTables,
-    style: { importExtension: '.js', quotes: 'single' },
-  } as const;
-  const files = placeWithImports(target, ['store.ts', 'inbox.ts', 'relay/relay.ts']);
-  if (dialect === 'mysql' || dialect === 'mariadb')
-    files.push(
-      placeTemplate(target, { template: 'outbox/relay/rows.mysql.ts', target: 'relay/rows.ts' }),
-      ...placeWithImports(target, ['store/mysql/row-store.ts', 'store/mysql/old-records.ts']),
-    );
-  for (const { file, content: text } of files) {
-    mkdirSync(path.join(folder, file, '..'), { recursive: true });
-    writeFileSync(
-      path.join(folder, file.replace(/ts$/, 'js')),
-      transpile(text, { compilerOptions: { module: 'esnext', target: 'es2022' } }),
-    );
-  }
-  writeFileSync(path.join(folder, 'package.json'), '{"type":"module"}');
-  const load = async (name: string): Promise<unknown> =>
-    import(/* @vite-ignore */ pathToFileURL(path.join(folder, `${name}.js`)).href);
+  writeRuntime(folder, { orm: orm.startsWith('typeorm') ? 'typeorm' : orm.split(' ')[0], database: dialect });
+  forgetRuntimes();
+  const load = async (name: string): Promise<unknown> => createRequire(path.join(folder, 'package.json'))(`./${name}`);
   return {
     store: (await load('store')) as typeof Store,
     notes: { ...((await load('legacy-send')) as object), ...((await load('send-notes')) as object) },

@@ -36,7 +36,7 @@ interface Stack {
 
 async function openStack(name: Dialect | 'mongodb'): Promise<Stack> {
   if (name !== 'mongodb') {
-    const stack = await open(name, defaultTables, true);
+    const stack = await open(name, defaultTables);
     // With the statistics of an empty table, MySQL would rather sort the payloads than use the index.
     if (name === 'mysql') await stack.at.run('ALTER TABLE outbox STATS_AUTO_RECALC = 0');
     return { ...stack, url: stack.at.url, root: temporaryProject({ 'package.json': '{}' }) };

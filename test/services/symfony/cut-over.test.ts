@@ -47,7 +47,7 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
       await Promise.all([channel.deleteQueue(exchange), channel.deleteExchange(exchange)]);
       await connection.close();
     });
-    await app.outboxify('init', '--runtime', 'copy');
+    await app.outboxify('init');
     for (const table of ['outbox', 'inbox']) await app.outboxify('migration', table, '--write');
     // Only a project without recovery has a cut-over.
     rmSync(path.join(app.root, 'src/Outbox/RecoverySettings.php'));

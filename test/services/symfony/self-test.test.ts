@@ -19,7 +19,7 @@ describe.each(['postgresql', 'mariadb'] as const)(
     describe.skipIf(!php.available || !isHere[dialect])('with rows of its own', () => {
       let shop: Shop;
       beforeAll(async () => {
-        shop = await Shop.create(dialect, { repeatsOnRequest: true, hasCopy: true });
+        shop = await Shop.create(dialect, { repeatsOnRequest: true });
         await shop.run(`
         $this->store(new OrderPlaced(1), new OrderShipped(2));
         $this->inbox->handleOnce(new OrderPlaced(1, (string) Uuid::v4()), 'billing', fn () => 1);`);
@@ -66,7 +66,7 @@ describe.each(['postgresql', 'mariadb'] as const)(
       }
 
       it.each(faults)('fails the check %s if %s lacks %s', async (check, name, right, wrong) => {
-        const file = path.join(shop.root, `src/Outbox/Runtime/${name}.php`);
+        const file = path.join(shop.root, `outboxify-bundle/src/${name}.php`);
         const text = readFileSync(file, 'utf8');
         onTestFinished(() => writeFileSync(file, text));
         writeFileSync(file, text.replaceAll(right, wrong));

@@ -61,8 +61,7 @@ const projects: readonly (readonly [string, Dialect, ShopOptions])[] = [
       },
     },
   ],
-  // Symfony 5.4 has no `#[Exclude]`, so it wires each class of a copy that can be instantiated.
-  ['public services and a copy of the runtime', 'sqlite', { hasCopy: true, prepare: makeServicesPublic }],
+  ['public services', 'sqlite', { prepare: makeServicesPublic }],
   ['SQLite', 'sqlite', {}],
 ];
 

@@ -2,17 +2,13 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { defaultCodeStyle } from '../../../src/outbox-code/node/code-style.js';
-import { renderWithImports } from '../../../src/outbox-code/node/place.js';
-import { defaultTables as tables } from '../../../src/sql/tables.js';
 import { temporaryProject } from '../../project.js';
-import { service } from '../../outbox-code/render.js';
 
 const main = `import { Logger } from '@nestjs/common';
 import pino from 'pino';
 import winston from 'winston';
-import { log, setLogger } from './outbox/logger';
-import { jsonLog } from './outbox/relay/log';
+import { log, setLogger } from '@outboxify/runtime/logger';
+import { jsonLog } from '@outboxify/runtime/relay/log';
 
 const loggers = {
   pino: pino(pino.destination({ sync: true })),
@@ -27,13 +23,9 @@ jsonLog('info', 'three');
 `;
 
 it("the loggers of pino, winston and Nest fit the runtime's, in types and at run time", () => {
-  const files = renderWithImports({ service, tables, style: { ...defaultCodeStyle, importExtension: '' } }, [
-    'relay/log.ts',
-  ]);
   const cwd = temporaryProject({
     'package.json': '{}',
     'source/main.ts': main,
-    ...Object.fromEntries(files.map(({ file, content }) => [file, content])),
   });
   symlinkSync(path.resolve('node_modules'), path.join(cwd, 'node_modules'), 'junction');
   const run = (command: string): string =>

@@ -9,7 +9,7 @@ import { service } from '../../outbox-code/render.js';
 
 /** Each defines `scrape`, which returns what the service's endpoint would. */
 const endpoints = {
-  text: "const scrape = (relay) => require('./source/outbox/scope-metrics').scopeMetrics() + (relay?.text() ?? '');",
+  text: "const scrape = (relay) => require('@outboxify/runtime/scope-metrics').scopeMetrics() + (relay?.text() ?? '');",
   'prom-client': "const scrape = () => require('prom-client').register.metrics();",
   opentelemetry: `const { PrometheusExporter, PrometheusSerializer } = require('@opentelemetry/exporter-prometheus');
     const reader = new PrometheusExporter({ preventServerStart: true });
@@ -19,11 +19,11 @@ const endpoints = {
 };
 
 const script = `(async () => {
-  const recovery = require('./source/outbox/relay/metrics').recoveryMetrics();
+  const recovery = require('@outboxify/runtime/relay/metrics').recoveryMetrics();
   recovery.set('outbox_pending_seconds', 40);
   recovery.add('outbox_published_total', 2, { type: 'a' });
   const alone = await scrape();
-  const relay = new (require('./source/outbox/relay/metrics').RelayMetrics)();
+  const relay = new (require('@outboxify/runtime/relay/metrics').RelayMetrics)();
   relay.set('outbox_pending_seconds', 1);
   relay.set('outbox_failed_count', 7);
   relay.add('outbox_published_total', 3, { type: 'a' });
@@ -44,13 +44,17 @@ it.each(['text', 'prom-client', 'opentelemetry'] as const)(
       quotes: 'single',
       ...(kind === 'text' ? {} : { metrics: kind }),
     } as const;
-    const files = renderWithImports({ service, tables, style }, ['relay/metrics.ts', 'scope-metrics.ts']);
+    const files = renderWithImports({ service, tables, style }, []);
     const cwd = temporaryProject({
       'package.json': '{}',
       ...Object.fromEntries(files.map(({ file, content }) => [file, content])),
     });
     symlinkSync(path.resolve('node_modules'), path.join(cwd, 'node_modules'), 'junction');
-    const printed = execFileSync(process.execPath, ['-e', endpoints[kind] + script], { cwd, encoding: 'utf8' });
+    const printed = execFileSync(
+      process.execPath,
+      ['-e', `require('./source/outbox/runtime-settings');${endpoints[kind]}${script}`],
+      { cwd, encoding: 'utf8' },
+    );
     const [alone, both] = JSON.parse(printed) as [string, string];
     expect([valuesOf(alone, 'outbox_pending_seconds'), valuesOf(alone, 'outbox_published_total')]).toEqual([[40], [2]]);
     expect(Math.max(...valuesOf(both, 'outbox_pending_seconds'))).toBe(40);

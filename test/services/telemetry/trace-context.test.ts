@@ -1,18 +1,15 @@
 import { randomUUID } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { ClientRMQ } from '@nestjs/microservices';
 import { context, propagation, ROOT_CONTEXT, trace } from '@opentelemetry/api';
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
 import amqp from 'amqplib';
-import ts from 'typescript';
 import { afterAll, describe, expect, it } from 'vitest';
 import { checkUrl } from '../../../src/check/schema/check.js';
 import { createStatements, newTable } from '../../../src/sql/create.js';
 import { defaultTables } from '../../../src/sql/tables.js';
-import { renderOutboxFiles } from '../../../src/outbox-code/node/place.js';
-import { renderRelayFiles } from '../../../src/outbox-code/node/relay-files.js';
 import type { IntegrationEvent } from '../../../packages/runtime/src/message/integration-event.js';
 import type { AmqpPublisher } from '../../../packages/runtime/src/brokers/amqp/publisher.js';
 import { RelayMetrics } from '../../../packages/runtime/src/telemetry/relay-metrics.js';
@@ -24,7 +21,8 @@ import type { OutboxEntry } from '../../../packages/runtime/src/manual/store.js'
 import { eventually, quickOptions } from '../relay/relay-kit.js';
 import { service } from '../service.js';
 import { mariadb, postgres, target } from '../target.js';
-import { transpile } from '../../transpile.js';
+import { createFolder, writeRuntime } from '../../drivers/runtime.js';
+import { forgetRuntimes } from '../../new-process.js';
 
 const rabbitmq = await service('rabbitmq');
 const tables = { ...defaultTables, traceparent: true };
@@ -37,36 +35,14 @@ afterAll(async () => {
   for (const end of ends.reverse()) await end();
 });
 
-/** The generated code of a service that has OpenTelemetry, compiled. */
+/** The runtime of a service that has OpenTelemetry. */
 function generate(dialect: 'postgresql' | 'mariadb') {
-  const cache = path.resolve('node_modules/.cache');
-  mkdirSync(cache, { recursive: true });
-  const folder = mkdtempSync(path.join(cache, 'outboxify-trace-'));
+  const folder = createFolder();
   ends.push(() => rmSync(folder, { recursive: true, force: true }));
-  const own = {
-    name: 'orders',
-    root: '.',
-    orm: dialect === 'postgresql' ? 'pg' : 'mysql2',
-    buses: [],
-    database: dialect,
-    migrations: null,
-    outbox: 'outbox',
-    databaseUrlEnv: 'DATABASE_URL',
-  } as const;
-  const style = { importExtension: '', quotes: 'single', tracing: 'opentelemetry' } as const;
-  for (const { file, content } of [
-    ...renderOutboxFiles(own, tables, style),
-    ...renderRelayFiles(own, tables, { style, transports: ['amqp', 'nest'], appModule: null }),
-  ]) {
-    mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
-    writeFileSync(
-      path.join(folder, file.replace(/\.ts$/, '.js')),
-      transpile(content, {
-        compilerOptions: { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, esModuleInterop: true },
-      }),
-    );
-  }
-  const require = createRequire(path.join(folder, 'outbox/index.js'));
+  const stack = { orm: dialect === 'postgresql' ? 'pg' : 'mysql2', database: dialect } as const;
+  writeRuntime(folder, stack, { tracing: 'opentelemetry' }, tables);
+  forgetRuntimes();
+  const require = createRequire(path.join(folder, 'package.json'));
   return {
     ...(require('./database') as {
       inTransaction(database: unknown, work: (transaction: never) => Promise<void>): Promise<void>;

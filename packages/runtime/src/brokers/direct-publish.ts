@@ -17,7 +17,7 @@ interface Expected {
   readonly calls: Set<{ readonly args: readonly unknown[]; readonly onSent: OnSent }>;
 }
 
-/** One for the process: a shared library has a copy of this file, and sends what a service has stored. */
+/** One for the process: one service in it may send what another has stored. */
 const expectedKey = Symbol.for('outboxify.sends.v1');
 const shared = globalThis as unknown as { [expectedKey]?: Expected };
 const expected = (shared[expectedKey] ??= { events: new Map(), calls: new Set() });

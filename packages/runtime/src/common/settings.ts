@@ -1,6 +1,6 @@
-/** What differs between projects. In a copy of the runtime, this file leads to the project's `runtime-settings`. */
+/** What differs between projects. The package's build replaces this file with one that reads what `configure` was given. */
 export interface RuntimeSettings {
-  /** Copies of the runtime that have the same name share their state within a process. */
+  /** Instances of the runtime that have the same name share their state within a process. */
   readonly name: string;
   /** The name of the outbox table. */
   readonly outbox: string;

@@ -12,7 +12,7 @@ export interface Logger {
 
 export type Level = keyof Logger;
 
-/** One for the process: a shared library has a copy of this file. */
+/** One for the process: each service in it may have its own instance of this file. */
 const loggerKey = Symbol.for('outboxify.logger.v1');
 const shared = globalThis as unknown as { [loggerKey]?: Logger };
 

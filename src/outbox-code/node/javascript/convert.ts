@@ -5,13 +5,10 @@ import { toCommonJs } from './commonjs.js';
 import { lowerSyntax } from './lower-syntax.js';
 import { stripTypes } from './strip-types.js';
 
-/** @internal Tests replace these, to share their results among processes. */
-export const conversions = { stripTypes, lowerSyntax, toCommonJs };
-
 // Most templates are the same for every service of a repository.
-const withoutTypes = oncePerText((text) => conversions.stripTypes(text));
-const inOldSyntax = oncePerText((text) => conversions.lowerSyntax(text));
-const asCommonJs = oncePerText((text) => conversions.toCommonJs(text));
+const withoutTypes = oncePerText(stripTypes);
+const inOldSyntax = oncePerText(lowerSyntax);
+const asCommonJs = oncePerText(toCommonJs);
 const withJsNames = oncePerText((text) => text.replace(/(?<=[a-z])\.ts\b/g, '.js'));
 
 /** Returns generated TypeScript files in the project's language. JavaScript leaves out those that only declare types. */

@@ -1,15 +1,12 @@
 /**
  * Checks that the integration events of a service still match its code. An event and its message fall out of step when
- * the message gains a property, the event's class is deleted, or a new bus is added.
+ * the message gains a property, or the event's class is deleted.
  */
 import type { ServiceConfig } from '../../../core/config.js';
-import { readSymfonySettings } from '../../../frontends/symfony/read-settings.js';
 import { shortName } from '../../../ir/php.js';
-import { findWiringFiles } from '../../../outbox-code/symfony/interfaces.js';
 import { readMappings } from '../../../workspace/symfony-mappings.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import { PhpProject } from '../reading/source/project.js';
-import { hasLocator, LOCATOR_PREFIX } from './locators.js';
 import { instanceProperties } from './shape.js';
 
 /** Returns, by the short name of a message, why its integration event would not reach the subscribers whole. */
@@ -17,15 +14,6 @@ export function findMappingProblems(workspace: Workspace, service: ServiceConfig
   const mappings = readMappings(workspace, service.outbox);
   if (mappings.length === 0) return new Map();
   const project = new PhpProject(workspace, service.root);
-  const { files, messenger } = readSymfonySettings(workspace, service.root);
-  const busProblems = findWiringFiles(workspace, files).flatMap((file) =>
-    [...messenger.buses.keys()]
-      .filter((bus) => !hasLocator(workspace.read(file) ?? '', bus))
-      .map(
-        (bus) =>
-          `The bus '${bus}' does not convert integration events, so its handlers may miss them. Add '${LOCATOR_PREFIX}${bus}' to '${file}', as for the other buses.`,
-      ),
-  );
   return new Map(
     mappings.flatMap(({ file, message, event }) => {
       const text = workspace.read(file) ?? '';
@@ -40,7 +28,6 @@ export function findMappingProblems(workspace: Workspace, service: ServiceConfig
             ({ name }) =>
               `'${file}' does not map '${shortName(message)}::$${name}', so subscribers would not get it. Add it there and to '${shortName(event)}'.`,
           ),
-        ...busProblems,
       ];
       if (problem === undefined) return [];
       return [[shortName(message), problem] as const];

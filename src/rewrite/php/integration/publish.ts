@@ -4,7 +4,6 @@ import { note, type GivenNote } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { childOfType } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
-import { renderSymfonyIntegration } from '../../../outbox-code/symfony/place.js';
 import { isInFolder, joinPath } from '../../../workspace/paths.js';
 import { IS_PUBLISHED, readMappings } from '../../../workspace/symfony-mappings.js';
 import type { CodemodContext, HandlerFindings, Planned } from '../../engine/codemod.js';
@@ -15,7 +14,6 @@ import { describeSubject, type Plan } from '../rules/plan-state.js';
 import { PhpCode } from '../reading/trace/code.js';
 import { hasOwnMiddleware, transportsOf } from '../reading/trace/routing.js';
 import { renderIntegrationEvent } from './classes.js';
-import { decorateLocators } from './locators.js';
 
 /** Adds integration events to the rewrite of a handler. One that is at dual-publish already gets only those. */
 export function withIntegrationEvents(planned: Planned, findings: HandlerFindings, context: CodemodContext): Planned {
@@ -48,19 +46,14 @@ function addIntegrationEvents(plan: Plan, findings: HandlerFindings, result: Cod
   if (questions.length > 0)
     return { kind: 'blocked', reasons: [], questions, answers: used, snippet: null, ...protection };
   const edits = [
-    ...decorateLocators(code),
     ...(added.length > 0 ? [] : mappings.flatMap(({ file }) => switchOn(file, workspace.read(file) ?? ''))),
   ];
-  const newFiles = [
-    ...classes,
-    ...renderSymfonyIntegration(code.context).filter(({ file }) => workspace.read(file) === null),
-  ];
-  if (edits.length + newFiles.length === 0) return result;
+  if (edits.length + classes.length === 0) return result;
   const base = result.kind === 'edits' ? result : null;
   return {
     kind: 'edits',
     edits: [...(base?.edits ?? []), ...edits],
-    newFiles: [...(base?.newFiles ?? []), ...newFiles],
+    newFiles: [...(base?.newFiles ?? []), ...classes],
     followUps: [...(base?.followUps ?? []), ...describeRelease(plan, messages, added), ...verdict.notes],
     record: base?.record,
     answers: { ...base?.answers, ...verdict.answered },

@@ -5,7 +5,9 @@
 import { IS_PUBLISHED } from '../../../workspace/symfony-mappings.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import type { UndoFile } from '../../engine/undo-records.js';
-import { LOCATOR_PREFIX } from './locators.js';
+
+/** The record of a rewrite in a copy of the runtime has an edit of the wiring with this id. That file is gone. */
+const LOCATOR_PREFIX = 'outbox.mapping_locator.';
 
 /**
  * Switches off the integration events that a rewrite has added, and returns the rest of its files. The classes and

@@ -62,7 +62,7 @@ function startsRecovery({ workspace, service }: CodemodContext): boolean {
     .filter((file) => file.endsWith('/composer.json'))
     .map((file) => joinPath(file, '..'))
     .filter((folder) => !isInFolder(service.root, folder) && !folder.endsWith('..'));
-  const skipped = [service.outbox, service.runtime ?? service.outbox, ...otherPackages];
+  const skipped = [service.outbox, ...otherPackages];
   return files
     .filter((file) => !PROSE_OR_ASSET.test(file) && !isOfTests(file) && findBundleAround(file) === null)
     .filter((file) => !skipped.some((folder) => isInFolder(file, folder)))

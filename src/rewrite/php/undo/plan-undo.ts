@@ -29,7 +29,7 @@ import {
 import { switchOffEvents } from '../integration/undo.js';
 import { isTestFile, PhpProject } from '../reading/source/project.js';
 import { revertFile, revertLines } from './file-undo.js';
-import { findInjected, removeDoubles, unusedDoubles } from './test-undo.js';
+import { findInjected, removeDoubles } from './test-undo.js';
 
 /**
  * Returns the changes that take a PHP rewrite back. The injection, the imports and the routes that other rewrites use
@@ -59,15 +59,14 @@ export function planPhpUndo(
   const unused = new Set<string>();
   // Finding the unused routes takes an analysis, so it is left to the last undo of the service.
   if (service != null && !following.some(({ file }) => isPhp(file) && serviceOf(services, file) === service))
-    for (const file of [...unusedRoutes(current(), config, service), ...unusedDoubles(current(), service)])
-      unused.add(file);
+    for (const file of unusedRoutes(current(), config, service)) unused.add(file);
   // The shared edits of `--all` may have routes in further services.
   const created = [...open.values()].flat().filter(({ before }) => before === null);
   const further = services.filter(
     (each) => each !== service && created.some(({ file }) => serviceOf(services, file) === each),
   );
   for (const each of following.some(({ file }) => isPhp(file)) ? [] : further)
-    for (const file of [...unusedRoutes(current(), config, each), ...unusedDoubles(current(), each)]) unused.add(file);
+    for (const file of unusedRoutes(current(), config, each)) unused.add(file);
   // Deletes the files that a rewrite created (`before` is null) and nothing uses, and records what is left.
   for (const [each, files] of open) {
     const rest = files.filter((made) => {

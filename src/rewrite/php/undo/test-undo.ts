@@ -5,8 +5,7 @@
 import { applyEdits, type Edit } from '../../../core/edit.js';
 import { sourceOf } from '../../../frontends/php/syntax.js';
 import { generatedClassName } from '../../../outbox-code/common/php-application.js';
-import { classFile, type Placed } from '../../../outbox-code/common/php-layout.js';
-import { isInFolder } from '../../../workspace/paths.js';
+import { type Placed } from '../../../outbox-code/common/php-layout.js';
 import { overlay, type Workspace } from '../../../workspace/workspace.js';
 import { findConstructions, listOf, targetOf, type Construction } from '../writing/project-tests/constructions.js';
 import { doubleOf } from '../writing/project-tests/doubles.js';
@@ -24,7 +23,6 @@ import {
   type PhpClass,
   type Property,
 } from '../reading/source/project.js';
-import { usesBundle } from '../../../workspace/bundle.js';
 
 /** Takes the doubles that a class no longer accepts out of tests that were written or edited since its rewrite. */
 export function removeDoubles(
@@ -66,15 +64,6 @@ export function findInjected(
   return had.filter(
     ({ name, type }) => /\\(?:Out|In)boxInterface$/.test(type ?? '') && !has.some((each) => each.name === name),
   );
-}
-
-/** Returns the files of the in-memory classes that no test names. */
-export function unusedDoubles(workspace: Workspace, service: Placed): readonly string[] {
-  if (usesBundle(service)) return [];
-  const project = new PhpProject(workspace, service.root);
-  return ['InMemoryOutbox', 'InMemoryInbox']
-    .filter((name) => project.filesMentioning(name).every((file) => isInFolder(file, service.outbox)))
-    .map((name) => classFile(service, `Testing/${name}.php`));
 }
 
 function removeArgument(site: Construction, name: string, index: number): readonly Edit[] {

@@ -230,14 +230,14 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   edits.need(region.fn, 'withInbox', 'with-inbox');
   if (events.length > 0) edits.needFunction(region.fn, 'withOutbox');
   for (const event of events) edits.needRoute(region.fn, event);
-  edits.loadForLibraries(region.fn, steps);
+  edits.loadForLibraries(steps);
   if (verdict.reasons.length > 0 || verdict.questions.length > 0) return blocked();
   if (delivery === null || database === null) return blocked();
 
   // 4. Write the call.
   if (!rethrowPastCatch(state, subscriber) && effect !== null) warnOfCaughtInboxError(state);
   const { style } = edits.set.open(fileOf(region.fn));
-  const type = findMessageType(subscriber, host, context);
+  const type = findMessageType(subscriber, host);
   // The work commits in several parts, and the record goes with the last one.
   const hasParts = steps.some((step) => followsCommit(state, step));
   const options = [

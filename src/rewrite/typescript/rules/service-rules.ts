@@ -4,13 +4,11 @@
  */
 import type { OrmFacts } from '../../../adapters/orm-facts.js';
 import { ormRewriters } from '../../../adapters/orms.js';
-import { adviseCommand } from '../../../core/advice.js';
 import { transactionsOf } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
-import { hasScope, listUpgradeArguments } from '../../../outbox-code/node/delivery.js';
 import { findOldLibraries } from '../../../outbox-code/node/floor.js';
 import { hasLostJoin, LOST_JOIN } from '../../../outbox-code/node/join.js';
-import { hasMongoose5 } from '../../../outbox-code/node/mongoose-5.js';
+import { findOldestVersion } from '../../../workspace/versions.js';
 import { hasTableCode } from '../../../outbox-code/node/table-code.js';
 import { hasOnlyMongooseClient } from '../../../workspace/joins.js';
 import { isOnMongodb, PRISMA_ON_MONGODB } from '../../../workspace/prisma.js';
@@ -88,7 +86,8 @@ export function checkDatabase(
   checkTransactionSupport(state, orm);
   for (const { message } of findOldLibraries(code.context.workspace, service))
     verdict.refuse('database-unsupported', message);
-  if (orm.id === 'mongoose' && hasMongoose5(code.context.workspace, service.root)) checkMongoose5(state);
+  if (orm.id === 'mongoose' && findOldestVersion(code.context.workspace, service.root, 'mongoose')?.[0] === 5)
+    checkMongoose5(state);
   if (orm.lacksTransactionsOn === service.database) checkTypeormOnMongodb(state);
   const ambient = orm.ambient === undefined ? undefined : sourcesWith(code, orm.ambient)[0];
   if (ambient !== undefined && !code.isJoined)
@@ -216,19 +215,10 @@ function checkTypeormOnMongodb({ code, steps, findings, verdict }: PlanState): v
     );
 }
 
-/** Refuses if the generated code has no scope functions, because the outbox or its `delivery` column is missing. */
+/** Refuses if the service has no outbox. */
 export function checkOutbox({ workspace, service, advise }: CodemodContext, verdict: Verdict): void {
-  if (hasScope(workspace, service)) return;
   if (!hasTableCode(workspace, service, 'outbox'))
     verdict.refuse('no-outbox', advise('outbox', `'${service.outbox}' has no outbox to store the event in.`));
-  else
-    verdict.refuse(
-      'no-delivery-column',
-      adviseCommand(
-        `This rewrite stores each message's destination with it, in the column 'delivery', which the outbox of '${service.name}' lacks.`,
-        listUpgradeArguments(service),
-      ),
-    );
 }
 
 /** Refuses or asks if the queries may use a connection other than the outbox's, as with `@InjectRepository(Order, 'reports')`. */

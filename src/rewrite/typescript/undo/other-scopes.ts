@@ -4,6 +4,7 @@
  *
  * A place is a function, named by its file and the names around it, such as `src/events.ts#Events.placed`.
  */
+import { readWay } from '../../../outbox-code/node/route-recovery.js';
 import { analyseState } from '../../../analysis/recent.js';
 import type { Config } from '../../../core/config.js';
 import { SCOPE_NAMES } from '../../../core/scope-names.js';
@@ -56,10 +57,9 @@ export function offersClientOfScope(
   const project = projectOf(workspace);
   const routes = project
     .filesMentioning('recoverRoute(')
-    .flatMap((file) => [
-      ...(project.text(file) ?? '').matchAll(/^recoverRoute\(\s*([\w$]+),[^]*?\bclient: ['"]([^'"]+)/gm),
-    ])
-    .flatMap(([, route = '', client]) => (clients.includes(client) ? route : []));
+    .flatMap((file) => readWay(project.text(file) ?? '') ?? [])
+    .filter(({ client }) => client !== null && clients.includes(client))
+    .map(({ route }) => route);
   const isBorrowed = offersForOthers(project, hunkFile);
   const hasOwnOffer = (scope: ts.Node): boolean =>
     !isBorrowed &&

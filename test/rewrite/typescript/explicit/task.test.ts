@@ -254,7 +254,6 @@ it('adds the way by hand to each refusal, unless the service has to change or no
   expect(new Set(snippets)).toEqual(new Set([undefined, findSnippet('external-await')]));
   expect(codes.filter((_, at) => snippets[at] === undefined)).toEqual([
     'no-outbox',
-    'no-delivery-column',
     'nothing-to-rewrite',
     'already-there',
     'in-process',

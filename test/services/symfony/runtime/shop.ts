@@ -10,7 +10,6 @@ import { installStack, phpString } from '../../../symfony/vendor.js';
 import { service } from '../../service.js';
 import { target, type Dialect, type Target } from '../../target.js';
 import { planBundleOptions, type BundleOptions } from '../../../../src/outbox-code/common/bundle-config.js';
-import { editFile } from '../../../files.js';
 
 export const php = await service('php');
 
@@ -51,8 +50,6 @@ export interface ShopOptions {
   readonly recovers?: boolean;
   /** Keeps the settings of a new relay. By default it repeats every message, as one of an earlier release does. */
   readonly repeatsOnRequest?: boolean;
-  /** Imports the classes of a copy of the runtime, and so gets one in place of the bundle. */
-  readonly hasCopy?: boolean;
   /** Changes the project before anything is generated. */
   readonly prepare?: (root: string, database: Target) => void | Promise<void>;
   /** Changes it before its container is built. */
@@ -84,12 +81,10 @@ export class Shop {
     const shop = new Shop(await target(dialect, options.server));
     cpSync(path.resolve('test/services/symfony/runtime/app'), shop.root, { recursive: true });
     installStack(shop.root, php.url);
-    for (const file of options.hasCopy === true ? ['src/Handlers.php', 'src/ScenarioCommand.php'] : [])
-      editFile(shop.root, file, (text) => text.replaceAll('Outboxify\\Bundle', 'Acme\\Shop\\Outbox\\Runtime'));
     await prepare?.(shop.root, shop.database);
     for (const role of ['outbox', 'inbox'] as const)
       await shop.outboxify('migration', role, '--database', dialect, ...(flags?.[role] ?? []), '--write');
-    shop.allow(options.hasCopy === true ? 'src/Outbox/Runtime' : 'outboxify-bundle');
+    shop.allow('outboxify-bundle');
     if (dialect !== 'sqlite' && recovers !== true)
       await shop.outboxify('relay', '--force', 'no scan needed', ...(flags?.relay ?? []), '--write');
     if (options.repeatsOnRequest !== true) shop.removeRepeatList();

@@ -16,7 +16,7 @@ interface Shared {
   readonly lists: (() => readonly unknown[])[];
 }
 
-/** One for the process: a relay and a shared library have their own copies of this file. */
+/** One for the process: each service in it may have its own instance of this file. */
 const sharedKey = Symbol.for('outboxify.stored-classes.v1');
 const globals = globalThis as unknown as { [sharedKey]?: Shared };
 export const knownClasses: Shared = (globals[sharedKey] ??= { seen: new Map<string, StoredClass[]>(), lists: [] });

@@ -29,7 +29,7 @@ interface Shared {
   inRequest?: (work: () => unknown) => unknown;
 }
 
-/** One for the process: a relay and a shared library have their own copies of this file. */
+/** One for the process: each service in it may have its own instance of this file. */
 const sharedKey = Symbol.for('outboxify.stored-calls.v1');
 const globals = globalThis as unknown as { [sharedKey]?: Shared };
 export const storedCalls: Shared = (globals[sharedKey] ??= {

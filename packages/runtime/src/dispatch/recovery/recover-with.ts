@@ -12,7 +12,7 @@ export type UseClient = (client: unknown) => Promise<void>;
  */
 export type OpenClient = (send: UseClient) => unknown;
 
-/** One for the process: a shared library has a copy of this file. */
+/** One for the process: each service in it may have its own instance of this file. */
 const clientsKey = Symbol.for('outboxify.clients.v1');
 const shared = globalThis as unknown as { [clientsKey]?: Map<string, OpenClient[]> };
 const clients = (shared[clientsKey] ??= new Map<string, OpenClient[]>());

@@ -37,9 +37,10 @@ export interface RecoveredRoute {
 /** By message type. */
 export const recoveredRoutes = processWide('recoveredRoutes', new Map<string, RecoveredRoute>());
 
-/** Registers a route with recovery, which sends only the rows of registered routes. */
-export function recoverRoute(route: CapturedRoute, way: Way): void {
+/** Registers a route with recovery, which sends only the rows of registered routes. Returns the route. */
+export function recoverRoute(route: CapturedRoute, way: Way): CapturedRoute {
   recoveredRoutes.set(route.type, { route, way });
+  return route;
 }
 
 /** Called for each row that a scope has read from a call of this client. */

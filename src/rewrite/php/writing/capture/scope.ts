@@ -12,7 +12,6 @@ import { renderClientRoutes } from '../../../../outbox-code/symfony/client-route
 import { hasSendableStamp } from '../../../../outbox-code/symfony/sendable-stamp.js';
 import { symfonyRuntimeChanges } from '../../../../outbox-code/symfony/whitelist.js';
 import type { Injector } from '../edits/injection.js';
-import { renderDoubles } from '../project-tests/doubles.js';
 import { noteHashedValues } from '../../rules/hashed-values.js';
 import { checkConsumer, checkMessage, noteCallSecrets } from '../../rules/messages.js';
 import { needsOnlyTransaction, sendsInTransaction } from '../../rules/own-database.js';
@@ -144,11 +143,7 @@ export function toResult(
   return {
     kind: 'edits',
     edits: [...edits, ...whitelist.edits],
-    newFiles: [
-      ...whitelist.newFiles,
-      ...renderClientRoutes(code.context.workspace, code.context.service, routes),
-      ...renderDoubles(code, edits),
-    ],
+    newFiles: [...whitelist.newFiles, ...renderClientRoutes(code.context.workspace, code.context.service, routes)],
     followUps: [...followUps, ...verdict.notes],
     answers: verdict.answered,
   };

@@ -6,7 +6,6 @@
 import type { Edit } from '../../../../core/edit.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
-import { providesInterface } from '../../../../outbox-code/symfony/interfaces.js';
 import { findConstructions } from '../project-tests/constructions.js';
 import { doubleOf, passDoubles } from '../project-tests/doubles.js';
 import type { Plan } from '../../rules/plan-state.js';
@@ -53,14 +52,12 @@ export class Injector {
 
   /** Returns the expression for a service, such as `$this->outbox`. */
   use(service: 'Outbox' | 'Inbox'): string {
-    const { context, settings } = this.plan.code;
     const concrete = this.plan.code.generatedClass(service);
     const contract = this.plan.code.generatedClass(`${service}Interface`);
-    const type = providesInterface(context.workspace, context.service, service, settings.files) ? contract : concrete;
     const properties = this.owner === null ? [] : propertiesOf(this.owner);
     const existing = properties.find((each) => each.type === concrete || each.type === contract);
     const name = existing?.name ?? this.freeName(service);
-    if (existing === undefined) this.added.set(name, type);
+    if (existing === undefined) this.added.set(name, contract);
     return `$this->${name}`;
   }
 

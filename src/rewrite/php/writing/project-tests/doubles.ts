@@ -3,13 +3,9 @@
  * `new OrderService($em, new InMemoryOutbox())`, or is followed by a setter call if the class got a setter.
  */
 import type { Edit } from '../../../../core/edit.js';
-import type { NewFile } from '../../../../core/outcome.js';
 import { nameScopeAt } from '../../../../frontends/php/names.js';
 import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
-import { readClass } from '../../../../outbox-code/common/php-layout.js';
-import { layoutOf } from '../../../../outbox-code/older-layouts/layouts.js';
-import { placeClasses } from '../../../../outbox-code/symfony/place.js';
 import { testsQuestion } from '../../../engine/questions/calls.js';
 import { ask, type Plan } from '../../rules/plan-state.js';
 import { isBlock } from '../../reading/source/flow.js';
@@ -66,24 +62,6 @@ export function passDoubles(plan: Plan, sites: readonly Construction[], injectio
 /** Returns the name of the generated in-memory class for `OutboxInterface` or `InboxInterface`. */
 export function doubleOf(type: string): string {
   return `Testing/InMemory${shortName(type).replace(/Interface$/, '')}`;
-}
-
-/**
- * Returns the in-memory classes that the service lacks, if these edits use one. Both come at once: branches that each
- * added one would conflict in the record of generated code.
- */
-export function renderDoubles({ context }: Plan['code'], edits: readonly Edit[]): readonly NewFile[] {
-  const { workspace, service } = context;
-  if (!layoutOf(service).choosesParts || !edits.some(({ text }) => /\bInMemory(?:Out|In)box\(/.test(text))) return [];
-  const has = (name: string): boolean => readClass(workspace, service, `${name}.php`) !== null;
-  const missing = ['Outbox', 'Inbox']
-    .filter(has)
-    .map(doubleOf)
-    .filter((name) => !has(name));
-  return placeClasses(
-    context,
-    missing.map((name) => `${name}.php`),
-  );
 }
 
 export function askAboutTests(plan: Plan, sites: readonly Located[], why: string): void {

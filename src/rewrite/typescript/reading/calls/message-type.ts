@@ -7,19 +7,13 @@ import type { Subscriber } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, type FunctionNode } from '../../../../editing/ast.js';
 import { propertyNameOf } from '../../../../editing/reachable.js';
-import { takesMessageType } from '../../../../outbox-code/older-layouts/flat-features.js';
-import type { CodemodContext } from '../../../engine/codemod.js';
 
 /**
  * Returns the type of the messages that a subscriber gets: its one event pattern or routing key. Returns null for a
- * queue, a wildcard or a list, which stand for several types, and if the service's inbox is too old to take a type.
+ * queue, a wildcard or a list, which stand for several types.
  */
-export function findMessageType(
-  { destination }: Subscriber,
-  fn: FunctionNode,
-  { workspace, service }: CodemodContext,
-): string | null {
-  if (destination === null || !/^[\w.:/-]+$/.test(destination) || !takesMessageType(workspace, service)) return null;
+export function findMessageType({ destination }: Subscriber, fn: FunctionNode): string | null {
+  if (destination === null || !/^[\w.:/-]+$/.test(destination)) return null;
   const decorators = ts.canHaveDecorators(fn) ? (ts.getDecorators(fn) ?? []) : [];
   const [pattern, second] = decorators.flatMap(({ expression }) => patternOf(expression) ?? []);
   if (pattern === undefined || second !== undefined) return null;

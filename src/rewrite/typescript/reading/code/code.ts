@@ -14,9 +14,8 @@ import { findCall, findFunction, type FunctionNode } from '../../../../editing/a
 import { projectOf, type Project } from '../../../../editing/project.js';
 import { canJoin } from '../../../../outbox-code/node/join.js';
 import { isJoined, isRegistered } from '../../../../workspace/joins.js';
-import { sharesRuntime } from '../../../../workspace/layout.js';
+import { packageSources } from '../../../../workspace/runtime-package.js';
 import { libraryOutboxes } from '../../../../workspace/library-outboxes.js';
-import { endsLikeModule } from '../../../../workspace/runtime-modules.js';
 import { outboxesOnSamePool } from '../../../../workspace/shared-pools.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { isUnimportedTransaction } from './event-syntax.js';
@@ -123,7 +122,7 @@ export class Code {
     this.resolve = getCallResolver(analysis);
     this.generatedFolders = [
       service.outbox,
-      ...context.services.filter(sharesRuntime).flatMap(({ runtime }) => runtime ?? []),
+      packageSources,
       ...libraryOutboxes(workspace),
       ...outboxesOnSamePool(workspace, service),
     ].map((folder) => `${folder}/`);
@@ -172,7 +171,7 @@ export class Code {
     const [fn] = callee?.kind === 'project' ? callee.functions : [];
     if (fn === undefined) return isUnimportedTransaction(node) ? 'transaction' : null;
     if (!this.isGenerated(fn.file)) return null;
-    if (!endsLikeModule(fn.file, ...API_MODULES)) return null;
+    if (!API_MODULES.some((name) => fn.file.replace(/\.[jt]s$/, '').endsWith(`/${name}`))) return null;
     return fn.name;
   }
 

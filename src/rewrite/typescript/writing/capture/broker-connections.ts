@@ -52,7 +52,7 @@ export function askForConnection(
   const name = nameConnection(code, client);
   const { workspace, service } = code.context;
   // Without a relay the answer changes nothing yet, and 'outboxify relay' names the variable.
-  const hasRelay = findCodeFile(workspace, service, 'relay/relay') !== null;
+  const hasRelay = findCodeFile(workspace, service, 'relay/publishers') !== null;
   const variable = connectionVariable(name, bus.transport);
   const assumption = `The service has several connections for ${bus.transport}, so a relay (an optional process that sends stored events) gets one of its own for ${describe(call)}. 'outboxify relay --write' adds it, and the relay then does not start without its address in ${variable}.`;
   const answer = verdict.assume(

@@ -32,7 +32,7 @@ export function writeLimiters(state: ScopeState): void {
   }
   for (const { call, target, isWrapped } of listSharedLimiters(state)) {
     // A library's function forwards to that of the service.
-    edits.load(state.host, 'outside-scope', 'outsideScope');
+    edits.load('outside-scope', 'outsideScope');
     if (isWrapped) continue;
     // Neither `super` nor a private name works through a proxy.
     const isSuper = target.kind === ts.SyntaxKind.SuperKeyword;

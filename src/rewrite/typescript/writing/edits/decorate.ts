@@ -19,7 +19,6 @@ import type { EditSet } from '../../../../editing/edits.js';
 import { moduleNames } from '../../../../editing/scope.js';
 import { indentAt } from '../../../../editing/style.js';
 import { outboxLanguage } from '../../../../outbox-code/common/language.js';
-import { layoutOf } from '../../../../outbox-code/older-layouts/layouts.js';
 import type { Code } from '../../reading/code/code.js';
 import { fileOf, rangeOf } from '../../reading/code/steps.js';
 import { covers, type StatementRegion } from '../../reading/region/region.js';
@@ -36,7 +35,6 @@ export function canDecorate(code: Code, region: StatementRegion, name: string): 
 export function canTakeDecorator(code: Code, fn: FunctionNode, name: string): boolean {
   const { workspace, service } = code.context;
   return (
-    layoutOf(service).hasEntry &&
     ts.isMethodDeclaration(fn) &&
     fn.parameters.every((each) => isInert(each.name) && isInert(each.initializer ?? each.name)) &&
     isNestMethod(code, fn) &&

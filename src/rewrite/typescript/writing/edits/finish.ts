@@ -10,7 +10,8 @@ import type { CodemodResult, NewFile } from '../../../../core/outcome.js';
 import type { MessageRecord, RewriteRecord, Sender } from '../../../../core/rewrite-record.js';
 import { ts } from '../../../../core/typescript.js';
 import { codeFile, findCodeFile } from '../../../../outbox-code/common/language.js';
-import { isRecovered, readRecovery } from '../../../../outbox-code/node/recovery.js';
+import { readRecovery } from '../../../../outbox-code/node/recovery.js';
+import { isRecovered } from '../../../../outbox-code/node/route-recovery.js';
 import { chooseJoinExport } from '../../../../outbox-code/node/join.js';
 import { hooksNotice } from '../../../../outbox-code/node/runtime-notes.js';
 import { isJoined } from '../../../../workspace/joins.js';
@@ -106,7 +107,7 @@ export function finishRewrite(
 ): CodemodResult {
   const { context } = code;
   for (const { state, events } of scopes) {
-    edits.loadForLibraries(state.region.fn, state.steps);
+    edits.loadForLibraries(state.steps);
     for (const event of events) edits.needRoute(state.region.fn, event);
   }
   if (verdict.reasons.length === 0) checkOutbox(context, verdict);
@@ -121,7 +122,7 @@ export function finishRewrite(
     scopes.flatMap(({ events }) => events.flatMap(({ file }) => (file === null ? [] : [[file.file, file] as const]))),
   );
   const unrecovered = hasRecovery ? addToRecovery(scopes, routes) : [];
-  if (findCodeFile(context.workspace, context.service, 'relay/relay') !== null && routes.size > 0)
+  if (findCodeFile(context.workspace, context.service, 'relay/publishers') !== null && routes.size > 0)
     verdict.notes.add(note('task', "Run 'outboxify relay --write' to add the new route to the relay's whitelist."));
   for (const { write } of scopes) write();
   if (form !== 'outbox-event')
@@ -170,7 +171,7 @@ function addJoin({ code, verdict, edits }: Rewrite, scopes: readonly PlannedEdit
     );
   if (isOnlyGap) return;
   const { stem, names } = chooseJoinExport(workspace, service);
-  edits.load(first.state.region.fn, stem, names[0]);
+  edits.load(stem, names[0]);
   verdict.notes.add(ADDS_JOIN);
 }
 

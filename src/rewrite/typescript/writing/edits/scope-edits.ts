@@ -20,11 +20,10 @@ import { addLoads, addRequires, isCommonJs } from '../../../../editing/requires.
 import { findVariable } from '../../../../editing/scope.js';
 import { indentAt, quoted, type TextStyle } from '../../../../editing/style.js';
 import { codeFile, outboxLanguage } from '../../../../outbox-code/common/language.js';
-import { layoutOf } from '../../../../outbox-code/older-layouts/layouts.js';
 import { entryFile, canExportRoute, type Exported } from '../../../../outbox-code/node/entry.js';
 import { renderLibraryFiles } from '../../../../outbox-code/node/library.js';
 import type { RouteImport, NewRoute } from '../../../../outbox-code/node/route-file.js';
-import { renderSupportFiles } from '../../../../outbox-code/node/support-files.js';
+import { renderMissingFiles } from '../../../../outbox-code/node/support-files.js';
 import { isExported } from '../../../../workspace/entry.js';
 import { isRuntimeFile } from '../../../../workspace/layout.js';
 import { canImportOutbox, findLibrary, packageOf } from '../../../../workspace/libraries.js';
@@ -299,14 +298,17 @@ export class ScopeEdits implements RegionEdits {
       ![...SCOPE_NAMES, 'sendAs', 'storeAhead', 'harmless', 'skipDuplicates'].includes(name) &&
       !stem.startsWith('routes/');
     const { workspace, service } = this.code.context;
-    if (!isForwarded && sharedPoolOf(workspace, service) !== null) this.load(at, 'join-shared');
     const owner = this.ownerOf(fileOf(at), isForwarded);
     // A library with scopes of its own has two generated folders, and either one's function serves both.
     if (isForwarded && from !== null && !isInFolder(from, owner.outbox)) return;
     const used = this.used.get(owner.outbox) ?? { owner, stems: new Set() };
     this.used.set(owner.outbox, used);
     used.stems.add(stem);
-    if (!layoutOf(owner).hasEntry) return this.set.need(fileOf(at), name, this.specifier(at, owner, stem));
+    if (owner !== service) {
+      // In a bundle, a library gets Nest's bus only from a service that has loaded it.
+      if (stem === 'buses/nest') this.exported.push({ stem, names: [name] });
+      return this.set.need(fileOf(at), name, this.specifier(at, owner, stem));
+    }
     const isImportedAlready =
       from !== null &&
       (present?.exported ?? name) === name &&
@@ -320,16 +322,6 @@ export class ScopeEdits implements RegionEdits {
   /** Whether the file of a node can get a function of the service, or of a library's own folder. */
   canImportInto(at: ts.Node): boolean {
     return isOwnFile(this.code, fileOf(at)) || typeof libraryAround(this.code, fileOf(at)) !== 'string';
-  }
-
-  /** Adds files of the runtime that a route imports. */
-  needTemplates(names: readonly string[]): void {
-    const { service } = this.code.context;
-    const { stems } = this.used.getOrInsertComputed(service.outbox, () => ({
-      owner: service,
-      stems: new Set<string>(),
-    }));
-    for (const name of names) stems.add(name.replace(/\.ts$/, ''));
   }
 
   /** Imports something of the project or of a package into the file of a node. */
@@ -347,29 +339,34 @@ export class ScopeEdits implements RegionEdits {
   }
 
   /** A library forwards to the service's `capture` and `enlist`, so the handler loads them even if it does not call them. */
-  loadForLibraries(handler: ts.Node, steps: readonly TraceStep[]): void {
+  loadForLibraries(steps: readonly TraceStep[]): void {
     const { workspace, service } = this.code.context;
     const files = steps
       .filter((step) => (isQuery(step) && !this.code.isJoined) || isPublish(step))
       .map(({ node }) => fileOf(node));
     const shared = [...new Set(files)].filter((file) => !isOwnFile(this.code, file));
     if (shared.length === 0) return;
-    if (sharedPoolOf(workspace, service) === null) this.load(handler, 'capture');
-    if (!this.code.isJoined) this.load(handler, 'enlist');
+    if (sharedPoolOf(workspace, service) === null) this.load('capture');
+    if (!this.code.isJoined) this.load('enlist');
     // An earlier rewrite may have edited the library, for a service that gets it in another way.
     for (const file of shared) if (workspace.read(file)?.includes('/outbox') === true) this.ownerOf(file, true);
   }
 
   /** Returns the generated files that the imports need and that are missing. */
   supportFiles(): readonly NewFile[] {
-    const { workspace, service, tables } = this.code.context;
+    const { workspace, service } = this.code.context;
     const files = [...this.used.values()].flatMap(({ owner, stems }) => {
-      const names = [...stems].map((stem) => `${stem}.ts`);
-      if (owner === service)
-        return names
-          .filter((name) => !name.startsWith('routes/'))
-          .flatMap((name) => renderSupportFiles(workspace, service, tables, name));
-      return renderLibraryFiles(workspace, { library: owner, service }, tables, names);
+      if (owner !== service)
+        return renderLibraryFiles(
+          workspace,
+          owner,
+          [...stems].map((stem) => `${stem}.ts`),
+        );
+      return renderMissingFiles(
+        workspace,
+        service,
+        [...stems].filter((stem) => !stem.startsWith('routes/')),
+      );
     });
     return [...new Map(files.map((each) => [each.file, each])).values()];
   }
@@ -389,21 +386,11 @@ export class ScopeEdits implements RegionEdits {
     return [...this.set.all(), ...entryEdits(workspace, service, this.exported)];
   }
 
-  /** Makes the file of a node load a generated file of the service. */
-  load(at: ts.Node, stem: string, name = stem): void {
+  /** Makes the service's entry export a name. A file with a scope imports the entry, and so loads all that it exports. */
+  load(stem: string, name = stem): void {
     const { service } = this.code.context;
-    // The file has a scope, so it imports the entry, and that loads all that it exports.
-    if (layoutOf(service).hasEntry) {
-      if (name === 'join-shared') return;
-      this.used
-        .getOrInsertComputed(service.outbox, () => ({ owner: service, stems: new Set<string>() }))
-        .stems.add(stem);
-      this.exported.push({ stem, names: [name] });
-      return;
-    }
-    this.loads
-      .getOrInsertComputed(fileOf(at), () => new Set())
-      .add(this.specifier(at, this.code.context.service, stem));
+    this.used.getOrInsertComputed(service.outbox, () => ({ owner: service, stems: new Set<string>() })).stems.add(stem);
+    this.exported.push({ stem, names: [name] });
   }
 
   /** Makes the file of a node load a file of the project. */

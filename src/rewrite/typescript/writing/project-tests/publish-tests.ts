@@ -12,10 +12,7 @@ import type { NewFile } from '../../../../core/outcome.js';
 import { ts } from '../../../../core/typescript.js';
 import { findCall, lineOf, walk } from '../../../../editing/ast.js';
 import { isTestFile, projectOf } from '../../../../editing/project.js';
-import { findCodeFile } from '../../../../outbox-code/common/language.js';
-import { renderSupportFiles } from '../../../../outbox-code/node/support-files.js';
-import { pathInLayout } from '../../../../workspace/layout.js';
-import { packageName, usesPackage } from '../../../../workspace/runtime-package.js';
+import { findPackageName } from '../../../../outbox-code/node/package-name.js';
 import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
 
 const ASSERTION = /^(?:await\s+)?(?:expect|verify|(?:\w+\.)?assert)\b|\.should\b/;
@@ -39,16 +36,11 @@ export function helpWithTests(
   findings: HandlerFindings,
   context: CodemodContext,
 ): { readonly followUps: readonly Note[]; readonly newFiles: readonly NewFile[] } {
-  const { workspace, service, tables } = context;
+  const { workspace, service } = context;
   const [{ handler }] = findings;
   const places = findAssertions(findings, context).map(placeOf);
   if (places.length === 0) return { followUps: [], newFiles: [] };
-  const hasDatabase = findCodeFile(workspace, service, 'database') !== null;
-  let advice = 'Check the row in the outbox instead.';
-  if (hasDatabase) {
-    const module = usesPackage(service) ? `${packageName}/stored-events` : pathInLayout(service, 'stored-events');
-    advice = `Check the stored event instead, with 'storedEvents' of '${module}'.`;
-  }
+  const advice = `Check the stored event instead, with 'storedEvents' of '${findPackageName(workspace, service)}/stored-events'.`;
   return {
     followUps: [
       note(
@@ -56,7 +48,7 @@ export function helpWithTests(
         `These tests assert the publish that '${handler.name}' no longer makes: ${places.join(', ')}. ${advice}`,
       ),
     ],
-    newFiles: hasDatabase ? renderSupportFiles(workspace, service, tables, 'stored-events.ts') : [],
+    newFiles: [],
   };
 }
 

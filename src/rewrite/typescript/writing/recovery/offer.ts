@@ -27,7 +27,6 @@ export interface RecoveryEdits {
   readonly set: EditSet;
   isNew(node: ts.Node, purpose: string): boolean;
   needFunction(at: ts.Node, name: 'recoverWith'): void;
-  needTemplates(names: readonly string[]): void;
   canImportInto(at: ts.Node): boolean;
 }
 

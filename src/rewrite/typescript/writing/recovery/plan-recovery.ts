@@ -16,7 +16,12 @@ import { findIn } from '../../../../editing/ast.js';
 import { projectOf } from '../../../../editing/project.js';
 import { propertyNameOf } from '../../../../editing/reachable.js';
 import { settingsIn } from '../../../../outbox-code/node/publishers.js';
-import { isRecovered, withRecoveredRoute, type RouteWay } from '../../../../outbox-code/node/recovery.js';
+import {
+  isRecovered,
+  readWay,
+  withRecoveredRoute,
+  type RouteWay,
+} from '../../../../outbox-code/node/route-recovery.js';
 import type { NewRoute } from '../../../../outbox-code/node/route-file.js';
 import { isOfTests } from '../../../../workspace/paths.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
@@ -47,7 +52,7 @@ export function planRecovery(
   // Two modules may have publishers or clients of one name, so each is lent under its route's type.
   const kind = publishes.some(isStoredCall) ? 'call' : mayShareName(state.code, given) ? 'nest' : null;
   const route = kind === null ? given : { ...given, lentAs: `${kind}:${given.type}` };
-  const { code, verdict, edits } = state;
+  const { code, verdict } = state;
   const [first] = publishes;
   if (first === undefined) return file.content;
   // A send that reports no outcome: recovery could not tell whether it has to repeat it.
@@ -84,7 +89,7 @@ export function planRecovery(
       );
     return file.content;
   }
-  const hasPublisher = /^ +publisher:/m.test(file.content);
+  const hasPublisher = readWay(file.content)?.client === null;
   const isOffered = !hasPublisher && code.context.recovery === undefined && publishes.some(reportsSend);
   const offeredWay = isOffered ? offerClients(state, route, publishes, offered) : null;
   const variables = hasPublisher ? settingsIn(file.content) : [];
@@ -97,9 +102,7 @@ export function planRecovery(
   const way = offeredWay ?? fallBack(state, route, first, file.file);
   if (way === null) return file.content;
   const { workspace, service } = code.context;
-  const { content, templates } = withRecoveredRoute(workspace, service, { ...file, name: route.name }, way);
-  edits.needTemplates(templates);
-  return content;
+  return withRecoveredRoute(workspace, service, { ...file, name: route.name }, way);
 }
 
 /** Returns the context to plan with after a rewrite has failed, or null if recovery cannot be the cause. */

@@ -10,7 +10,7 @@ import { findVariable } from '../../../../editing/scope.js';
 import { readTemplate } from '../../../../outbox-code/common/files.js';
 import { findBrokerVariables, withBrokerVariables } from '../../../../outbox-code/node/broker-variables.js';
 import { entryOf, publishers, relayTransports, serves, settingsIn } from '../../../../outbox-code/node/publishers.js';
-import type { RouteWay } from '../../../../outbox-code/node/recovery.js';
+import type { RouteWay } from '../../../../outbox-code/node/route-recovery.js';
 import { wordsOf, type NewRoute } from '../../../../outbox-code/node/route-file.js';
 import { isPlainFunction } from '../../reading/calls/package-publish.js';
 import type { Code } from '../../reading/code/code.js';

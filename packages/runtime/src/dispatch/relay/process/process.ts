@@ -12,6 +12,8 @@ import type { RelayOptions } from '../options.js';
 import type { Relay } from '../relay.js';
 import { serveMonitoring } from './monitoring.js';
 
+export type { OpenDatabase } from '../../../orms/shared/open-database.js';
+
 /** What a process of the relay consists of. */
 export interface RelayProcess {
   readonly relay: Relay;
