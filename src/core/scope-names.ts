@@ -12,7 +12,15 @@ export const OUTBOX_SCOPE_NAMES: readonly string[] = ['withOutbox', 'WithOutbox'
 
 export const SCOPE_NAMES: readonly string[] = [...OUTBOX_SCOPE_NAMES, 'withInbox'];
 
-/** Matches the start of a call of any of them in source text, but not that of a method with such a name. */
+/** The runtime's functions that a patch puts around one call or value. */
+export const WRAPPER_NAMES = 'capture|captureCall|afterCommit|waitFor|harmless|outsideScope|enlist';
+
+/** The functions that take a subscriber's work. */
+export function isInboxName(name: string): boolean {
+  return name === 'withInbox' || name === 'skipDuplicates';
+}
+
+/** Matches the start of a call of a scope in source text, but not that of a method with such a name. */
 export const SCOPE_CALL = new RegExp(
   String.raw`(?:\b[wW]ith(?:Out|In)box|(?<![\w$.])(?:${[...STAGES.keys()].join('|')}))\(`,
 );

@@ -32,8 +32,15 @@ const WRITTEN = new RegExp(
   String.raw`\b(?:(?:insert|replace|merge)\s+${MODIFIERS}(?:into\s+)?|update\s+${MODIFIERS}|delete\s+(?:[\w.*,\s]*?\s)?from\s+${MODIFIERS}|truncate\s+(?:table\s+)?|copy\s+|into\s+(?:table\s+)?)${NAME}`,
   'i',
 );
+/** The clause with which a read locks its rows for a write. Part of a pattern. */
+export const FOR_UPDATE = String.raw`\bfor\s+(?:no\s+key\s+)?update\b`;
+/** Any clause with which a read locks its rows. */
+export const LOCKING_CLAUSE = new RegExp(
+  String.raw`${FOR_UPDATE}|\bfor\s+(?:key\s+)?share\b|\block\s+in\s+share\s+mode\b`,
+  'i',
+);
 /** This `UPDATE` locks rows and names no table: `… FOR UPDATE SKIP LOCKED) UPDATE jobs SET …`. */
-const LOCK = /\bfor\s+(?:no\s+key\s+)?update\b/gi;
+const LOCK = new RegExp(FOR_UPDATE, 'gi');
 const READ = new RegExp(String.raw`\bfrom\s+${NAME}`, 'i');
 
 /** The beginning of each kind of statement, up to its table. An insert's includes its columns. */

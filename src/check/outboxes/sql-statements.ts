@@ -1,4 +1,4 @@
-import { isStatement, readHead } from '../../sql/statements.js';
+import { lockingOf, isStatement, readHead } from '../../sql/statements.js';
 import { snake, tableName, type Statement } from './statement.js';
 
 /** A statement on one table. The caller adds its place in the source. */
@@ -122,7 +122,8 @@ function readPiece(piece: string, written: ReadonlySet<string | null>): readonly
           : order.split(',').map((part) => snake(part.trim().split(/\s+/)[0] ?? '')),
       isLimited: LIMIT.test(piece) ? true : endsOpen ? null : false,
       isClaim:
-        /\bskip\s+locked\b|\bfor\s+(?:no\s+key\s+)?update\b/i.test(piece) ||
+        /\bskip\s+locked\b/i.test(piece) ||
+        lockingOf(piece) !== null ||
         (verb === 'select' && written.has(table)) ||
         (verb === 'update' && /\breturning\b|\boutput\b/i.test(piece))
           ? true

@@ -25,6 +25,8 @@ export async function findScopeProblems(input: RewriteInput): Promise<readonly K
   return (await findScopeFaults(input)).map((fault) => {
     const { handler, cause, culprit } = fault;
     const { rule, message, fix } = describeFault(fault);
+    // A code host knows a problem by its key, so neither the wording nor the line number is part of that.
+    const code = input.workspace.read(culprit.file)?.split('\n')[culprit.line - 1]?.trim() ?? '';
     return {
       rule: rule.id,
       severity: rule.severity,
@@ -34,7 +36,7 @@ export async function findScopeProblems(input: RewriteInput): Promise<readonly K
       line: culprit.line,
       message,
       fix: `${fix} ${ACCEPT}`.trim(),
-      key: [handler.file, handler.name, cause, culprit.description.replace(/:\d+\)/g, ')')].join('#'),
+      key: [handler.file, handler.name, cause, code].join('#'),
       handler: handler.name,
     };
   });

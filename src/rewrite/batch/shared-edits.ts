@@ -3,7 +3,7 @@
  * the wrappers in code that the handlers call. None of that stores a message until a scope runs it.
  */
 import type { Span } from '../../core/place.js';
-import { REWRITE_CALL } from '../../core/scope-names.js';
+import { REWRITE_CALL, WRAPPER_NAMES } from '../../core/scope-names.js';
 import type { ts } from '../../core/typescript.js';
 import { isFunctionNode, walk } from '../../editing/ast.js';
 import { isSource, projectOf } from '../../editing/project.js';
@@ -30,7 +30,7 @@ export interface SharedEdits {
 
 const CAPTURE = /\bcapture(?:Call)?\(/g;
 const OFFER = /\brecoverWith\(/g;
-const WRAPPER = /\b(?:capture|captureCall|waitFor|afterCommit|commitSoFar|outsideScope|harmless|enlist|sendAs)\(/g;
+const WRAPPER = new RegExp(String.raw`\b(?:${WRAPPER_NAMES}|commitSoFar|sendAs)\(`, 'g');
 const SCOPE = new RegExp(String.raw`${REWRITE_CALL.source}|\bstoreAhead\(`, 'g');
 
 /** `inFlight` are rewrites on other branches: they add no edit, but their scopes will run these. */

@@ -15,6 +15,7 @@ import {
 import { haveDifferentHandleParameters } from '../../interpreter/handle-parameters.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import { busState } from './state.js';
+import { FOR_UPDATE } from '../../../sql/statements.js';
 
 const inserts = oncePerText((operation) => INSERT_OPERATION.test(operation));
 
@@ -41,7 +42,7 @@ export function isEventQueue(table: string): boolean {
   return EVENT_QUEUE_TABLE.test(table);
 }
 
-const CLAIMS = /\bfor\s+(?:no\s+key\s+)?update\b[^;]*\bskip\s+locked\b/i;
+const CLAIMS = new RegExp(String.raw`${FOR_UPDATE}[^;]*\bskip\s+locked\b`, 'i');
 
 /** Records a table whose rows a statement claims, so that no other worker gets them: `SELECT … FOR UPDATE SKIP LOCKED`. */
 export function noteClaimed(state: InterpreterState, sql: string, table: string | null): void {

@@ -1,4 +1,4 @@
-/** Checks the handlers that were rewritten to the explicit form, against today's code and today's rules. */
+/** Checks the handlers that were rewritten to the explicit form, for later edits that a rewrite would have refused. */
 import type { Handler } from '../../../core/finding.js';
 import { fieldOf, lineOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { hasSymfonyCode } from '../../../outbox-code/common/php-application.js';
@@ -23,15 +23,14 @@ import { findFlushObserver } from '../reading/trace/observing-bundles.js';
 import { findOutboxCalls } from '../reading/trace/regions.js';
 import { levelsOf, type Level, type TraceStep } from '../reading/trace/steps.js';
 import { traceBody } from '../reading/trace/traces.js';
-import { canHoldCommits } from '../rules/implementations.js';
 import { findVarying } from './dispatches.js';
-import { breaksAfterDeadlock, findInsertIdReader, MYSQL_RISK } from './mysql.js';
+import { breaksAfterDeadlock, findInsertIdReader } from './mysql.js';
 import { findEarlyFailure, findEarlyListenersCall, staysInProcess } from './surroundings.js';
 
 /** Only its record tells whether the rewrite has added a transaction, where the flush committed at once before. */
 export function recheckExplicitForm(
   input: RewriteInput,
-  { name, file: path, form }: UndoRecord,
+  { name, file: path }: UndoRecord,
   addsTransaction: boolean,
 ): readonly ScopeFault[] {
   const code = new PhpCode(contextFor(input, path, {}));
@@ -79,12 +78,7 @@ export function recheckExplicitForm(
   );
   if (load !== undefined)
     return toFault('unfit-patch', transaction, `${describe(load)} misses the rows of concurrent transactions.`);
-  const needsScope = code.isOnMysql && store !== undefined && form !== 'explicit' && canHoldCommits(code.context);
-  return toFault(
-    'unfit-patch',
-    transaction,
-    describeUnfitTransaction(code, opener) ?? (needsScope ? MYSQL_RISK : null),
-  );
+  return toFault('unfit-patch', transaction, describeUnfitTransaction(code, opener));
 }
 
 function describeUnfitStamps({ file, node }: Located, dispatches: readonly PhpNode[]): string | null {

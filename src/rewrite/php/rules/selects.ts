@@ -1,8 +1,10 @@
 /**
  * Finds the queries that must not run in the transaction in which a default scope holds a write: `SELECT charge(?)` calls
  * a function that may write, and `SELECT now()` would get the time at which the transaction began. The generated PHP
- * detects them at run time, in `StatementKind.php`. This file mirrors that, to predict where a scope commits.
+ * detects them at run time, in `StatementKind.php`. This file predicts where a scope commits, and
+ * test/services/symfony/early-commits.test.ts holds both to one table.
  */
+import { LOCKING_CLAUSE } from '../../../sql/statements.js';
 import { nameOf } from '../reading/source/nodes.js';
 import type { PhpCode } from '../reading/trace/code.js';
 import { expand } from '../reading/trace/row-changes.js';
@@ -29,13 +31,17 @@ const HARMLESS = new RegExp(
 );
 
 /**
- * Whether a query calls a function that may write, or reads PostgreSQL's clock, which stands still in a transaction.
+ * Whether a query locks rows, calls a function that may write, or reads PostgreSQL's clock, which stands still in a transaction.
  */
 export function needsCommitFirst(code: PhpCode, query: TraceStep): boolean {
   const strings = expand(query).match(STRING) ?? [];
   if (query.kind === 'read' && !code.isOnMysql && strings.some((text) => TELLS_TIME.test(text))) return true;
   const isSql = /^(?:fetch|exec|query$)/.test(nameOf(query.file, query.node));
-  return isSql && strings.some((text) => SELECT.test(text) && !WRITES_IN_WITH.test(text) && callsFunction(text));
+  return isSql && strings.filter(isSelect).some((text) => LOCKING_CLAUSE.test(text) || callsFunction(text));
+}
+
+function isSelect(literal: string): boolean {
+  return SELECT.test(literal) && !WRITES_IN_WITH.test(literal);
 }
 
 function callsFunction(sql: string): boolean {

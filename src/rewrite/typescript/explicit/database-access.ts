@@ -12,11 +12,9 @@ import { describe, fileOf, type TraceFrame } from '../reading/code/steps.js';
 import { importOf } from '../reading/values/client-source.js';
 import { findGivenArgument } from './parameters.js';
 import type { FormState } from './sites.js';
+import { isConnectionName } from '../reading/code/usual-names.js';
 
 type Field = ts.ParameterDeclaration | ts.PropertyDeclaration;
-
-/** The usual names of a parameter through which a caller passes its transaction. */
-const HANDLE = /^(?:tx|trx|txn|t|transaction|manager|entityManager|em|queryRunner|conn|connection|client)$/;
 
 /** Returns the expression for the function of `host`. `rest` is the text that follows `value` in it. */
 export function reachDatabase(
@@ -58,7 +56,7 @@ export function reachDatabase(
 
 /** True for a parameter that is named like a transaction, and for `given ?? db`. */
 function mayBeHandle(variable: ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement): boolean {
-  if (!ts.isVariableDeclaration(variable)) return HANDLE.test(variable.name.getText());
+  if (!ts.isVariableDeclaration(variable)) return isConnectionName(variable.name.getText());
   const value = variable.initializer && unwrap(variable.initializer);
   return value !== undefined && (ts.isBinaryExpression(value) || ts.isConditionalExpression(value));
 }

@@ -28,7 +28,7 @@ import { alwaysFails, useOf } from '../reading/code/uses.js';
 import { cannotFollow } from '../reading/trace/branches.js';
 import { indexOf, stepsUnder } from '../reading/trace/step-index.js';
 import { importOf } from '../reading/values/client-source.js';
-import { findCommitHooks, hookNames, stepsOf } from '../rules/hooks.js';
+import { findCommitHooks, followsStatement, stepsOf } from '../rules/hooks.js';
 import { findQueryingValidators } from '../transaction-rules/validators.js';
 import { readBinding, type Binding } from './bindings.js';
 import { reachDatabase } from './database-access.js';
@@ -47,6 +47,8 @@ import { isSingleStatement, needsSingleStatement } from './single-statement.js';
 import type { FormState } from './sites.js';
 import { chooseName } from './statements.js';
 import { findModelWrapper } from './wrappers.js';
+import { checkTransaction } from './check-transaction.js';
+import { methodOf } from '../reading/code/method-name.js';
 
 /** A binding on its way up to the handler. */
 interface Passing extends Binding {
@@ -56,7 +58,10 @@ interface Passing extends Binding {
   readonly isPassedOn: boolean;
 }
 
-/** Checks the statement that moves into the transaction, and returns its writes. They exclude each other. */
+/**
+ * Checks the statement that moves into the transaction, and returns its writes. They exclude each other. A rewrite must
+ * keep the handler's behaviour, so it demands more than `checkTransaction` does of any patch.
+ */
 export function checkWriteStatement(state: FormState, statement: Level): readonly [QueryStep, ...QueryStep[]] {
   const inside = stepsUnder(state.steps, statement);
   const [first, ...rest] = inside.filter(isWrite);
@@ -83,6 +88,8 @@ export function checkWriteStatement(state: FormState, statement: Level): readonl
     : undefined;
   if (change !== undefined)
     refuse('reassigned-variable', `${describe(change)} would run again with each attempt of the transaction.`);
+  const [fault] = checkTransaction(state.code, state.steps, statement);
+  if (fault !== undefined) refuse(fault.code, fault.problem);
   return [first, ...rest];
 }
 
@@ -130,9 +137,11 @@ function checkWrite(state: FormState, statement: Level, write: QueryStep): void 
     const use = useOf(level.node);
     const isInHelper = level.frame !== statement.frame;
     const isAwaited = use.kind === 'awaited' || (isInHelper && use.kind === 'returned');
-    // The array form of Mongoose's `create` ends in such a link.
-    const isUnpacked = use.node.getText().endsWith('.then(([created]) => created)');
-    if (!isAwaited || (use.isStarted && !isUnpacked) || (!isInHelper && !isInside(use.node, statement.node)))
+    if (
+      !isAwaited ||
+      (use.isStarted && !takesFirstElement(use.node)) ||
+      (!isInHelper && !isInside(use.node, statement.node))
+    )
       refuse('write-not-awaited', `${describe(level.node)} is not awaited directly.`);
     if (!isInHelper) continue;
     const handler = catchesAt(level).find((each) => !passesOtherErrorsOn(each, mayRunAgain(state, write)));
@@ -160,6 +169,14 @@ function checkWrite(state: FormState, statement: Level, write: QueryStep): void 
   checkHooks(state, write);
 }
 
+/** True for `….then(([first]) => first)`, which cannot fail after the write. Mongoose's `create` of a list needs it. */
+function takesFirstElement(node: ts.Node): boolean {
+  if (!ts.isCallExpression(node) || methodOf(node) !== 'then' || node.arguments.length !== 1) return false;
+  const [callback] = node.arguments;
+  if (callback === undefined || !ts.isArrowFunction(callback) || !ts.isIdentifier(callback.body)) return false;
+  return callback.parameters[0]?.name.getText() === `[${callback.body.text}]`;
+}
+
 /** True for a `catch` that translates some errors of a statement. A runtime that `retries` needs to see them all. */
 function passesOtherErrorsOn(handler: Catch, retries: boolean): boolean {
   const statements = statementsOf(handler);
@@ -174,12 +191,12 @@ function passesOtherErrorsOn(handler: Catch, retries: boolean): boolean {
 function checkHooks(state: FormState, write: QueryStep): void {
   const { code } = state;
   const { orm } = write;
-  const followsWrite = (hook: FunctionNode): boolean =>
-    hookNames(hook).some((name) => /^\$?after(?!Validate$)|^post/i.test(name));
   const isUnfit = (hook: FunctionNode): boolean =>
     orm.hasUnfitHooks === true ||
     (mayRunAgain(state, write) && findLastingChange(code, hook) !== undefined) ||
-    stepsOf(code, hook).some((step) => followsWrite(hook) || (step.kind !== 'await' && !isComputation(state, step)));
+    stepsOf(code, hook).some(
+      (step) => followsStatement(hook) || (step.kind !== 'await' && !isComputation(state, step)),
+    );
   // No hook that fits makes a query, so none can lead to the hooks of another operation.
   const hook = listWriteHooks(state, write).find((each) => mayTrigger(code, write, each) && isUnfit(each));
   if (hook !== undefined)

@@ -1,4 +1,4 @@
-/** Checks a patch that a rewrite has written against today's rules, for `check` and `update`. */
+/** For `check`: finds the later edits that a rewrite would have refused, such as a new `retry` or a wrapper that drops the handle. */
 import type { Finding, Write } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -109,18 +109,10 @@ function describeWrapper(code: Code, call: ts.CallExpression, fn: ts.Node): stri
 }
 
 function checkOwnTransaction({ code, store, event, opener }: WrittenStore): string | null {
-  const loop = ts.findAncestor(store, (node) => ts.isIterationStatement(node, false));
-  if (loop !== undefined && !isInside(event, loop) && (opener === null || isInside(loop, opener)))
-    return "It stores a loop's messages one by one, which prolongs your transaction.";
   // A publish that stood inside the transaction depended on its callback before.
   if (opener === null || /\binTransaction\b/.test(event.getText())) return null;
   const owners = calleeFunctions(code, opener).filter(isFunctionNode);
   const owner = owners.find(({ parameters }) => parameters.some(({ name }) => name.getText() === CALLBACK));
-  const hasPublisher = callsIn(enclosingFunction(event) ?? event).some(
-    (call) => findEventOf(call, 'send') === event && call.arguments.length > 0,
-  );
-  if (owner !== undefined && !hasPublisher)
-    return `It sends nothing if a mock or a wrapper of ${describe(opener.expression)} drops the callback.`;
   const inner = owners.flatMap(callsIn).filter((call) => opensWithCallback(code, call));
   const test = findMockingTest(code, fileOf(store), [opener, ...inner]);
   if (test !== undefined) return `'${test}' may mock ${describe(opener.expression)}, and then reaches no 'store'.`;

@@ -193,6 +193,18 @@ export function hookNames(fn: FunctionNode): readonly string[] {
   return referenceNames.get(fn) ?? namesAt(fn);
 }
 
+/** True for a hook such as `afterValidate`, `afterCreate` or `post('save')`. */
+export function isAfterHook(hook: FunctionNode): boolean {
+  return hookNames(hook).some((name) => AFTER.test(name));
+}
+
+/** Like `isAfterHook`, for a hook that runs when its statement has been sent. */
+export function followsStatement(hook: FunctionNode): boolean {
+  return hookNames(hook).some((name) => AFTER.test(name) && !/^\$?afterValidate$/i.test(name));
+}
+
+const AFTER = /^\$?after|^post/i;
+
 export const namesAt = oncePerObject((fn: FunctionNode | ts.Expression): readonly string[] => {
   const { parent } = withList(fn);
   if (ts.isShorthandPropertyAssignment(parent)) return [parent.name.text];

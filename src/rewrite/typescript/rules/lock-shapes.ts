@@ -27,6 +27,7 @@ import type { Code } from '../reading/code/code.js';
 import { methodOf } from '../reading/code/method-name.js';
 import { fileOf } from '../reading/code/steps.js';
 import { endsOf } from '../reading/values/origins.js';
+import { mentionsMemoryCache, mentionsTransaction } from '../reading/code/usual-names.js';
 
 /** Names that suggest a lock. `block`, `clock` and `Locker` do not match. */
 const LOCK =
@@ -38,7 +39,6 @@ const DROP = /^_?(?:del|delete|remove|unlink|free|drop|clear|leave|eval|evalsha|
 /** Receivers whose `release()` returns a connection or the like, not a lock. */
 const CONNECTION = /(?:client|conn(?:ection)?|runner|session|pool|db|tx|trx|reader|writer)[!?]?$/i;
 const CLOSE = /^(?:close|end|disconnect|destroy|quit|dispose|cleanup|stop|unsubscribe|abort|rollback|commit)/;
-const CACHE = /cache|memo/i;
 
 /** True if a call seems to release a lock: by name, as in `mutex.release()`, or as the counterpart of an earlier awaited call. */
 export function releasesLock(code: Code, call: ts.CallExpression): boolean {
@@ -196,7 +196,7 @@ export function waitsOf(node: ts.Node): readonly StateAccess[] {
 
 function toStateAccess(node: ts.Node, { action, target, key }: Access): StateAccess | null {
   const root = rootOf(target);
-  if (root === null || (CACHE.test(target.getText()) && !LOCK.test(node.getText()))) return null;
+  if (root === null || (mentionsMemoryCache(target.getText()) && !LOCK.test(node.getText()))) return null;
   const declaration = ts.isIdentifier(root) ? findVariable(root, root.text) : null;
   const isClient = declaration !== null && ts.isParameter(declaration) && /redis|store/i.test(target.getText());
   const owner = declaration === null || isClient ? null : enclosingFunction(declaration);
@@ -243,8 +243,6 @@ function accessByOperator(node: ts.Node): Access | null {
   return { action: isDrop ? 'drop' : 'take', target, key: isKeyed ? changed.argumentExpression : undefined };
 }
 
-const TRANSACTION = /transaction|\b_?(?:trx|txn?)\b|queryRunner|startSession/i;
-
 /** True for a field that holds a transaction. A unit of work tests it to detect misuse, not as a lock. */
 function holdsTransaction(target: ts.Expression): boolean {
   const text = target.getText();
@@ -252,7 +250,7 @@ function holdsTransaction(target: ts.Expression): boolean {
     ts.isBinaryExpression(node) &&
     node.left.getText() === text &&
     node.operatorToken.kind === ts.SyntaxKind.EqualsToken &&
-    TRANSACTION.test(/^(?:await )?[\w$.]*\(/.exec(node.right.getText())?.[0] ?? '');
+    namesTransaction(/^(?:await )?[\w$.]*\(/.exec(node.right.getText())?.[0] ?? '');
   if (/^this\.[_#]?(?:current|active)?(?:transaction|trx|txn?|queryRunner)$/i.test(text)) return true;
   return text.startsWith('this.') && isUsedAsLock(target) && findIn(target.getSourceFile(), opens) !== undefined;
 }
@@ -358,4 +356,8 @@ export function recordsProgress(call: ts.CallExpression): boolean {
     call.arguments.length > 0 &&
     findIn(call.getSourceFile(), isRead) !== undefined
   );
+}
+
+function namesTransaction(call: string): boolean {
+  return mentionsTransaction(call) || /queryRunner|startSession/i.test(call);
 }

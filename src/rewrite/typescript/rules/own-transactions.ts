@@ -39,6 +39,7 @@ import { parameterOf } from '../reading/values/function-values.js';
 import { runsWithoutGivenTransaction } from '../reading/values/known-values.js';
 import { checkBypass } from './bypassing-writes.js';
 import { type PlanState, publishesAfter, followsWrite } from './plan-state.js';
+import { isDatabaseName, mentionsTransaction, TRANSACTION } from '../reading/code/usual-names.js';
 
 /** Checks that the queries of a region can share one connection, and that its transactions keep their meaning there. */
 export function checkSharedConnection(state: PlanState): void {
@@ -141,11 +142,12 @@ function describeNesting(inner: QueryStep): string {
   return passesHandle(inner) ? 'outboxify cannot tell whether that is a savepoint' : 'survives its rollback today';
 }
 
+const GIVEN_TRANSACTION = new RegExp(String.raw`(?:^|\.)(?:${TRANSACTION}|t|manager)$`);
+
 /** True for `outer ? work(outer) : db.transaction(work)` if the caller passes `outer`, so that no transaction is opened. */
 function isFallback({ frame: { fn, site } }: QueryStep): boolean {
   const given = site !== null && ts.isCallExpression(site) ? site.arguments : [];
-  const outer =
-    fn.parameters[given.findIndex((each) => /(?:^|\.)(?:tx|trx|txn|t|transaction|manager)$/.test(each.getText()))];
+  const outer = fn.parameters[given.findIndex((each) => GIVEN_TRANSACTION.test(each.getText()))];
   const passesOn = (node: ts.Node): boolean =>
     ts.isCallExpression(node) &&
     parameterOf(node.expression) !== null &&
@@ -318,7 +320,7 @@ function checkPassedHandle({ code, host, kind, region, verdict }: PlanState): vo
     // That is Koa's HTTP session, unless it can be one of MongoDB.
     if (names.join('.') === 'ctx.session' && code.context.service.database !== 'mongodb') return false;
     return (
-      HANDLE.test(names.at(-1) ?? '') &&
+      isDatabaseName(names.at(-1) ?? '') &&
       parameterNames.some((text) => text.split(/\W+/).includes(names[0] ?? '')) &&
       !/^req/.test(names[0] ?? '')
     );
@@ -342,7 +344,7 @@ function isBesideTransaction(state: PlanState, step: QueryStep): boolean {
     state.code.isJoined &&
     state.kind === 'handler' &&
     step.enlistment === 'needed' &&
-    !/transaction|\b(?:trx|txn?)\b/i.test(step.node.getText()) &&
+    !mentionsTransaction(step.node.getText()) &&
     isUndoneWith(state, step, step)
   );
 }
@@ -372,6 +374,3 @@ function checkOuter({ findings, verdict }: Pick<PlanState, 'findings' | 'verdict
       advice: 'Pass the transaction to both.',
     });
 }
-
-/** The usual names of a parameter that carries a transaction or a connection. */
-const HANDLE = /^(?:tx|trx|txn|t|transaction|manager|entityManager|em|queryRunner|session|prisma|db|conn|connection)$/;

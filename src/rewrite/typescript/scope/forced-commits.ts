@@ -4,7 +4,8 @@
  *   await Singer.findOrCreate({ where: { name } });  // on MySQL, this transaction has taken a snapshot
  *   await Singer.findAll();                          // so it commits here, and this read is fresh
  *
- * It mirrors `findReasonToCommit` and `reasonToLeave` of the runtime. Timeouts and cursors are barriers (outside.ts).
+ * It mirrors `findReasonToCommit` and `reasonToLeave` of the runtime, and test/oracle/early-commits holds both to one
+ * table. Timeouts and cursors are barriers (outside.ts).
  */
 import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
@@ -26,16 +27,17 @@ import { findUnknownFunction, listSqlParts } from '../reading/queries/query-sql.
 import { flowOf } from '../reading/trace/flow.js';
 import { indexOf } from '../reading/trace/step-index.js';
 import { follow } from '../reading/values/constants.js';
-import { stepsOf } from '../rules/hooks.js';
+import { stepsOf, isAfterHook } from '../rules/hooks.js';
 import { findDefaultIsolation } from '../reading/queries/typeorm-transactions.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import type { ScopeState } from '../writing/edits/scope-edits.js';
-import { hasOrmTransaction, isAfterHook } from '../sending/hook-effects.js';
+import { hasOrmTransaction } from '../sending/hook-effects.js';
 import { endsBefore, isInLoop, loopsAround, precedes, runsWith } from '../rules/order.js';
 import type { Send } from '../sending/sends.js';
 import { listNestedHooks, listWriteHooks } from '../rules/triggered-hooks.js';
 import type { WeakSpot } from './weak-spots.js';
 import { hasFailingConcern } from './write-concerns.js';
+import { LOCKING_CLAUSE } from '../../../sql/statements.js';
 
 const MOVE_IT = 'Move that read before the write, or behind the publish.';
 
@@ -121,7 +123,6 @@ function findCommitInHook(state: ScopeState, write: QueryStep): WeakSpot | undef
 
 const LOCKING_CALL =
   /\.(?:for(?:Update|Share|NoKeyUpdate|KeyShare)\(|for\(\s*['"`])|\block\s*:\s*(?:true\b|[\w.]*\bLOCK\.)/;
-const LOCKING_SQL = /\bfor\s+(?:no key update|update|key share|share)\b|\block in share mode\b/;
 const CLOCK = /\b(?:(?:now|transaction_timestamp)\s*\(|current_time(?:stamp)?\b|localtime(?:stamp)?\b)/;
 
 /** Says why a read cannot run in any held transaction, or returns null. */
@@ -130,7 +131,7 @@ function describeTrait(code: Code, read: QueryStep): string | null {
   if (database === 'mongodb') return null;
   const parts = listSqlParts(code, read);
   const has = (pattern: RegExp): boolean => parts.some((part) => pattern.test(part));
-  if (has(LOCKING_SQL) || LOCKING_CALL.test(read.node.getText())) return 'locks rows';
+  if (has(LOCKING_CLAUSE) || LOCKING_CALL.test(read.node.getText())) return 'locks rows';
   if (has(/^\s*(?:un)?listen\b/)) return 'needs a connection of its own';
   if (database === 'postgresql' && has(CLOCK)) return 'reads the time, which stands still in a transaction';
   const name = findUnknownFunction(parts);

@@ -30,9 +30,10 @@ import { indexOf } from '../reading/trace/step-index.js';
 import { follow, type Bound } from '../reading/values/constants.js';
 import { endsOf } from '../reading/values/origins.js';
 import { precedes, runsWith } from '../rules/order.js';
+import { TRANSACTION } from '../reading/code/usual-names.js';
 
 /** Picks the handle in an expression such as `dbOrTx(this.db, trx)`. */
-const HANDLE_NAME = /^(?:trx|txn?|transaction|(?:entity)?manager|client|conn(?:ection)?)$/i;
+const HANDLE_NAME = new RegExp(`^(?:${TRANSACTION}|(?:entity)?manager|client|conn(?:ection)?)$`, 'i');
 
 /** True if a run can reach a publish without a query in the transaction around the region. */
 function mayMissTransaction(state: PlanState, publish: TraceStep): boolean {

@@ -18,6 +18,7 @@ import { listPaths, overlaps, toPathText } from '../rules/changing-state.js';
 import { isDelivery } from '../rules/deliveries.js';
 import type { Hold } from './holds.js';
 import { findLocal, isInLog } from './late-guards.js';
+import { mentionsMemoryCache } from '../reading/code/usual-names.js';
 
 /** What a change sets: its path as text, and the local variable with which that begins. */
 interface Flag {
@@ -118,7 +119,7 @@ function keepsDelivery(code: Code, change: ts.Node): boolean {
 
 /** True if a condition in the file reads the flag, also from a copy. A change to a cache has its own rule. */
 function isTested(code: Code, flag: Flag, change: ts.Node, write: ts.Node): boolean {
-  if (/cache|memo/i.test(flag.path) || /^[^=]*(?:\?\?|\|\|)=/.test(change.getText())) return false;
+  if (mentionsMemoryCache(flag.path) || /^[^=]*(?:\?\?|\|\|)=/.test(change.getText())) return false;
   const tests = (node: ts.Node, tested: Flag): boolean => {
     const condition = findCondition(node);
     // A condition at the top of a module has run before any request.

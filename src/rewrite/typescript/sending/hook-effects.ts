@@ -21,7 +21,7 @@ import {
 } from '../reading/code/steps.js';
 import { isUnresolved } from '../reading/queries/inferred-queries.js';
 import { mayWrite } from '../rules/hook-owners.js';
-import { hookNames, findCommitHooks, stepsOf, isCommitHook } from '../rules/hooks.js';
+import { hookNames, findCommitHooks, stepsOf, isCommitHook, isAfterHook } from '../rules/hooks.js';
 import type { PlanState } from '../rules/plan-state.js';
 import {
   describeHook,
@@ -89,10 +89,6 @@ function describeFirstEffect(code: Code, hooks: readonly FunctionNode[]): string
     if (effect !== undefined) return `${describeHook(code, hook)}, which calls ${describe(effect)}`;
   }
   return null;
-}
-
-export function isAfterHook(hook: FunctionNode): boolean {
-  return hookNames(hook).some((name) => /^\$?after|^post/i.test(name));
 }
 
 /** Returns what a hook does that others can observe. */

@@ -5,7 +5,8 @@ import { isInFailurePath, levelsOf, type Level, type QueryStep, type TraceStep }
 import type { ScopeState } from '../writing/edits/scope-edits.js';
 import { isUndoneWith } from '../rules/own-transactions.js';
 import { indexOf } from '../reading/trace/step-index.js';
-import { isAfterHook, listHookWrites, type HookEffect } from './hook-effects.js';
+import { listHookWrites, type HookEffect } from './hook-effects.js';
+import { isAfterHook } from '../rules/hooks.js';
 import { isInLoop, loopsAround, precedes } from '../rules/order.js';
 import type { Send } from './sends.js';
 

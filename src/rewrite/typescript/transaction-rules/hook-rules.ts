@@ -19,7 +19,7 @@ import { useOf } from '../reading/code/uses.js';
 import { seesOtherValues } from '../rules/changed-values.js';
 import { modeOf } from '../rules/deferral.js';
 import { narrowHooks } from '../rules/hook-owners.js';
-import { findHooks, hookNames, stepsOf, isCommitHook, findCommitHooks } from '../rules/hooks.js';
+import { findHooks, hookNames, stepsOf, isCommitHook, findCommitHooks, isAfterHook } from '../rules/hooks.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { findLookups, usesCache } from '../reading/trace/lookups.js';
@@ -44,7 +44,7 @@ export function checkHooks(state: PlanState, orm: OrmFacts): void {
         'hook',
         `The hook ${describe(hook)} ${unsafeWork}, and would do so before the commit. Move that work into the handler.`,
       );
-    else if (code.isJoined && hookNames(hook).some((name) => /^\$?after|^post/i.test(name))) {
+    else if (code.isJoined && isAfterHook(hook)) {
       const external = stepsOf(code, hook)
         .filter((step) => step.kind === 'external')
         .filter(

@@ -7,6 +7,7 @@
  *     await enlist(this.orders).save(order);                              // the `to` that this file returns
  */
 import type { Hunk } from '../../engine/hunks.js';
+import { WRAPPER_NAMES } from '../../../core/scope-names.js';
 
 /**
  * Matches `enlist(this.orders)` or `capture(kafkaBus, producer)`. Group 1 is the wrapped expression, and group 2 is the
@@ -14,7 +15,7 @@ import type { Hunk } from '../../engine/hunks.js';
  */
 const WRAP =
   /\b(?:enlist\(|outsideScope\(|capture\(\s*[\w$]+(?:\([^()]*\))?,\s*)((?:[^()]|\([^()]*\))+)\)(?=\s*(\??\.[\w$]+|[(<`]))/g;
-const ANY_WRAP = /\b(?:enlist|capture|captureCall|afterCommit|waitFor|harmless|outsideScope)\(/g;
+const ANY_WRAP = new RegExp(String.raw`\b(?:${WRAPPER_NAMES})\(`, 'g');
 
 /**
  * Returns a hunk that takes the scope away and leaves the wraps, or null if they cannot all be placed in the old lines.

@@ -5,7 +5,7 @@ import {
   sharesLoop,
   type TraceStep,
 } from '../../../../src/rewrite/typescript/reading/code/steps.js';
-import { findCacheChangesIn } from '../../../../src/rewrite/typescript/rules/cache-changes.js';
+import { findChangesAfterWrite } from '../../../../src/rewrite/typescript/rules/cache-changes.js';
 import { traceEach } from './trace-kit.js';
 
 const head = `import { Queue } from 'bullmq';
@@ -51,9 +51,13 @@ function forget() { cache.delete(1); }`;
     'run(() => { cache.delete(2); })',
     'Promise.all([run(() => tell()), run(forget)])',
   ];
-  const { code, traces } = traceEach(['knex', 'bullmq'], `${head}\n${cache}`, calls);
+  const { code, traces } = traceEach(
+    ['knex', 'bullmq'],
+    `${head}\n${cache}`,
+    calls.map((call) => `save(); await ${call}`),
+  );
   const changes = traces.map(([, steps]) =>
-    findCacheChangesIn(code, steps.at(-1).frame.fn).map((node) => node.getText()),
+    [...findChangesAfterWrite({ code, steps }).keys()].map((node) => node.getText()),
   );
   expect(changes).toEqual([[], ['cache.delete(2)'], expect.arrayContaining(['cache.delete(1)'])]);
 });

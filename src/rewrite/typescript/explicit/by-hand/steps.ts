@@ -21,7 +21,7 @@ import { describeCondition, listConditions, listMissing } from './conditions.js'
 import { describeDatabase, describeHandle, nameDatabase } from './handles.js';
 import { findItemLoop, listSkips } from './helper-ways.js';
 import { findNodeAt, isBeforeRollback, type TaskSite, type TaskSubject } from './outline.js';
-import { leavesProcess } from './transaction-faults.js';
+import { leavesProcess } from '../check-transaction.js';
 import { traceAnySize } from './written-event.js';
 
 /** The longest publish that a step repeats whole. */

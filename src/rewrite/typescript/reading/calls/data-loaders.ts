@@ -12,6 +12,7 @@ import { levelsOf, type TraceFrame } from '../code/steps.js';
 import { follow } from '../values/constants.js';
 import { endsOf, packageExportOf } from '../values/origins.js';
 import { findPackage } from './outside-effects.js';
+import { OUTBOX_SCOPE_NAMES } from '../../../../core/scope-names.js';
 
 /** True for `clear`, `clearAll` and `prime`. A loader that comes with the request has no known type. */
 export function changesLoader(code: Code, call: ts.Node): boolean {
@@ -45,6 +46,6 @@ export function findOwnBatch(code: Code, call: ts.CallExpression, frame: TraceFr
 
 /** Returns the function that a scope's callback runs in, once for each of its calls. For any other function, that itself. */
 function findScopeHost(code: Code, fn: FunctionNode): ts.Node {
-  const isOfScope = /^(?:dualPublish|storeOnly|withOutbox)$/.test(code.generatedName(fn.parent) ?? '');
+  const isOfScope = OUTBOX_SCOPE_NAMES.includes(code.generatedName(fn.parent) ?? '');
   return (isOfScope ? enclosingFunction(fn.parent) : null) ?? fn;
 }

@@ -14,6 +14,7 @@ import { findVariable } from '../../../../editing/scope.js';
 import { oncePerView } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { rangeOf } from '../code/steps.js';
+import { mentionsMemoryCache } from '../code/usual-names.js';
 
 const EMPTY_VALUE = /^(?:null|undefined|\{\s*\}|\[\s*\]|new (?:Map|Set)\b.*\(\))$/;
 
@@ -101,5 +102,5 @@ export const looksLikeCache = oncePerObject((change: ts.Node): boolean => {
       (ts.isReturnStatement(node.parent) || ts.isArrowFunction(node.parent))
     );
   };
-  return /cache|memo/i.test(holder) || findIn(change.getSourceFile(), isLookup) !== undefined;
+  return mentionsMemoryCache(holder) || findIn(change.getSourceFile(), isLookup) !== undefined;
 });

@@ -22,6 +22,7 @@ import { calleeFunctions } from '../values/origins.js';
 import { canFollowSettling, isNullish, observerOf, onlyReports, settlerOf } from './observers.js';
 import { onlyObserves } from './observing-calls.js';
 import { isSettledForLog } from './settled-outcomes.js';
+import { OUTBOX_SCOPE_NAMES, isInboxName } from '../../../../core/scope-names.js';
 
 /** What code does with the result of a publish. */
 export interface ResultUses {
@@ -189,7 +190,9 @@ export class ResultWalk {
     const outer = /map/i.test(host) ? { ...position, lists: position.lists + 1 } : position;
     if (site !== null && parent !== null) return this.follow(site, parent, outer);
     if (
-      /^(?:map|then|catch|dualPublish|storeOnly|withOutbox|withInbox|skipDuplicates|sendAs|\$?transaction)$/.test(host)
+      OUTBOX_SCOPE_NAMES.includes(host) ||
+      isInboxName(host) ||
+      /^(?:map|then|catch|sendAs|\$?transaction)$/.test(host)
     )
       return this.follow(fn.parent, rootAt(fn.parent, frame), outer);
     this.uses.isReturned = true;

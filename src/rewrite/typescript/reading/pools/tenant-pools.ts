@@ -14,6 +14,7 @@ import { describe } from '../code/steps.js';
 import { keyOf } from '../values/origins.js';
 import { choosePool } from './pool-choice.js';
 import type { PoolInstance } from './pool-instances.js';
+import { mentionsMemoryCache } from '../code/usual-names.js';
 
 /** Options that can differ between pools of one database. */
 const SAME_DATABASE = /^(?:options|searchPath|search_path|schema|name|application_name|max|min|log\w*)$/;
@@ -49,7 +50,7 @@ function isMadeOnDemand(pool: ts.Node): boolean {
   const name = ts.getNameOfDeclaration(fn)?.getText();
   const memoizes = (node: ts.Node): boolean =>
     ts.isCallExpression(node) &&
-    /memo|^mem$|cache/i.test(node.expression.getText()) &&
+    (mentionsMemoryCache(node.expression.getText()) || /^mem$/i.test(node.expression.getText())) &&
     node.arguments.some((each) => each === fn || each.getText() === name);
   const provider = name === 'useFactory' ? ts.findAncestor(fn, ts.isObjectLiteralExpression) : undefined;
   return /\bREQUEST\b/.test(provider?.getText() ?? '') || findIn(fn.getSourceFile(), memoizes) !== undefined;

@@ -12,7 +12,7 @@
 import { ormRewriters } from '../../../../adapters/orms.js';
 import type { Finding, FunctionRef, ResolvedCall, Write } from '../../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../../core/place.js';
-import { OUTBOX_SCOPE_NAMES } from '../../../../core/scope-names.js';
+import { OUTBOX_SCOPE_NAMES, isInboxName } from '../../../../core/scope-names.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -489,10 +489,7 @@ export class Tracer {
     if (name === 'captureCall' && callback !== undefined)
       findIn(callback, (each) => ts.isCallExpression(each) && this.visitPublish(each, node, frame));
     // A subscriber's scope can hold a transaction in which a handler calls `store`.
-    if (
-      /^(?:isFirstDelivery|withInbox|skipDuplicates)$/.test(name) ||
-      (/^store(?:All)?$/.test(name) && !this.isSubscriber)
-    )
+    if (name === 'isFirstDelivery' || isInboxName(name) || (/^store(?:All)?$/.test(name) && !this.isSubscriber))
       this.verdict.refuse('mixed-transactions', {
         cause: `${describe(node)} uses the outbox or inbox in a transaction of its own.`,
         advice: "Store this handler's event there by hand.",

@@ -21,6 +21,7 @@ import { listGuards, toPresence } from './guards.js';
 import { isUnchangedAt } from './object-uses.js';
 import { keyOf } from './origins.js';
 import { readPrimitive, toConstant, type Constant } from './primitives.js';
+import { mayNameHandle } from '../code/usual-names.js';
 
 /** What is known of a value, or null if nothing is. Of a `truthy` one nothing else is known. */
 export type Known = Constant | Literal | { readonly kind: 'truthy' } | null;
@@ -35,10 +36,6 @@ interface Literal {
 
 const TRUTHY: Known = { kind: 'truthy' };
 const UNDEFINED: Known = { kind: 'constant', value: undefined };
-
-/** The names under which code passes a transaction on. */
-const TRANSACTION_NAME =
-  /^(?:t|em|transacting|client|\w*(?:tx|trx|txn|transaction|manager|runner|session|conn(?:ection)?))$/i;
 
 /** Returns whether a value is truthy, or null if that is not known. */
 export function isTruthy(known: Known): boolean | null {
@@ -152,7 +149,7 @@ function namesTransaction(code: Code, node: ts.Expression): boolean {
 }
 
 const endsInTransactionName = oncePerObject((node: ts.Expression) =>
-  TRANSACTION_NAME.test(/[\w$]*$/.exec(unwrap(node).getText())?.[0] ?? ''),
+  mayNameHandle(/[\w$]*$/.exec(unwrap(node).getText())?.[0] ?? ''),
 );
 
 /** True for a node that runs only if no transaction is given, as in `trx ? work(trx) : db.transaction(work)`. */
@@ -180,8 +177,7 @@ function isGuardedAsTruthy(code: Code, node: ts.Expression): boolean {
  * is where the code reads it.
  */
 function readTransaction(code: Code, holder: Known, name: string, frame: TraceFrame): Known {
-  if (holder?.kind !== 'literal' || !TRANSACTION_NAME.test(name) || !mayGuess(code.context, 'database-name'))
-    return null;
+  if (holder?.kind !== 'literal' || !mayNameHandle(name) || !mayGuess(code.context, 'database-name')) return null;
   const isAssigned = levelsOf({ frame, node: frame.fn }).some(({ frame: { fn } }) =>
     assignmentsOf(fn).some(({ left }) => ts.isPropertyAccessExpression(left) && left.name.text === name),
   );

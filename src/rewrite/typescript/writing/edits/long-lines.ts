@@ -10,10 +10,12 @@ import { parse } from '../../../../editing/edits.js';
 import { indentAt, printWidth, styleOf, type TextStyle } from '../../../../editing/style.js';
 import type { Change } from '../../../../workspace/sink.js';
 import type { Workspace } from '../../../../workspace/workspace.js';
+import { WRAPPER_NAMES } from '../../../../core/scope-names.js';
 
 const TAKES_OPTIONS = /^(?:[dD]ualPublish|[wW]ithOutbox|withInbox|captureCall)$/;
-const GENERATED_CALL =
-  /\b(?:[dD]ualPublish|[wW]ithOutbox|withInbox|skipDuplicates|capture|captureCall|afterCommit|waitFor|sendAs|harmless|outsideScope|enlist)[(<]/;
+const GENERATED_CALL = new RegExp(
+  String.raw`\b(?:[dD]ualPublish|[wW]ithOutbox|withInbox|skipDuplicates|sendAs|${WRAPPER_NAMES})[(<]`,
+);
 const OUTBOX_IMPORT = /^(?:import|const) \{ \w+(?:, \w+)+ \} (?:from |= require\()\S*outbox/;
 /** Such a comment applies to one line. */
 const LINE_DIRECTIVE = /@ts-|disable-(?:next-)?line|-ignore\b/;
