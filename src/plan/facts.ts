@@ -1,3 +1,4 @@
+import { platformOf } from '../adapters/orms.js';
 import type { SavingFlag } from '../core/invocation.js';
 import type { Config, ServiceConfig } from '../core/config.js';
 import type { Subscriber } from '../core/finding.js';
@@ -191,7 +192,7 @@ function consumerIn(
 }
 
 function obstacleFacts(workspace: Workspace, service: ServiceConfig): Pick<ServiceFacts, 'obstacle'> {
-  const lacksCode = service.orm === 'doctrine' && !hasSymfonyCode(workspace, service, 'outbox');
+  const lacksCode = platformOf(service) === 'symfony' && !hasSymfonyCode(workspace, service, 'outbox');
   const obstacle = lacksCode ? findSymfonyObstacle(workspace, service) : null;
   return obstacle === null ? {} : { obstacle };
 }
@@ -208,7 +209,9 @@ function tableFacts(
       ? findCollectionScript(workspace, service, tables[role])
       : sources.find((source) => createsTable(source, tables[role]));
   const hasCode =
-    service.orm === 'doctrine' ? hasSymfonyCode(workspace, service, role) : hasTableCode(workspace, service, role);
+    platformOf(service) === 'symfony'
+      ? hasSymfonyCode(workspace, service, role)
+      : hasTableCode(workspace, service, role);
   return { migration: migration?.file ?? null, hasCode, ...(service.database === 'mongodb' && { isCollection: true }) };
 }
 

@@ -1,3 +1,4 @@
+import { platformOf } from '../adapters/orms.js';
 import { usesInbox, type Stage, type Subscriber } from '../core/finding.js';
 import { invocation, shellWord, type SavingFlag } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
@@ -156,7 +157,7 @@ function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reas
     return [
       gateReason(
         'no-outbox',
-        `${known.config.orm === 'doctrine' ? MISSING_OUTBOX : missingTableCode(known.config, 'outbox')}: run '${command}'.`,
+        `${platformOf(known.config) === 'symfony' ? MISSING_OUTBOX : missingTableCode(known.config, 'outbox')}: run '${command}'.`,
       ),
     ];
   if (outboxFigures(facts, service) === null)
@@ -357,7 +358,7 @@ function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
   if (known !== null && !known.hasRelay) {
     const command = `'${invocation} relay --service ${shellWord(service)} ${facts.saving ?? '--write'}'`;
     const message =
-      known.recovery === null && known.config.orm !== 'doctrine'
+      known.recovery === null && platformOf(known.config) === 'node'
         ? `'${known.config.outbox}/relay' is missing: run ${command}.`
         : `'${service}' has no relay, and recovery sends only unconfirmed rows: run ${command}, with '--inside' for one in the service itself.`;
     return [gateReason('no-relay', message)];

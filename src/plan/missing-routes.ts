@@ -1,3 +1,4 @@
+import { platformOf } from '../adapters/orms.js';
 import type { ServiceConfig } from '../core/config.js';
 import type { StoredEvent } from '../core/finding.js';
 import { invocation, shellWord } from '../core/invocation.js';
@@ -26,7 +27,7 @@ export function findMissingRoutes(
 ): readonly MissingRoute[] {
   const own = stored.filter(({ callers: [entry] }) => serviceOf(services, entry?.file ?? '')?.name === service.name);
   if (own.length === 0) return [];
-  if (service.orm === 'doctrine') return findMissingSymfonyRoutes(workspace, service, own);
+  if (platformOf(service) === 'symfony') return findMissingSymfonyRoutes(workspace, service, own);
   const file = codeFile(workspace, service, 'routes');
   const routeFiles = readRouteFiles(workspace, service);
   const recovery = readServiceRecovery(workspace, service);

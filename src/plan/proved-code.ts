@@ -1,4 +1,5 @@
 // The code that a result of `prove` depends on.
+import { platformOf } from '../adapters/orms.js';
 import type { Analysis } from '../analysis/analysis.js';
 import type { ServiceConfig } from '../core/config.js';
 import { oncePerPair } from '../core/memo.js';
@@ -93,7 +94,7 @@ interface Route {
 
 const routesOf = oncePerPair((project: ProjectCode, service: ServiceConfig): readonly Route[] => {
   const { workspace } = project;
-  if (service.orm === 'doctrine')
+  if (platformOf(service) === 'symfony')
     return readSymfonyRoutes(workspace, service).map(({ file, type }) => ({
       type: shortName(type),
       name: shortName(type),
@@ -118,7 +119,8 @@ const runtimeOf = oncePerPair((project: ProjectCode, service: ServiceConfig): Re
     if (isSettings || isRuntimeFile(service, file))
       checksums.set(nameInLayout(service, file), checksumOf(textOf(project, file)));
   }
-  if (service.orm === 'doctrine') checksums.set(bundlePackage, checksumOf(describeBundle(project.workspace, service)));
+  if (platformOf(service) === 'symfony')
+    checksums.set(bundlePackage, checksumOf(describeBundle(project.workspace, service)));
   for (const manifest of ['package.json', joinPath(service.root, 'package.json')]) {
     const dependencies = toObject(toObject(parseLooseJson(textOf(project, manifest)))['dependencies']);
     for (const [name, version] of Object.entries(dependencies))

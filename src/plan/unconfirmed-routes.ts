@@ -1,3 +1,4 @@
+import { platformOf } from '../adapters/orms.js';
 import { readMessengerRouting } from '../analysis/messenger-settings.js';
 import type { ServiceConfig } from '../core/config.js';
 import { invocation } from '../core/invocation.js';
@@ -62,7 +63,7 @@ export function findNestClients(workspace: Workspace, service: ServiceConfig): r
 
 /** Returns the routes of a service whose client does not confirm a message, or whose transport is unknown. */
 export function findUnconfirmedRoutes(workspace: Workspace, service: ServiceConfig): readonly UnconfirmedRoute[] {
-  if (service.orm === 'doctrine') return findUnconfirmedTransports(workspace, service);
+  if (platformOf(service) === 'symfony') return findUnconfirmedTransports(workspace, service);
   return findNestClients(workspace, service).flatMap(({ type, token, nodes, transports }) => {
     const weakness = findWeakness(transports, nodes);
     if (weakness === null && transports.some((name) => confirming.includes(name))) return [];

@@ -1,4 +1,4 @@
-import { factsOf, orms } from '../adapters/orms.js';
+import { factsOf, orms, platformOf } from '../adapters/orms.js';
 import { OUTER_FOLDERS, type Config, type OrmId, type ServiceConfig } from '../core/config.js';
 import { findSeparateApplications, isNxLibrary, isSetUpIn, isTestProject } from './applications.js';
 import { composerDatabase, composerPackages, findComposerManifests, phpBusPackages } from './composer.js';
@@ -82,7 +82,7 @@ function withoutRuntimeSettings({
 /** `init` of 0.1.0 wrote `src/outbox` for PHP too, and generated nothing there. It would make the namespace `App\outbox`. */
 function isUnusedNodeFolder(workspace: Workspace, { orm, root, outbox }: ServiceConfig): boolean {
   const isDefault = outbox === joinPath(root, 'src/outbox') || outbox === joinPath(root, 'outbox');
-  return orm === 'doctrine' && isDefault && filesIn(workspace, outbox).length === 0;
+  return platformOf({ orm }) === 'symfony' && isDefault && filesIn(workspace, outbox).length === 0;
 }
 
 /**
@@ -332,7 +332,7 @@ function describe(
   );
   const [variable] = variables.size === 1 ? variables : [];
   const database = detectDatabase(workspace, { root, orm }, dependencies).value;
-  const outer = orm === 'doctrine' ? outerFolders(workspace, root) : [];
+  const outer = platformOf({ orm }) === 'symfony' ? outerFolders(workspace, root) : [];
   return {
     ...(outer.length === 0 ? {} : { [OUTER_FOLDERS]: outer }),
     name,
@@ -389,7 +389,7 @@ function detectDatabase(
 ): Detected<ServiceConfig['database']> {
   const { database: only, hasDataSource = false } = factsOf(orm);
   if (only === 'mongodb') return { value: only };
-  if (orm === 'doctrine') return { value: composerDatabase(workspace, root)?.database ?? null };
+  if (platformOf({ orm }) === 'symfony') return { value: composerDatabase(workspace, root)?.database ?? null };
   const connection = hasDataSource ? detectConnection(workspace, root) : { value: null };
   const stated = orm === 'prisma' ? prismaDatabase(workspace, root) : (connection.value?.database ?? null);
   const detected =

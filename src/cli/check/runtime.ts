@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { ToolError } from '../../core/errors.js';
 import { invocation } from '../../core/invocation.js';
@@ -61,7 +62,7 @@ function compareRuntime(context: CommandContext, service: ServiceConfig): readon
     message: 'These settings name other tables than outboxify.json does.',
     fix: 'Give both files the names that the database has.',
   };
-  if (service.orm === 'doctrine') {
+  if (platformOf(service) === 'symfony') {
     const stated = readBundleOptions(context.workspace, service);
     const differs = (role: TableRole): boolean =>
       (stated[`${role}_table`] ?? displayName(tables, role)) !== displayName(tables, role);

@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import { UsageError } from '../../core/errors.js';
 import { checkUrl } from '../../check/schema/check.js';
 import { checkCollections } from '../../check/schema/mongodb/check.js';
@@ -31,7 +32,7 @@ export async function checkTables(
   });
   const isDue = (role: TableRole): boolean =>
     service !== null &&
-    (service.orm === 'doctrine'
+    (platformOf(service) === 'symfony'
       ? isDueInPhp(context.workspace, service, role, tables[role])
       : hasTableCode(context.workspace, service, role));
   const used = (['outbox', 'inbox'] as const).filter(isDue);

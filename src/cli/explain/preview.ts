@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import { adviseCommand } from '../../core/advice.js';
 import type { Analysis } from '../../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
@@ -170,7 +171,8 @@ function expectServices(
   const detected = withWrittenOrms({ workspace, config }, resolveServices(workspace, config), analysis.result);
   const services = withHandlerPackages(workspace, detected, analysis).map((service) => {
     if (!isDatabaseOpen(workspace, service)) return service;
-    if ((service.orm === 'doctrine' ? hasSymfonyCode : hasTableCode)(workspace, service, 'outbox')) return service;
+    if ((platformOf(service) === 'symfony' ? hasSymfonyCode : hasTableCode)(workspace, service, 'outbox'))
+      return service;
     const expected: ServiceConfig = { ...service, database: 'postgresql' };
     assumed.set(expected, service);
     return expected;
@@ -227,7 +229,8 @@ export async function createInboxPreview(
     const stops = service !== null && isPhp(subscriber.file) ? obstacles.get(service) : undefined;
     if (stops !== undefined) return { possible: false, reasons: stops };
     const planned = previewInbox({ analysis, workspace: withInbox, config: { ...config, services } }, subscriber);
-    if (service === null || service.orm === 'doctrine' || hasTableCode(workspace, service, 'inbox')) return planned;
+    if (service === null || platformOf(service) === 'symfony' || hasTableCode(workspace, service, 'inbox'))
+      return planned;
     return withRefusals(planned, setUpRefusalsOf(service));
   };
 }
@@ -286,7 +289,7 @@ async function addCode(workspace: Workspace, config: Config, role: 'outbox' | 'i
 
 async function addSymfonyCode(workspace: Workspace, config: Config, role: 'outbox' | 'inbox'): Promise<WithCode> {
   const missing = config.services.filter(
-    (service) => service.orm === 'doctrine' && !hasSymfonyCode(workspace, service, role),
+    (service) => platformOf(service) === 'symfony' && !hasSymfonyCode(workspace, service, role),
   );
   if (missing.length === 0) return { workspace, obstacles: new Map() };
   const { planPhpSetup } = await import('./php-setup.js');

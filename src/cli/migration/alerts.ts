@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import type { ChangeOutcome } from '../../core/outcome.js';
 import { formatNewChanges } from '../../editing/format.js';
@@ -33,7 +34,7 @@ async function addAlerts(
     files: [],
     patch: '',
   });
-  if (service.orm === 'doctrine')
+  if (platformOf(service) === 'symfony')
     return unchanged(
       'refused',
       "These rules are for Node. On Symfony, 'bin/console app:outbox:metrics' prints the gauges: alert on 'outbox_pending_seconds' and 'outbox_failed_count'.",

@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import { POOL_PLACE, type ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
@@ -90,7 +91,8 @@ async function save(context: CommandContext, options: MigrationOptions, setUp: S
     edits: (quote) => describeEdits(plan, service, quote),
     notes: [...packageNotes, ...compilerNotes].map(({ message }) => message),
     configFile: earlier.length === 0 ? undefined : context.configFile,
-    runtime: plan.code.length > 0 && service.orm === 'doctrine' ? joinPath(service.root, bundleFolder) : undefined,
+    runtime:
+      plan.code.length > 0 && platformOf(service) === 'symfony' ? joinPath(service.root, bundleFolder) : undefined,
   });
   const toDo = [...(summary.toDo ?? []), ...[...compilerNotes, ...otherNotes].map(({ message }) => message)];
   const saved = await saveWithPackage(

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
@@ -52,7 +53,7 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
   assertRuntimeVersion(context);
   const isConnector = options.cdc !== undefined || options.switch !== undefined;
   const service = chooseService(context, options.service, isConnector);
-  if (service.orm === 'doctrine') return runSymfonyRelay(context, options, service);
+  if (platformOf(service) === 'symfony') return runSymfonyRelay(context, options, service);
   if (isConnector) return runConnector(context, options, await deliveryOf(context, service));
   const routes = routesOf(context, service);
   // Who names a transport can have the types of its routes first, and write them down then.
@@ -122,7 +123,7 @@ function chooseService(
   if (service === undefined || second !== undefined)
     throw new UsageError('Several services can have a relay.', { code: 'service-needed', hint: nameOne(candidates) });
   if (
-    (!hasCodeFor(service) && service.orm !== 'doctrine' && !isConnector) ||
+    (!hasCodeFor(service) && platformOf(service) === 'node' && !isConnector) ||
     service.database === 'sqlite' ||
     (service.database === 'mongodb' && isConnector)
   ) {

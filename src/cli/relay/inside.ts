@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
@@ -27,7 +28,7 @@ export async function runInsideRelay(
   const { gate, repeat, isAdjustment } = repeats;
   const obstacles = [...repeats.obstacles, ...(isAdjustment ? [] : findObstacles(service, recovery))];
   const reasons = [...obstacles, ...(options.force === undefined ? gate : [])];
-  const isSymfony = service.orm === 'doctrine';
+  const isSymfony = platformOf(service) === 'symfony';
   const changes = await planRelaySettings(workspace, service, { relay: 'inside', repeat });
   const outcome: ChangeOutcome =
     reasons.length > 0

@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import { distinctRoutes } from '../../plan/missing-routes.js';
 import { bearsCopies, usesInbox, type Subscriber } from '../../core/finding.js';
 import { CRASH_LEAVES } from '../../core/protection.js';
@@ -162,7 +163,7 @@ function recoveryLines(service: ServiceFacts): readonly string[] {
 
 function relayText({ config, hasRelay, recovery }: ServiceFacts): string {
   if (recovery?.relay === 'inside') return 'inside the service';
-  if (hasRelay) return config.orm === 'doctrine' ? 'in the bundle' : `${config.outbox}/relay`;
+  if (hasRelay) return platformOf(config) === 'symfony' ? 'in the bundle' : `${config.outbox}/relay`;
   return recovery?.unrecoveredTypes.length === 0 ? 'none (optional)' : 'no code yet';
 }
 

@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { composerVersion } from '../../workspace/composer.js';
@@ -13,7 +14,7 @@ export function findDeploySteps(
   changes: readonly Change[],
 ): readonly Reason[] {
   const isMoveToBundle = changes.some(({ file }) => isInFolder(file, `${service.outbox}/Runtime`));
-  if (service.orm !== 'doctrine' || !isMoveToBundle) return [];
+  if (platformOf(service) === 'node' || !isMoveToBundle) return [];
   const [major, minor] = composerVersion(workspace, service.root, 'symfony/framework-bundle') ?? [Infinity, 0];
   const cachesBundles = major > 8 || (major === 8 && minor >= 1);
   const message =

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { ToolError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
@@ -145,12 +146,12 @@ function planService(
   if (other?.kind === 'flat' || other?.kind === 'newer') throw toVersionError(service, other);
   if (other?.kind !== 'copy') return planUpdate(project, service, generated, { overwrite });
   const move = { service, generated, folder: other.folder, overwrite };
-  return service.orm === 'doctrine' ? planBundleMove(project, move) : planPackageMove(project, original, move);
+  return platformOf(service) === 'symfony' ? planBundleMove(project, move) : planPackageMove(project, original, move);
 }
 
 /** Returns the dependency of a Node service that had a copy, or the tarball of an earlier release. */
 function planPackage(updated: Workspace, original: Workspace, service: ServiceConfig): Dependency | null {
-  if (service.orm === 'doctrine' || libraryOutboxes(original).includes(service.outbox)) return null;
+  if (platformOf(service) === 'symfony' || libraryOutboxes(original).includes(service.outbox)) return null;
   const upgrade = planTarballUpgrade(updated, service);
   if (upgrade !== null) return upgrade;
   return findOtherRuntime(original, service)?.kind === 'copy' ? planDependency(updated, service) : null;

@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import { type PoolCall } from '../../core/scope-names.js';
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
@@ -44,7 +45,7 @@ export async function withJoin(context: CommandContext, given: ServiceConfig, pl
   const service = { ...given, ...plan.generated.stack };
   const workspace = withChanges(context.workspace, plan.changes);
   const stop = (why: string): UpdatePlan => ({ ...plan, reasons: [...plan.reasons, notJoined(service, why)] });
-  if (service.orm === 'doctrine' || libraryOutboxes(workspace).includes(service.outbox)) return plan;
+  if (platformOf(service) === 'symfony' || libraryOutboxes(workspace).includes(service.outbox)) return plan;
   if (!canJoin(workspace, service)) return stop("'joinPool' is not written for its ORM and database.");
   if (plan.reasons.some(({ code }) => code === 'conflict')) return stop('Resolve the conflicts, and run this again.');
   return addPoolCall(context, service, plan, 'joinPool');

@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import type { OrmId, ServiceConfig } from '../../core/config.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
 
@@ -8,7 +9,7 @@ const NEEDS_APPLICATION: readonly unknown[] = ['mikro-orm', 'drizzle', 'prisma']
 
 /** Whether the runtime's package has a data layer for what the service reaches its database through. */
 export function hasCodeFor({ orm }: Pick<ServiceConfig, 'orm'>): boolean {
-  return orm !== null && orm !== 'doctrine';
+  return orm !== null && platformOf({ orm }) === 'node';
 }
 
 /** The driver that a relay by itself reaches the database through, where the ORM needs the application's settings to be opened. Null: it goes through the ORM. */

@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
@@ -16,12 +17,12 @@ export function codeBeside(
   dialect: NonNullable<ServiceConfig['database']>,
 ): readonly NewFile[] | Reason {
   const { tables } = config;
-  const phpObstacle = service.orm === 'doctrine' ? findCodeObstacle(workspace, service) : null;
+  const phpObstacle = platformOf(service) === 'symfony' ? findCodeObstacle(workspace, service) : null;
   const why = service.orm === null ? 'it is not known through what the service reaches its database' : phpObstacle;
   if (why !== null) {
     return { code: 'table-only', message: `This is the table without the code that works with the ${role}: ${why}.` };
   }
-  if (service.orm === 'doctrine') return renderSymfonyFiles({ workspace, service, tables }, role);
+  if (platformOf(service) === 'symfony') return renderSymfonyFiles({ workspace, service, tables }, role);
   return renderServiceFiles(workspace, { ...service, database: dialect }, tables, role === 'outbox' ? ['routes'] : []);
 }
 

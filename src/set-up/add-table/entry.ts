@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import { findEventName, isForOutbox, type Finding } from '../../core/finding.js';
 import { planEntry, withRouteSection } from '../../outbox-code/node/entry.js';
 import { canJoin, isHookless } from '../../outbox-code/node/join.js';
@@ -14,7 +15,7 @@ export async function withEntry(
   { workspace, service, role, isManual = false }: MigrationRequest,
   plan: MigrationPlan,
 ): Promise<MigrationPlan> {
-  if (plan.code.length === 0 || service.orm === 'doctrine') return plan;
+  if (plan.code.length === 0 || platformOf(service) === 'symfony') return plan;
   const recovery = plan.startsRecovery === true ? [recoveryExport] : [];
   const stack = { ...service, database: plan.database };
   const wishes = { isManual, isHookless: isHookless(workspace, stack) };

@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { platformOf } from '../../adapters/orms.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
 import { playedTable, type PlayedTable } from '../../check/history/table.js';
@@ -120,7 +121,7 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
         ...(present.kind === 'unknown' ? [notCompared(tables[role], present.why)] : []),
         ...(isWithoutColumn && !isUpgrade && !hasCode ? [mayLackColumn(request)] : []),
         ...column.followUps,
-        ...('code' in code && service.orm === 'doctrine' ? [code] : []),
+        ...('code' in code && platformOf(service) === 'symfony' ? [code] : []),
       ],
       howToMigrate: howToMigrate(tool, project),
       isThere: true,
@@ -148,7 +149,7 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
     // Beside a table that is there, the code may have come further.
     refusals: [
       ...(upgrade === null ? changes : written)
-        .filter((change) => service.orm !== 'doctrine' || !files.includes(change)) // see checkSymfonyCode
+        .filter((change) => platformOf(service) === 'node' || !files.includes(change)) // see checkSymfonyCode
         .flatMap((change) => inTheWay(request, change)),
       ...model.refusals,
     ],

@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { planInboxDays } from '../../outbox-code/node/recovery.js';
 import { hasTableCode } from '../../outbox-code/node/table-code.js';
@@ -12,10 +13,11 @@ export const NOTICE =
 /** Says what to alert on, and what holds for all later rewrites. On Symfony, a command prints the gauge. */
 export function describeAlert({ orm }: Pick<ServiceConfig, 'orm'>): string {
   const sign =
-    orm === 'doctrine'
+    platformOf({ orm }) === 'symfony'
       ? "'outbox_pending_seconds' of 'bin/console app:outbox:metrics' is above 120"
       : "the metric 'outbox_pending_seconds' stays above 30 for a minute";
-  const queuing = orm === 'doctrine' ? '' : ' A client that queues its sends in an outage still makes requests wait.';
+  const queuing =
+    platformOf({ orm }) === 'symfony' ? '' : ' A client that queues its sends in an outage still makes requests wait.';
   const kept = 'A sent row keeps no message: to be able to send events again, set OUTBOX_CLEAR_SENT=off beforehand.';
   return `Events can wait in the outbox while no request fails, so alert when ${sign}.${queuing} ${kept}`;
 }
@@ -24,7 +26,8 @@ const INBOX_DAYS = 30;
 
 /** Recovery purges a new inbox. One that exists may hold records that its owner wants, or those of another service. */
 export function withInboxPurge({ workspace, service, role }: MigrationRequest, plan: MigrationPlan): MigrationPlan {
-  if (role !== 'inbox' || service.orm === 'doctrine' || plan.code.length === 0 || plan.refusals.length > 0) return plan;
+  if (role !== 'inbox' || platformOf(service) === 'symfony' || plan.code.length === 0 || plan.refusals.length > 0)
+    return plan;
   if (plan.isThere || hasTableCode(workspace, service, role)) return plan;
   const edits = planInboxDays(withChanges(workspace, plan.changes), service, INBOX_DAYS);
   const message =
@@ -49,7 +52,7 @@ export function withRecovery(
     { code: 'recovery-alert', message: describeAlert(given) },
   ];
   if (role !== 'outbox' || plan.code.length === 0) return plan;
-  if (given.orm === 'doctrine') return hasSymfonyCode(workspace, given, role) ? plan : { ...plan, followUps };
+  if (platformOf(given) === 'symfony') return hasSymfonyCode(workspace, given, role) ? plan : { ...plan, followUps };
   const service = { ...given, database: plan.database };
   const isJoined =
     plan.poolExport !== undefined ||

@@ -1,4 +1,5 @@
 // Plans all that `migration` changes: the migration itself, the code, the join, the runtime's package and the configuration.
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
@@ -140,7 +141,7 @@ export async function planSetUp(
   const changes = await formatNewChanges(workspace, plan.changes);
   const generated = await recordCode({ ...request, workspace: withChanges(workspace, symfony.changes) }, plan);
   const writesCode = plan.code.length > 0 && plan.changes.length > 0;
-  const isForNode = writesCode && service.orm !== 'doctrine';
+  const isForNode = writesCode && platformOf(service) === 'node';
   const getsPackage = isForNode && !hasGeneratedCode(workspace, service);
   const dependency = getsPackage ? planDependency(withChanges(workspace, changes), service) : null;
   const toKeep = Object.keys(flagged).length === 0 ? {} : differing(tables, config.tables);

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { platformOf } from '../../adapters/orms.js';
 import type { Reason } from '../../core/outcome.js';
 import { isSameCode } from '../../editing/same-code.js';
 import { hasSymfonyCode } from '../../outbox-code/common/php-application.js';
@@ -37,7 +38,8 @@ export const CONFIRMS_ARE_ON = {
 
 /** Returns what stands against the generated PHP, what wires it in, and what is left to do by hand. */
 export function checkSymfonyCode(request: MigrationRequest, plan: MigrationPlan): Checked {
-  if (request.service.orm !== 'doctrine' || plan.code.length === 0) return { changes: [], refusals: [], followUps: [] };
+  if (platformOf(request.service) === 'node' || plan.code.length === 0)
+    return { changes: [], refusals: [], followUps: [] };
   const { changes, problems, kernels, files } = planWiring(request.workspace, request.service);
   const skipped = kernels.flatMap(({ lack }) =>
     lack === null

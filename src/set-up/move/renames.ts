@@ -1,4 +1,5 @@
 /** Follows the moved classes of a Symfony runtime in the team's code, configuration and undo records. */
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { recordText, textAfter, toUndoFile, undoRecords } from '../../rewrite/engine/undo-records.js';
@@ -23,7 +24,7 @@ export function renameInProject(
   { root, outbox }: ServiceConfig,
   renames: Renames,
 ): Planned {
-  const services = resolveServices(workspace, config).filter(({ orm }) => orm === 'doctrine');
+  const services = resolveServices(workspace, config).filter((service) => platformOf(service) === 'symfony');
   const outer = new Map(services.map((each) => [each, outerFolders(workspace, each.root)]));
   const usersOf = (file: string): readonly ServiceConfig[] =>
     services.filter(

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { readBytes } from '../../workspace/folder.js';
@@ -15,7 +16,7 @@ import { admitTarball, ignoreFileNames } from './tarball.js';
 
 /** Replaces the tarball of an earlier release, for all packages that depend on it. Null if the project has no such file. */
 export function planTarballUpgrade(workspace: Workspace, service: ServiceConfig): Dependency | null {
-  if (service.orm === 'doctrine') return null;
+  if (platformOf(service) === 'symfony') return null;
   const name = findPackageName(workspace, service);
   const replaced = findOwnTarball(workspace, findHome(workspace, service.root), name);
   if (replaced === null) return null;

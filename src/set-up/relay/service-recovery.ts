@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { isOfTests, joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -27,7 +28,7 @@ export interface ServiceRecovery extends Recovery {
 
 /** Returns null for a service without recovery. */
 export function readServiceRecovery(workspace: Workspace, service: ServiceConfig): ServiceRecovery | null {
-  if (service.orm === 'doctrine') {
+  if (platformOf(service) === 'symfony') {
     const mode = readSymfonyRecoveryMode(workspace, service);
     if (mode === 'none') return null;
     const needsCutOver = needsSymfonyCutOver(workspace, service);

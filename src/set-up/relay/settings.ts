@@ -1,4 +1,5 @@
 // Reads and edits what recovery's settings say of the relay, in either language.
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { formatChanges } from '../../editing/format.js';
 import { planRelaySetting, readRecovery } from '../../outbox-code/node/recovery.js';
@@ -18,7 +19,7 @@ export type Repeat = 'all' | readonly string[];
 
 /** Only recovery knows whether a direct publish is still under way. */
 export function canChooseRepeats(workspace: Workspace, service: ServiceConfig): boolean {
-  return service.orm === 'doctrine'
+  return platformOf(service) === 'symfony'
     ? readSymfonyRecoveryMode(workspace, service) !== 'none'
     : readRecovery(workspace, service) !== null;
 }
@@ -27,7 +28,7 @@ export function canChooseRepeats(workspace: Workspace, service: ServiceConfig): 
 export function readRepeat(workspace: Workspace, service: ServiceConfig, hasRelay: boolean): Repeat {
   if (!canChooseRepeats(workspace, service)) return 'all';
   if (!hasRelay) return [];
-  return (service.orm === 'doctrine' ? readSymfonyRepeat : readRepeatSetting)(workspace, service) ?? 'all';
+  return (platformOf(service) === 'symfony' ? readSymfonyRepeat : readRepeatSetting)(workspace, service) ?? 'all';
 }
 
 export async function planRelaySettings(
@@ -35,7 +36,7 @@ export async function planRelaySettings(
   service: ServiceConfig,
   { relay, repeat }: { readonly relay: 'inside' | 'process'; readonly repeat: Repeat },
 ): Promise<readonly Change[]> {
-  const isSymfony = service.orm === 'doctrine';
+  const isSymfony = platformOf(service) === 'symfony';
   const placed = isSymfony ? planRelayMode(workspace, service) : planRelaySetting(workspace, service, relay);
   if (repeat === 'all') return placed;
   const listed = (isSymfony ? planSymfonyRepeat : planRepeatSetting)(withChanges(workspace, placed), service, repeat);

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import { withLineEndsOf } from '../../core/line-ends.js';
@@ -108,7 +109,7 @@ export async function planUpdate(
     );
   }
   const wiring =
-    service.orm === 'doctrine'
+    platformOf(service) === 'symfony'
       ? planSymfonyWiring({ workspace, service, tables: tablesOf(context.config, generated) }, generated)
       : { changes: [], problems: [] };
   return {

@@ -1,3 +1,4 @@
+import { platformOf } from '../../adapters/orms.js';
 import type { ServiceConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import { findBrokerVariables } from '../../outbox-code/node/broker-variables.js';
@@ -27,7 +28,7 @@ export function renderAgain(
   const tables = tablesOf(config, generated);
   if (libraryOutboxes(workspace).includes(given.outbox)) return renderPresentLibrary(workspace, given);
   const service = { ...given, ...stack };
-  if (service.orm === 'doctrine') return renderSymfonyAgain({ workspace, service, tables, recorded: files });
+  if (platformOf(service) === 'symfony') return renderSymfonyAgain({ workspace, service, tables, recorded: files });
   const style = codeStyleOf(workspace, service);
   const extension = extensionOf(style.language);
   const has = (name: string): boolean => files.has(`${name}${extension}`);

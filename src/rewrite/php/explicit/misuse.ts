@@ -1,4 +1,5 @@
 /** Finds the calls of `store` that do not protect their handler, whoever wrote them. It reports only what is certain. */
+import { platformOf } from '../../../adapters/orms.js';
 import type { Finding, Handler } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { Refusal } from '../../../editing/refusal.js';
@@ -39,7 +40,7 @@ const MAY_HANDLE_MESSAGES = /#\[[^\]]*AsMessageHandler|\bclass \w+[^{]*Handler/;
 
 export function findMisusedStores(input: RewriteInput): readonly ScopeFault[] {
   return resolveServices(input.workspace, input.config)
-    .filter(({ orm }) => orm === 'doctrine')
+    .filter((service) => platformOf(service) === 'symfony')
     .flatMap(({ outbox }) => {
       const context = contextFor(input, `${outbox}/OutboxInterface.php`, {});
       const { project } = new PhpCode(context);

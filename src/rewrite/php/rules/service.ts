@@ -2,6 +2,7 @@
  * Checks that a service is ready for a rewritten class to use its outbox or inbox: it has a supported database,
  * Doctrine ORM and the generated PHP, and each of its Symfony kernels can inject that.
  */
+import { platformOf } from '../../../adapters/orms.js';
 import type { Advice } from '../../../core/advice.js';
 import { hasSymfonyCode } from '../../../outbox-code/common/php-application.js';
 import { findCodeObstacle } from '../../../outbox-code/symfony/kernel-needs.js';
@@ -26,7 +27,7 @@ export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox'): void {
       'shared-library',
       `${describeSubject(plan)} does not belong to exactly one service, so it has no ${role}. Put the scope around its call in each service, by hand.`,
     );
-  else if (service.orm !== 'doctrine')
+  else if (platformOf(service) === 'node')
     verdict.refuse(
       missing,
       `The ${role} needs Doctrine ORM, which was not found in '${service.name}'. Run 'composer require doctrine/orm', and set 'orm' of the service to 'doctrine' in outboxify.json.`,
