@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { ts } from '../core/typescript.js';
-import { readObject, toObject, toStrings, type JsonObject } from './json.js';
+import { toObject, toStrings } from './json.js';
 import { foldersUp, joinPath } from './paths.js';
 import type { Workspace } from './workspace.js';
 
@@ -10,12 +10,9 @@ type Reader = Pick<Workspace, 'read'>;
 export interface Tsconfig {
   readonly file: string;
   readonly options: ts.CompilerOptions;
-  /** The same as the files spell them, such as `es2020` for a target. */
-  readonly written: JsonObject;
   /** The folder that `options.paths` are relative to. */
   readonly pathsBase: string;
   readonly globs: { readonly include?: readonly string[]; readonly exclude?: readonly string[] };
-  readonly hasReferences: boolean;
   /** False if a file that it extends is missing, as a package is before an install. */
   readonly isComplete: boolean;
   /** Where the compiler looked in vain for the files that it extends. */
@@ -54,7 +51,7 @@ export function readTsconfig(workspace: Reader, file: string): Tsconfig {
   const [absolute, folder] = [posix.join(ROOT, file), posix.dirname(file)];
   const source = ts.parseJsonText(absolute, workspace.read(file) ?? '{}') as ts.TsConfigSourceFile;
   const parsed = ts.parseJsonSourceFileConfigFileContent(source, host, posix.dirname(absolute), undefined, absolute);
-  const { options, errors, projectReferences } = parsed;
+  const { options, errors } = parsed;
   for (const name of ['outDir', 'rootDir', 'baseUrl', 'pathsBasePath'])
     if (typeof options[name] === 'string') options[name] = toRelative(options[name]);
   const readGlobs = (name: string): readonly string[] | undefined => {
@@ -64,14 +61,8 @@ export function readTsconfig(workspace: Reader, file: string): Tsconfig {
   return {
     file,
     options,
-    written: Object.fromEntries(
-      [...(source.extendedSourceFiles ?? []).toReversed().map(toRelative), file].flatMap((each) =>
-        Object.entries(toObject(readObject(workspace, each)['compilerOptions'])),
-      ),
-    ),
     pathsBase: options.baseUrl ?? (options['pathsBasePath'] as string | undefined) ?? folder,
     globs: { include: readGlobs('include'), exclude: readGlobs('exclude') },
-    hasReferences: projectReferences !== undefined,
     isComplete: !errors.some(({ code }) => MISSING_BASE.has(code)),
     missing,
   };
