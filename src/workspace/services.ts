@@ -44,7 +44,7 @@ const detected = new WeakMap<Workspace, readonly ServiceConfig[]>();
 export function serviceOf(services: readonly ServiceConfig[], file: string): ServiceConfig | null {
   const around = services.filter(({ root }) => isInFolder(file, root));
   const [nearest] = around.sort((a, b) => depth(b.root) - depth(a.root));
-  if (nearest?.orm === 'doctrine' || !file.endsWith('.php')) return nearest ?? null;
+  if (factsOf(nearest?.orm).platform === 'symfony' || !file.endsWith('.php')) return nearest ?? null;
   return services.find((service) => !around.includes(service) && isInService(service, file)) ?? nearest ?? null;
 }
 

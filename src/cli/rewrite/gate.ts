@@ -1,3 +1,4 @@
+import { factsOf } from '../../adapters/orms.js';
 import type { Analysis } from '../../analysis/analysis.js';
 import type { Finding } from '../../core/finding.js';
 import type { Reason } from '../../core/outcome.js';
@@ -63,7 +64,8 @@ function listAdvice(handler: HandlerState, facts: ProjectFacts): readonly string
   const service = serviceFacts(facts, name);
   if (repeatsAll(service)) return [uncountedNote(subscribers) ?? []].flat();
   const open = subscribers.filter((each) => !bearsStoredCopies(each, facts)).map(describeSubscriber);
-  const sender = service?.config.orm === 'doctrine' ? "a Messenger worker or 'app:outbox:dispatch'" : 'the service';
+  const sender =
+    factsOf(service?.config.orm).platform === 'symfony' ? "a Messenger worker or 'app:outbox:dispatch'" : 'the service';
   const cutOver = service?.recovery?.needsCutOver === true ? ' and OUTBOX_CUT_OVER_AT set' : '';
   return [
     ...findUnusedRoutes(handler, facts).map(
