@@ -29,7 +29,7 @@ export async function packRuntime(
   if (existsSync(target)) return false;
   const folder = path.join(packageRoot(), runtimeSources, '..');
   const sources = readFiles(folder, ['src', 'build', 'package.json', 'README.md', 'LICENSE']);
-  const compiler = createRequire(import.meta.url).resolve('ts-morph/package.json');
+  const compiler = createRequire(import.meta.url).resolve('typescript/package.json');
   const inputs = [JSON.stringify(sources), readFileSync(compiler)];
   const manifest = renderManifest(sources['package.json'] ?? '{}', name, isPeer);
   const bytes = await cacheForUser([...inputs, manifest], async () => {
@@ -56,7 +56,7 @@ function renderManifest(text: string, name: string, isPeer: PeerTest): string {
 function compile(sources: Files, compiler: string): Promise<Buffer> {
   return inScratchFolder(sources, async (cwd) => {
     mkdirSync(path.join(cwd, 'node_modules'));
-    symlinkSync(compiler, path.join(cwd, 'node_modules/ts-morph'), 'junction');
+    symlinkSync(compiler, path.join(cwd, 'node_modules/typescript'), 'junction');
     for (const script of ['build/main.mjs', 'build/stubs.mjs']) await runStep(cwd, ['node', script]);
     return Buffer.from(JSON.stringify(readFiles(cwd, ['dist', '**/*.js'])));
   });

@@ -1,11 +1,14 @@
 // Compiles src/ to CommonJS for Node 12 in dist/. A selector loads the configured variant, and each module's name gets a forwarder.
 // It checks no types, so it needs none of the optional peers. `npm run typecheck:templates` in the repository does that.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { posix as path } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Project, ts } from 'ts-morph';
 import { kindOf, listAdapters } from './adapters.mjs';
 import { entryPoints, sources, variantsByModule } from './modules.mjs';
+
+// As an ES module, Node would first look through all nine megabytes for names that it exports.
+const ts = createRequire(import.meta.url)('typescript');
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 
@@ -16,20 +19,18 @@ const stems = readdirSync('src', { recursive: true })
 
 const names = new Map(Object.entries(sources).map(([name, stem]) => [stem, name]));
 
-const project = new Project({
-  useInMemoryFileSystem: true,
-  compilerOptions: {
-    target: ts.ScriptTarget.ES2019,
-    module: ts.ModuleKind.CommonJS,
-    lib: ['lib.es2020.d.ts'],
-    strict: true,
-    esModuleInterop: true,
-    declaration: true,
-    noCheck: true,
-    // Otherwise the emitter works out the type of every property access, to look for members of a `const enum`.
-    isolatedModules: true,
-  },
-});
+const options = {
+  target: ts.ScriptTarget.ES2019,
+  module: ts.ModuleKind.CommonJS,
+  lib: ['lib.es2020.d.ts'],
+  strict: true,
+  esModuleInterop: true,
+  declaration: true,
+  noCheck: true,
+  // Otherwise the emitter works out the type of every property access, to look for members of a `const enum`.
+  isolatedModules: true,
+  newLine: ts.NewLineKind.LineFeed,
+};
 
 /** It imports Nest, so a bundler must not see `lent.js` load it. In a bundle, it is lent once the service has loaded it. */
 const LATE_BUS = 'buses/nest';
@@ -60,7 +61,9 @@ function readSource(stem) {
 function locateExports(module) {
   const homes = new Map();
   for (const name of variantsByModule.get(module)?.map((variant) => `${module}.${variant}`) ?? [module])
-    for (const symbol of project.getSourceFileOrThrow(`/${sources[name]}.ts`).getExportSymbols())
+    for (const symbol of checker.getExportsOfModule(
+      checker.getSymbolAtLocation(program.getSourceFile(`/${sources[name]}.ts`)),
+    ))
       if (!homes.has(symbol.getName())) homes.set(symbol.getName(), sources[name]);
   return homes;
 }
@@ -140,21 +143,25 @@ function writeAdapter({ kind, name, path: stem, modules }) {
   );
 }
 
-for (const stem of stems) project.createSourceFile(`/${stem}.ts`, readSource(stem));
-for (const file of ['index.ts', 'lend.ts', 'prepack.ts'])
-  project.createSourceFile(`/${file}`, readFileSync(`build/${file}`, 'utf8'));
+const texts = new Map([
+  ...stems.map((stem) => [`/${stem}.ts`, readSource(stem)]),
+  ...['index.ts', 'lend.ts', 'prepack.ts'].map((file) => [`/${file}`, readFileSync(`build/${file}`, 'utf8')]),
+]);
 // Drizzle declares `SQL` once for CommonJS and once for ES modules, and neither is assignable to the other.
-project
-  .getSourceFileOrThrow('/orms/drizzle/database.ts')
-  .getInterfaceOrThrow('Transaction')
-  .getMethodOrThrow('execute')
-  .getParameterOrThrow('query')
-  .setType('unknown');
-const output = project.emitToMemory();
-if (output.getEmitSkipped()) throw new Error(project.formatDiagnosticsWithColorAndContext(output.getDiagnostics()));
+const drizzle = '/orms/drizzle/database.ts';
+texts.set(drizzle, texts.get(drizzle).replace('execute(query: SQL)', 'execute(query: unknown)'));
+
+// The compiler finds no package, so the build is the same wherever it runs.
+const host = ts.createCompilerHost(options);
+host.fileExists = (file) => texts.has(file);
+host.directoryExists = undefined;
+host.readFile = (file) => texts.get(file) ?? ts.sys.readFile(file);
+const program = ts.createProgram([...texts.keys()], options, host);
+const checker = program.getTypeChecker();
 
 rmSync('dist', { recursive: true, force: true });
-for (const { filePath, text } of output.getFiles()) write(filePath, text);
+const { emitSkipped, diagnostics } = program.emit(undefined, (file, text) => write(file, text));
+if (emitSkipped) throw new Error(ts.formatDiagnostics(diagnostics, host));
 for (const module of variantsByModule.keys()) writeSelector(module);
 writeSelector('relay/database', 'database');
 for (const module of Object.keys(sources)) if (sources[module] !== module) writeForwarder(module);
