@@ -12,7 +12,7 @@ const groups = {
   'The explicit form': /^(?:outbox-event|register-database)$/,
   Handlers: /^(?:join-registered|scope|decorator|capture|store-ahead|harmless|outside-scope|join|enlist|delivery)$/,
   Subscribers: /^(?:skip-duplicates|with-inbox|inbox|message-id)$/,
-  'Patches of earlier releases': /^(?:store|integration-event|legacy-send|database|route-types)$/,
+  'Storing by hand': /^(?:store|integration-event|legacy-send|database|route-types)$/,
   Brokers: /^buses\/|\/resend\/|-publisher$/,
   Recovery: /^recover/,
   'The relay': /^relay\/|-versions$|-promises$/,

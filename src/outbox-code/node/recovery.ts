@@ -48,10 +48,6 @@ export function readRecovery(workspace: Pick<Workspace, 'read'>, service: Layout
   };
 }
 
-export function withCutOverNeeded(text: string): string {
-  return text.replace(/\brelay:\s*['"]\w+['"]/, '$&, needsCutOver: true');
-}
-
 /** Returns the edit that lets recovery purge the inbox. */
 export function planInboxDays(workspace: Workspace, service: Layout, days: number): readonly Change[] {
   const file = findRecoveryFile(workspace, service);

@@ -77,7 +77,7 @@ function isReplacedByHandle(name: string, { before, after }: VerificationInput['
 }
 
 /**
- * True if a rewrite may remove a call. Outbox-only removes the legacy publish with all that served it. An inbox merges
+ * True if a rewrite may remove a call. Outbox-only renames the scope's call. An inbox merges
  * equal acknowledgements of several branches into one.
  */
 function mayBeRemoved(call: string, promised: Promised): boolean {

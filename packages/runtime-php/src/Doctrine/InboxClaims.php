@@ -99,23 +99,20 @@ final class InboxClaims
     public function free(string $consumer, string $eventId, ?string $fingerprint = null): void
     {
         $name = "$eventId $consumer";
-        foreach ([$name, "$name guard", ...self::listLocks($name, $fingerprint)] as $lock) {
+        foreach (self::listLocks($name, $fingerprint) as $lock) {
             $this->connection->unlock($lock);
         }
     }
 
-    /**
-     * Only copies wait for each other. Release 0.8.0 locks the bare name, so one delivery of the id, the one that gets
-     * the guard, holds that lock too.
-     */
+    /** Only copies wait for each other. */
     private function tryLock(string $name, ?string $fingerprint): bool
     {
         $locks = self::listLocks($name, $fingerprint);
         $hasAll = array_reduce($locks, fn(bool $has, string $lock) => $has && $this->connection->tryLock($lock), true);
-        if ($hasAll && (!$this->connection->tryLock("$name guard") || $this->connection->tryLock($name))) {
+        if ($hasAll) {
             return true;
         }
-        foreach (["$name guard", ...$locks] as $lock) {
+        foreach ($locks as $lock) {
             $this->connection->unlock($lock);
         }
 

@@ -1,6 +1,6 @@
 // An id alone does not show that a delivery is a copy: code passes ids on, and one message may reach several queues.
 // So each row of the inbox notes a fingerprint of the content, the type and the queue. The first delivery of an id has
-// that id as its key, where earlier releases look for it. One with another fingerprint gets a key of its own.
+// that id as its key, as rows without a fingerprint do. One with another fingerprint gets a key of its own.
 
 import { inspect } from 'util';
 import { hashBody } from '../message/body-hash.js';

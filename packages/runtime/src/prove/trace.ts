@@ -68,8 +68,7 @@ const initial = {
 /** One for all copies of the runtime, so that a trace also shows the statements that its own copy has missed. */
 const stateKey = Symbol.for('outboxify.trace.v1');
 if (!Reflect.has(globalThis, stateKey)) Reflect.set(globalThis, stateKey, initial);
-/** Exported only because earlier releases did. Use the functions below. */
-export const tracing = Reflect.get(globalThis, stateKey) as typeof initial;
+const tracing = Reflect.get(globalThis, stateKey) as typeof initial;
 
 /** What `prove` loads into the processes of its command, to see past the stubs of tests. */
 interface Preload {

@@ -127,8 +127,6 @@ export const notices: Readonly<Record<string, string>> = {
   'schema-not-supported':
     "Drizzle's tables have a schema only on PostgreSQL. Remove 'tables.schema' from outboxify.json.",
   'schema-pattern': "Drizzle's configuration would not read a new schema file. Widen its 'schema' setting.",
-  'scope-mended':
-    "A scope of release 0.9.0 relied on its runtime to delay all output, so 'update' has edited it. Review the edit, and the protection if that is now lower.",
   'serializer-missing':
     'A Messenger transport cannot decode what the connector writes. Set its serializer, and deploy its workers before the connector starts.',
   'several-databases':
@@ -156,8 +154,6 @@ export const notices: Readonly<Record<string, string>> = {
   'unknown-consumer':
     'Existing inbox rows have no consumer, and get a placeholder. Write the real name into the migration, or their messages can be processed again.',
   'unknown-database': "The service's database cannot be detected from its drivers. Name it with '--database'.",
-  'unmarked-call':
-    "A rewritten handler awaits an outside call while it holds a write, which now commits that write early. Redo the rewrite, so that the call gets the marker 'harmless'.",
   'unresolved-route': 'A route has no destination. Enter the destination of the direct publish in routes.ts.',
   'unsupported-mapping':
     "Doctrine's entities are mapped by YAML or PHP, or by files that its settings do not list, so the table's entity cannot be added. Add a mapping of a supported type.",

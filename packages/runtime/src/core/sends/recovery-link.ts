@@ -52,7 +52,7 @@ export interface RecoveryHooks {
   findBacklog(rows: readonly OutboxRow[]): Backlog | null;
 }
 
-/** Exported only because earlier releases did. Use the functions below. */
+/** @internal Exported for tests. Use the functions below. */
 export const recovery = processWide('recovery', { hooks: null as RecoveryHooks | null });
 
 export function registerRecovery(hooks: RecoveryHooks): void {
