@@ -6,7 +6,7 @@ import { BROKER_BUSES } from '../dist/src/analysis/models/symfony/brokers.js';
 import { ormIds } from '../dist/src/core/config.js';
 import { migrationTools } from '../dist/src/set-up/migrations/registry.js';
 import { capturedBuses } from '../dist/src/rewrite/typescript/reading/stacks/buses.js';
-import { ormRewriters } from '../dist/src/rewrite/typescript/reading/stacks/orms.js';
+import { ormRewriters } from '../dist/src/adapters/orms.js';
 import { repeatedBuses } from '../dist/src/rewrite/typescript/reading/stacks/repeated-clients.js';
 import { hasInboxCodemod } from '../dist/src/rewrite/typescript/reading/stacks/supported.js';
 import { triedVersions, versionGroups } from '../dist/src/rewrite/typescript/reading/stacks/tried-versions.js';

@@ -1,7 +1,7 @@
 /** Plans the Node handlers of a batch a second time, in a project where everything is renamed. */
 import { analyse } from '../../../src/analysis/analyse.js';
 import type { HeuristicId } from '../../../src/core/heuristic.js';
-import { ormRewriters } from '../../../src/rewrite/typescript/reading/stacks/orms.js';
+import { ormRewriters } from '../../../src/adapters/orms.js';
 import { defaultConfig } from '../../../src/workspace/config.js';
 import { memoryWorkspace } from '../../../src/workspace/workspace.js';
 import type { Program } from '../grammar.js';
