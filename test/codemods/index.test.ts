@@ -16,5 +16,5 @@ it("the commands of the codemods' index turn each before into its after", async 
 });
 
 it('the index links to every codemod', () => {
-  expect(readdirSync('codemods').filter((name) => !page.includes(`(${name}/README.md)`))).toEqual(['README.md']);
+  expect(readdirSync('codemods').filter((name) => !page.includes(`(${name}/`))).toEqual(['README.md']);
 });

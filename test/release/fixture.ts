@@ -1,4 +1,4 @@
-import { cpSync, existsSync } from 'node:fs';
+import { cpSync, existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { editFile, readJson, readText } from '../files.js';
@@ -38,6 +38,9 @@ export function copyApplication(name: string): string {
   const project = temporaryProject({});
   const application = path.join(root, 'before', name);
   if (existsSync(application)) cpSync(application, project, { recursive: true });
+  // `status` would connect to this address. A test that needs a database gives its own.
+  if (existsSync(path.join(project, '.env')))
+    editFile(project, '.env', (text) => text.replace(/(?<=^DATABASE_URL=).*/m, ''));
   return project;
 }
 
@@ -46,6 +49,12 @@ export function copyProject(stored: StoredProject, ageInHours = 1): string {
   const project = copyApplication(stored.name);
   cpSync(path.join(stored.folder, 'project'), project, { recursive: true });
   editFile(project, evidenceFile, (text) => withAge(stored, text, ageInHours));
+  return project;
+}
+
+/** Removes the records of generated code. Commands refuse a project whose record is that of a copied runtime. */
+export function removeGeneratedRecords(project: string): string {
+  for (const file of globSync('**/.generated.json', { cwd: project, absolute: true })) rmSync(file);
   return project;
 }
 

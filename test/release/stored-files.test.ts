@@ -17,6 +17,7 @@ import {
   hasFile,
   readCutOver,
   readOriginal,
+  removeGeneratedRecords,
   storedProjects,
   type StoredProject,
 } from './fixture.js';
@@ -57,7 +58,7 @@ describe.each(storedProjects)('$name of $version', (stored) => {
   });
 
   it('has evidence that status reads', async () => {
-    const project = copyProject(stored);
+    const project = removeGeneratedRecords(copyProject(stored));
     const { services } = await runOk(project, ['status']);
     expect(services.map(({ cutOver }) => cutOver)).toContain(readCutOver(project));
   });
@@ -80,7 +81,7 @@ describe.each(storedProjects)('$name of $version', (stored) => {
 
     // These get their pool from a copy of the runtime, which is not here.
     if (['shop', 'orders-copy'].includes(stored.name)) return;
-    const { findings } = JSON.parse((await run(project, ['scan'])).stdout) as ScanResult;
+    const { findings } = JSON.parse((await run(removeGeneratedRecords(project), ['scan'])).stdout) as ScanResult;
     expect(findings.map(({ id }) => id)).toEqual(expect.arrayContaining(handlers.map(({ id }) => id)));
   });
 });

@@ -15,7 +15,14 @@ import { temporaryProject } from '../project.js';
 import { query } from '../query.js';
 import { quickOptions } from '../services/relay/relay-kit.js';
 import { freshDatabase } from '../services/service.js';
-import { copyProject, evidenceFile, hasFile, restoreDatabase, storedProjects } from './fixture.js';
+import {
+  copyProject,
+  evidenceFile,
+  hasFile,
+  removeGeneratedRecords,
+  restoreDatabase,
+  storedProjects,
+} from './fixture.js';
 
 const database = await freshDatabase();
 const dumped = storedProjects.filter((stored) => stored.name !== 'hotel' && hasFile(stored, 'database.sql'));
@@ -118,6 +125,7 @@ describe.skipIf(!database.available).each(dumped)('the tables and rows of $name 
   it('are counted by status, which adds to the old evidence', async () => {
     const readRecords = (): unknown[] => readJson<{ records: unknown[] }>(project, evidenceFile).records;
     const before = readRecords();
+    removeGeneratedRecords(project);
     const { services } = await run('status', '--record', '--db', database.url, ...service);
     expect(services.at(-1).figures.outbox).toMatchObject({
       pending: { count: await count("outbox WHERE status = 'pending'") },

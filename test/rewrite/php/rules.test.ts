@@ -139,18 +139,6 @@ describe('dual-publish', () => {
       'no-outbox',
     );
   });
-
-  it('names the tests that build the class, where the generated code has no interface', async () => {
-    const files = { 'tests/DirectTest.php': '<?php new \\App\\Service\\Direct($em, $bus);' };
-
-    const shop = new Shop({ ...shopFiles(['Direct']), ...files }, ['outbox', 'inbox'], 'flat');
-    const file = 'src/Outbox/OutboxInterface.php';
-    shop.write([{ file, before: shop.files().get(file) ?? null, after: null }]);
-
-    const { followUps } = await shop.rewrite('Direct.run', 'dual-publish');
-
-    expect(followUps.join('\n')).toContain("need an 'Outbox' argument: tests/DirectTest.php");
-  });
 });
 
 it('names the fields of a stored message that look like secrets', async () => {

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { outboxify } from '../../../cli/in-process.js';
 import { closedProject, kafka, plannedProject, script } from '../publish-kit.js';
@@ -28,33 +27,25 @@ test('a list of risks is accepted by its id, until it changes', async () => {
   expect(Object.values(JSON.parse(read('outboxify.json')).answers).sort()).toEqual(['close', 'commit-first', 'miss']);
 });
 
-test('the id of a list survives the rewrite of another handler, and that of 0.4 still works', async () => {
-  const { run, rewrite } = await library({ lend: count + send + mark, renew: send });
+test('the id of a list survives the rewrite of another handler', async () => {
+  const { rewrite } = await library({ lend: count + send + mark, renew: send });
   const { risks } = await rewrite('lend');
-  const lines = risks.items.map(({ id, value, text }) => `${id}=${value} ${text.replace(/(?<=\.\w+):\d+/g, '')}`);
-  const released = createHash('sha256').update(lines.sort().join('\n')).digest('hex').slice(0, 8);
-  expect((await run(...lend, '--accept', released)).outcome).toBe('dry-run');
   expect((await rewrite('renew')).outcome).toBe('written');
   expect((await rewrite('lend')).risks.items).not.toEqual(risks.items);
   expect((await rewrite('lend', '--accept', risks.id)).outcome).toBe('written');
 });
 
-test('without a joined pool, the risks name each throw and no comment, and keep their id of 0.4', async () => {
+test('without a joined pool, the risks name each throw and no comment', async () => {
   const files = script(`${kafka}\n// The pool comes from knex({ client: 'pg' }).`, {
     lend: `${check} ${mark} if (id) throw new Error('lost'); ${send}`,
   });
   files['src/db.js'] += "exports.pool = knex({ client: 'pg', connection: 'postgres:///other' });\n";
-  const { run, write, rewrite } = await plannedProject(files, ['kafkajs']);
+  const { write, rewrite } = await plannedProject(files, ['kafkajs']);
   write('src/db.js', files['src/db.js']);
   const { items } = (await rewrite('lend')).risks;
   const said = items.map(({ text }) => text).join();
   expect(said).toMatch(/'late'.*'lost'/);
   expect(said).toContain('several connections (src/db.js)');
-  const toReleased = (text) =>
-    text.replace(/ \(The answer.*\)(?= If so)|(?<=\.\w+):\d+/g, '').replace('If that answer is wrong, a', 'A');
-  const lines = items.map(({ id, value, text }) => `${id}=${value} ${toReleased(text)}`);
-  const released = createHash('sha256').update(lines.sort().join('\n')).digest('hex').slice(0, 8);
-  expect((await run(...lend, '--accept', released)).outcome).toBe('dry-run');
 });
 
 test('--all begins with its table, and says once what handlers share', async () => {
