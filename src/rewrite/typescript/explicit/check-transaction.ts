@@ -16,7 +16,7 @@ import { useOf } from '../reading/code/uses.js';
 import { flowOf } from '../reading/trace/flow.js';
 import { stepsUnder } from '../reading/trace/step-index.js';
 import { followsStatement, stepsOf } from '../rules/hooks.js';
-import { describeHook, listOwnHooks } from '../rules/triggered-hooks.js';
+import { describeHook, listOwnHooks, mayTrigger } from '../rules/triggered-hooks.js';
 import { toFault, type PatchFault } from './by-hand/written-event.js';
 
 const MOVE_OUT = "Move it before the transaction, or between the commit and 'send'.";
@@ -62,7 +62,7 @@ function findCaughtError(write: QueryStep, around: Level): readonly PatchFault[]
 /** A hook that runs before its write could always fail it, and tells nobody of it. */
 function findHookCalls(code: Code, write: QueryStep): readonly PatchFault[] {
   return listOwnHooks(code, write)
-    .filter(followsStatement)
+    .filter((hook) => followsStatement(hook) && mayTrigger(code, write, hook))
     .flatMap((hook) => {
       const call = stepsOf(code, hook).find((step) => leavesProcess(code, step) && !waitsForCommit(step));
       if (call === undefined) return [];

@@ -1,8 +1,9 @@
 // Pastes the patch of each task, and completes it. ../../../services/rewrite/by-hand.test.ts runs one on real servers.
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { applyPatch, parsePatch } from 'diff';
 import { describe, expect, it } from 'vitest';
+import { editFile } from '../../../files.js';
 import { withWayByHand } from '../../../../src/cli/rewrite/by-hand.js';
 import { refusalReasons } from '../../../../src/rewrite/engine/reasons.js';
 import { openProject } from '../../../codemods/harness.js';
@@ -152,7 +153,7 @@ export class Reminders { @Saga() remind = (events) => events.pipe(ofType(Lent));
     ]);
     // Only a service whose pool is not joined has this refusal.
     write('src/db.js', KNEX);
-    rmSync(path.join(cwd, 'src/outbox/recovery.js'));
+    editFile(cwd, 'src/outbox/index.js', (text) => text.replace(/^.*startRecovery.*\n/gm, ''));
     saveAnswers(cwd, { gap: 'close' });
     await expectRefusal(cwd, 'query-builder-outside', BLOCKED, 'captured');
   });

@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { runInNewContext } from 'node:vm';
 import ts from 'typescript';
 import { expect, test } from 'vitest';
+import { editFile } from '../../../files.js';
 import { outboxify } from '../../../cli/in-process.js';
 import { unusedTarball } from '../../../cli/tarball.js';
 import { temporaryProject } from '../../../project.js';
@@ -50,7 +51,7 @@ exports.enqueue = (data) => queue.add('send', data);
   if (isSetUp) await run('migration', 'outbox', '--form', 'captured', '--write');
   if (!isJoined) {
     writeFileSync(path.join(cwd, 'src/db.js'), database);
-    rmSync(path.join(cwd, 'src/outbox/recovery.js'));
+    editFile(cwd, 'src/outbox/index.js', (text) => text.replace(/^.*startRecovery.*\n/gm, ''));
   }
   const stages = async () => (await run('scan')).findings.map(({ handler, stage }) => `${handler.name} ${stage}`);
   return { cwd, run, stages, file: path.join(cwd, 'src/orders.js') };
@@ -148,7 +149,11 @@ export class Orders {\n${field}\n${constructor}\nasync place(order: object) {\n$
   const code = ts.transpile(readFileSync(path.join(cwd, 'src/outbox/routes/placed.ts'), 'utf8'), {
     module: ts.ModuleKind.CommonJS,
   });
-  const modules = { ClientProxyFactory: { create: (options) => options }, ConfigService: 'config', recoverRoute() {} };
+  const modules = {
+    ClientProxyFactory: { create: (options) => options },
+    ConfigService: 'config',
+    recoverRoute: (route) => route,
+  };
   runInNewContext(code, { ...route, require: () => modules, process: { env: { URL: 'amqp://broker' } } });
   const find = (token) => (token === 'config' ? { get: () => 'amqp://broker' } : undefined);
   expect(route.exports.placedRoute.findClient(find)).toEqual({ options: { urls: ['amqp://broker'] } });
@@ -534,7 +539,7 @@ test.each([
   expect((await run('rewrite', 'place', '--to', 'dual-publish', '--write')).outcome).toBe('written');
   const allowed = [...readTree(path.join(cwd, 'src/outbox/routes')).values()].flatMap((text) => {
     const module = { exports: {} };
-    runInNewContext(text, { module, exports: module.exports, require: () => ({ recoverRoute() {} }) });
+    runInNewContext(text, { module, exports: module.exports, require: () => ({ recoverRoute: (route) => route }) });
     return Object.values(module.exports).flatMap((route) => route.destinations);
   });
   expect(allowed.sort()).toEqual(destinations);

@@ -27,8 +27,8 @@ function plan(source: string, { dependencies = {}, question = 'external' } = {})
       dependencies: { pg: '8', bullmq: '5', ioredis: '5', ...dependencies },
     }),
     'src/index.ts': source,
-    ...Object.fromEntries(['store', 'inbox', 'delivery-column'].map((name) => [`src/outbox/${name}.ts`, 'export {};'])),
-    'src/outbox/scope.ts': '// withOutbox, runScope',
+    'src/outbox/index.ts':
+      "export { withOutbox } from '@outboxify/runtime/scope';\nexport { withInbox } from '@outboxify/runtime/with-inbox';\n",
     'src/outbox/routes.ts': 'export const routes = {};',
   });
   const config = completeConfig(defaultConfig, workspace);

@@ -39,9 +39,10 @@ export async function place(id: string, other: string, ids: string[]) {
 ${body}
 channel.sendToQueue('placed', Buffer.from(JSON.stringify({ id })));
 }`,
-    ...Object.fromEntries(['store', 'delivery-column'].map((name) => [`src/outbox/${name}.ts`, 'export {};'])),
-    'src/outbox/scope.ts': 'export {};',
-    'src/outbox/.generated.json': '{ "schemaVersion": 1, "apiLevel": 4, "tables": {}, "module": null, "files": {} }',
+    'src/earlier.ts':
+      "import { withOutbox } from './outbox';\nexport const run = (work) => withOutbox({ events: [] }, work);\n",
+    'src/outbox/index.ts':
+      "export { withOutbox } from '@outboxify/runtime/scope';\nexport { withInbox } from '@outboxify/runtime/with-inbox';\n",
     'src/outbox/routes.ts': 'export const routes = {};',
   });
   const config = completeConfig(defaultConfig, workspace);

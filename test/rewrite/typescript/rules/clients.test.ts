@@ -24,7 +24,11 @@ function verdictOf({ reasons = [], questions = [] }: { reasons?: { code: string 
 }
 
 /** Set-up joins only a service that has no scope yet. */
-const unjoined = { 'src/outbox/rows.ts': 'export {};' };
+const unjoined = {
+  'src/earlier.ts':
+    "import { withOutbox } from './outbox';\nexport const run = (work) => withOutbox({ events: [] }, work);\n",
+  'src/outbox/index.ts': "export { withOutbox } from '@outboxify/runtime/scope';\n",
+};
 
 const broker = `import { Queue, Worker } from 'bullmq';\nconst queue = new Queue('mail');\n`;
 
